@@ -164,7 +164,8 @@ static void run_getuser(struct call *call)
         reply_null(call);
         return;
     }
-    /* A user without roles has the reply of Valkey 9.1 and of earlier releases. */
+    /* Omit the field of roles if the user has none, so that the reply is as in Valkey 9.1 and in
+     * earlier releases. */
     reply_map(call, user->roles.count > 0 ? 8 : 7);
     reply_text(call, "flags");
     reply_set(call, user->takes_any_password ? 2 : 1);

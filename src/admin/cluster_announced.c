@@ -39,8 +39,9 @@ static struct node_id announced_id(const struct call *call)
     return id;
 }
 
-/* A name also stands in place of the IP address, which this node does not know. The one port is
- * for plain text, for TLS or for both, as proxy-port is. */
+/* Describes the announced address as a primary. A host name also stands in place of the IP address,
+ * which this node does not know. The single announced port is for plain text, for TLS or for both,
+ * as proxy-port is. */
 static struct cluster_peer_view announced_primary(const struct call *call)
 {
     const struct config *config = node_of(call)->config;

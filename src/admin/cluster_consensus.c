@@ -112,7 +112,8 @@ static void info_own_shard(const struct node *node, struct info_sink *sink)
                 "Only on a primary with slots: its replicas that are up and could take over") },
     };
     /* clang-format on */
-    /* Only an owner of slots needs a successor: an alert on 0 must not fire for the others. */
+    /* Omit eir_successors on a node without slots: it needs no successor, so an alert on the value
+     * 0 must not fire for it. */
     info_add(sink, rows, slots > 0 ? 2 : 1);
 }
 

@@ -19,8 +19,8 @@ bool try_order(struct call *call, struct cluster_order *order, struct cluster_an
     order->ticket = pending_order_begin(call, answer);
     bus_order(node, order, answer);
     pending_order_end(call);
-    /* A command from the primary runs while the replication core hands it out, and that core must
-     * not be entered again meanwhile. */
+    /* Do not perform the replication effects now if the command came from this node's primary. Such
+     * a command runs from within the replication core, which must not be re-entered. */
     if (call->session->kind != SESSION_PRIMARY) repl_perform(node);
     if (answer->is_pending) return false;
     if (answer->is_error) reply_error(call, answer->text);

@@ -7,8 +7,8 @@
 struct call;
 
 struct cluster_order order_of(const struct call *call, enum cluster_order_type type);
-/* True: the order is carried out, and the caller replies. False: the core has refused it, or the
- * reply waits for a commit. */
+/* Gives an order to the cluster core. Returns true if it was carried out; the caller then replies.
+ * Returns false if the core has refused it, or the reply waits for a commit. */
 bool try_order(struct call *call, struct cluster_order *order, struct cluster_answer *answer);
 /* Gives an order to the cluster core, and sees to the client's reply in every case. */
 void give_order(struct call *call, struct cluster_order *order);
@@ -17,7 +17,8 @@ void change_slots(struct call *call, enum cluster_order_type type, bool is_range
 
 /* call_slot and call_node_id read an argument, or reply with the error and return false. */
 bool call_slot(struct call *call, uint32_t index, unsigned *slot);
-bool call_node_id(struct call *call, uint32_t index, struct node_id *id); /* of a known node */
+/* The argument must be the id of a known node. */
+bool call_node_id(struct call *call, uint32_t index, struct node_id *id);
 void refuse_node(struct call *call, uint32_t index); /* the argument names no known node */
 
 #endif

@@ -35,7 +35,7 @@ struct metric_page {
     struct buffer text;    /* the text of all labels on the page */
     struct buffer points;  /* a struct slice for the label of each quantile or bucket */
     struct buffer spreads; /* the values of summaries and histograms, as doubles */
-    struct slice labels;   /* for the samples added next */
+    struct slice labels;   /* the labels of the samples that are added next */
 
     /* The remaining fields are used only while the page is printed. */
     struct buffer families; /* a struct family for each metric name */

@@ -6,7 +6,7 @@
 
 enum certificate_use {
     CERTIFICATE_SERVER,
-    CERTIFICATE_CLIENT, /* for outgoing connections, if it is a separate one */
+    CERTIFICATE_CLIENT, /* the separate certificate for outgoing connections, if any */
     CERTIFICATE_CA,     /* the trusted certificate that expires first */
     CERTIFICATE_USE_COUNT
 };

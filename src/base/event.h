@@ -48,7 +48,7 @@ struct event {
     struct event_slots slots;
     uint64_t epoch;
     uint64_t cluster_id;
-    int64_t offset, other_offset; /* in the replication stream */
+    int64_t offset, other_offset; /* offsets in the replication stream */
     time_ms duration_ms;
     /* For EVENT_FAILOVER: how long the old primary had been silent when the failover began, which
      * was `duration_ms` ago. Negative if unknown. */

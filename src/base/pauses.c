@@ -9,8 +9,9 @@ static bool is_pause(const struct pauses *pauses, time_ms now_ms)
     return pauses->turn_ms != 0 && now_ms - pauses->turn_ms > PAUSE_MIN_MS;
 }
 
-/* Nobody knows at which moment between two turns the loop stopped, so all of that time is left
- * out. Otherwise a short timeout would expire in the first turn, before any input is read. */
+/* Records a long gap between two turns as a pause. It is unknown when in that gap the loop stopped,
+ * so none of the gap counts towards timeouts. Otherwise a short timeout would expire in the next
+ * turn, before any input is read. */
 void pauses_on_turn(struct pauses *pauses, time_ms now_ms)
 {
     ensure(pauses->count <= PAUSES_KEPT);

@@ -4,7 +4,7 @@
 #include "base/number.h"
 #include <arpa/inet.h>
 
-#define MAPPED_BITS 96 /* of ::ffff:0:0/96 */
+#define MAPPED_BITS 96 /* the prefix length of IPv4-mapped addresses, ::ffff:0:0/96 */
 
 struct subnet {
     uint8_t address[16]; /* an IPv4 address is mapped into IPv6 */

@@ -12,7 +12,8 @@
 
 #ifdef EIR_TEST_HOOKS
 
-/* The name of a field that controls a hook, where it is declared or assigned. */
+/* Wraps the name of a field that controls a test hook, wherever the field is declared or
+ * assigned. */
 #define TEST_FIELD(name) name
 /* Whether a hook is on. Constant false in the product. */
 #define TEST_HOOK(condition) (condition)

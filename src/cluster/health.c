@@ -27,8 +27,9 @@ static const struct {
      * text, and %s for the lost slots. */
     const char *reason;
     const char *remedy;
-    const char *bounded_remedy; /* if the wait has a bound; NULL: use `remedy` */
-    const char *own_reason;     /* if the node waits for itself; NULL: use `reason` */
+    /* The remedy if the problem ends at a known time; NULL: use `remedy`. */
+    const char *bounded_remedy;
+    const char *own_reason; /* if the node waits for itself; NULL: use `reason` */
 } rows[PROBLEM_KIND_COUNT] = {
     /* clang-format off */
     [PROBLEM_NOT_SERVING] = { "not-serving", WEIGHT_SYMPTOM, "Node %n says: %t", may_end },
@@ -189,8 +190,9 @@ static bool explains_more(const struct health_node *node, const struct health_no
     return memcmp(node->name.id, other->name.id, NODE_ID_SIZE) < 0;
 }
 
-/* PROBLEM_NONE if this primary serves. A primary that is heard speaks for itself: a replica that
- * misses the primary may only be cut off. */
+/* Returns the problem of this primary's shard, or PROBLEM_NONE if the primary serves. If the
+ * primary is heard, its own report counts: a replica that misses the primary may only be cut
+ * off. */
 static struct health_problem judge_shard(const struct health_facts *facts, size_t index,
                                          bool is_all_down)
 {
@@ -321,7 +323,8 @@ static void judge_slots(const struct health_facts *facts, struct health *health)
     unsigned unassigned = health->slots_refused = SLOT_COUNT - health->slots_assigned;
     if (facts->lacks_quorum)
         add(health, problem_of(PROBLEM_NO_QUORUM, SLOTS_ALL, facts->quorum_ms));
-    /* An empty node that misses a quorum has found a cluster. Nobody should form a second one. */
+    /* Do not report "no cluster" for an empty node that lacks a quorum: such a node has found a
+     * cluster, and nobody should form a second one. */
     if (unassigned == SLOT_COUNT && !facts->lacks_quorum) {
         const struct health_node *me = facts->nodes;
         struct health_problem problem =
@@ -367,8 +370,9 @@ static void judge_risks(const struct health_facts *facts, struct health *health)
     }
 }
 
-/* cluster_state stays "ok" while slots are briefly refused, or every planned failover would end it.
- * But it does not turn to "ok" then, because whoever waits for that is about to write. */
+/* Whether cluster_state is "ok". It stays "ok" while slots are briefly refused, or every planned
+ * failover would change it. But it does not become "ok" while slots are refused, because a client
+ * that waits for "ok" is about to write. */
 static bool is_ok(const struct health_facts *facts, const struct health *health)
 {
     if (facts->is_refusing) return false;
@@ -391,8 +395,9 @@ static int compare_problems(const void *one, const void *other)
     return memcmp(a->node.id, b->node.id, NODE_ID_SIZE);
 }
 
-/* The members tell a node nothing once it is removed or not admitted, so its other findings would
- * be wrong: it would miss a quorum, and advise to recover a cluster that is well. */
+/* Reports as the only problem that this node was removed or not admitted. The members tell such a
+ * node nothing, so its other findings would be wrong: it would see no quorum, and advise recovering
+ * a healthy cluster. */
 static void judge_exclusion(const struct health_facts *facts, struct health *health)
 {
     ensure(facts->nodes->report != NULL);
@@ -417,7 +422,8 @@ void health_judge(const struct health_facts *facts, struct health *health)
         return;
     }
     judge_slots(facts, health);
-    /* A node without slots may refuse although the cluster serves. To its clients all is down. */
+    /* A node without slots may refuse requests although the cluster serves. It then reports the
+     * cluster as down, because that is what its clients see. */
     bool refuses_alone = facts->is_refusing && health->slots_refused == 0 &&
                          problem_kind_refuses(kind_reported(facts->nodes));
     if (refuses_alone) add(health, problem_reported(facts, 0, facts->nodes->report));

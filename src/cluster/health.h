@@ -61,8 +61,8 @@ struct health_facts {
 
 enum health_state { HEALTH_SERVING, HEALTH_AT_RISK, HEALTH_PARTLY_DOWN, HEALTH_DOWN };
 
-/* These values stand for slots of a problem that are not those of one owner, in place of the
- * owner's index. */
+/* A health problem names the affected slots by the index of their owner. These values replace that
+ * index where the slots are not those of one owner. */
 enum { SLOTS_UNASSIGNED = -1, SLOTS_NONE = -2, SLOTS_ALL = -3 };
 
 struct health_problem {
@@ -82,7 +82,8 @@ struct health {
     enum health_state state;
     bool is_ok;             /* CLUSTER INFO shows cluster_state:ok */
     unsigned slots_refused; /* the number of slots that are not served now */
-    /* The time since which so many slots are refused or, if none is, the worst problem exists. */
+    /* Since when the present number of slots has been refused. If no slot is refused, since when
+     * the worst problem has existed. */
     time_ms since_ms;
     bool is_excluded; /* this node knows nothing current of the cluster */
     /* These counts are for CLUSTER INFO. Refused slots count as failed after the heartbeat

@@ -9,10 +9,12 @@
 #include "cluster/recovery_view.h"
 #include <stdio.h>
 
-/* Node timeouts after which a voter that keeps restarting no longer delays "ok". */
+/* After this many node timeouts, a voter that keeps restarting no longer delays the health verdict
+ * "ok". */
 #define UNHEARD_TIMEOUTS_MAX 3
 
-/* A node that waits to be admitted knows no voters, and goes by what the members say. */
+/* Whether the cluster lacks a quorum. A node that waits to be admitted knows no voters, so it
+ * relies on what the members report. */
 static bool lacks_quorum(const struct cluster *cluster)
 {
     struct group_view group;

@@ -68,7 +68,8 @@ void order_recover(struct cluster *cluster, const struct cluster_order *order,
         order_refuse(answer, "ERR This node is loading, or in consensus mode");
     } else {
         record_loss(cluster, primary, is_own && serves);
-        /* In consensus mode slots move by commits, which returning nodes obey. */
+        /* Claim the slots only in classic mode. In consensus mode slots move by commits, which
+         * returning nodes obey. */
         if (is_classic) claim_slots(cluster, primary);
     }
 }

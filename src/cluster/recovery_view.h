@@ -8,7 +8,8 @@
 
 struct cluster;
 
-/* A step that changes what the shard waits for has the effect CLUSTER_CHANGED. */
+/* Returns what the recovery of this node's shard waits for. When that changes, the cluster core
+ * emits CLUSTER_CHANGED. */
 struct recovery_wait cluster_recovery_wait(const struct cluster *cluster);
 /* Gives the position of this node's data, as a recovery compares it. Returns false while the node
  * loads its files. */

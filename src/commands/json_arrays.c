@@ -241,7 +241,8 @@ static void arrindex_path(struct json_request *request)
         !json_values_argument(request, 3, 1) ||
         !json_prepare(request, call_arg(call, 2), &operation, &reported))
         return;
-    /* As a document, a large value to search for has its children counted and indexed. */
+    /* The value to search for is turned into a document, so that its children are counted and
+     * indexed if it is large. */
     struct json_document *document =
         json_document_create(json_plan_text(&request->plan, request->argument), request->plan.key);
     struct json_value wanted = json_root(document);

@@ -1,12 +1,15 @@
-/* Which JSON writes go to replicas as they were sent, and which of valkey-json can be replayed.
+/* Decides which JSON writes go to replicas as they were sent, and which writes from valkey-json can
+ * be replayed.
  *
- * The stream has only what release 0.4 reads as this release does, so it needs no version. With
- * json.peers-have-module it has only portable writes: those that valkey-json 1.0 reads alike too.
- * Any other write goes as its effect. A replayed write is passed on unchanged, so one that is not
- * portable is counted, and node/repl/json.c keeps it from replicas with the module.
+ * The replication stream has only writes that release 0.4 and this release interpret alike, so it
+ * needs no version. With json.peers-have-module it has only portable writes: those that valkey-json
+ * 1.0 interprets alike too. Any other write is sent as its effect: simple writes with the same
+ * result. A replayed write is passed on unchanged. If it is not portable, it is counted, and
+ * node/repl/json.c keeps it from replicas with the module.
  *
- * Each triple of a JSON.MSET may have the same large object as its effect. So once the effects have
- * outgrown the command's documents, the remaining triples go as their documents, each one once. */
+ * Each key-path-value triple of a JSON.MSET may have the same large object as its effect. So once
+ * the effects have outgrown the command's documents, whole documents are sent in place of the
+ * remaining triples, each document once. */
 #include "commands/json_replication.h"
 
 #include "base/number.h"
@@ -21,8 +24,9 @@ enum json_writer json_writer_of(const struct call *call)
     return aof_json_write_is_ours(call_arg(call, 0)) ? JSON_BY_EIR : JSON_BY_MODULE;
 }
 
-/* Writes of valkey-json in the node's own AOF are never refused as unclear: release 0.4 applied and
- * logged them as a replica, and its AOFs must load to the data that it had. */
+/* A write of valkey-json in the node's own AOF is never refused for having an ambiguous result. A
+ * replica of release 0.4 applied and logged such writes, and loading its AOF must reproduce the
+ * data that it had. */
 bool json_may_be_unclear(const struct call *call)
 {
     return json_writer_of(call) == JSON_BY_MODULE &&
@@ -176,8 +180,8 @@ void json_propagate_root(struct json_request *request, struct bytes text)
 
 /* ---- Writes of valkey-json ---- */
 
-/* Whether valkey-json may have written to these values differently: it misreads a name on the way
- * to them, or they lie inside each other although `may_nest` is false. */
+/* Whether valkey-json may have written to `values` differently than Eir would: it misreads a member
+ * name on the path to one of them, or one value contains another although `may_nest` is false. */
 static bool are_unclear(const struct json_request *request, const struct json_values *values,
                         bool may_nest)
 {

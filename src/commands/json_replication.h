@@ -18,8 +18,8 @@ void json_propagate_root(struct json_request *request, struct bytes text);
  * `key_index` on. */
 void json_propagate_documents(struct call *call, uint32_t key_index);
 
-/* For a write of valkey-json whose matches are selected: whether it may have had another result
- * there than it would have here. */
+/* Whether a write that valkey-json has run may have had another result there than it would have in
+ * Eir. The matches of the write's path must be selected already. */
 bool json_is_unclear(const struct json_request *request, enum json_purpose purpose);
 
 #endif

@@ -19,8 +19,8 @@ struct json_budget {
     size_t documents_size; /* of the command's distinct keys; 0: not computed yet */
     size_t growth;         /* bytes that a JSON.MSET adds, beyond the size of its values */
     size_t effects_size;   /* bytes of the writes that replicas got in place of the command */
-    /* The argument of a JSON.MSET from which replicas get whole documents instead of single writes,
-     * or 0. */
+    /* The index of the JSON.MSET argument from which on replicas get whole documents instead of
+     * single writes; 0: none. */
     uint32_t unsent_index;
     bool is_unlimited;
 };

@@ -350,8 +350,9 @@ static void clear(struct call *call)
     json_run(call, 3, clear_path);
 }
 
-/* JSON.SET and JSON.MERGE take more arguments in Redis. Their arity lets such requests through, to
- * be refused as writes of Redis rather than as malformed ones. */
+/* JSON.SET and JSON.MERGE take more arguments in Redis. Their arity here lets such requests
+ * through, so that they are refused as writes that only Redis supports, rather than as
+ * malformed. */
 /* clang-format off */
 const struct command json_set_commands[] = {
     { .name = "json.clear", .run = clear, .arity = -2, .flags = CMD_WRITE | CMD_FAST, JSON_WRITES,

@@ -37,7 +37,8 @@ struct deletion {
 
 /* ---- arguments ---- */
 
-/* Redis also takes the mode behind the ids and IDS twice, and replicates what it was sent. */
+/* A replayed command may have its mode option after the ids, or IDS twice: Redis accepts both
+ * forms, and replicates them unchanged. */
 static bool parse_options(struct call *call, uint32_t index, struct deletion *deletion)
 {
     bool has_mode = false;

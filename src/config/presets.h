@@ -7,8 +7,8 @@
 #define EIR_CONFIG_PRESETS_H
 
 #ifdef EIR_CONTAINER
-/* Other containers connect from non-loopback addresses, and the container is unreachable from
- * outside until a port is published. */
+/* Protected mode is off in a container: other containers connect from non-loopback addresses, and
+ * the container is unreachable from outside until a port is published. */
 #define PRESET_PROTECTED_MODE "no"
 #define PRESET_HTTP_PORT      "9121" /* the usual port of Redis exporters */
 #else

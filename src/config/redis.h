@@ -22,7 +22,8 @@ struct config_translation {
     struct buffer refusal; /* why the server must not start with the value; or empty */
 };
 
-/* Returns false if the words are not a value that only Redis has. There is nothing to free then. */
+/* Translates an option value that only Redis has. Returns false if `words` are not such a value;
+ * `translation` then holds nothing to free. */
 bool config_translation_init(struct config_translation *translation, const struct config_row *row,
                              const struct bytes *words, size_t count);
 void config_translation_fini(struct config_translation *translation);

@@ -4,7 +4,7 @@
 
 #include "config/internal.h"
 
-/* The rows' texts are plain, and some have characters that Markdown would take for its own. */
+/* Appends plain text from an option's row, escaping the characters that are special in Markdown. */
 static void text_append(const char *text, struct buffer *into)
 {
     for (; *text != 0; text++) {

@@ -253,8 +253,8 @@ static void run_slice(struct engine *engine)
         mark_suspended(engine, older);
 }
 
-/* Only a script that is declared read-only is useless without its client. In a transaction, later
- * commands may write. */
+/* Whether the running script is useless because its client has left. That holds only for a script
+ * that is declared read-only, and not inside a transaction, where later commands may write. */
 static bool is_abandoned(const struct engine *engine)
 {
     const struct script_coroutine *coroutine = &engine->runner.coroutine;

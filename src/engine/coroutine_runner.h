@@ -27,13 +27,15 @@ struct coroutine_runner {
     struct script_coroutine coroutine;
     struct fiber *fiber; /* owned; NULL until the first script */
     struct batch_item item;
-    struct buffer arguments;    /* a copy of the request's argv array, followed by its strings */
-    struct output_mark reply;   /* where the reply of a transaction begins */
-    uint64_t reply_from;        /* the offset of the reply in the session's total output */
-    bool must_wait;             /* the script's request has to wait, and has not run */
-    const char *cancelled;      /* the error reply of a cancelled request; NULL: not cancelled */
-    bool is_orphan;             /* the caller has disconnected: destroy its session at the end */
-    struct saved_request other; /* the script's state while it is suspended, otherwise the turn's */
+    struct buffer arguments;  /* a copy of the request's argv array, followed by its strings */
+    struct output_mark reply; /* where the reply of a transaction begins */
+    uint64_t reply_from;      /* the offset of the reply in the session's total output */
+    bool must_wait;           /* the script's request has to wait, and has not run */
+    const char *cancelled;    /* the error reply of a cancelled request; NULL: not cancelled */
+    bool is_orphan;           /* the caller has disconnected: destroy its session at the end */
+    /* The swapped-out request state: the script's while it is suspended, otherwise the event
+     * loop's. */
+    struct saved_request other;
     /* Push messages for the caller of a suspended script, kept until its reply is complete. */
     struct resp_writer pushes;
     time_ms slice_ms;     /* when the current slice began */

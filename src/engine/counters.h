@@ -5,7 +5,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* What RESTORE could not keep of Redis's payloads, since the node last logged it. */
+/* Counts of what RESTORE had to drop from Redis's DUMP payloads, since the node last logged these
+ * losses. */
 struct engine_losses {
     uint64_t key_metadata, idempotency_records, released_entries;
 };
@@ -14,7 +15,7 @@ struct engine_counters {
     uint64_t commands;
     uint64_t command_ns;        /* the total time of all commands */
     uint64_t internal_commands; /* commands that no client sent: streams, replicas, scripts */
-    uint64_t longest_ns;        /* of the slowest command since the node last read it */
+    uint64_t longest_ns;        /* duration of the slowest command since the node last read this */
     const char *longest_name;
     uint64_t error_replies;
     uint64_t bytes_in;
@@ -33,9 +34,9 @@ struct engine_counters {
     uint64_t channels;
     uint64_t patterns;
     uint64_t shard_channels;
-    uint64_t freed_aside;      /* keys and large values that were given to the background */
+    uint64_t freed_aside;      /* keys and large values given to background freeing */
     uint64_t flushed_sync;     /* keys of synchronous flushes, which do not count as freed lazily */
-    uint64_t expire_ns;        /* of the cycles that remove expired keys */
+    uint64_t expire_ns;        /* time spent in the cycles that remove expired keys */
     uint64_t expire_cut;       /* expiry cycles that ended with expired keys left */
     uint64_t own_keys;         /* keys with a TTL that clients wrote to this replica */
     uint64_t payloads_checked; /* DUMP payloads that RESTORE has validated */
@@ -47,8 +48,9 @@ struct engine_counters {
     /* The data came from a Redis server, so a replica of this node may be Redis too. The node sets
      * this flag, and never resets it. */
     bool may_feed_redis;
-    bool replays_redis;   /* the commands that are being replayed may be those of Redis */
-    bool replays_own_aof; /* Eir has applied the replayed commands before */
+    bool replays_redis; /* the commands that are being replayed may be those of Redis */
+    /* The AOF being replayed is Eir's own, so Eir has applied its commands before. */
+    bool replays_own_aof;
     struct engine_losses losses;
     uint64_t read_errors;
     uint64_t queries_over_limit; /* clients closed for the size of their query buffer */

@@ -40,8 +40,9 @@ static const char *const errors_of_data[] = {
     NULL,
 };
 
-/* Servers before Redis 7 pass on a whole script once it has written, whatever it does then. So its
- * commands may have had bad arguments there too. */
+/* Servers before Redis 7 replicate a whole script once it has written, even if it fails later. So
+ * the commands of a replayed script may have had these argument errors on the original server
+ * too. */
 static const char *const errors_of_arguments[] = {
     "ERR value is ", "ERR invalid expire time", "ERR min or max ", "ERR wrong number of arg", NULL,
 };
@@ -80,7 +81,8 @@ enum failure failure_classify(const struct command *command, uint32_t argc, stru
         return is_in_script ? FAILURE_HARMLESS : FAILURE_NOT_UNDERSTOOD;
     if (!(command->flags & (CMD_WRITE | CMD_RUNS)) && strcmp(command->name, "select") != 0)
         return FAILURE_HARMLESS;
-    /* A script may expect a command's error. If not, the script's own failure is classified. */
+    /* An error caused by the data is harmless inside a script, which may expect it. If the script
+     * fails because of the error, that failure is classified separately. */
     if (comes_from_data(command, error)) return is_in_script ? FAILURE_HARMLESS : FAILURE_OF_DATA;
     if (is_in_script && is_among(error, errors_of_arguments)) return FAILURE_HARMLESS;
     return is_among(error, errors_of_path) ? FAILURE_OF_PATH : FAILURE_NOT_UNDERSTOOD;

@@ -5,9 +5,9 @@
 #include "engine/command.h"
 
 enum failure {
-    FAILURE_HARMLESS,       /* the replayed command failed, but no write is lost */
-    FAILURE_OF_DATA,        /* given this node's data, the command's sender would have failed too */
-    FAILURE_OF_PATH,        /* the sender had other data, or reads a JSON path differently */
+    FAILURE_HARMLESS, /* the replayed command failed, but no write is lost */
+    FAILURE_OF_DATA,  /* given this node's data, the command's sender would have failed too */
+    FAILURE_OF_PATH,  /* the command's sender had other data, or reads a JSON path differently */
     FAILURE_NOT_UNDERSTOOD, /* the sender could apply the command to these data; Eir cannot */
 };
 

@@ -99,8 +99,9 @@ static const char *refused_by_state(const struct engine *engine, uint32_t flags,
     return permit->hides_cluster ? error_script_write_no_lease : error_cluster_down;
 }
 
-/* Standalone client mode. The script was admitted, but the permit may have changed between two
- * slices. Returns true if the call was refused and answered. */
+/* In standalone client mode, refuses a script's command if this node may not serve it now. The
+ * script was admitted, but the permit may have changed between two slices. Returns true if the call
+ * was refused and answered. */
 static bool refuse_unserved(struct engine *engine, struct call *call,
                             const struct inner_call *inner)
 {

@@ -17,7 +17,7 @@ enum inner_flag {
 struct inner_call {
     struct session *session; /* borrowed; the SESSION_SCRIPT that runs the script's commands */
     uint32_t flags;          /* enum inner_flag */
-    int32_t slot;            /* of the keys so far, including the declared ones; -1: none */
+    int32_t slot;            /* the slot of the keys declared or used so far; -1: none */
     uint32_t readers;        /* enum inner_reader: where the script's writes are propagated */
     bool has_written;        /* a write has run, so later writes must be allowed too */
     bool has_crossed;        /* the script has used keys of more than one slot */

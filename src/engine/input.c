@@ -106,7 +106,7 @@ static bool has_partial_request(const struct session *session)
 /* The minimum number of bytes appended to a partial request, if they fit, even if the parser asks
  * for fewer. If the missing length is unknown (an unterminated line), the buffer's size is doubled
  * instead: each parse restarts at the beginning of the line, and a line whose end has already
- * arrived must not be taken for too long. */
+ * arrived must not be rejected as too long. */
 #define PARTIAL_STEP 64
 
 /* Appends only the bytes that complete the partial request, so that the following ones need not be

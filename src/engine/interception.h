@@ -22,7 +22,7 @@ struct interception {
 
     /* Fields for a client of proxy-port (ORIGIN_PROXY_PORT). */
     uint32_t forwarded_count; /* requests whose replies are not in the output yet */
-    size_t reply_bytes;       /* received so far for the forwarded requests */
+    size_t reply_bytes;       /* reply bytes received so far for the forwarded requests */
     bool is_blocked;          /* the forwarded request is a blocking command */
     bool shows_loading;    /* INFO says "loading": the pinned database's primary is unavailable */
     struct bytes keyspace; /* INFO's keyspace lines for all shards; borrowed for one request */

@@ -270,8 +270,9 @@ static void encode_cell_if_wanted(void *context, const struct table_cell *cell)
     if (is_in_range && part_of(hash, visit->depth) & visit->parts) encode_cell(context, cell);
 }
 
-/* If the table has grown, a range is spread over all buckets whose numbers have its low bits. If
- * the table has shrunk, it shares one bucket with other ranges. */
+/* Visits the buckets that hold one range of key hashes. If the table has grown, the range is spread
+ * over all buckets whose numbers have its low bits. If the table has shrunk, the range shares one
+ * bucket with other ranges. */
 static void range_visit(const struct table *table, struct range_visit *visit)
 {
     visit->bucket = table_bucket_at(table, visit->range);

@@ -70,7 +70,7 @@ bool snapshot_iterator_read(struct snapshot_iterator *iterator, size_t bytes);
 void snapshot_iterator_drop(struct snapshot_iterator *iterator);
 
 struct snapshot_iterator_progress {
-    uint64_t keys;       /* in the snapshot */
+    uint64_t keys;       /* all keys in the snapshot */
     uint64_t keys_done;  /* keys that the snapshot has encoded so far */
     uint64_t keys_early; /* encoded early because of a write; included in keys_done */
 };
@@ -88,7 +88,7 @@ void snapshot_iterators_before_edit(struct keyspace *keyspace, const struct key 
  * caller that can wait calls snapshot_iterators_prepare_edit instead, once per loop iteration,
  * until it returns true. A call encodes at most `*pieces` pieces, and subtracts them from
  * `*pieces`. */
-#define ITERATOR_PIECES_PER_TURN 8 /* a few tenths of a millisecond */
+#define ITERATOR_PIECES_PER_TURN 8 /* encoding this many takes a few tenths of a millisecond */
 bool snapshot_iterators_prepare_edit(struct keyspace *keyspace, const struct key *key,
                                      size_t *pieces);
 

@@ -51,8 +51,8 @@ static time_ms discovery_began_ms(const struct node *node)
 static bool is_discovery_over(const struct node *node)
 {
     time_ms since_ms = MAX(discovery_began_ms(node), node->answer_awaited_ms);
-    /* Nodes that do not answer may still exist: a new pod may be cut off from a cluster that
-     * runs. */
+    /* Extend the discovery period while seeds do not answer. They may still exist: a new pod may be
+     * cut off from a running cluster. */
     if (node->cluster != NULL) since_ms = MAX(since_ms, seeds_unheard_ms(node->cluster));
     time_ms healthy_ms = node->healthy_ms;
     if (healthy_ms != 0) return node->clock.now_ms - healthy_ms >= LOST_MS;
@@ -155,8 +155,8 @@ static const char *why_not_in_group(const struct group_view *group)
     return group->is_member ? NULL : why_no_member;
 }
 
-/* A joining node may be waiting for nodes that are not running, so it stays unready for good only
- * if it hears a leader. */
+/* Returns why a joining node is not ready, or NULL. It may be waiting for nodes that are not
+ * running, so it stays unready beyond LOST_MS only if it hears a leader. */
 static const char *why_not_admitted(const struct node *node, const struct group_view *group)
 {
     bool is_early = node->clock.now_ms - discovery_began_ms(node) < LOST_MS;

@@ -88,7 +88,8 @@ void reconcile_slots(struct node *node)
         slot_set_add(view.owner < 0 ? &free : &foreign, slot);
         *(view.owner < 0 ? &free_count : &foreign_count) += 1;
     }
-    /* In standalone client mode any key counts for every slot, and no key is deleted by slot. */
+    /* In standalone client mode, keys are not kept by slot. So a node with any key counts as having
+     * keys in every slot, and no key is deleted by slot. */
     if (!keyspace_is_clustered(node->keyspace)) {
         if (free_count < SLOT_COUNT) return;
     } else if (bus_group_number(node) != 0) {

@@ -7,7 +7,8 @@
 /* The kernel refuses a set with less room than it has CPUs, and supports up to 8,192. */
 #define CPU_SETS (8192 / CPU_SETSIZE)
 
-/* A group may run for `quota` microseconds in every `period`. */
+/* Returns the CPU limit of a control group, which may run for `quota` microseconds in every
+ * `period`. */
 static uint64_t cpus_of(const char *directory, bool is_v2)
 {
     uint64_t quota = is_v2 ? cgroup_number(directory, "cpu.max", 0, 2)

@@ -7,7 +7,7 @@
 
 /* Returns in a child without a terminal, whose standard error the parent reads. The parent never
  * returns; daemon.c describes how it exits. */
-NODISCARD enum err daemon_begin(bool keeps_input); /* standard input is still to be read */
+NODISCARD enum err daemon_begin(bool keeps_input); /* `keeps_input`: leave stdin open */
 /* Called in the child: reports a successful startup, so that the parent exits. */
 void daemon_notify_ready(void);
 

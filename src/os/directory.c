@@ -52,7 +52,8 @@ static enum err remove_entry(int parent, const char *name, const dev_t *device, 
     enum err err = err_from_errno(errno);
     int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
     if (fd < 0) return err;
-    /* Only rmdir recognizes a bind mount from the same file system. */
+    /* Try rmdir before emptying the directory, to detect a mount point: only rmdir recognizes a
+     * bind mount from the same file system. */
     bool is_gone = unlinkat(parent, name, AT_REMOVEDIR) == 0;
     bool is_mounted = !is_gone && errno == EBUSY;
     is_mounted |= fstat(fd, &about) < 0 || (device != NULL && about.st_dev != *device);

@@ -195,7 +195,8 @@ static enum err dry_remove(struct disk *disk, const char *text)
     return name->state == NAME_ABSENT ? ERR_NOT_FOUND : set_state(disk, name, NAME_ABSENT);
 }
 
-/* The real disk replaces a lock or a temporary file that another user has left. */
+/* Simulates opening a lock file or a temporary file. As on the real disk, a file that another user
+ * has left behind is replaced. */
 static enum err open_or_replace(struct disk *disk, const char *text, enum disk_mode mode,
                                 struct file **file)
 {

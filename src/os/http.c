@@ -18,8 +18,9 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
-/* A browser sends the cookies of all programs on localhost, whatever their ports, each of up to
- * 4 KiB. All clients together can take 4 MiB. */
+/* The size limit of a request's head is large because a browser sends the cookies of all programs
+ * on localhost, whatever their ports, each of up to 4 KiB. The heads of all clients together can
+ * take 4 MiB. */
 #define HEAD_SIZE_MAX (64 * KIB)
 
 #define CLIENTS_MAX        64

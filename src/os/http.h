@@ -10,7 +10,7 @@
 
 struct http;
 
-/* Pages that another thread builds are told apart by a number below this. */
+/* The most kinds of page that another thread can build. Each kind has a number below this limit. */
 #define HTTP_SOURCES_MAX 2
 
 /* A request and all that it points to are borrowed for the callback. */

@@ -73,7 +73,8 @@ struct hosts {
     size_t count;
 };
 
-/* Forwarded and Via are standard (RFC 7239, RFC 9110). The others are the habits of proxies. */
+/* Whether proxies add the HTTP header field of this name. Forwarded and Via are standard (RFC 7239,
+ * RFC 9110); the other names are only conventions. */
 static bool is_added_by_proxies(struct bytes name)
 {
     static const char *const names[] = {

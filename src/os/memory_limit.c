@@ -5,7 +5,7 @@
 
 static uint64_t memory_of(const char *directory, bool is_v2)
 {
-    /* For no limit, version 1 writes a number near 2^63, which exceeds any machine's memory. */
+    /* Without a limit, cgroup v1 reports a number near 2^63, which exceeds any machine's memory. */
     if (!is_v2) return cgroup_number(directory, "memory.limit_in_bytes", 0, 1);
     uint64_t max = cgroup_number(directory, "memory.max", 0, 1);
     /* Above memory.high the process is not killed, but throttled almost to a halt. */

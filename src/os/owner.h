@@ -8,8 +8,9 @@
 
 #define OWNER_UNCHANGED ((unsigned)-1)
 
-/* Does not follow symbolic links. ERR_PERMISSION: the kernel or the filter forbids it. Under a
- * filter this forks, which a server with a large dataset must avoid while it serves clients. */
+/* Changes a file's owner and group, without following symbolic links. ERR_PERMISSION: the kernel or
+ * a system call filter forbids the change. Under a filter this function forks, which a server with
+ * a large dataset must avoid while it serves clients. */
 NODISCARD enum err owner_change(const char *name, unsigned user, unsigned group);
 /* Whether a new file of this name could be given to the group. It changes nothing. */
 NODISCARD enum err owner_check_group(const char *name, unsigned group);

@@ -149,7 +149,8 @@ const char *pipe_file_lasting_name(const char *name)
     if (is_copied)
         (void)snprintf(claimed->copy_name, sizeof(claimed->copy_name), "/proc/self/fd/%d", fd);
     const struct read_pipe *known = find(name);
-    /* A pipe that was consumed without a copy is empty, and opening it could block. */
+    /* Use /dev/null in place of a pipe that was read without keeping a copy: the pipe is empty, and
+     * opening it could block. */
     if (known != NULL) name = known->copy_name[0] != '\0' ? known->copy_name : "/dev/null";
     pthread_mutex_unlock(&mutex);
     return name;

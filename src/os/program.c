@@ -113,7 +113,8 @@ int program_signal_number(const char *name)
     return 0;
 }
 
-/* A node that kept a pipe or a lock of the caller's shell would block whoever waits for it. */
+/* Marks all descriptors above stderr close-on-exec. A node that inherited a pipe or a lock from the
+ * user's shell would block whoever waits for that pipe or lock. */
 static void close_others_on_exec(void)
 {
 #ifdef SYS_close_range

@@ -183,8 +183,8 @@ void tls_fault(const struct tls_link *link, bool is_short, char *text, size_t ca
         return;
     }
     openssl.ERR_error_string_n(link->fault, text, capacity);
-    /* "certificate verify failed" does not distinguish an expired certificate from an untrusted
-     * one. */
+    /* Append the result of the verification, because "certificate verify failed" does not
+     * distinguish an expired certificate from an untrusted one. */
     long verdict = openssl.SSL_get_verify_result(link->ssl);
     size_t size = strlen(text);
     if (verdict != X509_V_OK)

@@ -21,7 +21,7 @@ struct tls_identity {
 
 struct tls_options {
     struct tls_identity server; /* if empty, the setup can only connect */
-    struct tls_identity client; /* if empty, the server's is presented, if any */
+    struct tls_identity client; /* if empty, the `server` identity is presented, if that is set */
     const char *ca_file;
     const char *ca_directory;
     const char *dh_file;
@@ -72,7 +72,7 @@ bool tls_issue(const char *names, struct tls_issued *issued, struct buffer *why)
 
 /* ---- a link ---- */
 
-#define TLS_RECORD_MAX (16 * KIB) /* of plaintext */
+#define TLS_RECORD_MAX (16 * KIB) /* the most plaintext bytes in one TLS record */
 /* First bytes of TLS records. No RESP request or bus message begins with them. */
 #define TLS_ALERT     0x15
 #define TLS_HANDSHAKE 0x16
@@ -106,7 +106,7 @@ void tls_fault(const struct tls_link *link, bool is_short, char *text, size_t ca
 bool tls_has_peer_certificate(const struct tls_link *link);
 
 enum tls_name { TLS_COMMON_NAME, TLS_URI };
-/* Appends the names of that kind from the peer's verified certificate, each zero-terminated. */
+/* Appends the names of type `kind` from the peer's verified certificate, each zero-terminated. */
 void tls_peer_names(const struct tls_link *link, enum tls_name kind, struct buffer *into);
 
 #endif

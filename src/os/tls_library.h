@@ -59,7 +59,8 @@ struct tls_library {
  * if a setup or a link exists. */
 extern struct tls_library openssl;
 
-/* Thread-safe and idempotent. On failure, returns false and appends the reason to `why`. */
+/* Loads OpenSSL; thread-safe and idempotent. On failure, returns false and appends the reason to
+ * `why`. */
 bool tls_library_load(struct buffer *why);
 
 #endif

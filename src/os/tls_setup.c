@@ -14,7 +14,8 @@
 #include <stdio.h>
 #include <time.h>
 
-/* A bundle of all public CAs is a quarter of a megabyte. */
+/* The most bytes of a TLS file that go into its digest. Even a bundle of all public CAs is only a
+ * quarter of a megabyte. */
 #define DIGESTED_MAX (4 * MIB)
 
 static bool is_given(const char *text)
@@ -40,7 +41,8 @@ static bool refuse(struct buffer *why, const char *what, const char *file)
     return false;
 }
 
-/* Of a PEM file in UTF-16, OpenSSL says only that it has no start line. */
+/* Writes why a PEM file could not be loaded, and returns false. A file in UTF-16 gets its own
+ * message, because OpenSSL says only that it has no start line. */
 static bool refuse_file(struct buffer *why, const char *what, const char *file)
 {
     if (!is_utf16(file)) return refuse(why, what, file);
@@ -204,8 +206,8 @@ static bool take_protocols(SSL_CTX *context, const char *text, struct buffer *wh
         { "tlsv1.2", TLS1_2_VERSION, SSL_OP_NO_TLSv1_2 },
         { "tlsv1.3", TLS1_3_VERSION, SSL_OP_NO_TLSv1_3 },
     };
-    /* A new context has the MinProtocol of the machine's openssl.cnf, which only an explicit list
-     * overrides. */
+    /* A new TLS context has the MinProtocol of the machine's openssl.cnf. That minimum is
+     * overridden only if tls-protocols is set. */
     int least = is_given(text) ? 0 : (int)SSL_CTX_get_min_proto_version(context);
     if (!is_given(text)) text = "TLSv1.2 TLSv1.3";
     uint64_t off = SSL_OP_NO_SSL_MASK;
@@ -269,7 +271,8 @@ static bool make_accepting(struct tls_setup *setup, const struct tls_options *op
     if (!options->resumes) openssl.SSL_CTX_set_options(context, SSL_OP_NO_TICKET);
     SSL_CTX_set_session_cache_mode(context,
                                    options->resumes ? SSL_SESS_CACHE_SERVER : SSL_SESS_CACHE_OFF);
-    /* The usual second ticket is for browsers, and costs a copy of the client's certificate. */
+    /* Issue at most one session ticket. OpenSSL's usual second ticket is for browsers, and costs a
+     * copy of the client's certificate. */
     openssl.SSL_CTX_set_num_tickets(context, options->resumes ? 1 : 0);
     SSL_CTX_sess_set_cache_size(context, (long)options->session_count_max);
     openssl.SSL_CTX_set_timeout(context, (long)options->session_life_s);

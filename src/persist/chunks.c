@@ -88,7 +88,8 @@ void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct sh
                   (struct mark){ .part = (uint8_t)part, .is_reference = true });
     chunks->last->referred += bytes.size - sizeof(reference);
     chunks->size += bytes.size - sizeof(reference);
-    /* A block goes to the writer as a whole, so the long strings that it points to are limited. */
+    /* Limit the total size of the long strings that one block points to, because a block goes to
+     * the writer as a whole. */
     if (chunks->last->referred >= 16 * BLOCK_SIZE) block_close(chunks);
 }
 

@@ -31,10 +31,11 @@ struct entry_commands {
         struct hash_walk hash;
         struct stream_walk stream;
     } walk;
-    size_t group_index; /* the next one to write */
+    size_t group_index; /* the next consumer group to write */
     size_t consumer_index;
     struct id_place pending_place;
-    const struct stream_id *pending_id; /* the next one to claim */
+    /* The next pending stream entry to write as an XCLAIM; for a digest, the last entry visited. */
+    const struct stream_id *pending_id;
     size_t key_size;
     char key[];
 };

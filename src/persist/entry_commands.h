@@ -39,9 +39,9 @@ bool entry_commands_next(struct entry_commands *cursor, struct buffer *into);
 /* These write the start of a base (time, functions), and the SELECT before a database's keys. */
 void entry_commands_write_header(const struct snapshot_options *options, struct buffer *into);
 void entry_commands_write_select(uint32_t db, struct buffer *into);
-/* Says which databases are pinned from here on, in one word such as EIR-PINNED:1-15. It has the
- * form of a command, because Valkey and earlier releases skip a comment, and must refuse the file.
- */
+/* The AOF record that says which databases are pinned from here on, in one word such as
+ * EIR-PINNED:1-15. It has the form of a command, so that Valkey and earlier releases refuse the
+ * file; they would skip a comment. */
 #define PINNED_RECORD "EIR-PINNED:"
 void entry_commands_write_pinned(const struct database_set *pinned, struct buffer *into);
 

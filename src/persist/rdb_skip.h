@@ -7,7 +7,7 @@
 #define RDB_SKIP_DEPTH 3 /* a stream's groups, their consumers, and their pending ids */
 
 struct rdb_skip {
-    const char *layout; /* what is still to come */
+    const char *layout; /* describes the fields that remain to be skipped */
     uint64_t left;      /* remaining bytes of the string that is being skipped */
     uint64_t size;      /* of the strings so far, uncompressed */
     unsigned depth;

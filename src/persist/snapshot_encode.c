@@ -27,7 +27,7 @@ struct track {
 };
 
 struct database_size {
-    size_t keys; /* 0 once RESIZEDB has been written */
+    size_t keys; /* the key count for the RESIZEDB opcode; 0 once that has been written */
     size_t volatile_keys;
 };
 

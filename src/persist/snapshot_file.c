@@ -5,8 +5,8 @@
 
 /* Pages are synced periodically; otherwise the final sync would stall on all of them. */
 #define SYNC_PERIOD (4 * MIB)
-/* Write-back starts more often: 4 MiB at once occupies a core in the kernel for 0.5 ms, which
- * delays clients. */
+/* Write-back starts after this many bytes, more often than the file is synced: 4 MiB at once
+ * occupies a CPU core in the kernel for 0.5 ms, which delays clients. */
 #define OUT_PERIOD (256 * KIB)
 
 enum save_step { SAVE_OPEN, SAVE_WRITE, SAVE_RENAME };
@@ -16,7 +16,8 @@ static void print_temporary(char *name, size_t capacity, long process_id)
     (void)snprintf(name, capacity, "temp-%ld.rdb", process_id);
 }
 
-/* A leftover file is overwritten by the next save, or removed at the next start. */
+/* A failed removal is ignored: a leftover file is overwritten by the next save, or removed at the
+ * next start. */
 static void remove_temporary(struct disk *disk, const char *name)
 {
     enum err ignored = disk_remove(disk, name);

@@ -5,7 +5,9 @@
  * cannot skip cheaply, and leaves that to the reader. */
 #include "persist/internal.h"
 
-#define RECORDS_MAX 32 /* more misses than a processor keeps in flight */
+/* How many records are prefetched at most: more than the cache misses that a processor keeps in
+ * flight. */
+#define RECORDS_MAX 32
 
 /* Skips the opcodes that may precede a key, and its type. Returns NULL if no key follows. */
 static const struct rdb_codec *take_head(struct rdb_cursor *cursor)

@@ -38,7 +38,8 @@ struct snapshot_writer;
 /* Creates a snapshot writer, which borrows the sink. */
 struct snapshot_writer *snapshot_writer_create(struct sink *sink,
                                                const struct snapshot_options *options);
-/* Sets a function that snapshot_writer_run calls every few kilobytes, unless it is urgent. */
+/* Sets a function that snapshot_writer_run calls every few kilobytes, unless its `is_urgent` is
+ * true. */
 void snapshot_writer_set_yield(struct snapshot_writer *writer, void (*yield)(void));
 /* Lets the sink yield between the parts of a long write. */
 void snapshot_writer_yield(struct snapshot_writer *writer);

@@ -88,7 +88,8 @@ void spool_release(struct spool *spool, uint64_t at)
     file_close(spool->file);
     spool->file = NULL;
     size_t taken = at - spool->memory_start;
-    /* Drop the bytes already read only at half the buffer, so each byte moves once on average. */
+    /* Drop the bytes already read only when they fill half the buffer, so that each byte is moved
+     * once on average. */
     if (taken > 0 && taken >= spool->memory.size / 2) {
         buffer_consume(&spool->memory, taken);
         spool->memory_start = at;

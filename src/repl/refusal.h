@@ -4,8 +4,9 @@
 
 #include "base/bytes.h"
 
-/* Before a login, a primary takes no request of more than ten words, as our REPLCONF capa can be.
- * It then closes the connection, so no answer to PSYNC will give the reason. */
+/* Whether the line is the primary's error for a request that is too long before authentication. The
+ * limit is ten words, which our REPLCONF capa can exceed. The primary then closes the connection,
+ * so no answer to PSYNC will give the reason. */
 bool refusal_ends_handshake(struct bytes line);
 /* The answer to PSYNC if keys do not fit the replica's pinned databases; a number follows. */
 #define REFUSAL_FOR_PINNED "NOMASTERLINK cluster-pinned-databases differs in database"

@@ -12,7 +12,7 @@ struct request_run {
     uint32_t count;
     uint32_t argc[RUN_REQUESTS];
     size_t end[RUN_REQUESTS];    /* the offset at which each request ends */
-    struct bytes argv[RUN_ARGV]; /* of all requests; borrowed from the input */
+    struct bytes argv[RUN_ARGV]; /* the arguments of all requests; borrowed from the input */
     int db;                      /* the database in which the requests run */
 };
 

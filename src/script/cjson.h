@@ -10,8 +10,10 @@ enum cjson_invalid { CJSON_REFUSE, CJSON_ALLOW, CJSON_AS_NULL };
 /* Settings. Each table that cjson.new() returns has its own. */
 struct cjson_options {
     int sparse_convert; /* encode a sparse array as an object instead of failing */
-    int sparse_ratio;   /* a sparse array's highest index exceeds entries x this; 0: never */
-    int sparse_safe;    /* an array whose highest index is at most this is never sparse */
+    /* An array is sparse if its highest index exceeds its number of entries times this ratio; 0: no
+     * array is sparse. */
+    int sparse_ratio;
+    int sparse_safe; /* an array whose highest index is at most this is never sparse */
     int encode_depth, decode_depth;
     int precision;      /* significant digits */
     int keep_buffer;    /* has no effect: there is no buffer to keep */

@@ -5,7 +5,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 
-/* Tens of megabytes of ordinary code are compiled in this time. */
+/* The time limit for compiling a script. It is enough for tens of megabytes of ordinary code. */
 #define COMPILE_TIMEOUT_MS 2000
 
 /* --- compiling --------------------------------------------------------------------------- */

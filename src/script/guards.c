@@ -96,8 +96,9 @@ static int pairs(lua_State *lua)
     return 3;
 }
 
-/* The string metatable is shared, and a view's metatable would expose the real table. Scripts get
- * the same results as in Valkey. */
+/* Replaces Lua's getmetatable, to hide two kinds of metatable: that of strings, which all scripts
+ * share, and that of a view, which would expose the real table. Scripts get the same results as in
+ * Valkey. */
 static int get_metatable(lua_State *lua)
 {
     if (lua_type(lua, 1) == LUA_TSTRING) {
@@ -170,8 +171,8 @@ static int resume(lua_State *lua)
     struct scripts *scripts = interpreter_of(lua)->scripts;
     lua_State *coroutine = lua_tothread(lua, 1);
     if (coroutine != NULL) {
-        /* Each coroutine has its own instruction count, so many short ones would never reach the
-         * hook. */
+        /* Count each resume as steps of the script. Each coroutine has its own instruction count,
+         * so many short coroutines would never reach the hook that can interrupt the script. */
         script_steps(lua, (uint32_t)lua_gethookcount(lua));
         /* If the coroutine's stack cannot grow for the arguments, Lua raises the error in that
          * coroutine, which is not running, and the process exits. So the stack is grown here

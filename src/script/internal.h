@@ -99,7 +99,7 @@ struct scripts {
     /* May take over a FUNCTION command that changes libraries, by returning true. May be NULL. */
     bool (*take_change)(struct call *call, const struct library_command *command);
 
-    size_t memory_max;    /* for both interpreters and all source together */
+    size_t memory_max; /* the memory limit for both Lua interpreters and all source code together */
     unsigned limit_lifts; /* above 0: the memory limit is off, for code that must not fail */
     bool has_lacked_memory;
 
@@ -154,7 +154,8 @@ void server_table_push(lua_State *lua, enum server_use use);
 /* register.c: the Lua function server.register_function. */
 int register_function(lua_State *lua);
 
-/* long_brackets.c: pushes the source with its level-0 long brackets raised to a higher level. */
+/* long_brackets.c: pushes the Lua source with its long brackets [[...]] rewritten to a higher
+ * level, such as [=[...]=]. */
 void long_brackets_push_raised(lua_State *lua, struct bytes code);
 /* compile.c: pushes the compiled function, or pushes an error message and returns false. */
 bool script_compile(lua_State *lua, struct bytes code, const char *name);
@@ -181,7 +182,7 @@ void script_invoke(struct interpreter *interpreter, struct script_run *run);
 int run_in_lua(lua_State *lua);
 int run_on_error(lua_State *lua);
 
-/* values_in.c: pushes the next reply. */
+/* values_in.c: reads the next command reply, and pushes it on the Lua stack. */
 void push_reply(lua_State *lua, struct tape_reader *reader);
 /* Pushes { err = text }. `is_counted`: the error statistics already include it. */
 void push_error(lua_State *lua, struct bytes text, bool is_counted);

@@ -30,7 +30,8 @@ enum kept {
     KEPT_END,
 };
 
-/* Above this much memory, one pass over it takes milliseconds. */
+/* An interpreter with more memory than this counts as large: one pass over its memory takes
+ * milliseconds. */
 #define INTERPRETER_LARGE (8 * MIB)
 /* The hook interval in a large interpreter, where one instruction such as `a < b` can take
  * milliseconds without allocating. */

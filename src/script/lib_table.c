@@ -84,10 +84,12 @@ static int table_for_each(lua_State *lua)
 
 /* --- sort --- */
 
-/* This many elements are sorted in milliseconds, even in the worst case. */
+/* A sort of up to this many elements need not count its steps: it takes milliseconds, even in the
+ * worst case. */
 #define SORT_UNCOUNTED 500
 
-/* Comparing two strings takes time in proportion to their common prefix. */
+/* Returns the extra steps charged for comparing a value. They grow with a string's length, because
+ * comparing two strings takes time in proportion to their common prefix. */
 static size_t steps_of_value(lua_State *lua, int index)
 {
     return lua_type(lua, index) == LUA_TSTRING ? lua_objlen(lua, index) / 16 : 0;

@@ -18,7 +18,7 @@ enum item_kind {
     ITEM_CLASS,          /* %a */
     ITEM_SET,            /* [^a-z%d] */
     ITEM_OPEN,           /* ( */
-    ITEM_POSITION,       /* () */
+    ITEM_POSITION,       /* (), a position capture */
     ITEM_CLOSE,          /* ) */
     ITEM_BACK_REFERENCE, /* %1 */
     ITEM_BALANCE,        /* %b() */
@@ -33,7 +33,7 @@ enum item_repeat {
     REPEAT_MANY,
     REPEAT_SOME,
     REPEAT_FEW
-}; /* ? * + - */
+}; /* in order: no suffix, then the pattern suffixes ? * + - */
 
 struct pattern_item {
     uint8_t kind;
@@ -51,7 +51,7 @@ struct set {
 
 struct capture {
     const char *start;
-    ptrdiff_t size; /* or CAPTURE_OPEN, CAPTURE_POSITION */
+    ptrdiff_t size; /* the length of the captured text, or CAPTURE_OPEN or CAPTURE_POSITION */
 };
 
 #define CAPTURE_OPEN     (-1)
@@ -60,7 +60,7 @@ struct capture {
 /* A choice point: an alternative not yet tried, or a capture to undo on backtracking. */
 struct choice {
     const struct pattern_item *item;
-    const char *at; /* where the item ends on the current path */
+    const char *at; /* where in the subject string the item's current match ends */
     union {
         const char *lowest;      /* the earliest end to which a repetition may backtrack */
         struct capture *capture; /* for a `)`: the capture to reopen on backtracking */
@@ -91,8 +91,8 @@ struct pattern_match {
 
 /* How many bytes pattern_read needs for this text. The text ends at the first zero byte. */
 size_t pattern_size(const char *text);
-/* Compiles the pattern into `memory`, which must not move. Never fails: an error becomes an
- * item. */
+/* Compiles the pattern into `memory`, which must not move. Never fails: a syntax error becomes an
+ * ITEM_ERROR in the compiled pattern. */
 struct pattern *pattern_read(const char *text, void *memory);
 
 /* Whether the byte belongs to an ITEM_CLASS, or to a set. */

@@ -5,7 +5,8 @@
 #include "base/memory.h"
 
 #define MEMORY_MAX_DEFAULT GIB
-#define MEMORY_MAX_LEAST   MIB /* the two empty interpreters take a tenth of it */
+/* The lowest memory limit for scripts; the two empty interpreters take a tenth of that. */
+#define MEMORY_MAX_LEAST MIB
 
 static void add_rows(struct engine *engine, const struct command *rows)
 {

@@ -78,7 +78,7 @@ bool scripts_replace_libraries(struct scripts *scripts, const struct bytes *code
 bool scripts_delete_library(struct scripts *scripts, struct bytes name); /* false: there is none */
 
 struct scripts_view {
-    size_t eval_memory; /* of the interpreter for EVAL */
+    size_t eval_memory; /* memory of the Lua interpreter that runs EVAL */
     size_t functions_memory;
     size_t texts_memory; /* of the cached sources */
     size_t libraries_memory;

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LOGGED_MAX 4096 /* more than a line of the log holds */
+#define LOGGED_MAX 4096 /* bounds a script's log message; more than a log line holds */
 
 static struct scripts *scripts_of(lua_State *lua)
 {

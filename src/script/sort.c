@@ -124,7 +124,8 @@ bool sort_plain_array(lua_State *lua)
     int type = common_type(lua, (int)count, &steps);
     if (type == LUA_TNONE) return false;
 
-    /* The stock sort needs no memory, so a script must not fail for the lack of it here. */
+    /* Allocate in a protected call, and fall back to the stock sort on failure. The stock sort
+     * needs no memory, so a script must not fail here for lack of memory. */
     lua_pushcfunction(lua, allocate_items);
     lua_pushvalue(lua, 1);
     bool is_possible = lua_pcall(lua, 1, 1, 0) == 0;

@@ -16,7 +16,7 @@ struct text {
     lua_State *lua;
     char *data; /* points to the inline array `first`, or to a userdata on the Lua stack */
     size_t size, capacity;
-    char first[TEXT_FIRST]; /* most results are short */
+    char first[TEXT_FIRST]; /* inline storage, which suffices for most results */
     int slot;
 };
 

@@ -263,7 +263,8 @@ void reply_value(lua_State *lua, struct script_run *run)
     write_top(&writing);
     while (writing.depth > 0) {
         write_next(&writing);
-        /* A small table that contains itself twice would produce a practically endless reply. */
+        /* Limit the reply's size: a small table that contains itself twice would produce a
+         * practically endless reply. */
         if (output->size > size_max) luaL_error(lua, "reply is too large" MEMORY_HINT);
         steps_add(&steps, 8);
     }

@@ -31,10 +31,13 @@ struct budget_needs {
 
 struct budget {
     size_t limit;
-    size_t ceilings[BUDGET_USE_COUNT]; /* a descriptor of that use is below this number */
+    /* For each use: its file descriptors must be below this number. */
+    size_t ceilings[BUDGET_USE_COUNT];
     /* At most this many refused clients may await a TLS handshake to get their error. */
     size_t refused_max;
-    size_t callers_max; /* a bus connection of no known peer is closed once so many newer exist */
+    /* A bus connection from an unknown peer is closed once this many newer such connections
+     * exist. */
+    size_t callers_max;
 };
 
 /* Returns the limit of open files to ask the system for. */

@@ -37,9 +37,9 @@ void connection_end(struct server *server, connection_number number)
     connection_forget(server, connection);
 }
 
-/* Every connection between two nodes was dialled by one of them. So if both name each other's ports
- * in debug-unreachable-ports, nothing passes between them, and neither must tell a peer from a
- * client. */
+/* Closes the outgoing connections to the ports in debug-unreachable-ports. Every connection between
+ * two nodes was dialled by one of them. So if both list each other's ports, nothing passes between
+ * them, and neither has to distinguish a peer from a client. */
 void connections_end_unreachable(struct server *server)
 {
     const struct config *config = node_config(server->node);

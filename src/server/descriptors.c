@@ -15,7 +15,8 @@
 #include "os/process.h"
 #include "os/socket.h"
 
-/* The budget follows the number of peers, and a limit that is changed from outside. */
+/* The budget of file descriptors is recomputed this often, because the number of peers changes, and
+ * the limit of open files may be changed from outside the process. */
 #define REVIEW_PERIOD_MS 250
 
 /* ---- the budget ---- */
@@ -122,8 +123,8 @@ static bool close_one_of(struct server *server, struct number_list *list, size_t
     return false;
 }
 
-/* A caller on the bus port may be a peer that has not spoken yet, so it never gives way to a
- * client. */
+/* An unidentified connection to the bus port is never closed to make room for a client, because it
+ * may be from a peer that has sent nothing yet. */
 static bool close_surplus(struct server *server, enum budget_use use)
 {
     struct descriptors *descriptors = &server->descriptors;
@@ -135,8 +136,8 @@ static bool close_surplus(struct server *server, enum budget_use use)
 
 /* ---- new connections ---- */
 
-/* If no descriptor is free, one connection is lost either way: an old one that maxclients does not
- * limit, or the new one. */
+/* If no descriptor is free for a new connection, tries to close an old connection that maxclients
+ * does not limit. One connection is lost either way: the old one or the new one. */
 bool descriptors_make_room(struct server *server, enum budget_use use)
 {
     const struct budget *budget = &server->descriptors.budget;
@@ -146,8 +147,9 @@ bool descriptors_make_room(struct server *server, enum budget_use use)
     return close_surplus(server, use);
 }
 
-/* Under a tight limit of open files, descriptors run out before maxclients is reached, and so
- * before maxclients-reserved applies. */
+/* Whether the connection comes from priority-subnets. This is checked here too, because under a
+ * tight limit of open files, descriptors run out before maxclients is reached, and so before
+ * maxclients-reserved applies. */
 static bool has_priority(const struct server *server, int fd)
 {
     const char *subnets = node_config(server->node)->priority_subnets;

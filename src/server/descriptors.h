@@ -13,7 +13,7 @@ struct server;
 struct descriptors {
     struct budget budget;
     size_t asked;               /* the highest limit that was asked of the system */
-    time_ms review_ms;          /* when the budget is next due */
+    time_ms review_ms;          /* when the limit of open files is next divided anew */
     struct number_list refused; /* clients that get an error after their handshake; oldest first */
     struct number_list callers; /* the latest connections to the bus port; oldest first */
 };
@@ -22,7 +22,7 @@ struct descriptors {
  * logs that and returns false. */
 bool descriptors_init(struct server *server, struct config *config);
 void descriptors_fini(struct server *server);
-/* Divides the limit of open files anew. */
+/* Recomputes how the limit of open files is divided among clients, links and files. */
 void descriptors_review(struct server *server);
 void descriptors_after_turn(struct server *server);
 /* Takes an accepted socket whose descriptor is in the range reserved for other uses. True: it may

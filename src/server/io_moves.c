@@ -11,8 +11,9 @@
 #include "base/memory.h"
 #include "os/clock.h"
 
-/* A connection that is leaving the main thread is not read. Its send may never end if the client,
- * in turn, waits until it has written, so the move is given up after so long. */
+/* Moving a connection to an I/O thread is given up after this long. The connection is not read
+ * during the move, so its pending send may never end if the client reads only after it has finished
+ * writing. */
 #define LEAVE_MS 20
 
 struct leaving {
@@ -59,7 +60,8 @@ static bool try_to_leave(struct server *server, struct connection *connection, u
 {
     struct io_peer *peer = &server->io->peers[to];
     if (!loop_settle(server->loop, connection->handle) || connection->is_sending) return false;
-    /* A postponed order may have yet to close the connection that last had this table entry. */
+    /* Do not move the connection while orders for the I/O thread are postponed. One of them may
+     * still have to close the previous connection in the same table entry. */
     if (peer->overflow.size > 0) return false;
     struct io_socket socket = { .allows_half_close = connection_is_of_client(connection),
                                 .is_held = connection->is_held };

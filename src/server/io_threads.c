@@ -18,7 +18,8 @@
  * meanwhile, so no other node would replace this one. */
 #define STALLED_MS_MAX 30000
 
-/* The descriptors that clients and the node's own files may need are not for threads. */
+/* Returns how many threads the limit of open files allows, after setting aside the descriptors that
+ * clients and the node's own files may need. */
 static size_t count_by_files(const struct config *config)
 {
     size_t taken = (size_t)config->maxclients + NODE_FILES_RESERVED;

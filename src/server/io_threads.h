@@ -29,9 +29,10 @@ struct io_peer {
 
 struct io_threads {
     struct io_peer peers[NODE_IO_THREADS_MAX];
-    unsigned started_count; /* the main thread included; they start in the order of their indexes */
-    unsigned limit;         /* the most threads to use, the main thread included */
-    int64_t asked_count;    /* the value of io-threads from which `limit` was computed */
+    /* Threads started, the main thread included; they start in the order of their indexes. */
+    unsigned started_count;
+    unsigned limit;      /* the most threads to use, the main thread included */
+    int64_t asked_count; /* the value of io-threads from which `limit` was computed */
     bool is_always_active;
     uint32_t iteration;
 
@@ -56,7 +57,7 @@ void io_threads_destroy(struct server *server);
 int io_threads_before_wait(struct server *server, int wait_ms);
 /* Takes the I/O threads' reports. Call it after the events of the main loop. */
 void io_threads_before_turn(struct server *server);
-/* Publishes the orders for the I/O threads. Call it after the effects of the turn. */
+/* Makes the queued messages visible to the I/O threads. Call it after the effects of the turn. */
 void io_threads_after_turn(struct server *server);
 
 /* ---- io_moves.c ---- */
@@ -66,7 +67,7 @@ void io_moves_before_turn(struct server *server);
 /* Handles IO_RETURNED. `connection` is NULL if it was closed meanwhile. */
 void io_moves_on_return(struct server *server, struct connection *connection,
                         const struct io_socket *socket);
-/* Connections on threads that are no longer used come back. */
+/* Moves connections back to the main thread from I/O threads that are no longer used. */
 void io_moves_recall_unused(struct server *server);
 
 /* ---- io_orders.c ---- */

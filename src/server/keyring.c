@@ -12,7 +12,7 @@
 
 #include <stdio.h>
 
-#define RELOAD_PERIOD_MS 5000 /* without tls-auto-reload-interval */
+#define RELOAD_PERIOD_MS 5000 /* the TLS reload period if tls-auto-reload-interval is 0 */
 #define WARN_PERIOD_MS   (3600 * INT64_C(1000))
 
 static const char *const use_names[CERTIFICATE_USE_COUNT] = { "Server", "Client", "CA" };
@@ -178,7 +178,8 @@ bool keyring_configure(struct keyring *keyring, const struct config *config,
         return true;
     }
     struct keyring_reload *reload = reload_create(keyring, config, clock);
-    /* A certificate from another CA may be intended, unless the cluster bus would reject it. */
+    /* Accept a certificate that the configured CA has not issued, since the operator may intend
+     * that, unless the cluster bus would reject it. */
     reload->must_fit[TLS_FIT_CA] &= config->cluster_enabled && config->tls_cluster;
     /* Ciphers may be set before the matching certificate, so only new files get a trial
      * handshake. */

@@ -5,8 +5,8 @@
 #include "server/internal.h"
 
 #define LINGER_MS 10000
-/* The node no longer counts lingering sockets. Fewer stay if descriptors are short
- * (descriptors.c). */
+/* The limit on sockets that linger until their peer closes. It is needed because the node no longer
+ * counts them as connections. Fewer stay if descriptors are short (descriptors.c). */
 #define LINGERING_MAX 1024
 
 /* server->lingering holds the lingering sockets, the oldest first. */

@@ -21,7 +21,8 @@
 #include <stdio.h>
 
 #define FACTS_PERIOD_MS 100
-/* The loop runs at least once a second, so after this long it is blocked. */
+/* The event loop runs at least once a second, so it counts as blocked after this long without a
+ * turn. */
 #define BLOCKED_MS 5000
 /* /status.json is cached for this long, so the loop's cost does not grow with the number of
  * viewers. The page polls once a second, and always gets a new one. */

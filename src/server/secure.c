@@ -145,8 +145,8 @@ void secure_begin(struct server *server, struct connection *connection,
  * Otherwise slow nodes would abandon every handshake, and the retries would slow them further. */
 bool secure_delays_connected(const struct connection *connection)
 {
-    /* Bus links and the proxy's hops count as connected before the TLS handshake, because the TCP
-     * connection tells them a busy process from a lost host. */
+    /* Bus links and the proxy's hops count as connected before the TLS handshake, because an
+     * established TCP connection is what distinguishes a busy process from a lost host. */
     bool is_told_at_once = connection->kind == CONNECTION_BUS || connection->kind == CONNECTION_HOP;
     return connection->secure != NULL && connection->is_ours && !is_told_at_once;
 }
@@ -222,7 +222,8 @@ static void fail(struct server *server, const struct connection *connection, con
         encryption->failures_since_ms = server->clock.now_ms;
         encryption->failure_count = 0;
     }
-    /* Connections between nodes are retried many times a second, so fewer of them are logged. */
+    /* Log fewer TLS failures for connections between nodes, which are retried many times a
+     * second. */
     if (encryption->failure_count >=
         (connection_is_of_client(connection) ? FAILURES_PER_SECOND : 1))
         return;
@@ -287,7 +288,8 @@ connection_number secure_handshake_done(struct server *server, struct node_job *
     return connection->number;
 }
 
-/* A client may send the end of its handshake, a command and a close together. A peer that rejects a
+/* A closed connection is kept while the TLS worker has its last bytes, because they matter. A
+ * client may send the end of its handshake, a command and a close together. A peer that rejects a
  * handshake sends the reason just before it closes. */
 bool secure_lingers(struct connection *connection)
 {

@@ -19,7 +19,7 @@ struct stream_references {
 void stream_references_init(struct stream_references *references, const struct stream *stream);
 void stream_references_fini(struct stream_references *references);
 
-/* Whether the id is pending in some group, or some group has not read so far. */
+/* Whether the id is pending in some consumer group, or some group has not yet read up to it. */
 bool stream_references_exist(struct stream_references *references, struct stream_id id);
 /* Acknowledges the id in one group, and tells its index; false when it is pending in none. */
 bool stream_references_remove_one(struct stream_references *references, struct stream_id id,

@@ -119,7 +119,8 @@ static void take_peer(struct status *status, const struct node *node,
     taken->stats_age_ms = found.age_ms;
 }
 
-/* A crash is known long before the node is marked FAIL. */
+/* Shows crashed nodes as down, since a crash is known long before the node is marked FAIL. Also
+ * records since when each unreachable node has been missing. */
 static void take_contacts(struct status *status, const struct node *node)
 {
     struct health_facts facts;

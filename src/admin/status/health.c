@@ -6,7 +6,7 @@
 
 #include "base/ensure.h"
 
-#define ACK_AGE_MAX_MS 5000 /* five acknowledgements are missing */
+#define ACK_AGE_MAX_MS 5000 /* a replica this silent has missed five acknowledgements */
 #define FULL_PERCENT   90
 
 void status_print_address(const struct status *status, const struct status_node *node,
@@ -229,7 +229,8 @@ static const struct finding {
     { LEVEL_CHANGING, "", NULL, is_loading, "is loading its data", "are loading their data" },
     { LEVEL_CHANGING, "", .say = say_moves },
     { LEVEL_CHANGING, "", NULL, syncs, "is in a full sync", "are in a full sync" },
-    /* A missed shape ranks below a full sync, because the sync may be restoring the shape. */
+    /* A full sync is reported in preference to a cluster that lacks its wanted shape, because the
+     * sync may be restoring that shape. */
     { LEVEL_WARNING, "Add what is missing, or change the shape with eir-cli --cluster scale",
       .say = say_shape_missed },
     { LEVEL_CHANGING, "", .say = say_shape_changing },

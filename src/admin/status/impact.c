@@ -51,7 +51,8 @@ static void say_of_server(const struct status_node *node, struct buffer *into)
         say(impact, SLOT_COUNT, into);
 }
 
-/* The affected share of the slots dates from when the last of its primaries became affected. */
+/* Returns since when the present share of the slots has had this impact: the time at which the last
+ * of their primaries became affected. 0: unknown. */
 static time_ms find_since_wall_ms(const struct status *status, enum impact impact)
 {
     time_ms since_ms = 0;

@@ -23,7 +23,7 @@ enum node_condition {
     CONDITION_DOWN,        /* FAIL, or its host refuses connections */
 };
 
-/* The place of a terminated text in `texts` of the status. 0 is the empty text. */
+/* The offset of a zero-terminated string in the status's `texts` buffer. 0 is the empty string. */
 typedef uint32_t status_text;
 
 struct status_node {
@@ -52,7 +52,7 @@ struct status_verdict {
     enum health_state state;
     bool is_ok;
     unsigned slots_refused;
-    bool is_forming; /* there is no cluster yet, and no operator is needed for one */
+    bool is_forming; /* there is no cluster yet, but it can form without an operator */
     status_text summary, remedy;
     time_ms since_wall_ms, until_wall_ms; /* when the problem began and will end; 0: unknown */
 };

@@ -10,8 +10,8 @@
 
 struct node;
 
-/* Returns false for a moment if the other nodes must first be asked for their statistics. Call it
- * again in each turn. */
+/* Whether the node's status can be captured now. False for a moment if the other nodes must first
+ * be asked for their statistics; call it again in each turn. */
 bool status_is_ready(struct node *node);
 /* Copies the node's status. It also asks the other nodes for their statistics, which a later call
  * shows. */

@@ -177,7 +177,7 @@ enum auth_result auth_receive(struct auth *auth, struct authenticator *authentic
         auth->phase = AUTH_IDLE;
         result = AUTH_REFUSED;
         break;
-    default: break; /* a step of a later release */
+    default: break; /* ignore an authentication step that a later release has added */
     }
     if (auth->wants_another) auth_begin(auth, authenticator, out);
     return result;

@@ -11,7 +11,7 @@
 
 #define HEADER_SIZE   16
 #define HEADER_TAIL   0x00010000c5740000 /* the bus header's bytes after the length */
-#define CANNOT_SAVE   0x80u              /* a bit of the kind's byte */
+#define CANNOT_SAVE   0x80u              /* a flag in the byte that holds the problem's kind */
 #define DURATION_SIZE 6
 #define UNBOUNDED_MS  (((time_ms)1 << 8 * DURATION_SIZE) - 1)
 

@@ -15,7 +15,8 @@ struct loss_record {
     time_ms wall_ms; /* when the shard served again, by its primary's clock */
 
     struct slot_set slots;
-    /* Writes that only these nodes have may be lost. Without any, data are known to be lost. */
+    /* The nodes without which the shard resumed: writes that only they have may be lost. An empty
+     * list means that data are known to be lost. */
     struct node_id given_up[LOSS_NODES_MAX];
     uint32_t given_up_count;
     /* The replication id and offset of the data with which the shard resumed. There is no id if
@@ -25,7 +26,8 @@ struct loss_record {
 
     /* Only `is_acknowledged` and the bits of `returned` ever change, and only from 0 to 1. */
     bool is_acknowledged;
-    uint16_t returned; /* a bit for each of `given_up` that has nothing left to save */
+    /* A bit for each node in `given_up` that has come back, and has no data left to set aside. */
+    uint16_t returned;
 };
 
 struct loss_records {

@@ -38,7 +38,7 @@ enum move_phase {
 struct replica_stats {
     struct node_id id;
     uint64_t lag_bytes;  /* what the replica has not acknowledged */
-    uint32_t ack_age_ms; /* a replica acknowledges once a second */
+    uint32_t ack_age_ms; /* time since the replica's last ACK; it sends one each second */
 };
 
 /* Slots that leave the node. */
@@ -79,7 +79,7 @@ struct node_stats {
     bool evicts; /* the node evicts keys, so full memory is normal */
     bool is_loading;
     enum stream_phase stream;
-    uint64_t synced_key_count;    /* STREAM_SYNCING: received so far */
+    uint64_t synced_key_count;    /* in STREAM_SYNCING: the keys received so far */
     char problem[STATS_TEXT_MAX]; /* why the node refuses keys or writes; empty: it does not */
     uint8_t replica_count, move_count;
     struct replica_stats replicas[STATS_REPLICAS_MAX];

@@ -12,8 +12,10 @@
  * vote, and a candidate that asks for pre-votes again still counts the votes that arrive. */
 #include "cluster/consensus/internal.h"
 
-#define STAGGER_MS   20  /* between the voters' first attempts, so that votes are rarely split */
-#define RETRY_MIN_MS 100 /* doubles with each attempt, in case answers take longer than that */
+#define STAGGER_MS 20 /* between the voters' first attempts, so that votes are rarely split */
+/* The first delay before an election is retried. It doubles with each attempt, in case answers take
+ * longer than that. */
+#define RETRY_MIN_MS 100
 
 static bool trusts_leader(const struct consensus *consensus)
 {
@@ -28,8 +30,8 @@ static bool is_up_to_date(const struct consensus *consensus, struct stamp theirs
     return stamp_compare(theirs, mine) >= 0;
 }
 
-/* A node that has just been elected elsewhere, or is about to be, needs time to make itself known.
- */
+/* Delays this node's next election by a random time. Another node that has just been elected, or is
+ * about to be, needs time to make itself known. */
 static void postpone_election(struct consensus *consensus)
 {
     if (consensus->store.accepted == NULL) return;
@@ -76,7 +78,8 @@ void candidate_on_prevote(struct consensus *consensus, const struct consensus_me
     /* A leader that asks for votes has restarted or resigned. */
     if (voter_identity_equal(&message->sender, &consensus->leader))
         consensus->leader = (struct voter_identity){ 0 };
-    /* The leader that a follower trusts may belong to a term that is over. */
+    /* A follower's trust in its leader is no reason to refuse a pre-vote from a later term, because
+     * that leader's term is over. */
     bool is_outdated = message->term > consensus->store.term && consensus->role != ROLE_LEADER;
     bool is_wanted = message->is_handover || is_outdated || !trusts_leader(consensus);
     if (is_wanted && !is_saving_vote(consensus) && is_up_to_date(consensus, message->accepted)) {

@@ -51,8 +51,8 @@ enum consensus_effect_type {
     CONSENSUS_SAVE,
     CONSENSUS_SEND,      /* `message` to `receiver`; it may be lost, repeated or reordered */
     CONSENSUS_COMMITTED, /* `value` takes effect. Versions only rise, and some may be skipped */
-    /* The leader remembers an acknowledgement that this store lacks: it was restored from a copy.
-     * The core has stopped; the caller goes on with an empty store under a new id. */
+    /* This node's store was restored from an old copy: it lacks an acknowledgement that the leader
+     * remembers. The core has stopped; the caller goes on with an empty store under a new id. */
     CONSENSUS_STORE_IS_STALE,
     /* `value` and this node's committed value differ, but have one version: an assumption of the
      * protocol was broken. The core has stopped, and the node must not write any more. */
@@ -88,7 +88,7 @@ time_ms consensus_deadline(const struct consensus *consensus);
 struct consensus_view {
     const struct consensus_store *store; /* borrowed until the next step */
     const struct voter_identity *leader; /* borrowed until the next step; NULL: none is known */
-    struct stamp saved;                  /* of the accepted value that a restart would find */
+    struct stamp saved; /* the stamp of the accepted value that a restart would find */
     bool is_leader;
     bool may_propose;  /* this node leads, and its last proposal is committed */
     bool must_propose; /* this node has just been elected: nothing commits until it proposes */

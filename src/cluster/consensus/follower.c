@@ -37,7 +37,8 @@ void follower_on_proposal(struct consensus *consensus, const struct consensus_me
                          consensus_message_of(consensus, CONSENSUS_STATUS));
 }
 
-/* Committed values form one chain, in which the version rises with the stamp. */
+/* Whether two values cannot both have been committed. Committed values form one chain, in which the
+ * version rises with the stamp. */
 static bool contradicts(const struct consensus_value *mine, const struct consensus_value *other)
 {
     if (mine == NULL) return false;

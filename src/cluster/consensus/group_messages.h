@@ -112,7 +112,7 @@ struct group_message {
     struct group_status status;
     bool wants_reply;
     char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: it has none */
-    uint64_t cluster_name_hash;     /* only with a name */
+    uint64_t cluster_name_hash;     /* sent only if `name` is not empty */
     struct bytes body;              /* borrowed from the payload */
     struct metadata_request request;
     struct node_id node;

@@ -71,8 +71,9 @@ bool in_sync_set_can_spare(const struct metadata *metadata, const struct node_id
            in_sync_set_count(metadata, shard) > metadata_sync_copies(metadata);
 }
 
-/* A source shard without an in-sync set has acknowledged no synchronous write. The slots of a
- * vacant shard are taken by an operator, without their keys. */
+/* Slots may move only to a shard with enough in-sync copies. Two kinds of source shard are exempt:
+ * a shard without an in-sync set has acknowledged no synchronous write, and the slots of a vacant
+ * shard are taken by an operator, without their keys. */
 bool in_sync_set_allows_move(const struct metadata *metadata, const struct metadata_shard *source,
                              const struct metadata_shard *target)
 {

@@ -32,7 +32,7 @@ struct voter_progress {
     struct stamp committed;
 };
 
-/* A message that shows state which is not durable yet. */
+/* A consensus message that is held back, because it reveals state that is not saved yet. */
 struct unsent_message {
     struct node_id receiver;
     struct consensus_message message;
@@ -49,13 +49,13 @@ struct saving {
     uint64_t vote_change;      /* the last change that was a vote */
     struct stamp saving_stamp; /* of the accepted value in the save that is under way */
     struct stamp saved_stamp;
-    bool is_needed; /* the store has changes that its file lacks, if only a new commit */
+    bool is_needed; /* the store has unsaved changes; a new commit alone counts as a change */
     /* When the running save began, or the first of a series of failed saves. TIME_NEVER: no save
      * runs or has to be repeated. */
     time_ms began_ms;
     bool is_running;
     time_ms retry_ms; /* no save begins before this */
-    time_ms takes_ms; /* the longest of the recent saves; older ones count less */
+    time_ms takes_ms; /* the duration of the longest recent save; older saves count less */
     struct unsent_message unsent[UNSENT_MAX];
     unsigned unsent_count;
 };
@@ -101,7 +101,7 @@ static inline const struct voter_config *accepted_config(const struct consensus 
     return &consensus->store.accepted->config;
 }
 
-/* The index among the voters of the accepted value, or -1. */
+/* Returns the index of `voter` among the voters of this node's accepted value, or -1. */
 int consensus_voter_index(const struct consensus *consensus, const struct voter_identity *voter);
 bool consensus_is_me(const struct consensus *consensus, const struct voter_identity *voter);
 bool consensus_suspects(const struct consensus *consensus, const struct voter_identity *voter);
@@ -142,7 +142,7 @@ void follower_on_relay(struct consensus *consensus, const struct consensus_messa
 
 void leader_begin(struct consensus *consensus);
 void leader_found(struct consensus *consensus, struct consensus_value *value);
-bool leader_has_proposed(const struct consensus *consensus); /* in its term */
+bool leader_has_proposed(const struct consensus *consensus); /* in the leader's current term */
 enum proposal_verdict leader_judge(const struct consensus *consensus,
                                    const struct voter_config *config);
 void leader_propose(struct consensus *consensus, struct bytes data,

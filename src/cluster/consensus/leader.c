@@ -197,7 +197,7 @@ void leader_on_status(struct consensus *consensus, const struct consensus_messag
     ensure(message->term == consensus->store.term);
     int index = consensus_voter_index(consensus, &message->sender);
     if (index < 0) return;
-    /* Answers may arrive out of order. */
+    /* Keep the voter's highest stamps, because its answers may arrive out of order. */
     struct voter_progress *progress = &consensus->progress[index];
     if (stamp_compare(message->accepted, progress->accepted) > 0)
         progress->accepted = message->accepted;

@@ -20,9 +20,9 @@ enum consensus_message_type {
 struct consensus_message {
     enum consensus_message_type type;
     struct voter_identity sender;
-    uint64_t term;          /* the sender's; 0 in a CONSENSUS_RELAY, whose stamps are zero too */
-    struct stamp accepted;  /* the sender's */
-    struct stamp committed; /* the sender's */
+    uint64_t term;          /* the sender's term; 0 in a CONSENSUS_RELAY, as are the stamps */
+    struct stamp accepted;  /* the stamp of the sender's accepted value */
+    struct stamp committed; /* the stamp of the sender's committed value */
     uint64_t asked_term;
     bool is_handover; /* PREVOTE: the leader has asked for this election */
     /* In a proposal: the last value that the leader saw the receiver acknowledge, and the id of the

@@ -22,7 +22,7 @@ enum group_phase {
 
 /* One period in which a cluster decides by consensus. */
 struct metadata_group {
-    uint64_t number; /* above that of every earlier group */
+    uint64_t number; /* higher than the number of every earlier group */
     struct node_id founder;
     enum group_phase phase;
     bool is_self_formed; /* the cluster formed itself, so its members want consensus by default */
@@ -42,7 +42,7 @@ struct metadata_member {
 struct tenure {
     struct node_id node;  /* none: there is no such tenure */
     uint64_t incarnation; /* identifies the primary's process */
-    uint64_t version;     /* of the metadata that promoted the process */
+    uint64_t version;     /* the metadata version that promoted the process */
 };
 
 enum shard_state {
@@ -122,7 +122,7 @@ static inline bool group_has_ended(const struct metadata_group *group)
     return group->phase == GROUP_OFF || group->phase == GROUP_CANCELLED;
 }
 
-/* member_name.c. A name that is written or read is not empty. */
+/* member_name.c: encodes and decodes the names of members. An encoded name is never empty. */
 void put_member_name(struct buffer *into, const char *name);
 void take_member_name(struct cursor *cursor, char name[MEMBER_NAME_MAX + 1]);
 void put_names(struct buffer *into, const struct metadata *metadata);

@@ -1,4 +1,4 @@
-/* A small set of processes, as a plain value: an in-sync set, or a wish for one. */
+/* A small set of processes, as a plain value: an actual or a requested in-sync set. */
 #ifndef EIR_CLUSTER_CONSENSUS_PROCESSES_H
 #define EIR_CLUSTER_CONSENSUS_PROCESSES_H
 
@@ -19,7 +19,7 @@ struct processes {
     struct process items[2 * IN_SYNC_MAX]; /* room for the union of two in-sync sets */
 };
 
-/* NULL if no process of that node is in the set. */
+/* Returns the set's process of the given node, or NULL if there is none. */
 const struct process *processes_find_node(const struct processes *set, const struct node_id *node);
 bool processes_have(const struct processes *set, const struct process *process);
 bool processes_equal(const struct processes *a, const struct processes *b);

@@ -18,7 +18,7 @@ static uint16_t index_of(const struct metadata_change *change, const struct meta
     return shard != NULL ? (uint16_t)(shard - change->metadata->shards) : NO_SHARD;
 }
 
-/* The request names the member, and the shard that it is in. */
+/* Whether the request names an existing member, and the shard that this member is in. */
 static bool names_member(const struct metadata_change *change)
 {
     return change->member != NULL && change->member->shard == index_of(change, change->shard);

@@ -46,8 +46,9 @@ enum metadata_request_type {
 
 enum promotion_kind {
     PROMOTION_FAILURE, /* the primary has failed */
-    /* The primary has paused at this revision, and the node has all its writes. The new tenure
-     * starts at once: the primary writes nothing until it knows the outcome. */
+    /* A planned failover: the primary has paused at the revision that the request names, and its
+     * successor has all its writes. The new tenure starts at once, because the primary writes
+     * nothing until it knows the outcome. */
     PROMOTION_PLANNED,
     PROMOTION_FORCED,  /* by an operator, or by a primary that has lost data */
     PROMOTION_RESTART, /* the shard's last primary is itself promoted again */
@@ -82,7 +83,7 @@ struct metadata_request {
 
 /* The facts that the leader supplies when it applies a request. */
 struct request_context {
-    uint64_t version;       /* of the proposal that is being prepared */
+    uint64_t version;       /* the metadata version of the proposal that is being prepared */
     uint64_t current_epoch; /* the highest that the leader has seen on the bus */
 };
 

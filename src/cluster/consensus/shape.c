@@ -58,7 +58,8 @@ void put_shape(struct buffer *into, const struct metadata *metadata)
         if (metadata->members[i].is_draining) put_number(into, i, 2);
 }
 
-/* The next index of an ascending list. `lowest` is one more than the last. */
+/* Reads the next index of a strictly ascending list. `*lowest` is the smallest index allowed: one
+ * more than the previous index. */
 static size_t take_index(struct cursor *cursor, size_t *lowest, size_t count)
 {
     size_t index = take_number(cursor, 2);

@@ -33,12 +33,13 @@ struct metadata_shape {
      * up to these values do not undo a later CLUSTER SCALE. */
     struct shape_size spent_options;
     bool rebalances; /* most members have cluster-rebalance yes */
-    /* Clocks differ, so each node measures the planner's pause, and the rest of moved slots, from
-     * when it first saw the version that began the period. */
+    /* Two periods are timed: the planner's pause, and the time for which moved slots are not moved
+     * again. Clocks differ, so each node measures a period from when it first saw the metadata
+     * version that began it. */
     uint32_t pause_s; /* CLUSTER PAUSE-PLAN; 0: not paused */
     uint64_t pause_version;
     uint64_t resting_version; /* the metadata version that last added slots to `resting` */
-    struct slot_set resting;  /* recently moved, and not moved again for balance */
+    struct slot_set resting;  /* slots that moved recently, and are not moved again for balance */
     struct slot_set pinned;   /* never moved by the planner */
 };
 

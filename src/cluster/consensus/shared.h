@@ -30,8 +30,10 @@
  * configuration file has it: see node/repl/source.h. */
 #define SHARED_SOURCE "cluster-source"
 
-/* An option that says what the cluster survives or may lose. These are always shared, on an open
- * bus too. The founder's values are the first; commands and most members' files change them. */
+/* An option that says what the cluster survives or may lose. Such options are always shared, even
+ * if neither TLS nor a required secret protects the bus. They start with the values of the node
+ * that founds the group. They change by a command, or when the configuration files of most members
+ * change. */
 struct shared_guarantee {
     const char *name;
     const char *preset; /* the value for a file that does not name the option */

@@ -122,8 +122,8 @@ static bool do_most_say(const struct metadata *metadata, const struct note_entry
     return count > metadata->member_count / 2;
 }
 
-/* The digest of the default, for the settings that files can change although cluster-share does not
- * name them. Returns false for all other settings. */
+/* Finds the digest of a setting's default value, if files can change that setting although
+ * cluster-share does not name it. Returns false for all other settings. */
 static bool find_preset(struct bytes setting, uint32_t *digest)
 {
     const struct shared_guarantee *guarantee = shared_guarantee_find(setting);
@@ -131,8 +131,9 @@ static bool find_preset(struct bytes setting, uint32_t *digest)
     return guarantee != NULL || bytes_equal(setting, BYTES(SHARED_LIST));
 }
 
-/* Nobody writes notes in a cluster that has never shared anything. There, a file without a note
- * has had the default. */
+/* Whether a setting in a member's files has changed since the member's previous note. No notes are
+ * written in a cluster that has never shared a setting, so there a setting without a note counts as
+ * having had its default. */
 static bool has_changed(const struct shared_items *items, struct bytes before,
                         const struct note_entry *entry)
 {
@@ -184,7 +185,8 @@ bool shared_apply_note(struct metadata *metadata, const struct node_id *node, st
     for (cursor.left = note; take_entry(&cursor, &entry);)
         is_news |= review_setting(metadata, buffer_bytes(&before), &entry);
     buffer_fini(&before);
-    /* A new revision rejects changes that were computed from what the files agreed on before. */
+    /* Advance the revision, to reject changes of shared settings that were computed from what the
+     * members' files agreed on before. */
     if (is_news) shared_advance(shared, 0);
     return true;
 }

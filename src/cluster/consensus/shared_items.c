@@ -75,7 +75,8 @@ static void item_fini(const struct shared_item *item)
     memory_free((char *)item->name.data);
 }
 
-/* `model` may borrow from the item that it replaces. */
+/* Adds or replaces a shared item with a copy of `model`, whose name and value may point into the
+ * item that is replaced. */
 static void put_item(struct shared_items *items, struct shared_item model)
 {
     char *block = memory_alloc(model.name.size + model.value.size + 1);

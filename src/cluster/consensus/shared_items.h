@@ -10,7 +10,7 @@ enum shared_kind {
     SHARED_OPTION,  /* an option; the value is what CONFIG GET prints */
     SHARED_USER,    /* an ACL user; the value is its line of ACL LIST, with hashed passwords */
     SHARED_LIBRARY, /* a function library; the value is its code */
-    SHARED_AGREED,  /* shared_files.h: what most files say of a setting */
+    SHARED_AGREED,  /* what most members' files say of a setting (shared_files.h) */
     SHARED_NOTE,    /* shared_files.h: what one member's files say */
     SHARED_KIND_COUNT
 };
@@ -42,7 +42,8 @@ const struct shared_item *shared_items_find(const struct shared_items *items, en
 const struct shared_item *shared_items_first(const struct shared_items *items,
                                              enum shared_kind kind);
 const struct shared_item *shared_items_next(const struct shared_items *items,
-                                            const struct shared_item *item); /* of its kind */
+                                            /* The next item of the same kind. */
+                                            const struct shared_item *item);
 bool shared_items_have(const struct shared_items *items, enum shared_kind kind, struct bytes name,
                        struct bytes value);
 /* The bytes that the items of a kind take in the encoding. */

@@ -199,8 +199,9 @@ void consensus_save_if_needed(struct consensus *consensus)
 {
     struct saving *saving = &consensus->saving;
     if (!saving->is_needed || saving->is_running || consensus->now_ms < saving->retry_ms) return;
-    /* A value that needs no other voter is saved as committed. If it names other voters, this node
-     * could not get it committed after a restart, and they would never hear of it. */
+    /* A value whose commit needs no other voter is saved as already committed. Otherwise, if the
+     * value names other voters, this node could not get it committed after a restart, and they
+     * would never hear of it. */
     struct consensus_store saved = consensus->store;
     struct stamp committed = consensus_value_stamp(saved.committed);
     if (stamp_compare(consensus_value_stamp(consensus->commits_when_saved), committed) > 0)

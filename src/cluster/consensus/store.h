@@ -10,8 +10,8 @@
 
 struct consensus_store {
     struct voter_identity me;
-    uint64_t term;                     /* never falls */
-    struct voter_identity vote;        /* in `term`; no identity: the node has not voted yet */
+    uint64_t term;              /* never falls */
+    struct voter_identity vote; /* the candidate voted for in `term`; no identity: no vote yet */
     struct consensus_value *accepted;  /* owned; NULL: none yet */
     struct consensus_value *committed; /* owned; the newest known commit; never above `accepted` */
 };
@@ -21,9 +21,10 @@ void consensus_store_fini(struct consensus_store *store);
 void consensus_store_write(const struct consensus_store *store, struct buffer *into);
 NODISCARD enum err consensus_store_read(struct bytes file, struct consensus_store *store);
 
-/* Always yields a store. It is the file's if that is valid and belongs to `expected`, the identity
- * that nodes.conf names. Otherwise it is an empty one with `fresh_store_id`, and the result says
- * why: ERR_NOT_FOUND for an empty file, ERR_STALE for that of another identity, or the damage. */
+/* Always fills in `store`. It is read from `file` if the file is valid and belongs to `expected`,
+ * the identity that nodes.conf names. Otherwise the store is empty and has `fresh_store_id`, and
+ * the result says why: ERR_NOT_FOUND for an empty file, ERR_STALE for a file of another identity,
+ * or the read error for a damaged file. */
 NODISCARD enum err consensus_store_open(struct bytes file, const struct voter_identity *expected,
                                         uint64_t fresh_store_id, struct consensus_store *store);
 

@@ -33,7 +33,7 @@ struct voter_config {
     uint32_t silence_ms; /* the heartbeat timeout, and the length of a lease grant */
     uint32_t lease_ms;   /* the longest lease that may still run; at least silence_ms */
     unsigned count;      /* 1 to VOTERS_MAX */
-    struct voter_identity voters[VOTERS_MAX]; /* by node id, which is unique among them */
+    struct voter_identity voters[VOTERS_MAX]; /* sorted by node id; no id occurs twice */
 };
 
 /* The index of a voter, or -1. */

@@ -51,7 +51,8 @@ static bool selection_has(const struct selection *selection, const struct voter_
     return false;
 }
 
-/* The cost of these members as `wanted` voters: pairs that share a zone or a host, and so on. */
+/* Rates a selection of members as voters, when `wanted` voters are to be chosen. The cost counts
+ * drawbacks, such as pairs that share a zone or a host. */
 static struct cost cost_of(const struct voter_choice *choice, const struct selection *selection,
                            unsigned wanted)
 {
@@ -69,9 +70,10 @@ static struct cost cost_of(const struct voter_choice *choice, const struct selec
         cost.parts[COST_NEW] += voter_config_find(choice->config, &member->identity) < 0;
     }
     cost.parts[COST_SPARES] = spares - MIN(spares, wanted / 2);
-    /* Either primaries or replicas can be a majority of the voters that outlives the other role,
-     * but not both. A sole voter is always a primary: it can then go on writing whichever other
-     * node fails. It is no witness, whose machine is the one that nobody looks after. */
+    /* The majority of the voters can be primaries, and survive the loss of all replicas, or the
+     * reverse, but not both. A sole voter is always a primary: it can then go on writing whichever
+     * other node fails. A witness is never the sole voter, because nobody looks after its
+     * machine. */
     cost.parts[COST_ROLE] = choice->prefers_replicas && wanted > 1
                                 ? primaries - MIN(primaries, wanted / 2)
                                 : selection->count - primaries;
@@ -226,7 +228,8 @@ static unsigned removal_urgency(const struct voter_choice *choice,
     return prospect_of(choice, voter).is_silent ? 2 : 1;
 }
 
-/* With three or more voters, one changes at a time. `current` are those that may stay. */
+/* Chooses the next change among three or more voters, where only one voter changes at a time.
+ * `current` has the voters that may stay. */
 static struct voter_step next_single_change(const struct voter_choice *choice,
                                             struct selection current, unsigned available,
                                             unsigned wanted)
@@ -277,7 +280,8 @@ struct voter_step voter_choice_next(const struct voter_choice *choice)
         if (voter_config_find(config, &member->identity) >= 0)
             current.members[current.count++] = member;
     }
-    /* The last nodes with data to stop keep their votes, and elect a leader when they return. */
+    /* When the last nodes with data are stopping, the voters stay as they are. So those nodes keep
+     * their votes, and elect a leader when they return. */
     if (available == spares || (is_any_stopping && available == spares + witnesses))
         return (struct voter_step){ .type = VOTERS_STAY };
     unsigned wanted =

@@ -27,15 +27,16 @@ struct voter_prospect {
     bool is_unsynced;    /* a replica that could not take over yet */
     bool is_witness;
     bool is_primary;
-    bool is_spare; /* the declared shape does not need it, so it may be removed at any time */
+    /* The declared shape does not need this member, so it may be removed at any time. */
+    bool is_spare;
 };
 
 struct voter_choice {
-    const struct voter_config *config; /* committed */
+    const struct voter_config *config; /* the committed configuration of voters */
     struct voter_identity leader;
     const struct voter_prospect *members;
     size_t member_count;
-    time_ms stable_for_ms; /* since members, their health or the leader last changed */
+    time_ms stable_for_ms; /* time since the members, their health or the leader last changed */
     bool has_one_owner;    /* one shard owns all slots, so one node could serve alone */
     bool prefers_replicas; /* cluster-voter-preference */
     bool TEST_FIELD(sole_voter_stays);
@@ -43,14 +44,16 @@ struct voter_choice {
 
 enum voter_step_type {
     VOTERS_STAY,
-    VOTERS_CHANGE,    /* propose `config` */
-    VOTERS_HAND_OVER, /* the leader must go first: consensus_hand_over to `successor` */
+    VOTERS_CHANGE, /* propose `config` */
+    /* The voter to remove is the leader, so first call consensus_hand_over for `successor`. */
+    VOTERS_HAND_OVER,
 };
 
 struct voter_step {
     enum voter_step_type type;
     struct voter_config config;
-    struct voter_identity successor; /* no identity: any voter */
+    /* The voter that is to become the leader; all zero: any voter. */
+    struct voter_identity successor;
 };
 
 /* Choosing the next change of voters takes time in proportion to the number of members. */

@@ -23,8 +23,10 @@ static bool has_voting_sibling(const struct cluster *cluster, const struct peer 
     return false;
 }
 
-/* A candidate that has not heard of the transfer counts the voters as they were. If a shard's only
- * slots go to a new one, a majority of the new voters need not overlap with its majority. */
+/* Whether the peer's vote counts in this ballot on a slot transfer. Voters are counted as they were
+ * before the transfer, as a failover candidate that has not heard of it counts them. If all slots
+ * of a shard go to a new shard, a majority of the new voters need not overlap with that candidate's
+ * majority. */
 bool ballot_counts(const struct cluster *cluster, const struct peer *peer,
                    const struct eir_ballot *ballot)
 {
@@ -66,8 +68,10 @@ static bool has_lost_slots(const struct cluster *cluster, const struct peer *ask
     return false;
 }
 
-/* If the source or target was replaced without these slots, its claim was not confirmed and never
- * will be: voters would have told its successor of a confirmed claim. */
+/* Whether another node claims one of the ballot's slots with a newer epoch than the ballot knows. A
+ * claim of the transfer's source or target is ignored if that node was replaced without these
+ * slots. Such a claim was not confirmed and never will be: voters would have told the successor of
+ * a confirmed claim. */
 static bool has_newer_claim(const struct cluster *cluster, const struct peer *asker,
                             const struct eir_ballot *ballot)
 {

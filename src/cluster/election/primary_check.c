@@ -16,7 +16,8 @@ void primary_check_review(struct cluster *cluster)
     if (check->connection == 0 || check->has_passed) return;
     if (primary == NULL || !peer_is_connected(primary)) return;
     if (check->link == primary->outbound->number) return;
-    /* A Valkey node's PONG does not say which PING it answers: none may be under way. */
+    /* Wait until no earlier PING is unanswered, because a Valkey node's PONG does not say which
+     * PING it answers. */
     if (!primary->is_eir && primary->ping_sent_ms != 0) return;
     gossip_send_ping(cluster, primary);
     check->link = primary->outbound->number;
@@ -44,8 +45,9 @@ bool cluster_primary_is_checked(const struct cluster *cluster, uint64_t connecti
     ensure(connection != 0);
     if (cluster->terms.may_be_promoted || cluster->terms.may_be_removed) return false;
     if (cluster->losses.is_given_up) return false;
-    /* Only the started primary is known to have all that the in-sync set has acknowledged. A
-     * primary that was downgraded would feed this replica whatever it has loaded. */
+    /* Do not replicate from a primary whose process is outside the in-sync set. Only the process
+     * that was started as primary by a commit is known to have all that the set has acknowledged. A
+     * primary that was downgraded would send this replica whatever it has loaded. */
     const struct peer *primary = cluster->me->primary;
     if (primary != NULL && peer_is_outside_in_sync(cluster, primary)) return false;
     return cluster->primary_check.connection == connection && cluster->primary_check.has_passed;

@@ -30,7 +30,8 @@ static int compare(const struct recovery_case *shard, const struct copy *a, cons
     return position_compare(&a->position, &b->position);
 }
 
-/* A node that has started empty writes files too, with the offset 0. */
+/* A position with offset 0 counts as no history, because a node that has started empty also writes
+ * data files, with that offset. */
 bool recovery_has_history(const struct position *position)
 {
     return position->exists && position->offset > 0;
@@ -175,9 +176,9 @@ static bool has_last_resort(const struct recovery_case *shard, const struct copy
 static time_ms find_left_ms(const struct recovery_case *shard, const struct copy_census *census,
                             enum recovery_row row)
 {
-    /* The voters have already waited for the primary (rows 4 and 5 above) before they marked it as
-     * failed. But they do not know of a replica that is loading, which may have writes that the
-     * eligible replica lacks. */
+    /* The voters have already waited for the primary (rows 4 and 5 of the table at the top of this
+     * file) before they marked it as failed. But they do not know of a replica that is loading,
+     * which may have writes that the eligible replica lacks. */
     if (census->primary->presence != COPY_HEARD && census->eligible != NULL) {
         bool holds = row == ROW_RECENT_COPY && census->absent->presence == COPY_LOADING &&
                      shard->can_hold_election && shard->policy != LOSS_YES;
@@ -198,8 +199,9 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct copy
         if (HAS_PLANT(shard,
                       row == ROW_OLD_COPY ? PLANT_OLD_SNAPSHOT_WAITS : PLANT_POWER_LOSS_WAITS))
             return TIME_NEVER;
-        /* A replica may take a restarted primary for a duplicate for one node timeout, and then
-         * still has to answer (gossip/duplicate_id.c). */
+        /* Wait one more node timeout. For that long a replica may take a restarted primary for a
+         * second process with the same id, and then it still has to answer
+         * (gossip/duplicate_id.c). */
         bound_ms += shard->node_timeout_ms;
         if (row == ROW_OLD_COPY && shard->policy != LOSS_YES)
             bound_ms = MAX(bound_ms, LOSS_PATIENCE_MS);
@@ -207,8 +209,9 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct copy
     return MAX(bound_ms - shard->waited_ms, RECOVERY_GRACE_MS - shard->quiet_ms);
 }
 
-/* An empty shard that served by itself would turn a missing volume into missing keys. Nodes without
- * names serve, because their users delete the data files to empty a cluster. */
+/* Whether a shard without data waits for a volume that may be missing. If it served by itself, a
+ * missing volume would turn into missing keys. Nodes without member names do serve, because their
+ * users delete the data files to empty a cluster. */
 static bool awaits_volume(const struct recovery_case *shard, const struct copy_census *census)
 {
     if (HAS_PLANT(shard, PLANT_EMPTY_SHARD_WAITS)) return true;

@@ -44,7 +44,7 @@ struct copy {
  * those voters are a majority. */
 struct voter_answers {
     unsigned count, majority;
-    struct tenure_report reports[VOTERS_MAX]; /* on the absent primary */
+    struct tenure_report reports[VOTERS_MAX]; /* each voter's report on the absent primary */
     /* The age of one node's data: the highest that any voter has counted. */
     time_ms age_ms;
 };
@@ -55,18 +55,21 @@ struct recovery_case {
     size_t count;
     struct voter_answers voters;
     enum loss_policy policy;
-    bool can_hold_election; /* an eligible replica obeys a wait; in classic mode it does not */
+    /* The recovery can delay the election of an eligible replica; false in classic mode. */
+    bool can_hold_election;
     bool has_in_sync_set;
-    /* A quorum of voters is reachable, and has marked the primary as failed if that is absent. */
+    /* A quorum of voters is reachable. If the primary is absent, the quorum has also marked it as
+     * failed. */
     bool has_quorum;
     bool keeps_files;    /* some node of the shard has an AOF or save points */
     bool misses_volume;  /* the primary is a named member that has lost its files */
     bool is_behind_stop; /* the primary was stopped before this replica had caught up with it */
-    /* How long the recovery has waited, counting only time with a quorum in a limited wait. */
+    /* How long the recovery has waited. Time counts only while there is a quorum and the wait has a
+     * deadline. */
     time_ms waited_ms;
     time_ms deferred_ms; /* time spent waiting for the node with most data to take over */
     time_ms quiet_ms;    /* since the number of heard nodes last rose */
-    time_ms absent_ms;   /* the shortest time for which a node has been unheard */
+    time_ms absent_ms;   /* the shortest absence among the shard's unheard nodes */
     time_ms node_timeout_ms, silence_ms;
     enum cluster_plant TEST_FIELD(plant);
 };

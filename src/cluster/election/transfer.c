@@ -58,7 +58,8 @@ static struct eir_ballot question(const struct cluster *cluster, enum ballot_kin
         .kind = (uint8_t)kind,
         .round = transfer->round,
         .epoch = transfer->epoch,
-        /* A node that has not claimed the slots may have a higher epoch for its other slots. */
+        /* Report this node's config epoch only if it has claimed the transferred slots. Otherwise
+         * its epoch may be higher because of its other slots. */
         .known_epoch = has_claimed ? me->config_epoch : transfer->source_epoch,
         .source = transfer->role == TRANSFER_TARGET ? transfer->partner : me->id,
         .target = transfer->role == TRANSFER_SOURCE ? transfer->partner : me->id,
@@ -190,7 +191,8 @@ static enum transfer_phase phase_in_doubt(const struct cluster *cluster, const s
     if (owner != cluster->me && peers_share_shard(owner, cluster->me) &&
         peer_is_replaced(cluster, owner))
         return TRANSFER_VOTING; /* the previous primary had begun to take the slots back */
-    /* A third node was elected with these slots, or has got them from a confirmed owner. */
+    /* If a third node owns the slots with a newer epoch, the transfer is over: that node was
+     * elected with these slots, or got them from a confirmed owner. */
     if (owner != cluster->me) return is_new ? TRANSFER_IDLE : TRANSFER_VOTING;
     if (is_new) return transfer->wants_epoch ? TRANSFER_VOTING : TRANSFER_CONFIRMING;
     bool may_claim = peer_is_primary(partner) && !peer_is_failed(partner);
@@ -258,7 +260,8 @@ static void try_again(struct cluster *cluster)
     } else if (transfer->phase != TRANSFER_WAITING) {
         ask_voters(cluster);
     }
-    /* Randomized, so that source and target do not outbid each other for ever. */
+    /* The delay before the next attempt is random, so that source and target do not outbid each
+     * other's ballots for ever. */
     transfer->due_ms =
         cluster->now_ms + prng_between(&cluster->prng, transfer->pause_ms, 2 * transfer->pause_ms);
     if (transfer->phase == TRANSFER_WAITING)
@@ -301,7 +304,8 @@ void transfer_on_deadline(struct cluster *cluster)
 static void on_question(struct cluster *cluster, struct peer *sender,
                         const struct cluster_message *message, const struct eir_ballot *ballot)
 {
-    /* A ballot above the current epoch contradicts the sender's own header. */
+    /* Ignore a ballot above the current epoch: it contradicts the epoch in the header of its own
+     * message. */
     if (ballot->epoch > cluster->current_epoch) return;
     struct eir_verdict answer = { .round = ballot->round };
     answer.verdict = (uint8_t)ballot_judge(cluster, sender, slot_map_set(message->slots), ballot);
@@ -310,7 +314,8 @@ static void on_question(struct cluster *cluster, struct peer *sender,
         if (ballot->kind == BALLOT_CONFIRM || ballot_record_vote(cluster, ballot))
             cluster_save_first(cluster);
     } else if (answer.verdict == BALLOT_REFUSED) {
-        /* This node or the sender may have missed a slot claim. */
+        /* This node or the sender may have missed a slot claim, so correct the sender's view, and
+         * ping it to get its claims. */
         slots_correct_sender(cluster, sender, message);
         if (peer_is_connected(sender) && sender->ping_sent_ms == 0) peer_ping_soon(cluster, sender);
     }

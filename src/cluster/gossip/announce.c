@@ -52,7 +52,7 @@ void announce_on_deadline(struct cluster *cluster)
     cluster->announcement.next_ms = cluster->now_ms + MAX(PAUSE_MIN_MS, cluster->peer_count);
     PEERS_EACH(cluster, peer)
     {
-        /* A peer without a link gets a PING as soon as it has one. */
+        /* Skip a peer without a link: it gets a PING as soon as it is connected. */
         if (peer == cluster->me || !peer_is_connected(peer)) continue;
         peer_ping_soon(cluster, peer);
         /* A PONG with the old addresses may be under way on the peer's own link, and arrive after

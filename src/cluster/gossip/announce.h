@@ -9,7 +9,8 @@ struct peer;
 
 struct announcement {
     time_ms next_ms; /* no peer is told of a change before then */
-    /* This process has, or has taken back, a host name or an address for clients. */
+    /* This process announces a host name or an address for clients, or has withdrawn such an
+     * announcement. */
     bool concerns_clients;
 };
 

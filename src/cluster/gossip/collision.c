@@ -26,14 +26,15 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
                   is_rival && was_my_replica && is_promoted &&
                       cluster->transfer.ballot_floor != me->config_epoch);
     if (is_rival && was_my_replica && !is_promoted) {
-        /* The replica was elected by voters that had not heard of this node's unilateral epoch
-         * bump. */
+        /* Follow the sender, a former replica of this node: it was elected by voters that had not
+         * heard of this node's unilateral epoch bump. */
         role_follow(cluster, sender, EVENT_FOLLOWS_RIVAL);
         slots_claim(cluster, sender, sender->config_epoch, slot_map_set(message->slots));
         return;
     }
-    /* Another primary of this shard cannot raise its epoch if it has restarted, even with the
-     * smaller id. So this node ends the collision if it has the lease. */
+    /* The node with the smaller id normally ends an epoch collision by raising its epoch. But
+     * another primary of this shard cannot do so if it has restarted. So this node ends that
+     * collision even with the larger id, if it has the lease. */
     bool is_first = node_id_compare(&sender->id, &me->id) > 0;
     if (!is_first && !(is_rival && lease_holds(cluster))) return;
     COVERAGE_MARK("rival-with-lease-ends-collision", !is_first);

@@ -115,7 +115,8 @@ void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
     if (peer->contest == NULL) return;
     struct link *first = link_of_first(cluster, peer);
     if (first != NULL) {
-        /* After a power loss each link stays open until something is sent on it. */
+        /* The first process with this node id has another link, so ask there whether it still runs.
+         * After a power loss, each of its links looks open until something is sent on it. */
         COVERAGE_MARK("first-process-has-another-link", !peer->contest->is_decided);
         if (!peer->contest->is_decided) ask_first(cluster, peer->contest, first);
         return;

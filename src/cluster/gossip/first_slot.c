@@ -18,7 +18,7 @@ void first_slot_review(struct cluster *cluster)
     if (flags == me->eir_flags) return;
     me->eir_flags = flags;
     cluster->pong_to_voters = true;
-    /* This node starts or stops needing a lease. */
+    /* Update the lease, which this node needs while it waits for its first slot. */
     lease_on_voters_changed(cluster);
     lease_refresh(cluster);
     heartbeats_review_soon(cluster);
@@ -28,8 +28,8 @@ void first_slot_review(struct cluster *cluster)
 static bool has_replaced(const struct peer *successor, const struct peer *former)
 {
     ensure(peer_is_primary(successor));
-    /* The former primary may have taken its first slot, and failed before the successor heard of
-     * that slot. */
+    /* A successor that still imports the shard's first slot can replace a primary that has slots:
+     * that primary may have taken the slot, and failed before the successor heard of it. */
     bool is_first = former->slot_count == 0 || successor->eir_flags & EIR_IMPORTS;
     return successor != former && is_first && peers_share_shard(successor, former) &&
            successor->config_epoch > former->config_epoch;
@@ -49,8 +49,9 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
     /* Only a primary can have been replaced. A replica shows the epoch of its primary, and that
      * epoch stays with it for a while. */
     if (!peer_is_primary(mine) || !has_replaced(sender, mine)) return;
-    /* The slot import may have ended with the election. An Eir sender counts as elected all the
-     * same, because only in other servers does a node keep the id of a shard that it has left. */
+    /* The election may have ended the import of the shard's first slot. A sender that runs Eir
+     * counts as this shard's elected primary even then, because unlike other servers, Eir never
+     * keeps the id of a shard that it has left. */
     bool is_elected = first_slot_is_awaited(cluster) || position_is_spoken_by(sender);
     if (sender->slot_count == 0 && !is_elected) return;
     role_follow(cluster, sender, EVENT_FOLLOWS_SUCCESSOR);

@@ -48,9 +48,9 @@ static bool names_my_shard(const struct cluster *cluster, const struct loss_reco
     return record->given_up_count > 0 && node_id_equal(&record->shard_id, &cluster->me->shard_id);
 }
 
-/* Evicts the oldest loss record, and returns its index. Half of the room is reserved for records
- * that a returning node of this shard needs. Flags play no part: a record evicted because of a flag
- * would come back from a node that lacks the flag. */
+/* Evicts the oldest record of a data loss, and returns its index. Half of the table is reserved for
+ * records that a returning node of this shard needs. The records' flags do not affect the choice: a
+ * record evicted because of a flag would come back from a node whose copy lacks that flag. */
 static uint32_t evict(struct cluster *cluster)
 {
     struct loss_records *records = &cluster->losses.records;
@@ -200,8 +200,9 @@ void losses_record_shard(struct cluster *cluster, struct peer *primary,
     merge(cluster, &record);
     if (!is_acknowledged) emit(cluster, &record);
     note_change(cluster);
-    /* The loss record is saved first. Otherwise, after a crash the new writes would make this
-     * node's data the newest, and nobody would know that another node has something to save. */
+    /* The record of the data loss is saved before any new write. Otherwise, after a crash the new
+     * writes would make this node's data the newest, and nobody would know that another node still
+     * has lost writes that could be saved. */
     if (count > 0) cluster_save_first(cluster);
     broadcast(cluster);
 }

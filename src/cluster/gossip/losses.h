@@ -13,7 +13,8 @@ struct peer;
 struct losses {
     struct loss_records records; /* oldest first */
     uint32_t version;            /* counts the changes of the records in this process */
-    bool is_given_up;            /* a record names this node, which must not sync yet */
+    /* A loss record names this node, which must not sync before its data are set aside. */
+    bool is_given_up;
     /* `set_aside_count` reaches this value once a copy of the data is on disk. It is 0 if no copy
      * was asked for. */
     unsigned set_aside_awaited;

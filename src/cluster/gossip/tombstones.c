@@ -185,12 +185,12 @@ void tombstone_on_call(struct cluster *cluster, struct peer *caller)
     caller->has_forgotten_me = caller->denies_admission = false;
 }
 
-/* A removed node must not serve, because its keys, users and functions are never updated again. One
- * node's word is not enough while others still connect to this one: that node may be the one that
- * has missed a MEET.
+/* A removed node must not serve, because its keys, users and functions are never updated again. It
+ * is not enough that one peer calls this node removed while others still connect to it: that peer
+ * may have missed a MEET.
  *
- * After a change of the password the members tell a removed node nothing, and only refuse it. So
- * may a stranger at a member's address, which must not stop a primary. */
+ * After a change of the password the members tell a removed node nothing, and only refuse it. A
+ * stranger at a member's address may refuse this node too, so refusals must not stop a primary. */
 bool tombstone_serves(const struct cluster *cluster, const char **why_not)
 {
     size_t calling = 0, forgetting = 0, refusing = 0;

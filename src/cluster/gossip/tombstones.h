@@ -24,7 +24,7 @@ struct tombstones {
 void tombstone_put(struct cluster *cluster, const struct node_id *id);
 /* Readmits the node, after a MEET or gossip from a peer without tombstones. */
 void tombstone_remove(struct cluster *cluster, const struct node_id *id);
-/* True while the node must stay out. */
+/* True while the forgotten node with this id must not rejoin the cluster. */
 bool tombstone_exists(const struct cluster *cluster, const struct node_id *id);
 /* Sends the tombstones to a peer that does not have the current ones. */
 void tombstones_send(struct cluster *cluster, struct peer *peer);
@@ -33,9 +33,10 @@ void tombstone_on_eir(struct cluster *cluster, const struct link *link, struct p
 /* Handles a PING or MEET of an unknown node. If that node was removed, it gets its tombstone. */
 void tombstone_on_stranger(struct cluster *cluster, struct link *link,
                            const struct cluster_message *message);
-/* A known node has opened a link, which is about to be bound to it. */
+/* Clears the record that `caller`, a known node, has forgotten or refused this node. Call it when
+ * that node has opened a link, before the link is bound to it. */
 void tombstone_on_call(struct cluster *cluster, struct peer *caller);
-/* False on a node that has been told that it was removed. */
+/* Whether this node may serve clients: false once it has been told that it was removed. */
 bool tombstone_serves(const struct cluster *cluster, const char **why_not);
 /* Drops all tombstones when this node leaves the cluster. */
 void tombstones_clear(struct cluster *cluster);

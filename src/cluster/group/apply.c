@@ -13,7 +13,7 @@ struct application {
     const struct metadata_shard *mine; /* NULL for a witness, and a node that was removed */
     struct peer **primaries;           /* owned; by shard. NULL: the primary was forgotten */
     struct slot_set lost;              /* slots of this node that another shard has now */
-    struct peer *taker;                /* the primary that has the lost slots */
+    struct peer *taker;                /* the primary that now owns the slots this node has lost */
 };
 
 /* --- members --- */
@@ -56,7 +56,8 @@ static const char *why_removed_by_itself(const struct cluster *cluster, const st
     return is_dead ? "it has not been heard for a long time" : NULL;
 }
 
-/* A replica keeps a forgotten primary, as in classic mode: it stands for election against it. */
+/* Forgets the peers that are no longer members. As in classic mode, a replica does not forget its
+ * own primary, because it will stand for election to replace that primary. */
 static void forget_former_members(struct cluster *cluster, const struct metadata *metadata)
 {
     for (uint32_t i = cluster->peer_count; i-- > 0;) {
@@ -75,7 +76,9 @@ static void forget_former_members(struct cluster *cluster, const struct metadata
             cluster_emit(cluster, EVENT_NODE_REMOVED, .node = event_peer(peer));
         ban_add(cluster, &peer->id, cluster->options.blacklist_ttl_ms);
         struct node_id id = peer->id;
-        /* A dead member may return between the proposal of its removal and the commit. */
+        /* Only a removal by an operator leaves a tombstone. A live peer does not prove such a
+         * removal: a dead member may return between the proposal of its automatic removal and the
+         * commit. */
         bool is_ordered = peer->group.is_being_forgotten || !cluster->group->is_self_formed;
         peer_forget(cluster, peer);
         if (cause == NULL && is_ordered && node_id_equal(&metadata->leader, &cluster->me->id))
@@ -147,8 +150,8 @@ static void apply_replicas(struct cluster *cluster, const struct application *ap
             peer_set_replica_of_unknown(cluster, peer);
         if (primary != NULL && (peer_is_primary(peer) || peer->primary != primary)) {
             peer_set_primary(cluster, peer, primary);
-            /* Save a new replica first: after a restart, this primary must know whom to ask for
-             * newer data. */
+            /* Save a new replica of this node to nodes.conf before any message is sent: after a
+             * restart, this primary must know whom to ask for newer data. */
             if (primary == cluster->me) cluster_save_first(cluster);
         }
         set_shard(cluster, peer, &metadata->shards[member->shard].id);
@@ -231,8 +234,8 @@ static void apply_slots(struct cluster *cluster, struct application *application
     if (has_changed) cluster_save_later(cluster);
 }
 
-/* A MIGRATING or IMPORTING mark ends with the move of its slot, and ASK must name the partner's
- * successor. */
+/* Clears the MIGRATING or IMPORTING mark of a slot that has moved. If the node at the other end of
+ * a migration was replaced, points the mark at its successor, which ASK must name. */
 static void apply_open_slots(struct cluster *cluster)
 {
     const struct peer *mine = peer_shard_primary(cluster->me);

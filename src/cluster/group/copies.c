@@ -12,7 +12,8 @@
 /* These flags travel in the token of GROUP_COPY. */
 enum copy_flag { COPY_IS_COMPLETE = 1, COPY_MAY_STAND = 2 };
 
-/* In classic mode the shard includes a former primary that does not follow yet: it has data. */
+/* Whether the peer belongs to this node's shard. In classic mode that includes a former primary
+ * that is not a replica yet, because it still has data. */
 static bool is_in_shard(const struct cluster *cluster, const struct peer *peer)
 {
     const struct peer *primary = peer_shard_primary(cluster->me);
@@ -27,7 +28,8 @@ bool copies_is_gone(const struct cluster *cluster, const struct peer *peer)
     if (group_my_active_shard(cluster) == NULL) return false;
     const struct metadata_member *member = metadata_find_member(group_metadata(cluster), &peer->id);
     COVERAGE_MARK("absent-replica-is-no-member", member == NULL && peer->primary == cluster->me);
-    /* A replica that was down when the group was founded is no member either. */
+    /* A peer that the metadata do not list counts as gone only if it is this node's primary. A
+     * replica may be unlisted merely because it was down when the group was founded. */
     if (member == NULL) return peer == cluster->me->primary;
     /* If the primary counts as gone, even a replica without data takes over by force. So the
      * metadata must say that it is gone; this node's own view is not enough. */
@@ -89,7 +91,8 @@ void copies_on_report(struct cluster *cluster, const struct peer *sender,
         recovery->reports =
             memory_realloc(recovery->reports, (recovery->report_count + 1) * sizeof(*row));
         row = &recovery->reports[recovery->report_count++];
-        /* Report this node's copy of the data again, because a new sender may have missed it. */
+        /* Send this node's report on its data again, because a peer that reports for the first time
+         * may have missed it. */
         recovery->told_ms = 0;
     }
     *row = (struct copy_report){ .process = { sender->id, sender->incarnation },
@@ -119,8 +122,9 @@ static void describe_in_set(const struct cluster *cluster, const struct peer *pe
 
 /* --- without an in-sync set --- */
 
-/* The voters are asked too, for the offset that makes a replica up to date. But they must not hear
- * a primary that stays silent so that a Valkey replica takes over. */
+/* Asks this primary's replicas for their positions. The voters are asked too, for the offset that
+ * makes a replica up to date, except while this primary stays silent so that a Valkey replica takes
+ * over: the voters must not hear it then. */
 static void ask_for_positions(struct cluster *cluster)
 {
     const struct recovery *recovery = &cluster->group->recovery;
@@ -132,7 +136,8 @@ static void ask_for_positions(struct cluster *cluster)
         bool is_replica = peer->primary == cluster->me;
         COVERAGE_MARK("unheard-replica-is-pinged-again",
                       is_replica && is_ending && peer->answered_ms == 0 && peer_is_connected(peer));
-        /* The replica may have ignored the first PING as a duplicate's (gossip/duplicate_id.c). */
+        /* PING a replica again if it has not answered: it may have ignored the first PING,
+         * suspecting a second process with this node's id (gossip/duplicate_id.c). */
         if (is_replica && is_ending && peer->answered_ms == 0) peer_ping_soon(cluster, peer);
         if (peer == cluster->me || !peer_is_heard(peer) || !position_is_spoken_by(peer)) continue;
         if (!is_replica && (voters_left == 0 || !peer_is_voter(peer))) continue;
@@ -221,9 +226,10 @@ static bool is_kept_waiting(const struct cluster *cluster, const struct peer *pr
            may_sibling_have_more(cluster, primary);
 }
 
-/* Where heartbeats are much faster than the node timeout, the voters wait for the node timeout only
- * if no replica is up to date. Elsewhere only the primary's last header can show that a replica is
- * up to date. */
+/* Whether a replica at `position` is up to date with its primary. If the heartbeat timeout is far
+ * below the node timeout, the voters wait for the node timeout only when no replica is up to date,
+ * so the time of the FAIL gives the answer. With other timeouts, only the primary's last bus header
+ * can show that a replica is up to date. */
 static bool is_up_to_date(const struct cluster *cluster, const struct position *position)
 {
     const struct peer *primary = cluster->me->primary;
@@ -251,7 +257,8 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
     return !may_sibling_have_more(cluster, primary);
 }
 
-/* Keys that this shard never wrote were put here by an operator, who restores a backup. */
+/* Whether this node has keys that its shard never wrote, and the other node has no keys. Such keys
+ * were put here by an operator who is restoring a backup. */
 static bool replaces_by_backup(const struct position *mine, const struct position *theirs)
 {
     bool is_unrelated = memcmp(mine->history_id, theirs->history_id, sizeof(mine->history_id)) != 0;
@@ -373,7 +380,8 @@ static struct copy describe(const struct cluster *cluster, const struct peer *pe
     if (copy.presence == COPY_UNHEARD && copies_is_gone(cluster, peer)) copy.presence = COPY_GONE;
     copy.has_left_address = peer->evidence.refused_first_ms != 0 || (peer->flags & NODE_NOADDR);
     copy.is_up_to_date = is_up_to_date(cluster, &copy.position);
-    /* A process of the in-sync set also stands if it has never had this primary's stream. */
+    /* A process of the in-sync set may stand for election even if it has never had this primary's
+     * replication stream. It counts as up to date only if it has caught up with this primary. */
     if (has_set && peer == cluster->me && !copy.is_primary)
         copy.is_up_to_date &= position_has_caught_up(cluster);
     copy.is_below_minimum =
@@ -417,8 +425,9 @@ struct copy *copies_create(const struct cluster *cluster, size_t *count)
     return copies;
 }
 
-/* A primary without persistence often has a replica with it. That must be known when the replica is
- * away, so each node tells the others of its shard beforehand, and they note it in nodes.conf. */
+/* Tells the other nodes of the shard whether this node uses persistence, and records in nodes.conf
+ * whether any of them does. A primary without persistence often has a replica that uses it, and
+ * must know that even while the replica is down. */
 void copies_note_files(struct cluster *cluster)
 {
     struct lineage *lineage = &cluster->lineage;

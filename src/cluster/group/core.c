@@ -170,8 +170,8 @@ static bool awaits_setting_aside(struct cluster *cluster, const struct consensus
     if ((cluster->positions.has_facts && !may_have_own) || !removes_me(cluster, value))
         return false;
     if (!cluster->positions.has_facts) return true;
-    /* The data are already being set aside because of a data loss. That attempt is enough, even if
-     * it fails. */
+    /* Do not ask to set the data aside if that is already under way because of a data loss. That
+     * attempt is enough, even if it fails. */
     if (cluster->losses.set_aside_awaited != 0) return true;
     if (group->set_aside_awaited == 0) {
         group->set_aside_awaited = facts->set_aside_count + 1;

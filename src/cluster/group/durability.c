@@ -35,11 +35,13 @@ static bool has_loaded_all(const struct cluster *cluster, const struct durable_r
     if (cluster->lineage.loaded_offset > 0) loaded.offset = cluster->lineage.loaded_offset;
     if (!position_exists(cluster) || !position_reaches(loaded, record->floor)) return false;
     if (!record->needs_aof) return true;
-    /* A power cut tears a write that was not acknowledged. Without a reboot, the cause of a torn
-     * AOF is unknown. */
+    /* After a reboot, a partial write at the end of the AOF is accepted: a power cut tears only a
+     * write that was not acknowledged. Without a reboot the cause is unknown, so data may be
+     * missing. */
     bool is_same_boot = cluster->options.boot_id != 0 && !cluster->lineage.is_boot_unsaved;
     if (cluster->facts.lacks_aof || (cluster->facts.has_torn_aof && is_same_boot)) return false;
-    /* A full sync from a later primary can lower the offset. */
+    /* Accept a lower offset in a later epoch, because a full sync from a later primary can lower
+     * the offset. */
     return loaded.offset >= record->synced.offset || loaded.epoch > record->synced.epoch;
 }
 
@@ -91,7 +93,8 @@ static void refresh_record(struct cluster *cluster)
     cluster_save_later(cluster);
 }
 
-/* A process that cannot vouch for its files removes the record. Otherwise the range of incarnations
+/* Updates the record in nodes.conf by which a process vouches that its files have its writes. A
+ * process that cannot vouch for its files removes the record. Otherwise the range of incarnations
  * that the next process records would include this process. */
 void durability_review(struct cluster *cluster)
 {
@@ -107,8 +110,9 @@ void durability_review(struct cluster *cluster)
         return;
     } else {
         if (record->last == 0 && in_sync_copies(cluster) == 0) return;
-        /* Writes that were acknowledged without a sync are safe only once the files have reached
-         * the current position, so the record demands that position. */
+        /* Writes that were acknowledged without an fsync are safe only once the files have reached
+         * the current position. So after such writes, the eir-durable record in nodes.conf demands
+         * that position of the files. */
         write_record(cluster, durability->has_run_unsynced ? own_position(cluster)
                                                            : (struct shard_position){ 0 });
         note_synced(cluster);
@@ -117,7 +121,9 @@ void durability_review(struct cluster *cluster)
     cluster_save_first(cluster);
 }
 
-/* After a failed save, nodes.conf may still have a record that was removed here. */
+/* Whether nodes.conf may hold this process's record that its files have all writes that it
+ * acknowledged. After a failed save, nodes.conf may still have a record that was removed in
+ * memory. */
 bool durability_is_vouching(const struct cluster *cluster)
 {
     const struct durability *durability = &cluster->group->durability;

@@ -1,6 +1,6 @@
-/* The end of a group, as far as no commit brings it here: telling a node that has missed it, and
- * finding that a group can never commit again. It is then rescued if possible (rescue.c), and
- * otherwise abandoned. */
+/* Ending consensus mode on nodes that do not learn of the end from a commit. This file tells a node
+ * that has missed the end of its group, and detects a group that can never commit again. Such a
+ * group is rescued if possible (rescue.c), and otherwise abandoned. */
 #include "cluster/group/internal.h"
 #include "cluster/liveness/rules.h"
 
@@ -30,7 +30,8 @@ static bool has_ended_here(const struct cluster *cluster, const struct peer *pee
 void ending_on_status(struct cluster *cluster, const struct peer *sender)
 {
     enum group_standing its = sender->group.status.standing;
-    /* Voters that an operator has given up may return together, with a quorum of their own. */
+    /* Leave the group if a member is in a later one. Voters that an operator has given up may
+     * return together, and would have a quorum of their own in the old group. */
     if (sender->is_member && its == STANDING_IN &&
         sender->group.status_number > cluster->group->number) {
         switch_leave(cluster, STANDING_OFF, "it has ended while this node was away");
@@ -73,9 +74,9 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
 {
     const struct group *group = cluster->group;
     struct outlook outlook = { .are_all_heard = true };
-    /* If this node is the last leader, other nodes' word that there is a leader gives no hope: they
-     * do not know that it cannot commit, or has restarted. A later leader would show by its newer
-     * metadata. */
+    /* If this node is the last known leader, ignore other nodes' reports that there is a leader:
+     * they do not know that this node cannot commit, or has restarted. A later leader would be
+     * noticed by its newer metadata. */
     const struct metadata *committed = group->committed.metadata;
     bool is_leader = consensus_view(group->core).is_leader ||
                      (committed != NULL && node_id_equal(&committed->leader, &cluster->me->id));
@@ -91,7 +92,8 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
             continue;
         }
         if (knows_members ? !peer->is_member : (peer->flags & NODE_HANDSHAKE) != 0) continue;
-        /* In a large cluster only the voters are asked, or every node would ask every other. */
+        /* In a large cluster only the voters are asked for their status. Otherwise every node would
+         * ask every other node. */
         if (cluster->peer_count <= CROWD || peer_is_voter(peer)) status_ask(cluster, peer, LOOK_MS);
         const struct group_peer *its = &peer->group;
         if (its->status_ms < since_ms || group_peer_is_silent(cluster, peer)) {
@@ -149,7 +151,8 @@ static bool is_beyond_rescue(struct cluster *cluster, const struct outlook *outl
     return !rescue_try(cluster);
 }
 
-/* Without the in-sync sets nobody knows who has every synchronous write, so an operator decides. */
+/* Abandons consensus mode, unless the cluster keeps in-sync sets. Without those sets nobody would
+ * know who has every synchronous write, so an operator decides then. */
 static void give_up(struct cluster *cluster)
 {
     if (in_sync_copies(cluster) == 0) {
@@ -181,8 +184,8 @@ static void review_without_quorum(struct cluster *cluster)
 static void log_quorum(struct cluster *cluster, bool has_quorum)
 {
     struct group *group = cluster->group;
-    /* A proposal that cannot commit may name fewer voters, and those are the voters to bring
-     * back. */
+    /* Report on the voters of the accepted proposal, if there is one. A proposal that cannot commit
+     * may name fewer voters, and those are the voters that an operator must bring back. */
     const struct voter_config *config = group_electing_config(cluster);
     time_ms lost_ms = cluster->now_ms - group->quorum_ms;
     if (has_quorum && group->is_quorum_loss_logged)

@@ -110,7 +110,8 @@ void fence_review(struct cluster *cluster)
      * let it grant leases to that tenure again, and complete a majority with grants that still
      * run. */
     if (stamp_compare(consensus_view(group->core).saved, committed->value->stamp) < 0) return;
-    /* Each confirmation is sent when it becomes possible, and all of them again now and then. */
+    /* Each confirmation of a fence is sent as soon as it is possible, and all of them are repeated
+     * periodically. */
     uint64_t version = committed->value->stamp.version;
     bool is_repeated =
         version != group->confirmed_version || cluster->now_ms - group->confirmed_ms >= TICK_MS;

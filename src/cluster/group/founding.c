@@ -223,7 +223,9 @@ static const char *why_not_prepare(const struct cluster *cluster, const struct m
     if (is_primary && !group_tenure_is_mine(cluster, &shard->primary))
         return "this node has restarted";
     if (!is_primary || !peer_has_slots(cluster->me)) return NULL;
-    /* Two owners can have one shard id in classic mode, and then one of them must get a new one. */
+    /* Accept a new shard id for this node only if another shard with slots keeps the current id. In
+     * classic mode two primaries with slots can share a shard id, and then one of them must change
+     * it. */
     const struct metadata_shard *holder = metadata_find_shard(metadata, &cluster->me->shard_id);
     bool is_given = holder != NULL && metadata_shard_has_slots(metadata, holder);
     COVERAGE_MARK("owner-gets-new-shard-id", is_given && holder != shard);
@@ -289,7 +291,8 @@ void founding_on_value(struct cluster *cluster, struct peer *sender,
 
 /* --- a prepared node --- */
 
-/* A node with another store id has forgotten its answer, which may have been yes. */
+/* Whether the member has refused to enter the group. That is never assumed if its store id has
+ * changed: it has then forgotten its answer, which may have been yes. */
 static bool has_refused(const struct cluster *cluster, const struct metadata_member *member)
 {
     const struct peer *peer = peers_find(cluster, &member->identity.node);
@@ -314,7 +317,8 @@ void preparing_review(struct cluster *cluster)
         switch_leave(cluster, STANDING_CANCELLED, "no outcome was heard");
         return;
     }
-    /* Voters exchange no heartbeats yet. Any node may have the outcome or the first value. */
+    /* Ask the voters for their status, because they exchange no heartbeats yet. Any node may have
+     * the outcome of the switch to consensus mode, or the group's first value. */
     status_ask_voters(cluster, TICK_MS);
     group_review_at(cluster, cluster->now_ms + REPEAT_MS * (1 + cluster->peer_count / CROWD));
     if (metadata == NULL || (group->accepted.value == NULL && cluster->peer_count > CROWD)) return;

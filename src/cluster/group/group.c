@@ -1,4 +1,5 @@
-/* Consensus mode's entry points: the start, messages, and the review that ends each of them. */
+/* The entry points of consensus mode: startup, incoming messages, and the review of the group's
+ * state that follows both. */
 #include "cluster/consensus/delta.h"
 #include "cluster/group/planning.h"
 #include "cluster/group/recovery.h"
@@ -30,9 +31,11 @@ void group_init(struct cluster *cluster)
     switch_set_mode(cluster);
 }
 
-/* An older program that ran here has dropped the group from nodes.conf, and left the metadata file.
- * If it has heard of no failover since, the group may have gone on and replaced this primary. With
- * several shards the classic lease stops it then, but the only primary grants that to itself. */
+/* Whether this node, the cluster's only primary, may have been replaced while it ran an older
+ * program. Such a program drops the group from nodes.conf, but leaves the metadata file. If the
+ * node has heard of no failover since, the group may have gone on and replaced it. With several
+ * shards the classic lease would stop a replaced primary, but the only primary grants that lease to
+ * itself. */
 static bool may_have_successor(const struct cluster *cluster, struct bytes file)
 {
     struct consensus_store store;
@@ -123,7 +126,7 @@ void group_destroy(struct cluster *cluster)
 
 /* --- the review --- */
 
-/* Each part of the review may end the group, or begin consensus mode. */
+/* Runs the group's checks in order. Each of them may end the group, or begin consensus mode. */
 static void review_group(struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -217,8 +220,8 @@ static void on_consensus(struct cluster *cluster, struct peer *sender,
         core_receive(cluster, &inner);
         group_review_soon(cluster);
     }
-    /* A voter enters by the founder's proposal, so that it knows a leader and starts no election.
-     */
+    /* A voter enters the group on the proposal of the founding node, so that it knows a leader and
+     * starts no election. */
     bool is_committed =
         inner.value != NULL &&
         (inner.type == CONSENSUS_RELAY || stamp_compare(inner.value->stamp, inner.committed) == 0);
@@ -227,8 +230,8 @@ static void on_consensus(struct cluster *cluster, struct peer *sender,
     consensus_message_fini(&inner);
 }
 
-/* A node enters the group by a value that names its store. Send that value again to a member that
- * may have missed it. */
+/* A node enters the group when it receives a consensus value that lists the id of its store. Send
+ * that value again to a member that may have missed it. */
 static void invite(struct cluster *cluster, struct peer *peer)
 {
     const struct group *group = cluster->group;
@@ -315,7 +318,8 @@ void group_on_message(struct cluster *cluster, struct peer *sender, struct bytes
         ending_on_status(cluster, sender);
     }
     if (!is_same) return;
-    /* The sender's newer version may let this voter confirm a fence. */
+    /* Review the group's state soon: the sender's newer metadata version may let this voter confirm
+     * a fence. */
     if (is_newer && group->accepted.value != NULL) group_review_soon(cluster);
     on_message_of_group(cluster, sender, &message);
     switch_absorb(cluster);

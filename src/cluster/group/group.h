@@ -95,7 +95,8 @@ enum order_progress {
     ORDER_IS_CLASSIC, /* the handler of classic mode carries the order out */
 };
 
-/* Whether this order goes through group_order_step now. */
+/* Whether consensus mode handles this order in the node's present state. If so, the caller carries
+ * the order out with group_order_step. */
 bool group_takes_order(const struct cluster *cluster, const struct cluster_order *order);
 /* Advances the order. Call this for one order at a time, again after each commit and every few
  * milliseconds. */

@@ -35,8 +35,9 @@
 #include "cluster/group/group.h"
 #include "cluster/group/state.h"
 
-#define REPEAT_MS             25     /* between repeats of an unanswered message */
-#define RELAY_PAUSE_MS        200    /* between two whole values to one node that has not asked */
+#define REPEAT_MS 25 /* the pause before an unanswered message is sent again */
+/* A node that has not asked for the whole consensus value is sent it at most this often. */
+#define RELAY_PAUSE_MS        200
 #define MEMBERS_MS            1000   /* how long an order waits for connected members' answers */
 #define FOUNDING_PAUSE_MAX_MS 10000  /* longest pause between attempts to found a group */
 #define DEAD_MS               600000 /* after this, a failed node is no longer expected back */
@@ -69,7 +70,8 @@ static inline bool group_is_active(const struct group *group)
 struct voter_identity group_identity(const struct cluster *cluster);
 /* The committed metadata, if the view is made from them; otherwise NULL. */
 struct metadata *group_metadata(const struct cluster *cluster);
-struct metadata_shard *group_my_shard(const struct cluster *cluster); /* committed, or NULL */
+/* Returns this node's shard in the committed metadata, or NULL. */
+struct metadata_shard *group_my_shard(const struct cluster *cluster);
 /* Returns this node's shard like group_my_shard, but NULL while the group only prepares. */
 const struct metadata_shard *group_my_active_shard(const struct cluster *cluster);
 const struct voter_config *group_config(const struct cluster *cluster); /* committed, or NULL */
@@ -78,10 +80,12 @@ time_ms group_silence_wanted_ms(const struct cluster *cluster);
 struct shape_size group_size_of_options(const struct cluster *cluster);
 bool group_tenure_is_mine(const struct cluster *cluster, const struct tenure *tenure);
 bool group_is_started(const struct cluster *cluster);
-uint64_t group_version(const struct cluster *cluster); /* of the value this node can pass on */
+/* Returns the version of the committed metadata that this node can send to others. */
+uint64_t group_version(const struct cluster *cluster);
 /* Whether this node has voted for a rescue, and does not have the rescue's value yet. */
 bool group_is_closed(const struct cluster *cluster);
-void group_review_at(struct cluster *cluster, time_ms due_ms); /* at the latest */
+/* Schedules a review of the group's state for `due_ms` at the latest. */
+void group_review_at(struct cluster *cluster, time_ms due_ms);
 /* Fills in the message's common part and sends it, unless `peer` is NULL, this node or
  * unreachable. */
 void group_send(struct cluster *cluster, struct peer *peer, struct group_message *message);
@@ -101,12 +105,12 @@ bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enu
 struct peer *group_find_saying(const struct cluster *cluster, enum group_flag flag);
 /* Whether consensus must stay on: a member says cluster-consensus yes, or sync copies are set. */
 bool group_is_required(const struct cluster *cluster);
-/* The voters that a new leader needs: those of a proposal that this voter has accepted, if any. */
+/* Returns the voters that elect a leader: those of an accepted proposal, or the committed ones. */
 const struct voter_config *group_electing_config(const struct cluster *cluster);
 
 /* --- core.c --- */
 void known_value_fini(struct known_value *known);
-void known_value_learn(struct known_value *known, struct consensus_value *value); /* may be NULL */
+void known_value_learn(struct known_value *known, struct consensus_value *value /* or NULL */);
 void core_create(struct cluster *cluster, struct consensus_store *store);
 void core_create_empty(struct cluster *cluster);
 void core_destroy(struct cluster *cluster);
@@ -117,7 +121,7 @@ bool core_is_of_group(const struct cluster *cluster, const struct consensus_valu
 void core_receive(struct cluster *cluster, const struct consensus_message *message);
 void core_hand_over(struct cluster *cluster, const struct voter_identity *preferred);
 void core_review(struct cluster *cluster);
-/* Replaces the metadata file while there is no core: with `value`, or with nothing if NULL. */
+/* Writes `value` as the metadata file while no consensus core exists. NULL empties the file. */
 void core_save_last(struct cluster *cluster, struct consensus_value *value);
 
 /* --- status.c --- */
@@ -135,7 +139,7 @@ uint64_t status_digest_of_metadata(const struct metadata *metadata);
 
 /* --- names.c --- */
 void names_review(struct cluster *cluster);
-/* Whether a member that this node has succeeded is not removed yet. */
+/* Whether this node is the successor of a member that has not been removed yet. */
 bool names_has_predecessor(const struct cluster *cluster);
 /* Returns the member name of the peer's current process; empty if it has shown none. */
 const char *group_peer_name(const struct cluster *cluster, const struct peer *peer);
@@ -143,8 +147,8 @@ const char *group_peer_name(const struct cluster *cluster, const struct peer *pe
 struct metadata_member *names_find_holder(const struct metadata *metadata, const char *name);
 /* Gives the member `name`, or no name if another member holds it. True if its name changed. */
 bool names_give(struct metadata *metadata, struct metadata_member *member, const char *name);
-/* A member is gone, as this node sees it, if a fresh node with its name is heard while it is not,
- * or it has returned in this group with another store. Returns that node, or NULL. */
+/* Returns a member's successor in this node's view, or NULL: a fresh node with its name that is
+ * heard while the member is not, or the member itself if it has returned with another store. */
 struct peer *group_find_successor(const struct cluster *cluster,
                                   const struct metadata_member *member);
 /* Whether the member is gone, and no process with its node id runs any more. Needs no quorum. */
@@ -241,16 +245,17 @@ enum order_progress sharing_order_step(struct cluster *cluster, struct group_ord
 /* --- modes.c, apply.c, switch.c --- */
 const struct mode *mode_row(enum cluster_mode kind);
 void apply_metadata(struct cluster *cluster);
-void switch_set_mode(struct cluster *cluster); /* derives the mode from the standing */
+/* Derives the cluster's mode from this node's relation to its group (enum group_standing). */
+void switch_set_mode(struct cluster *cluster);
 void switch_enter(struct cluster *cluster, uint64_t number, enum group_standing standing);
 void switch_leave(struct cluster *cluster, enum group_standing standing, const char *cause);
 /* Makes what the core has accepted and committed take effect. The group may end. */
 void switch_absorb(struct cluster *cluster);
 
 /* --- declarations.c --- */
-/* Keeps an abandoned group's declarations. Call it when a group ends, with `last_value` set. */
+/* Keeps the declared shape of an abandoned group. Call it at a group's end; needs `last_value`. */
 void declarations_keep(struct cluster *cluster, enum group_standing standing);
-/* Adds the kept declarations to a group's first metadata, once those have members and slots. */
+/* Adds an abandoned group's shape to the next group's first metadata, after members and slots. */
 void declarations_inherit(const struct cluster *cluster, struct metadata *metadata);
 
 /* --- founding.c and ending.c --- */
@@ -268,11 +273,11 @@ void ending_review(struct cluster *cluster);
 /* --- succession.c, survey.c and leader.c --- */
 /* False if a member that is not gone has the name of this applicant. */
 bool succession_allows(struct cluster *cluster, const struct metadata *metadata, struct peer *peer);
-/* Marks any member with the peer's name as succeeded. Returns the shard to join, or NULL. */
+/* Marks any member with the peer's name as replaced. Returns the peer's new shard, or NULL. */
 struct metadata_shard *succession_begin(struct cluster *cluster, struct metadata *metadata,
                                         const struct peer *peer);
 void succession_survey(struct cluster *cluster, struct draft *draft);
-void succession_review(struct cluster *cluster); /* on every node */
+void succession_review(struct cluster *cluster); /* runs on every node, not only on the leader */
 void survey_members(struct cluster *cluster, struct draft *draft);
 void survey_phase(struct cluster *cluster, struct draft *draft);
 /* The voters for these metadata, which differ from `config` by at most one safe step. */

@@ -17,7 +17,7 @@ bool joining_admits(struct cluster *cluster, const struct cluster_message *messa
     bool is_harmless = cluster->size >= 3 && !options->has_password && !options->has_secret;
     bool is_required = group_is_required(cluster);
     if (!is_required && (is_ordered || is_harmless || options->requires_secret)) return true;
-    /* The sender has answered a MEET that another member has accepted. */
+    /* Admit the sender of a PONG: it has answered a MEET that another member has accepted. */
     if (!is_required && message->type == MESSAGE_PONG) return true;
     if (group->refusal_logged_ms == 0 ||
         cluster->now_ms - group->refusal_logged_ms >= REFUSAL_LOG_MS) {

@@ -4,8 +4,9 @@
 #include "cluster/group/recovery.h"
 #include "cluster/liveness/verdict.h"
 
-/* The pause between two surveys while nothing is known to have changed. In a large cluster
- * SURVEY_MS is also the shortest pause. */
+/* The pause between two of the leader's checks of all nodes (survey.c) while nothing is known to
+ * have changed. A large cluster uses CROWD_SURVEY_MS, and pauses for SURVEY_MS even after a
+ * change. */
 #define SURVEY_MS       100
 #define CROWD_SURVEY_MS 1000
 
@@ -116,7 +117,8 @@ static void grant_requests(struct cluster *cluster, struct draft *draft)
 
 /* --- fences --- */
 
-/* A successor that seems to be gone is left out. If it runs, it asks again, and then starts at
+/* Whether the successor can start its tenure when the fence completes. A successor that seems to be
+ * down is not started. If it is running after all, it requests promotion again, and then starts at
  * once. */
 static bool can_start(const struct cluster *cluster, const struct tenure *successor)
 {
@@ -173,8 +175,8 @@ void leading_review(struct cluster *cluster)
     if (!view.may_propose || group_is_closed(cluster)) return;
     const struct consensus_value *accepted = group->accepted.value;
     ensure(accepted == view.store->accepted);
-    /* No cluster reaches this version, so a faulty member has sent it. No node could read a later
-     * version. */
+    /* Propose nothing at the highest version, because no node could read a later one. No cluster
+     * reaches that version by itself, so a faulty member has sent it. */
     if (accepted->stamp.version + 1 >= STAMP_NUMBER_MAX) return;
     struct draft draft = { .base = group->accepted.metadata,
                            .context = { accepted->stamp.version + 1, cluster->current_epoch } };

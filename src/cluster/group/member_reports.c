@@ -289,7 +289,8 @@ void group_on_load(struct cluster *cluster, const struct cluster_event *event)
     planning->asker_count = 0;
     if (cluster->group->standing != STANDING_IN || group_metadata(cluster) == NULL) return;
     struct member_report report = { .state = own_state(cluster), .has_load = true };
-    /* Slots may have come while this node measured. Whoever still needs the load asks again. */
+    /* Drop the load report if the shard's revision has changed: slots may have arrived while this
+     * node measured. Whoever still needs the load asks again. */
     if (report.state.revision != planning->measured_revision) return;
     if (peer_has_slots(cluster->me) && load->slot_bytes == NULL) return;
     ensure(load->busiest_slot < SLOT_COUNT);
@@ -367,7 +368,8 @@ bool member_reports_ask_anew(struct cluster *cluster, time_ms since_ms)
 static enum planner_health health_of(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer == NULL) return HEALTH_LOST;
-    /* Gossip leaves out a node without an address, so a newcomer never hears of its FAIL. */
+    /* A peer that is only suspected can count as lost too: gossip leaves out a node without an
+     * address, so a new member never hears that it is marked FAIL. */
     time_ms since_ms = peer_is_failed(peer)    ? peer->failed_ms
                        : peer_is_suspect(peer) ? peer->ping_sent_ms
                                                : 0;
@@ -391,7 +393,8 @@ static struct planner_member describe(const struct cluster *cluster, size_t inde
     if (entry->is_succeeded) member.health = HEALTH_LOST;
     member.is_voter = voter_config_find(group_config(cluster), &entry->identity) >= 0;
     if (peer == NULL) return member;
-    /* A primary that has restarted may wait for its replicas, or for an operator. */
+    /* A primary that has restarted since its tenure began counts as down: it may be waiting for its
+     * replicas, or for an operator. */
     const struct tenure *tenure =
         entry->is_witness ? NULL : &metadata->shards[entry->shard].primary;
     if (member.health == HEALTH_UP && tenure != NULL && node_id_equal(&tenure->node, &peer->id) &&

@@ -1,5 +1,6 @@
-/* A primary that hears no majority of the voters has no lease, although some of them may hear it.
- * So it says that in its status, and a node that does hear a majority counts it as silent. */
+/* A primary that hears no majority of the voters has no lease, although some voters may still hear
+ * it. So the primary reports in its status that it is in a minority, and a node that does hear a
+ * majority counts that primary as silent. */
 #include "cluster/group/internal.h"
 #include "cluster/liveness/rules.h"
 
@@ -10,12 +11,13 @@ void minority_review(struct cluster *cluster)
     {
         bool is_in_minority = hears_majority && peer->says_minority && peer->is_member &&
                               peer_has_slots(peer) && peer->replica_count > 0;
-        /* The primary announces only once, and only to the voters, that it hears a majority again.
-         * So this node keeps asking. */
+        /* Keep asking a primary in a minority for its status. When it hears a majority again, it
+         * announces that only once, and only to the voters. */
         if (is_in_minority) status_ask(cluster, peer, group_silence_ms(cluster) / 2);
         if (is_in_minority == (peer->minority_ms != 0)) continue;
         peer->minority_ms = is_in_minority ? cluster->now_ms : 0;
-        /* Ping a primary that enters or leaves a minority, because its answer may count again. */
+        /* Ping a primary that enters or leaves a minority partition, because its answer may count
+         * as a sign of life again. */
         peer_ping_soon(cluster, peer);
     }
 }

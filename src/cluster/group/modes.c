@@ -1,4 +1,5 @@
-/* The three modes, each a row of struct mode (state/mode.h). */
+/* The cluster's three modes: classic mode, preparing for consensus mode, and consensus mode. Each
+ * is a row of struct mode (state/mode.h). */
 #include "cluster/group/internal.h"
 
 /* --- classic mode --- */
@@ -14,9 +15,9 @@ static void exit_at_once(struct cluster *cluster)
     effects_add(cluster, CLUSTER_HANDED_OVER);
 }
 
-/* Whether this node may be the successor of a member with its name; after a restart only a member
- * can tell it. Such a node must not sync yet: with keys it could no longer replace that member, and
- * a rescue would wait for the member. */
+/* Whether this node may be the successor of a member with the same name. After a restart, it can
+ * learn that only from a member. Such a node must not sync yet: once it had keys, it could no
+ * longer replace its predecessor, and a rescue would wait for that predecessor. */
 static bool may_be_successor(const struct cluster *cluster, const struct peer *primary)
 {
     if (cluster->options.member_name[0] == 0) return false;
@@ -45,8 +46,8 @@ static void renew_both_leases(struct cluster *cluster)
     bool has_said_yes = cluster->group->has_said_yes;
     if (!has_said_yes || IS_PLANTED(cluster, PLANT_PREPARED_ONE_LEASE)) return;
     cluster->lease.until_ms = MIN(cluster->lease.until_ms, until_ms);
-    /* One or two shards had no failover in classic mode. Now they may fail over, so reads need the
-     * lease too. */
+    /* A cluster of one or two shards had no failover in classic mode. Once this node has agreed to
+     * consensus mode, a failover is possible, so reads need the lease too. */
     if (cluster->lease.guarantee == GUARANTEE_NONE) cluster->lease.guarantee = GUARANTEE_LEASE;
 }
 

@@ -1,12 +1,14 @@
-/* Slots change their shard by a commit, while their primary holds them.
+/* Slot moves in consensus mode: slots change their shard by a commit, while their primary serves
+ * none of their keys.
  *
- * At the end of CLUSTER MIGRATESLOTS the source holds the slots and tells the target its revision.
- * The target, which has all keys, requests the move with that revision and its own. Slots without
- * keys (SETSLOT NODE, DELSLOTS) are released by a request of the source.
+ * At the end of CLUSTER MIGRATESLOTS the source stops serving the slots and tells the target its
+ * revision. The target, which has all keys, requests the move with that revision and its own. Slots
+ * without keys (SETSLOT NODE, DELSLOTS) are released by a request of the source.
  *
- * An end that has told or named a revision is in doubt until that revision has changed: the source
- * serves no key of the slots, and the target keeps them. After a second it makes the revision
- * change, by an empty request. A restart or a failover changes it too. */
+ * A source or target that has sent its revision is in doubt until that revision has changed: the
+ * source serves no key of the slots, and the target keeps the keys. After a second, a node in doubt
+ * makes its revision change by an empty request. A restart or a failover changes the revision
+ * too. */
 #include "cluster/gossip/rules.h"
 #include "cluster/group/internal.h"
 
@@ -223,7 +225,8 @@ void moves_review(struct cluster *cluster)
         claim(cluster, mine);
 }
 
-/* A target that does not know the outcome keeps the keys, and asks the source the classic way. */
+/* Ends this node's part in a slot move when the group ends. If the move's target does not know the
+ * outcome, it keeps the keys, and asks the source as in classic mode. */
 void moves_end(struct cluster *cluster, bool is_outcome_known)
 {
     struct slot_move_state *move = &cluster->group->move;

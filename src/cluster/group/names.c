@@ -57,8 +57,9 @@ static struct peer *find_fresh_with_name(const struct cluster *cluster, const ch
     return found;
 }
 
-/* A member that was heard while its namesake already ran has shown that the name is not unique. A
- * short silence is then more likely a pause than its end. */
+/* Whether a member has crashed, or has been silent long enough to count as gone. The timeout is
+ * longer if it was heard while a new node with its name already ran: the name is then not unique,
+ * and a short silence is more likely a pause than the member's end. */
 static bool is_unheard(const struct cluster *cluster, const struct peer *peer, time_ms since_ms)
 {
     if (peer == NULL) return true;

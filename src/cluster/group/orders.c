@@ -111,7 +111,7 @@ static enum order_progress replicate(struct cluster *cluster, struct group_order
 static enum order_progress reset(struct cluster *cluster, struct group_order *pending,
                                  struct cluster_answer *answer)
 {
-    /* Clients may have written while the order waited. */
+    /* Check for keys again, because clients may have written while the order waited. */
     if (cluster->now_ms > pending->began_ms) pending->order.has_keys |= cluster->facts.has_keys;
     bool is_refused = peer_is_primary(cluster->me) && pending->order.has_keys;
     bool is_in = cluster->group->standing == STANDING_IN;
@@ -367,7 +367,9 @@ static enum order_progress advance(struct cluster *cluster, struct group_order *
                                    : add_slots(cluster, pending, answer);
 }
 
-/* A tool may have changed the cluster through another node a moment ago. */
+/* Asks the voters whether they have newer metadata: a tool may have changed the cluster through
+ * another node a moment ago. Returns true once this node has the newest version, or has waited for
+ * NEWEST_MS. */
 static bool has_newest(struct cluster *cluster, struct group_order *pending)
 {
     const struct voter_config *config = group_config(cluster);
@@ -403,8 +405,10 @@ static enum order_progress give_up_if_late(struct cluster *cluster, struct group
     return REFUSE(answer, error_node_silent);
 }
 
-/* The classic SETSLOT NODE does not ask the owner, which may still have keys and a lease. The
- * classic ADDSLOTS asks nobody, and another node may have been waiting to add the same slots. */
+/* Decides whether a pending order may go on in classic mode after consensus mode has ended. Orders
+ * that would give slots a new owner are refused. The classic SETSLOT NODE does not ask the owner,
+ * which may still have keys and a lease. The classic ADDSLOTS asks nobody, and another node may
+ * have been waiting to add the same slots. */
 static enum order_progress after_group(const struct cluster *cluster,
                                        const struct group_order *pending,
                                        struct cluster_answer *answer)

@@ -17,7 +17,8 @@ struct peer_name {
 struct member_watch {
     uint64_t tenure; /* for a primary, the version of the tenure in `report`; otherwise 0 */
     struct tenure_report report;
-    bool is_tenure_process; /* at the last review, the tenure's process was the current one */
+    /* At the last review, the peer still ran the process that its shard's tenure names. */
+    bool is_tenure_process;
     /* How stale the peer's data may be: the time for which this voter has granted leases to the
      * primary of the peer's shard since the peer last replicated or was the primary. */
     uint32_t age_ms;

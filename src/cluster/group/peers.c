@@ -36,9 +36,9 @@ const struct voter_config *group_config(const struct cluster *cluster)
     return value != NULL ? &value->config : NULL;
 }
 
-/* Only a commit changes the heartbeat timeout again. Voters that had agreed on less than a few
- * round trips would suspect every leader before its first commit, whatever the options said
- * later. */
+/* The minimum heartbeat timeout. Changing an agreed timeout takes a commit. With a timeout below a
+ * few round trips, the voters would suspect every leader before its first commit, so no later
+ * change of the options could repair it. */
 #define SILENCE_MIN_MS 100
 
 time_ms group_silence_wanted_ms(const struct cluster *cluster)
@@ -128,7 +128,8 @@ void group_review_soon(struct cluster *cluster)
 
 /* --- sending --- */
 
-/* The link that the peer has opened serves when this node cannot dial out, or its own is stuck. */
+/* Chooses the bus link on which to send to the peer. The inbound link is used when this node cannot
+ * connect to the peer, or when the outbound link is stuck. */
 static struct link *choose_link(const struct cluster *cluster, const struct peer *peer)
 {
     if (!peer_is_connected(peer)) return peer->inbound;

@@ -3,7 +3,8 @@
  * carry out all other steps. */
 #include "cluster/group/planning.h"
 
-#define REST_MS           1000 /* between two plans, while nothing is known to have changed */
+/* The pause between two plans, while nothing is known to have changed. */
+#define REST_MS           1000
 #define STEP_PAUSE_MS     1000 /* the first pause before a step is repeated; then it doubles */
 #define STEP_PAUSE_MAX_MS 16000
 #define LAST_SLOT_MS      1000 /* time for a busy client to meet a MOVED and reload the slots */
@@ -248,7 +249,7 @@ void planning_review(struct cluster *cluster, struct draft *draft)
     end_periods(cluster, draft);
     follow_options(cluster, draft);
     if (draft->has_changed || draft->base->shape.wanted.shards == 0) return;
-    /* A leader that is cut off sees everybody else fail. */
+    /* Do not plan without a quorum: a leader that is cut off sees all other nodes as failed. */
     if (!group_has_quorum(cluster)) return;
     planning->rotation += 37; /* any increment that is coprime to most counts will do */
     struct plan *plan = member_reports_plan(cluster, true);

@@ -46,7 +46,7 @@ struct planning {
     /* The time since a shard last changed, or this leader last tried a planned failover. */
     struct period calm;
 
-    /* This node's own reports. */
+    /* The next fields track this node's reports of its own state and load to the planner. */
     struct member_state told;
     struct node_id told_leader;
     time_ms told_ms;                   /* when the last report was sent; 0: nothing to report */
@@ -59,20 +59,21 @@ struct planning {
     time_ms planned_ms;
     bool is_due;
     unsigned rotation;
-    uint64_t logged_digest; /* of the state and reason that the log has last named */
+    uint64_t logged_digest; /* a digest of the plan's state and reason, as last logged */
 };
 
 /* --- member_reports.c --- */
 void member_reports_on_message(struct cluster *cluster, struct peer *sender,
                                const struct group_message *message);
-/* NULL if the member has not reported lately. */
+/* Returns the state that the member has reported, or NULL if it has not reported lately. */
 const struct member_state *member_reports_find_state(const struct cluster *cluster,
                                                      size_t member_index);
 struct report_row *member_reports_row(struct cluster *cluster, const struct node_id *node);
 /* Asks the members whose reports, or loads, are missing or older than `since_ms`. Returns true if
  * an answer is still awaited. */
 bool member_reports_ask(struct cluster *cluster, bool wants_loads, time_ms since_ms);
-/* Like member_reports_ask without loads, but also asks for states older than `since_ms`. */
+/* Asks the members whose state reports are missing or older than `since_ms`; their load is not
+ * requested. Returns true if an answer is still awaited. */
 bool member_reports_ask_anew(struct cluster *cluster, time_ms since_ms);
 time_ms member_reports_load_period_ms(const struct cluster *cluster);
 bool member_reports_is_busy(const struct cluster *cluster);

@@ -9,8 +9,9 @@
 #include "cluster/gossip/losses.h"
 #include "cluster/liveness/rules.h"
 
-/* How often the wait for a Valkey replica may begin anew. That replica may never stand and keep
- * crashing, and voters with a longer node timeout may seem to be away in each wait. */
+/* How many times the wait for a Valkey replica to take over may restart. A limit is needed because
+ * that replica may keep crashing and never start an election, and voters with a longer node timeout
+ * may seem absent in each wait. */
 #define VALKEY_RENEWALS_MAX 2
 
 /* --- the input of the recovery rules --- */
@@ -44,11 +45,13 @@ static bool is_voter_present(const struct cluster *cluster, const struct peer *v
     if (voter == cluster->me) return true;
     time_ms silent_ms = cluster->now_ms - voter->data_received_ms;
     bool has_pinged = silent_ms < 2 * cluster->options.node_timeout_ms + RECOVERY_GRACE_MS;
-    /* A missing voter would restart the recovery's wait, which is allowed only while a replica is
-     * asked to take over. */
+    /* While this node keeps silent on the bus, a voter can count as missing only if a replica has
+     * been asked to take over. A missing voter would restart the recovery's wait, which is allowed
+     * only then. */
     if (cluster->shown.is_mute) return has_pinged || node_id_is_none(&recovery->asked.node);
-    /* A primary that has kept silent on the bus does not suspect absent voters yet, so it also
-     * needs a recent message from the voter. */
+    /* A primary that has kept silent on the bus, to let a Valkey replica take over, does not
+     * suspect absent voters yet. So it counts a voter as present only if it also has a recent
+     * message from that voter. */
     return peer_is_heard(voter) && (has_pinged || recovery->valkey_asked_count == 0);
 }
 
@@ -60,7 +63,8 @@ static bool has_quorum(const struct cluster *cluster)
     return present >= cluster_quorum(cluster);
 }
 
-/* Until the voters agree, this replica may be the one that is cut off. */
+/* Whether this replica, in a shard without an in-sync set, has a primary that is not marked as
+ * failed yet. Until the voters agree on the failure, it may be the replica that is cut off. */
 static bool is_failure_open(const struct cluster *cluster)
 {
     const struct peer *primary = cluster->me->primary;
@@ -113,8 +117,8 @@ static time_ms absent_for_ms(const struct cluster *cluster, const struct peer *p
     return MAX(absent_ms, cluster->now_ms - peer->crashed_load_ms);
 }
 
-/* Time counts towards the bound of a wait only with a quorum, and not while this process was
- * paused. */
+/* Updates how long the recovery has waited. Time counts towards its timeout only with a quorum, and
+ * not while this process was paused. */
 static void keep_time(struct cluster *cluster, struct recovery_case *shard)
 {
     struct recovery *recovery = &cluster->group->recovery;
@@ -324,7 +328,8 @@ void recovery_take_over(struct cluster *cluster)
     group_review_soon(cluster);
 }
 
-/* An operator need not wait until a recovery has begun and has noted what is at stake. */
+/* Notes whether a takeover may lose data, and which node it gives up. A recovery normally notes
+ * this, but an operator may order the takeover before a recovery has begun. */
 static void note_early_takeover(struct cluster *cluster, const struct peer *primary)
 {
     struct recovery *recovery = &cluster->group->recovery;
@@ -371,8 +376,8 @@ static void act(struct cluster *cluster, const struct recovery_case *shard,
         election_waive_age(cluster, may_stand && !winner->is_eligible);
         is_lost = !mine->position.exists || mine->is_below_minimum;
     }
-    /* The promoted node records the data loss that it sees, but only the restarted primary knows of
-     * writes that no node has any more. */
+    /* The restarted primary records a data loss itself. The promoted node records the loss that it
+     * sees, but only the primary knows of writes that no node has any more. */
     if (mine->is_primary && winner != NULL && winner != mine && !verdict->gives_up && !is_lost)
         record_loss_as_primary(cluster, shard, winner);
     if (winner == NULL || winner != mine || cluster->facts.is_stopping) return;
@@ -382,7 +387,8 @@ static void act(struct cluster *cluster, const struct recovery_case *shard,
         want(cluster, mine->is_primary ? PROMOTION_RESTART : PROMOTION_FORCED);
 }
 
-/* What an up-to-date replica lacks is the loss of an ordinary failover, which is not recorded. */
+/* Whether the recovery must be recorded as a data loss. Writes that an up-to-date replica lacks do
+ * not count, since an ordinary failover loses them too. */
 static bool is_loss(const struct cluster *cluster, const struct recovery_verdict *verdict)
 {
     if (verdict->gives_up || verdict->row == ROW_SET_LOST) return true;

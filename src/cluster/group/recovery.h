@@ -7,17 +7,21 @@
 #include "cluster/group/internal.h"
 
 /* --- copies.c --- */
-/* Returns a copy for each node of this shard, this node's first. The caller frees the array. */
+/* Returns an array that describes the data of each node of this shard, with this node first. The
+ * caller frees the array. */
 struct copy *copies_create(const struct cluster *cluster, size_t *count);
 /* Exchanges positions with the other nodes if that is due, and sets the next review. */
 void copies_exchange(struct cluster *cluster, const struct copy *mine);
 void copies_on_report(struct cluster *cluster, const struct peer *sender,
-                      const struct group_message *message); /* GROUP_COPY */
+                      const struct group_message *message); /* a message of type GROUP_COPY */
 void copies_note_files(struct cluster *cluster);
-void copies_note_age(struct cluster *cluster); /* tells the election what is known of this copy */
+/* Tells the election whether this node's data are recent, and whether its primary was stopped and
+ * has kept its files. */
+void copies_note_age(struct cluster *cluster);
 /* Whether the primary announced a stop in its last tenure. */
 bool copies_is_stopped(const struct peer *primary);
-/* Whether the peer is forgotten or succeeded. Another node at its address does not count. */
+/* Whether the peer was forgotten, or replaced by a successor. Finding another node at the peer's
+ * address is not enough. */
 bool copies_is_gone(const struct cluster *cluster, const struct peer *peer);
 
 /* --- tenure_watch.c --- */
@@ -26,7 +30,8 @@ void tenure_watch_on_status(struct cluster *cluster, const struct peer *sender);
 /* Notes that the process of the primary's tenure asked for a lease, at `asked_ms` on its own
  * clock. */
 void tenure_watch_note_ask(struct peer *primary, time_ms asked_ms);
-void tenure_watch_forget(struct cluster *cluster); /* when the group ends */
+/* Forgets what was observed of tenures and members. Call it when the group ends. */
+void tenure_watch_forget(struct cluster *cluster);
 
 /* --- voter_answers.c --- */
 void voter_answers_ask(struct cluster *cluster); /* asks only when a question is due */
@@ -44,7 +49,7 @@ void crashed_load_review(struct cluster *cluster);
 
 /* --- recovery.c --- */
 void recovery_review(struct cluster *cluster);
-/* With an in-sync set: this node requests its promotion, whatever it lacks. */
+/* In a shard with an in-sync set, makes this node request its promotion even if it lacks writes. */
 void recovery_take_over(struct cluster *cluster);
 
 #endif

@@ -177,7 +177,8 @@ static void repeat(struct cluster *cluster, struct own_request *own)
     for (unsigned i = 0; i < config->count; i++)
         group_send(cluster, peers_find(cluster, &config->voters[i].node), &message);
     keep(cluster, own->request, &cluster->me->id, true);
-    /* The outcome may have passed this node by; the voters' versions show that. */
+    /* Ask the voters for their metadata versions, which show whether this node has missed the
+     * request's outcome. */
     if (own->pause_ms > REPEAT_MS) status_ask_voters(cluster, own->pause_ms / 2);
     own->due_ms = cluster->now_ms + own->pause_ms;
     own->pause_ms = MIN(2 * own->pause_ms, PAUSE_MAX_MS);

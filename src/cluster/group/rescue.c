@@ -77,8 +77,9 @@ static const struct metadata *update_base(struct cluster *cluster)
     return rescue->base.metadata;
 }
 
-/* The leader's last proposal may have admitted a node that is still applying. That node has no
- * value, so it has acted on no commit. */
+/* Whether the peer is still asking to join the group, although the leader's last proposal may have
+ * admitted it. A rescue does not need its vote: it has no metadata, so it has acted on no
+ * commit. */
 static bool is_still_applying(const struct cluster *cluster, const struct peer *peer)
 {
     return !group_peer_is_silent(cluster, peer) && peer->group.number != cluster->group->number &&
@@ -173,8 +174,8 @@ static void complete(struct cluster *cluster)
     cluster_emit(cluster, EVENT_RESCUED, .count = remaining,
                  .total = (int64_t)metadata->member_count,
                  .offset = (int64_t)rescue->base.value->stamp.version);
-    /* A rescue drops a proposed end of consensus mode, which would leave it to classic mode to
-     * replace the primaries that are gone. */
+    /* A rescue drops a proposal to end consensus mode. Otherwise classic mode would have to replace
+     * the primaries that are gone. */
     metadata->group.phase = GROUP_ON;
     metadata->leader = cluster->me->id;
     metadata_find_member(metadata, &cluster->me->id)->identity = group_identity(cluster);
@@ -260,9 +261,10 @@ static bool is_fit(const struct cluster *cluster, const struct peer *candidate, 
     return !is_rival || node_id_compare(&candidate->id, &cluster->me->id) < 0;
 }
 
-/* Answers a request for a rescue vote. A candidate with outdated metadata gets none; it will hear
- * of a better candidate, or the group is abandoned. It is told of a commit that it lacks, since
- * this node may have lost that commit too, and then never becomes a candidate. */
+/* Answers a request for a rescue vote. A candidate with outdated metadata gets no vote; it will
+ * hear of a better candidate, or the group is abandoned. The candidate is told if it lacks a
+ * commit, since this node may have lost that commit too, and would then never become a candidate
+ * itself. */
 static void on_ask(struct cluster *cluster, struct peer *sender,
                    const struct group_message *message)
 {
@@ -320,7 +322,8 @@ bool rescue_try(struct cluster *cluster)
     ensure(cluster->group->standing == STANDING_IN);
     (void)update_base(cluster);
     const struct metadata_member *unheard = find_unheard(cluster);
-    /* The news of a successor reaches the members one after the other. */
+    /* Log the wait for an unheard member only after a delay, because the members do not all learn
+     * of a successor at once. */
     bool is_late = cluster->now_ms - cluster->group->quorum_ms >= 2 * group_silence_ms(cluster);
     if (unheard != NULL && is_late) log_wait(cluster, unheard);
     if (unheard != NULL || cluster->now_ms < rescue->patient_until_ms) {

@@ -11,8 +11,8 @@ bool shape_is_order(const struct cluster_order *order)
 
 static enum order_progress survey(struct cluster *cluster, const struct group_order *pending)
 {
-    /* Tools ask for the plan again and again, and a large cluster must not measure its memory use
-     * each time. */
+    /* In a large cluster, reuse the members' recent load reports. Tools ask for the plan again and
+     * again, and the members must not measure their memory use each time. */
     time_ms since_ms = pending->began_ms;
     if (cluster->peer_count > CROWD) since_ms -= member_reports_load_period_ms(cluster);
     bool is_late = cluster->now_ms - pending->began_ms >= MEMBERS_MS;

@@ -3,9 +3,13 @@
 #include "cluster/consensus/shared_files.h"
 #include "cluster/group/planning.h"
 
-#define ASK_MS 5 /* the pause between status requests; the first may overtake the commit */
+/* The pause between status requests that ask whether a member has a commit. They are repeated
+ * because the first may arrive before the commit. */
+#define ASK_MS 5
 
-/* A client that has its answer may go to any node next, and expects the new password there. */
+/* Whether the members know the committed change of the shared settings. The client's reply waits
+ * for this, because the client may go to any node next, and expects the change (a new password,
+ * say) there. */
 static bool do_members_know(struct cluster *cluster, struct group_order *pending)
 {
     const struct metadata *metadata = group_metadata(cluster);

@@ -48,19 +48,19 @@ struct fence_confirmation {
 /* A primary's notice that it has paused for a slot move or a planned failover. The notice is valid
  * for one revision of its shard. */
 struct offer {
-    struct node_id from; /* none: there is no offer */
+    struct node_id from; /* the primary that has paused; none: there is no offer */
     struct shard_revision shard;
     uint64_t offset;
     struct slot_set slots;
 };
 
 struct tenure_lease {
-    uint64_t token;           /* of this node's tenure under the committed voters; 0: no tenure */
-    uint64_t version;         /* of this node's tenure */
-    uint64_t first_epoch;     /* the config epoch with which the tenure started */
-    time_ms token_ms;         /* when `token` last changed */
-    time_ms until_ms;         /* the lease's end, by this tenure's grants so far; it never falls */
-    time_ms floor_ms;         /* the last seen lease.floor_ms: older grants do not count */
+    uint64_t token;       /* a hash of this node's tenure and the committed voters; 0: no tenure */
+    uint64_t version;     /* of this node's tenure */
+    uint64_t first_epoch; /* the config epoch with which the tenure started */
+    time_ms token_ms;     /* when `token` last changed */
+    time_ms until_ms;     /* the lease's end, by this tenure's grants so far; it never falls */
+    time_ms floor_ms;     /* the last seen lease.floor_ms: older grants do not count */
     time_ms ask_ms, pause_ms; /* when to ask for a lease again, and the backoff (0: at once) */
 };
 
@@ -94,7 +94,8 @@ struct rescue {
     bool is_impossible;     /* the log has said that no rescue is possible */
 };
 
-/* See cluster/group/sync_settings.h. */
+/* The values of cluster-sync-copies and cluster-sync-default that nodes.conf keeps
+ * (cluster/group/sync_settings.h). */
 struct sync_record {
     uint64_t group_number; /* the group that the settings come from */
     unsigned copies;
@@ -103,7 +104,9 @@ struct sync_record {
 
 struct in_sync_state {
     struct processes committed; /* the in-sync set of this node's shard */
-    struct processes wanted;    /* the requested set; in doubt while at `wanted_revision` */
+    /* The requested in-sync set. The request may still succeed while the shard's revision equals
+     * `wanted_revision`. */
+    struct processes wanted;
     uint64_t wanted_revision;
 };
 
@@ -155,7 +158,7 @@ enum load_mark { LOAD_MARK_NONE, LOAD_MARK_SET, LOAD_MARK_FOUND };
 struct recovery {
     struct node_id primary; /* the primary whose process is lost */
     struct recovery_wait wait;
-    time_ms since_ms; /* 0: the shard has a primary */
+    time_ms since_ms; /* when the recovery began; 0: the shard has a primary */
     time_ms decided_ms, told_ms, log_ms;
     time_ms no_quorum_ms; /* when this node last lacked a quorum */
     time_ms waited_ms;
@@ -168,8 +171,9 @@ struct recovery {
     time_ms first_asked_ms, asked_ms;
     struct node_id passed_over;
     unsigned valkey_asked_count;
-    struct process woken_by; /* the last replica whose return ended this node's bus silence */
-    time_ms deferred_ms;     /* time spent waiting for the node with most data to take over */
+    /* The last replica whose return made this primary end its deliberate silence on the bus. */
+    struct process woken_by;
+    time_ms deferred_ms; /* time spent waiting for the node with most data to take over */
 
     /* The fields of a replica without an in-sync set. */
     struct voter_answer answers[VOTERS_MAX];
@@ -184,10 +188,11 @@ struct recovery {
     enum promotion_kind kind;
 
     /* The data that may be lost when a recovery promotes a node. */
-    bool is_waiting;        /* the shard waits for data, so an operator's promotion is a loss */
+    /* The shard waits for better data, so a promotion by an operator counts as a data loss. */
+    bool is_waiting;
     uint64_t orders_before; /* how often operators have promoted this node so far */
     bool is_loss;
-    struct node_id recorded_for; /* the winner with which the loss was recorded */
+    struct node_id recorded_for; /* the node for whose promotion the data loss was recorded */
     struct node_id given_up[16];
     size_t given_up_count;
 };
@@ -208,14 +213,16 @@ struct group {
 
     struct consensus *core;                 /* owned; NULL in classic mode */
     struct known_value committed, accepted; /* `accepted` only while it names this node as voter */
-    struct consensus_value *last_value;     /* owned; of a group that has ended, or NULL */
-    struct consensus_value *abandoned;      /* owned; an abandoned group's metadata, or NULL */
-    /* The saves of the metadata file under way, and those whose result nothing waits for. */
+    /* Owned; the last value of a group that has ended, or NULL. */
+    struct consensus_value *last_value;
+    struct consensus_value *abandoned; /* owned; an abandoned group's metadata, or NULL */
+    /* How many saves of the metadata file are running, and for how many of them the result will be
+     * ignored. */
     unsigned saves_running, saves_unwanted;
     bool is_loaded, is_stale, is_forked;
     enum err load_err;
     time_ms began_ms;  /* when this process began to use this store */
-    time_ms config_ms; /* when this node last accepted another configuration */
+    time_ms config_ms; /* when this node last accepted a new set of voters */
     struct stamp config_id;
     time_ms config_committed_ms;
     time_ms fetched_ms; /* when a value newer than `fetched_version` was last asked for */
@@ -261,11 +268,13 @@ struct group {
     struct sync_record sync_record;
     struct durability durability;
     struct recovery recovery;
-    struct node_id place;        /* the primary that this node has asked to follow */
-    enum event_kind place_cause; /* EVENT_FOLLOWS_* */
+    struct node_id place; /* the primary that this node has asked to follow */
+    /* Why this node has asked to follow the primary `place`: an EVENT_FOLLOWS_*. */
+    enum event_kind place_cause;
     time_ms place_until_ms;
     time_ms resetting_until_ms; /* until when CLUSTER RESET waits to give up the vote */
-    time_ms leaving_ms; /* since when only its vote keeps this node from exiting; 0: not so */
+    /* Since when this stopping node stays only because its vote is needed; 0: it does not. */
+    time_ms leaving_ms;
     struct planning *planning; /* owned; planning.h */
 
     /* The fields that only the leader uses. */
@@ -276,9 +285,10 @@ struct group {
     bool is_survey_due, is_kept_logged;
 
     /* The fields for switching consensus mode on. */
-    time_ms awaited_until_ms; /* until when a new cluster waits for consensus mode to serve */
-    time_ms founding_ms;      /* the earliest time to found a group */
-    time_ms agreed_ms;        /* since when all nodes are ready and have one view; 0: not now */
+    /* Until then, a new cluster does not serve while it waits for consensus mode. */
+    time_ms awaited_until_ms;
+    time_ms founding_ms; /* the earliest time to found a group */
+    time_ms agreed_ms;   /* since when all nodes are ready and have one view; 0: not now */
     uint64_t agreed_digest;
     uint64_t announced_epoch; /* this node's epoch in its last broadcast for the switch */
     unsigned cancellations;

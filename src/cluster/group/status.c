@@ -130,11 +130,13 @@ static bool has_leader(const struct cluster *cluster)
     const struct voter_identity *leader = consensus_view(group->core).leader;
     const struct peer *peer = leader != NULL ? group_find_voter(cluster, leader) : NULL;
     COVERAGE_MARK("leader-was-downgraded", peer != NULL && group_peer_is_incapable(cluster, peer));
-    /* The core remembers a leader until another is elected, even if it was downgraded. */
+    /* Ignore a leader that was downgraded to a server without consensus mode: the consensus core
+     * remembers it until another is elected. */
     return peer != NULL && !group_peer_is_incapable(cluster, peer);
 }
 
-/* A node that was removed has set its data aside before accepting its removal (core.c). */
+/* Whether this node has a member name, and is neither a member nor holds data. A removed node needs
+ * no check for keys: it has set its data aside before accepting its removal (core.c). */
 static bool is_fresh(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -243,7 +245,8 @@ void status_review(struct cluster *cluster)
     cluster->me->is_witness = cluster->options.is_witness;
     if (changed & FLAGS_FOR_ALL) group->is_survey_due = true;
     if (!has_spoken && !has_something_to_say(cluster)) return;
-    /* Only operators read GROUP_IS_UNSYNCED, so a large cluster learns it from PINGs. */
+    /* A large cluster does not broadcast a change of GROUP_IS_UNSYNCED, but learns it from PINGs,
+     * because only operators read that flag. */
     unsigned for_all = FLAGS_FOR_ALL | (cluster->peer_count <= CROWD ? GROUP_IS_UNSYNCED : 0);
     if (changed & for_all) {
         PEERS_EACH(cluster, peer) status_send(cluster, peer);
@@ -289,6 +292,7 @@ void status_take(struct cluster *cluster, struct peer *sender, const struct grou
     if (message->wants_reply) status_send(cluster, sender);
     if (!is_news) return;
     cluster->group->is_survey_due = true;
-    /* Reviews walk over all nodes, so in a large cluster one review serves many statuses. */
+    /* In a large cluster, delay the review of the group's state: it walks over all nodes, so one
+     * review should cover many status messages. */
     group_review_at(cluster, cluster->now_ms + (cluster->peer_count > CROWD ? REPEAT_MS : 0));
 }

@@ -17,8 +17,8 @@ static bool is_current(const struct cluster *cluster, const struct step_message 
     if (is_within != (target == mine) || cluster->facts.is_stopping) return false;
     bool leaves = step->action == STEP_ADD_REPLICA || step->action == STEP_REMOVE_REPLICA;
     if (leaves && !in_sync_set_can_spare(metadata, &cluster->me->id)) return false;
-    /* The plan's pause may have begun earlier at the leader, and so have ended there a moment
-     * before it ends here. */
+    /* Accept a step even in the last second of the plan's pause: the pause may have begun earlier
+     * at the leader, and so have ended there a moment before it ends here. */
     return member_reports_pause_left_s(cluster) <= 1 && !member_reports_is_busy(cluster);
 }
 

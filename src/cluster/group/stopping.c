@@ -69,7 +69,8 @@ static bool is_needed(struct cluster *cluster)
     if (group->standing != STANDING_IN || group_config(cluster) == NULL) return false;
     if (cluster->now_ms - group->leaving_ms >= LEAVING_MS || duplicate_id_is_out(cluster))
         return false;
-    /* nodes.conf must not get ahead of the metadata file, or a rescue could not go on from it. */
+    /* Delay the shutdown while the metadata file is being saved. If nodes.conf were newer than that
+     * file, a rescue could not continue from the file. */
     if (group->saves_running > 0) return true;
     status_ask_voters(cluster, 2 * LOOK_MS);
     if (peer_is_owner(cluster->me) && !have_voters_answered(cluster, group->leaving_ms))

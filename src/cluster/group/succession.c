@@ -7,7 +7,9 @@
 #include "cluster/gossip/rules.h"
 #include "cluster/group/internal.h"
 
-#define REFUSAL_MS 2000 /* the wait before a name is refused; a gone member shows sooner */
+/* The wait before a node is refused because a member already has its name. If that member is gone,
+ * this is noticed within the wait. */
+#define REFUSAL_MS 2000
 
 /* --- successors --- */
 
@@ -49,7 +51,9 @@ static bool is_spare(const struct metadata *metadata, const struct metadata_memb
     return !metadata_shard_has_slots(metadata, &metadata->shards[member->shard]);
 }
 
-/* A successor does not drain. A machine is drained to be replaced, often under the same name. */
+/* Makes `peer` the successor of the member that has its name, if any. Returns the shard that `peer`
+ * inherits, or NULL. A successor does not inherit draining, because a machine is drained in order
+ * to be replaced, often under the same name. */
 struct metadata_shard *succession_begin(struct cluster *cluster, struct metadata *metadata,
                                         const struct peer *peer)
 {
@@ -126,8 +130,8 @@ static bool has_returned(const struct cluster *cluster, const struct peer *peer)
     return peer == cluster->me || peer->group.status_ms > cluster->now_ms - TICK_MS;
 }
 
-/* Members are removed one at a time, each in a proposal of its own: a removal names the members'
- * revision. */
+/* Removes members that were replaced or have expired. Each removal needs a proposal of its own,
+ * because it names the current revision of the member list. */
 void succession_survey(struct cluster *cluster, struct draft *draft)
 {
     const struct metadata *metadata = draft->base;
@@ -168,7 +172,8 @@ static void replace_empty_primary(struct cluster *cluster, const struct peer *pr
     election_start_recovery(cluster, primary->config_epoch);
 }
 
-/* Gossip may bring an id back after its removal, and an applicant may die before its admission. */
+/* Whether the peer is dead and not a member. Such peers exist because gossip may bring an id back
+ * after its removal, and a node that asks to join may die before its admission. */
 static bool is_dead_stranger(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer->is_member || peer == cluster->me->primary || (peer->flags & NODE_HANDSHAKE))

@@ -56,7 +56,7 @@ static void admit(struct cluster *cluster, struct draft *draft, struct peer *pee
     bool is_back = status->standing == STANDING_IN && peer->group.version >= group_version(cluster);
     if (!is_back && !(status->flags & GROUP_IS_APPLICANT)) return;
     if (peer->group.is_removed && tombstone_exists(cluster, &peer->id)) return;
-    /* A replica waits until its primary is a member. */
+    /* A replica is not admitted as a member until its primary is one. */
     const struct metadata *metadata = draft_read(draft);
     if (!is_back && (status->flags & GROUP_IS_REPLICA) && !find_shard_to_join(metadata, peer))
         return;
@@ -72,8 +72,9 @@ static void admit(struct cluster *cluster, struct draft *draft, struct peer *pee
     cluster_emit(cluster, EVENT_MEMBER_ADMITTED, .node = event_peer(peer));
 }
 
-/* A member that has lost its store keeps its role, and is another voter from now on. A member that
- * was reset and met again is a new node, unless its shard needs it as the last primary. */
+/* Records a member's new store. A member that has lost its store keeps its role, but counts as a
+ * different voter from now on. A member that was reset and met again is treated as a new node,
+ * unless its shard needs it as the last primary. */
 static void replace_store(struct cluster *cluster, struct draft *draft, const struct peer *peer)
 {
     struct metadata *metadata = draft_edit(draft);
@@ -95,7 +96,8 @@ static void replace_store(struct cluster *cluster, struct draft *draft, const st
     (void)request_apply(metadata, &request, &draft->context);
 }
 
-/* A member may be restarted with another name, or with none. */
+/* Updates a member's name in the proposed metadata: it may have been restarted with another name,
+ * or with none. */
 static void update_name(const struct cluster *cluster, struct draft *draft, const struct peer *peer)
 {
     const struct metadata_member *member = metadata_find_member(draft_read(draft), &peer->id);
@@ -106,8 +108,9 @@ static void update_name(const struct cluster *cluster, struct draft *draft, cons
     draft->has_changed |= names_give(metadata, metadata_find_member(metadata, &peer->id), name);
 }
 
-/* A replica that was not admitted yet has taken its shard's slots by CLUSTER FAILOVER TAKEOVER. No
- * member follows it, and it gives them back only to a higher config epoch. */
+/* Raises a shard's config epoch if a replica that is not a member yet has taken the shard's slots
+ * by CLUSTER FAILOVER TAKEOVER. No member follows that node, and it gives the slots back only to a
+ * higher config epoch. */
 static void outbid(struct draft *draft, const struct peer *peer)
 {
     const struct metadata_shard *shard = metadata_find_shard(draft_read(draft), &peer->shard_id);
@@ -248,9 +251,10 @@ static bool is_being_removed(const struct cluster *cluster, const struct node_id
     return false;
 }
 
-/* Dropping a dead voter of three makes another indispensable, which pays only if that voter can
- * serve alone, or if the operator wants the dead voter gone. A draining replica that is dead cannot
- * leave its shard, so it never counts as drained. */
+/* Whether the cluster stops waiting for this member to return as a voter. Dropping a dead voter out
+ * of three makes another voter indispensable. That is worthwhile only if the other voter can serve
+ * alone, or if the operator wants the dead voter gone. A dead replica that is draining is given up
+ * too, because it cannot leave its shard, and so never counts as drained. */
 static bool is_given_up(const struct cluster *cluster, const struct metadata_member *member,
                         const struct peer *peer)
 {
@@ -330,8 +334,8 @@ static void find_spares(const struct metadata *metadata, struct voter_prospect *
     memory_free(has_slots);
 }
 
-/* Returns a prospect for each member, in an array that the caller frees. Notes when members, their
- * health or their roles last changed. */
+/* Describes each member as a candidate for voter, in an array that the caller frees. Records when
+ * members, their health or their roles last changed. */
 static struct voter_prospect *list_prospects(struct cluster *cluster,
                                              const struct metadata *metadata,
                                              const struct voter_config *config)
@@ -386,7 +390,8 @@ static bool can_commit(struct cluster *cluster, const struct voter_config *old,
     return are_new_ones_there && heard >= voter_config_majority(next);
 }
 
-/* A shorter timeout bounds leases only after the longer leases have run out. */
+/* Returns the configuration with the wanted heartbeat timeout. If that has become shorter, the
+ * bound on leases is lowered only later, when the longer leases have run out. */
 static struct voter_config adjust_timeouts(const struct cluster *cluster,
                                            struct voter_config config)
 {
@@ -401,8 +406,9 @@ static struct voter_config adjust_timeouts(const struct cluster *cluster,
     return config;
 }
 
-/* A shutdown of the whole cluster reaches the nodes one by one. Removing the first of them from the
- * voters would leave a cluster that only certain nodes can start again. */
+/* Whether a member is stopping and others may follow soon. A shutdown of the whole cluster reaches
+ * the nodes one by one. Removing the first of them from the voters would leave a cluster that only
+ * certain nodes can start again. */
 static bool are_more_about_to_stop(struct cluster *cluster, const struct voter_prospect *members,
                                    size_t count)
 {
@@ -437,14 +443,16 @@ static bool is_only_cut_off(struct cluster *cluster, const struct voter_config *
     for (unsigned i = 0; i < config->count; i++) {
         struct peer *peer = group_find_voter(cluster, &config->voters[i]);
         if (peer == cluster->me || group_peer_is_silent(cluster, peer)) continue;
-        /* A voter does not announce a change of GROUP_HEARS_ALL, so the leader asks. */
+        /* A voter does not announce changes in whether it hears all voters (GROUP_HEARS_ALL), so
+         * the leader asks for its status. */
         status_ask(cluster, peer, group_silence_ms(cluster) / 4);
         is_heard |= group_peer_says(cluster, peer, GROUP_HEARS_ALL);
     }
     return is_heard;
 }
 
-/* A voter that wants to leave cannot wait for a cut link to heal. */
+/* Whether the voters must stay unchanged for now, because a link is cut or a primary is suspected.
+ * False if a voter wants to leave, since it cannot wait for a cut link to heal. */
 static bool must_keep_voters(struct cluster *cluster, const struct voter_config *config)
 {
     for (unsigned i = 0; i < config->count; i++) {

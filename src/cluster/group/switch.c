@@ -96,9 +96,9 @@ static void forget_group(struct cluster *cluster)
     }
 }
 
-/* Leases of the group may still run at nodes that have not heard of its end. So this node casts no
- * classic vote for as long, unless the primary has crashed or paused, and its own lease runs out
- * too. */
+/* When consensus mode ends, its leases may still run at nodes that have not heard of that. So this
+ * node casts no classic vote until they have expired, unless the primary has crashed or paused.
+ * This node's own lease also runs on until it expires. */
 static void carry_leases_over(struct cluster *cluster)
 {
     const struct voter_config *config = group_config(cluster);
@@ -109,8 +109,9 @@ static void carry_leases_over(struct cluster *cluster)
     cluster->lease.carried_until_ms = has_lease ? cluster->group->lease.until_ms : 0;
 }
 
-/* Whether this node's primary has never heard of its own promotion, and this node has lost that
- * commit with its metadata file. In classic mode the shard would stay without a primary. */
+/* Whether this node's primary has never learned that it was promoted, and this node has lost its
+ * metadata file, which held that commit. After a return to classic mode, the shard would stay
+ * without a primary. */
 static bool is_promotion_lost(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -147,7 +148,8 @@ void switch_leave(struct cluster *cluster, enum group_standing standing, const c
         cluster_emit(cluster, EVENT_CONSENSUS_CANCELLED, .cause = cause);
     if (standing == STANDING_ABANDONED)
         cluster_emit(cluster, EVENT_CONSENSUS_ABANDONED, .cause = cause);
-    /* This node's view may be old, and a successor may have served since. */
+    /* Repeat the restart check: this node's view may be old, and a successor may have served its
+     * slots meanwhile. */
     if (standing == STANDING_OFF && !has_last_word) lineage_check_again(cluster);
     COVERAGE_MARK("lost-promotion-taken-back", takes_slots);
     if (takes_slots) {
@@ -155,7 +157,8 @@ void switch_leave(struct cluster *cluster, enum group_standing standing, const c
                      "consensus mode ended during its promotion");
         lineage_on_slots_committed(cluster);
     }
-    /* Claims to slots were ignored in the group, and count again now. */
+    /* Announce this node's slots to all peers: claims to slots were ignored in consensus mode, and
+     * now count again. */
     cluster->pong_to_all = true;
     if (cluster->peer_count <= CROWD || standing == STANDING_ABANDONED)
         PEERS_EACH(cluster, peer) status_send(cluster, peer);
@@ -333,7 +336,8 @@ static void replace_stale_store(struct cluster *cluster)
     core_destroy(cluster);
     group->store_id = prng_next(&cluster->prng) | 1;
     core_create_empty(cluster);
-    durability_forget(cluster); /* the data files may come from an old copy too */
+    /* Like the metadata file, the data files may have been restored from an old copy. */
+    durability_forget(cluster);
     in_sync_on_commit(cluster);
     tenure_on_accepted(cluster);
     tenure_on_committed(cluster);

@@ -17,8 +17,8 @@ struct sync_settings {
  * replaces them only once its own are at least as high; until then the node must propose them. */
 struct sync_settings cluster_sync_settings(const struct cluster *cluster);
 bool cluster_owes_sync_settings(const struct cluster *cluster);
-/* Lowers the sync settings to `limit`, for a command to a node without metadata. True: nodes.conf
- * must be saved. */
+/* Lowers the cluster-sync-* values that nodes.conf keeps to `limit`, when a command lowers those
+ * options on a node without metadata. Returns true if nodes.conf must be saved. */
 bool cluster_limit_sync_settings(struct cluster *cluster, struct sync_settings limit);
 
 /* ---- for the core ---- */

@@ -19,7 +19,8 @@ uint64_t tenure_config_token(const struct cluster *cluster, const struct voter_c
     return hash_integer(hash_integer(token + config->id.term) + config->id.version);
 }
 
-/* Returns the token of the shard's tenure, or 0 if `known` grants its primary nothing. */
+/* Returns the token, a hash that identifies the shard's tenure, or 0 if the metadata in `known`
+ * allow no lease grant to the shard's primary. */
 static uint64_t token_of(const struct cluster *cluster, const struct known_value *known,
                          const struct metadata_shard *shard)
 {
@@ -172,8 +173,8 @@ void tenure_review(struct cluster *cluster)
     if (lease->token == 0 || !peer_is_owner(cluster->me)) return;
     time_ms until_ms = tenure_lease_until_ms(cluster);
     if (until_ms == TIME_NEVER) return;
-    /* While heartbeats are answered, the lease always has more than half a heartbeat timeout
-     * left. */
+    /* Ask the voters to renew the lease only when it is about to expire. While heartbeats are
+     * answered, it always has more than half a heartbeat timeout left. */
     time_ms late_ms = until_ms - group_silence_ms(cluster) * 4 / 10;
     if (cluster->now_ms < late_ms) {
         lease->pause_ms = 0;

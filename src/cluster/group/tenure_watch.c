@@ -28,13 +28,15 @@ static enum tenure_state find_state(const struct cluster *cluster, const struct 
 {
     enum tenure_state state = primary->group.watch.report.state;
     bool has_spoken = primary->group.status_ms != 0 && primary->incarnation >= tenure->incarnation;
-    /* A later process of the primary counts too: the operator may stop it before it serves. */
+    /* The tenure also counts as stopped if a later process of the primary announces a stop: the
+     * operator may stop that process before it serves. */
     if (has_spoken && group_peer_says(cluster, primary, GROUP_IS_STOPPING) &&
         !IS_PLANTED(cluster, PLANT_STOP_IS_FAILURE))
         return TENURE_STOPPED;
     if (primary->incarnation != tenure->incarnation)
         return state == TENURE_RUNS ? TENURE_FAILED : state;
-    /* An earlier release may exit without announcing its stop. */
+    /* Do not infer that a primary of an earlier release has failed: it may exit without announcing
+     * its stop. */
     if (!has_spoken || !(primary->eir_capabilities & EIR_CAN_AGE)) return state;
     /* The FAIL flag alone may come from outdated reports of other nodes. */
     bool is_silent = !peer_is_healthy(primary) && group_peer_is_silent(cluster, primary);
@@ -124,7 +126,8 @@ void tenure_watch_review(struct cluster *cluster)
     watch->crashed_version = 0; /* the crash is now noted for each tenure that ran then */
     PEERS_EACH(cluster, peer)
     {
-        /* A newcomer may be a member that was removed long ago, and whose age was dropped then. */
+        /* Assume that a newly known peer has very stale data. It may be a member that was removed
+         * long ago, and the age of its data was forgotten then. */
         if (peer->created_ms >= known_ms) peer->group.watch.age_ms = UINT32_MAX;
         count_age(cluster, peer, elapsed_ms);
         if (peer_is_replica(peer)) peer->group.watch.tenure = 0;

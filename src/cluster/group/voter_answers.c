@@ -43,7 +43,8 @@ static void take_report(struct cursor *cursor, struct tenure_report *report)
     report->state = cursor->failed ? TENURE_UNKNOWN : (enum tenure_state)state;
 }
 
-/* False if the body is malformed. A node that it does not name has the age 0. */
+/* Parses a voter's answer, and returns false if it is malformed. `age_ms` is set to the age of the
+ * data of `node`, or to 0 if the answer does not name that node. */
 static bool read_answer(struct bytes body, const struct node_id *node, struct tenure_report *report,
                         time_ms *age_ms)
 {
@@ -114,7 +115,8 @@ void voter_answers_ask(struct cluster *cluster)
     if (shard == NULL) return;
     struct recovery *recovery = &cluster->group->recovery;
     const struct voter_config *config = group_config(cluster);
-    /* The first question waits for ASK_MS, so that an ordinary failover is over without it. */
+    /* Wait for ASK_MS before the voters are first asked, so that an ordinary failover ends without
+     * this question. */
     if (cluster->now_ms - MAX(recovery->since_ms, recovery->voters_asked_ms) < ASK_MS) return;
     recovery->voters_asked_ms = cluster->now_ms;
     struct group_message question = { .type = GROUP_TENURE_ASK, .shard = name_tenure(shard) };

@@ -92,9 +92,9 @@ static void renew_ordinary_link(struct cluster *cluster, struct peer *peer)
     heartbeat_schedule(cluster, peer);
 }
 
-/* The peer is reachable again. A connect that began before has lost its SYN, and TCP would repeat
- * that only after a second. The peer's old link may close meanwhile, and with no link the lease is
- * void (lease.c). */
+/* Restarts a pending connect when the peer becomes reachable again. That connect has lost its SYN,
+ * which TCP would resend only after a second. The peer's old link may close meanwhile, and with no
+ * link the lease is void (lease.c). */
 static void restart_pending_connect(struct cluster *cluster, struct peer *peer)
 {
     if (peer->outbound == NULL || peer_is_connected(peer)) return;
@@ -130,8 +130,8 @@ void heartbeats_on_link_up(struct cluster *cluster, struct link *link)
     send_on_link(cluster, link, hello);
 }
 
-/* Both ends must already know each other's process from the ordinary links, where duplicate ids and
- * foreign nodes are detected. */
+/* Accepts a heartbeat link only if both ends already know each other's process from the ordinary
+ * bus links, where duplicate ids and foreign nodes are detected. */
 void heartbeats_on_hello(struct cluster *cluster, struct link *link, struct peer *sender,
                          const struct cluster_message *message)
 {
@@ -192,7 +192,8 @@ static void on_welcome(struct cluster *cluster, struct peer *peer)
 
 static void on_answer(struct cluster *cluster, struct peer *peer, const struct heartbeat *answer)
 {
-    /* An answer that lay unread while the event loop was blocked says nothing about the network. */
+    /* Do not record the delay of an answer that lay unread while the event loop was blocked: it
+     * says nothing about the network. */
     bool was_awake = answer->asked_ms >= cluster->heartbeats.awake_ms &&
                      cluster->now_ms <= cluster->heartbeats.due_ms + late_ms(cluster) / 4;
     if (was_awake) note_wait(cluster, peer, cluster->now_ms - answer->asked_ms);
@@ -247,7 +248,7 @@ static void discount_own_stall(struct cluster *cluster)
 
 static void judge(struct cluster *cluster, struct peer *peer)
 {
-    /* The peer's own heartbeats defer the node timeout too. */
+    /* A heartbeat from the peer counts as data received from it, and so defers the node timeout. */
     time_ms granted_ms = MIN(promise_granted_ms(peer), cluster->now_ms);
     if (peer->heartbeat.waiting_ms != 0 && granted_ms > peer->data_received_ms) {
         peer->data_received_ms = granted_ms;

@@ -12,7 +12,7 @@ struct peer;
 #define HEARTBEAT_ROUNDS 6
 
 struct heartbeats {
-    time_ms due_ms;   /* of the next check; if the event loop is later, it was blocked */
+    time_ms due_ms;   /* when the next check is due; an event loop that is later was blocked */
     time_ms round_ms; /* when the next heartbeats are sent */
     time_ms awake_ms; /* when the event loop last resumed after being blocked */
     time_ms deaf_ms;  /* when this node last failed to hear a majority */

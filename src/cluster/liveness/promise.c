@@ -274,7 +274,8 @@ void promises_on_step_end(struct cluster *cluster)
 {
     struct promises *promises = &cluster->promises;
     if (promises->grant_count == 0) return;
-    /* After the node timeout was lowered, the longer promises that are under way still bind. */
+    /* After the node timeout was lowered, keep the old `long_ms` until the longer lease grants that
+     * were already given have ended. */
     if (long_ms(cluster) >= promises->long_ms || cluster->now_ms >= promises->lowered_until_ms) {
         promises->long_ms = long_ms(cluster);
         promises->lowered_until_ms = cluster->now_ms + promises->long_ms + promises->silence_ms;

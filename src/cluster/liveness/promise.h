@@ -12,15 +12,18 @@ struct heartbeat_offsets;
 struct peer;
 
 struct promises {
-    time_ms silence_ms;    /* the silence timeout in force; 0: only the node timeout applies */
-    time_ms long_until_ms; /* a longer promise, given or received, may last until then */
+    time_ms silence_ms; /* the silence timeout in force; 0: only the node timeout applies */
+    /* Until when a lease grant longer than `silence_ms`, given or received, may last. */
+    time_ms long_until_ms;
     time_ms past_until_ms; /* promises of an earlier run or the predecessor last until then */
-    time_ms past_ms;       /* when the earlier run ended or this node was promoted; 0: neither */
+    /* When this process took over the promises of an earlier run, or this node was promoted; 0:
+     * neither. */
+    time_ms past_ms;
     /* The longest grant that may still run for a primary without an up-to-date replica. */
     time_ms long_ms;
     time_ms lowered_until_ms; /* until when grants from before a lowered node timeout run */
-    time_ms recorded_ms;      /* for nodes.conf: the bound on promises; 0: the node timeout */
-    time_ms durable_ms;       /* the bound on promises that is known to be on disk */
+    time_ms recorded_ms; /* the longest possible lease grant, for nodes.conf; 0: the node timeout */
+    time_ms durable_ms;  /* the bound on promises that is known to be on disk */
     uint32_t grant_count;
 };
 
@@ -37,7 +40,8 @@ bool promise_is_short(const struct cluster *cluster, const struct peer *peer);
 /* Makes the lease grant that goes with an answer to `peer`, and returns its length; 0: none is
  * made. */
 time_ms promise_give(struct cluster *cluster, struct peer *peer);
-/* Whether a question that names the peer's `tenure_token` gets a grant (group/tenure.c). */
+/* Whether this voter grants the peer a lease when its request names the right `tenure_token`
+ * (group/tenure.c). */
 bool promise_may_grant_tenure(const struct peer *peer);
 /* Records that a promise of this length was given or received. */
 void promise_note(struct cluster *cluster, time_ms length_ms);
@@ -52,19 +56,21 @@ bool promise_can_be_long(const struct peer *peer);
 time_ms promise_granted_ms(const struct peer *peer);
 /* Like promise_granted_ms, but also stores the offsets of the peer's last heartbeat in `named`. */
 time_ms promise_last_grant(const struct peer *peer, struct heartbeat_offsets *named);
-/* Whether a vote for the peer's replica at this offset is forbidden by the longer lease grant that
- * a primary without an up-to-date replica gets. Call promise_binds first. */
+/* A primary without an up-to-date replica gets a longer lease grant. Returns whether such a grant
+ * to `peer` forbids a vote for its replica at this offset. Call promise_binds first. */
 bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, uint64_t offset);
 /* Whether a lease grant forbids a vote against the peer. If not, the heartbeat thread grants the
  * peer nothing new for the rest of the step. */
 bool promise_binds(const struct cluster *cluster, const struct peer *peer);
 
 struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *peer); /* borrowed */
-void promise_close_grant(struct cluster *cluster, struct peer *peer); /* if the peer has one */
+/* Closes the peer's lease grant, if it has one. */
+void promise_close_grant(struct cluster *cluster, struct peer *peer);
 
 /* The longest promise known to be in use among voters. It is sent with each vote. */
 time_ms promises_longest_ms(const struct cluster *cluster);
-/* The predecessor may have made promises of this length until now: this node honours them. */
+/* Makes this node honour the lease grants, of up to `length_ms`, that the voter which it replaces
+ * may have given until now. */
 void promises_inherit(struct cluster *cluster, time_ms length_ms);
 
 void promises_write_record(const struct cluster *cluster, struct buffer *into);

@@ -46,7 +46,8 @@ void failure_repeat_report(struct cluster *cluster, struct peer *to, const struc
 /* Passes the FAIL of a candidate's primary on to the leader. A leader that does not hear the
  * candidate has also missed the FAIL that preceded the candidate's request. */
 void failure_pass_on(struct cluster *cluster, struct peer *leader, const struct peer *candidate);
-/* Reports may have expired, votes may have run out: FAIL may be cleared now. */
+/* Drops the expired failure reports about the peer, and clears its FAIL mark if that is due, now
+ * that reports or votes may have expired. */
 void failure_review(struct cluster *cluster, struct peer *peer);
 /* When failure_review is next due by time alone; TIME_NEVER if it is not. */
 time_ms failure_review_ms(const struct cluster *cluster, const struct peer *peer);
@@ -55,7 +56,8 @@ void failure_on_fail_message(struct cluster *cluster, struct peer *sender,
 void failure_on_suspect_message(struct cluster *cluster, struct peer *sender,
                                 const struct cluster_message *message);
 void failure_suspect(struct cluster *cluster, struct peer *peer);
-/* The voters have changed: repeats this node's suspicions of primaries, and counts again. */
+/* Call this when the voters have changed: tells them again which primaries this node suspects, and
+ * recounts the failure reports. */
 void failure_on_new_voters(struct cluster *cluster);
 /* Marks a peer as FAIL because the voters have fenced it. */
 void failure_declare(struct cluster *cluster, struct peer *peer);

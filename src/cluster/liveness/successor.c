@@ -1,11 +1,12 @@
 /* The offsets that a primary names in its heartbeats, by which voters judge its replicas.
  *
- * A primary has a successor if a replica that could take over has acknowledged its offset of two
- * seconds ago. Otherwise the node timeout holds, for its silence (verdict.c) and its lease
- * (promise.c). */
+ * A primary has a successor if a replica that could take over has acknowledged the primary's offset
+ * of two seconds ago. Without a successor, the node timeout determines how long the primary may be
+ * silent (verdict.c) and how long its lease lasts (promise.c). */
 #include "cluster/liveness/rules.h"
 
-/* A replica acknowledges once a second, and may lag by another. */
+/* How far behind an up-to-date replica may be: it acknowledges once a second, and may lag by
+ * another second. */
 #define CURRENT_MS 2000
 #define SAMPLE_MS  (CURRENT_MS / (OFFSET_SAMPLES - 2))
 
@@ -40,13 +41,16 @@ bool successor_review(struct cluster *cluster)
     uint64_t offset = MIN(successor->samples[0].offset, facts->offset);
     bool had_one = successor->offset != HEARTBEAT_NO_SUCCESSOR;
     bool has_one = facts->has_successor && facts->successor_offset >= offset;
-    /* Naming a successor ends the long lease, and is useless while the voters are unreachable. */
+    /* Do not begin to name a successor while the voters are unreachable. That would be useless, and
+     * would end the longer lease that a primary without a successor has. */
     if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
-    /* After a stop the primary's files may have every write, so a successor needs them all too. */
+    /* A stopping primary requires its successor to have every write, because after the stop its own
+     * files may have them all. */
     if (facts->is_stopping) offset = facts->offset;
     ensure(offset != HEARTBEAT_NO_SUCCESSOR);
     successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
-    /* Voters of release 0.3 judge replicas by the offset in the last header. */
+    /* Send the voters a PONG when no replica can take over any more: voters of release 0.3 judge
+     * replicas by the offset in the primary's last header. */
     if (had_one && !has_one) cluster->pong_to_voters = true;
     return has_one != had_one;
 }
@@ -58,8 +62,8 @@ bool cluster_lacks_successor(const struct cluster *cluster)
 
 uint64_t successor_present_offset(const struct cluster *cluster)
 {
-    /* A process that has not served must not replace what the voters know of the last process that
-     * has served. */
+    /* A process that has not served reports no offset, so that the voters keep what they know of
+     * the last process that has served. */
     bool serves = cluster->shown.is_data_checked && !cluster->shown.is_data_lost;
     bool is_needed = cluster->options.has_aof || cluster_lacks_successor(cluster);
     return peer_is_owner(cluster->me) && serves && is_needed ? cluster->facts.offset : 0;

@@ -19,7 +19,8 @@ struct successor {
     uint64_t offset; /* the offset that heartbeats now demand of a successor */
 };
 
-void successor_init(struct cluster *cluster); /* also after a change of role */
+/* Call it at startup, and again after this node's role has changed. */
+void successor_init(struct cluster *cluster);
 /* Updates what heartbeats carry. True if this primary has gained or lost its successor. */
 bool successor_review(struct cluster *cluster);
 /* Returns this primary's present offset if a replica must have reached it to take over after a

@@ -1,8 +1,9 @@
-/* The verdict on a primary: replace it, or the obstacle.
+/* Decides whether a primary is to be replaced now, or names the obstacle.
  *
- * Any node is suspected after the node timeout (schedule.c). To be faster helps only if a replica
- * is up to date. Otherwise a pause of three seconds would take the cluster down or elect old data,
- * where a supervisor might have restarted the primary from its files. */
+ * Any node is suspected after the node timeout (schedule.c). Suspecting a primary sooner helps only
+ * if a replica is up to date. Without such a replica, a pause of three seconds would take the
+ * cluster down or elect a replica with old data, although a supervisor might have restarted the
+ * primary from its files. */
 #include "cluster/liveness/rules.h"
 
 static struct failover_verdict verdict(enum failover_obstacle obstacle, time_ms until_ms)
@@ -64,8 +65,8 @@ static void add_replica(const struct cluster *cluster, const struct peer *replic
                         struct failover_facts *facts)
 {
     bool is_me = replica == cluster->me;
-    /* The replica may share the machine of a silent primary, so it then counts only if it has
-     * answered recently. */
+    /* If the primary is silent, its replica counts only if the replica has answered recently,
+     * because both may be on the same machine. */
     bool is_fresh = cluster->now_ms - replica->answered_ms <= cluster->promises.silence_ms / 2;
     if (!is_eligible(cluster, replica) || (facts->is_silent && !is_me && !is_fresh)) return;
     uint64_t offset = is_me ? position_offset_shown(cluster) : replica->offset;
@@ -99,12 +100,14 @@ struct failover_facts failover_facts_of(const struct cluster *cluster, const str
                                     .known_offset = primary->former_offset };
     facts.is_silent = !facts.has_crashed && peer_is_healthy(primary) &&
                       cluster->now_ms > since_ms + silence_ms / 2;
-    /* Release 0.2 names no offset, so any replica will do. Release 0.3 names its present offset in
+    /* Find the offset that a replica needs to count as up to date. A primary of release 0.2 reports
+     * none, so any replica will do. A primary of release 0.3 reports its present offset in
      * PINGs. */
     bool is_told = promise_can_be_long(primary) && promise_last_grant(primary, &facts.named) != 0;
     if (is_told && !(primary->eir_capabilities & EIR_CAN_RECOVERY))
         facts.known_offset = MAX(facts.known_offset, primary->offset);
-    /* Each heartbeat check comes here, and must not walk over all nodes for each primary. */
+    /* Skip the search for replicas if the primary is well. This function runs in every heartbeat
+     * check, which must not walk over all nodes for each primary. */
     bool is_well = !facts.is_silent && primary->evidence.closed_ms == 0 && peer_is_healthy(primary);
     if (is_well || primary->replica_count == 0) return facts;
     PEERS_EACH(cluster, peer) if (peer->primary == primary) add_replica(cluster, peer, &facts);
@@ -118,7 +121,8 @@ bool failover_awaits_sibling(const struct cluster *cluster, const struct peer *p
     time_ms granted_ms = promise_last_grant(primary, &named);
     if (granted_ms == 0 || cluster->now_ms >= granted_ms + cluster->options.node_timeout_ms)
         return false;
-    /* After a crash the voters need no named successor: the primary's last offset will do. */
+    /* After a crash, the candidate does not wait even if the primary's last heartbeat named no
+     * offset that a successor must have: the voters then go by the primary's last offset. */
     bool has_crashed = primary->evidence.has_crashed || primary->failed_hard;
     if (named.successor == HEARTBEAT_NO_SUCCESSOR ? has_crashed : offset >= named.successor)
         return false;

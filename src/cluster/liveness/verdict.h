@@ -7,8 +7,9 @@
 
 struct failover_facts {
     bool has_crashed;
-    bool is_silent;               /* the primary has not answered for half a heartbeat timeout */
-    bool is_suspected, is_failed; /* both false asks whether this node shall suspect the primary */
+    bool is_silent; /* the primary has not answered for half a heartbeat timeout */
+    /* If both are false, failover_decide says whether this node shall suspect the primary. */
+    bool is_suspected, is_failed;
     time_ms now_ms, silence_due_ms, timeout_due_ms; /* when heartbeat and node timeout end */
     /* The replication offsets in the primary's last heartbeat. */
     struct heartbeat_offsets named;

@@ -145,8 +145,8 @@ static void print_seeds_in(const struct cluster *cluster, struct report_text *re
     if (count == 0) return;
     print_others(report, count);
     if (state == SEED_OTHER_SECRET || state == SEED_NO_BUS) report->needs_operator = true;
-    /* Nodes without cluster-secret support ignore the challenge, so they look like a hung Eir
-     * node. */
+    /* The report on silent seeds mentions cluster-secret: a node that does not support it ignores
+     * the authentication challenge, and so looks like a hung Eir node. */
     if (state == SEED_SILENT && cluster->options.requires_secret)
         buffer_append_text(&report->text, seed_silent_without_secret);
 }

@@ -13,7 +13,9 @@
 
 #include "cluster/placement/rules.h"
 
-#define FANOUT    5 /* peers that get the lists of nodes in a gossip round: all, among six nodes */
+/* How many peers get the lists of nodes in one gossip round. In a cluster of six nodes, that is
+ * every peer. */
+#define FANOUT    5
 #define ROUND_MS  200
 #define SILENT_MS 3000
 /* ROUND_MS and SILENT_MS are added once more for every MEMBERS_PER_STEP members, so that what a
@@ -74,7 +76,8 @@ static uint32_t list_heard(const struct cluster *cluster, struct formation_heard
     return count;
 }
 
-/* Both forms of this node's message, each encoded when it is first needed. */
+/* This node's formation message, without and with its lists. Each form is encoded when it is first
+ * needed. */
 struct payloads {
     struct buffer brief;
     struct buffer with_lists;
@@ -204,7 +207,8 @@ void formation_send_answer(struct cluster *cluster, struct peer *sender,
             send_to_one(cluster, sender, true);
         return;
     }
-    /* While the sender had no link to this node, it forgot what this node had said. */
+    /* A sender on a new link is answered like a new sender: while it had no link to this node, it
+     * forgot what this node had said. */
     link_number link = sender->inbound != NULL ? sender->inbound->number : 0;
     is_new |= link != sender->formation.heard_link;
     sender->formation.heard_link = link;

@@ -10,7 +10,8 @@ bool formation_reaches(const struct cluster *cluster, const struct peer *peer);
 time_ms formation_silent_ms(const struct cluster *cluster);
 /* Tells the peers that this node's formation phase, set of members or refusals have changed. */
 void formation_send_change(struct cluster *cluster);
-/* Repeats what may have been lost. Called at each tick while the formation is open. */
+/* Repeats formation messages that may have been lost. Called at each tick while the formation is
+ * open. */
 void formation_send_due(struct cluster *cluster);
 /* Sends a formation message to a peer that has just become known, or has restarted. */
 void formation_send_greeting(struct cluster *cluster, struct peer *peer);

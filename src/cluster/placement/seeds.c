@@ -142,7 +142,8 @@ static bool needs_seeds(struct cluster *cluster)
     const struct agreement *agreement = &cluster->formation.agreement;
     if (cluster->formation.membership == MEMBERSHIP_REMOVED) return false;
     if (!formation_is_open(cluster)) return member_needs_seeds(cluster);
-    /* However many empty nodes are found, another seed may lead to a cluster. */
+    /* Keep trying the seeds however many empty nodes were found, because another seed may lead to
+     * an existing cluster. */
     if (agreement->phase < FORMATION_LOCKED) return true;
     return agreement->voice_count + 1 < plan_size(&agreement->shape);
 }
@@ -217,7 +218,8 @@ static bool drop_old_probes(struct seeds *seeds, const struct cluster_event *eve
     return has_address;
 }
 
-/* A failed look-up counts also for a seed with known addresses, since its node may have moved. */
+/* Records the result of a seed's DNS look-up. A failure is recorded even if the seed has known
+ * addresses, since its node may have moved. */
 static void record_outcome(struct cluster *cluster, const struct cluster_event *event)
 {
     ensure(!event->has_failed || event->address_count == 0);
@@ -254,8 +256,9 @@ static void try_address(struct cluster *cluster, size_t seed_index, const struct
     seeds_probe(cluster, address);
 }
 
-/* A seed with this node's client port is this node, or is probably configured like it. At a seed
- * with another client port, this node's bus port could belong to any other node of that host. */
+/* Whether a seed may have the same bus port as this node. A seed with this node's client port is
+ * this node, or is probably configured like it. At a seed with another client port, this node's bus
+ * port could belong to any other node of that host. */
 static bool may_share_bus_port(const struct cluster *cluster, const struct cluster_seed *seed)
 {
     const struct address *mine = &cluster->options.announced;
@@ -302,7 +305,8 @@ static void probe_refused(struct cluster *cluster, struct seed_probe *probe, enu
     } else if (cause == CLOSE_BY_PEER || cause == CLOSE_RESET) {
         probe_accepted(cluster, probe); /* the port is open; the TLS handshake was rejected */
     } else if (probe->state != SEED_SILENT && probe->state != SEED_OTHER_SECRET) {
-        /* A silent seed stays silent: only a refused connection proves that its process is gone. */
+        /* A seed in the state SEED_SILENT is not marked unreachable: only a refused connection
+         * proves that its process is gone. */
         probe->state = SEED_UNREACHABLE;
     }
     /* This is the first check of the seed's client port; each try of the seeds repeats it. */
@@ -407,7 +411,8 @@ enum seed_state seeds_state(const struct cluster *cluster, const struct seed_pro
     if (probe->state > SEED_OTHER_SECRET && is_overdue) return SEED_SILENT;
     if (probe->state < SEED_CONNECTING || probe->state >= SEED_SILENT) return probe->state;
     if (is_found_elsewhere(cluster, probe)) return SEED_ANSWERED;
-    /* A seed that is starting opens its bus port last. */
+    /* If only the seed's client port accepts connections, wait ANSWER_MS before reporting that: a
+     * seed that is starting opens its bus port last. */
     if (probe->listens_ms != 0)
         return cluster->now_ms - probe->listens_ms >= ANSWER_MS ? SEED_NO_BUS : SEED_CONNECTING;
     /* A seed that drops every packet is given up after the node timeout, as a member would be. */
@@ -417,7 +422,9 @@ enum seed_state seeds_state(const struct cluster *cluster, const struct seed_pro
     return probe->state == SEED_CONNECTING && is_given_up ? SEED_UNREACHABLE : probe->state;
 }
 
-/* A name may resolve to an unused address beside one that answers, such as ::1 for localhost. */
+/* Whether an address of the same seed in the other IP family has reached at least the state
+ * `least`. A name may resolve to an unused address beside one that answers, such as ::1 for
+ * localhost. */
 static bool other_family_reaches(const struct cluster *cluster, const struct seed_probe *probe,
                                  enum seed_state least)
 {
@@ -436,8 +443,9 @@ bool seeds_is_other_family(const struct cluster *cluster, const struct seed_prob
     return other_family_reaches(cluster, probe, SEED_SILENT);
 }
 
-/* Nodes with a cluster-member-name restart without their files. Enough of them would form a second
- * cluster while the member that has the data is down or cut off for a moment. */
+/* Whether a node with a cluster-member-name must wait for a seed before it forms a cluster. Such
+ * nodes restart without their files. Enough of them would form a second cluster while the member
+ * that has the data is down or cut off for a moment. */
 bool seeds_hold_named_node(const struct cluster *cluster)
 {
     const struct seeds *seeds = &cluster->formation.seeds;
@@ -451,9 +459,10 @@ bool seeds_hold_named_node(const struct cluster *cluster)
     return false;
 }
 
-/* A seed that is not started yet often has no DNS name. But if no seed resolves, a stale cache may
- * hide a running cluster. That suspicion expires, since a name may be published only once its node
- * is ready. It lasts with cluster-member-name, where the data may be in memory alone. */
+/* A seed that is not started yet often has no DNS name. But if no seed resolves, a stale DNS cache
+ * may hide a running cluster. This node allows for that only for UNRESOLVED_MS, since a name may be
+ * published only once its node is ready. With cluster-member-name there is no time limit, because
+ * the data may be in memory alone. */
 time_ms seeds_unheard_ms(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;

@@ -49,7 +49,8 @@ struct seeds {
     unsigned tries;
     unsigned addressless_count; /* known nodes without an address, at the last look */
     time_ms search_until_ms;    /* a member tries its seeds until then, even if it has peers */
-    char unproved_ip[ADDRESS_IP_SIZE]; /* of the last caller that was not admitted */
+    /* The IP address of the last node that connected to the bus and was not admitted. */
+    char unproved_ip[ADDRESS_IP_SIZE];
     const char *unproved; /* the credential that the last refused caller did not prove; static */
     time_ms unproved_ms;
 };
@@ -76,8 +77,9 @@ enum seed_state seeds_state(const struct cluster *cluster, const struct seed_pro
 bool seeds_is_other_family(const struct cluster *cluster, const struct seed_probe *probe);
 /* Whether this node has a cluster-member-name, and an address of a seed has not answered. */
 bool seeds_hold_named_node(const struct cluster *cluster);
-/* The last time at which a running cluster may have been hidden from this new node: now, while its
- * seeds neither answer nor refuse; later, when it joined. 0: there was none. */
+/* Returns the last time at which this new node may have overlooked a running cluster. That is the
+ * present time while its seeds neither answer nor refuse connections. Once the node has joined a
+ * cluster, it is the time of joining. 0: there was no such time. */
 time_ms seeds_unheard_ms(const struct cluster *cluster);
 /* Whether some seed may be a member of a cluster and has not said so yet. */
 bool seeds_may_hide_member(const struct cluster *cluster);

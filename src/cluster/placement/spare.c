@@ -8,8 +8,8 @@
 /* A Valkey node names three other nodes in a packet, so one round of answers misses a given replica
  * with a chance of up to e^-3. Two further rounds make that negligible. */
 #define GOSSIP_ROUNDS_MS 3000
-/* Spares pick their primaries in the order of their ids. One that has not done so for this long is
- * skipped: it may be an empty primary that was added by hand. */
+/* Spares take turns to pick a primary, in the order of their own ids. A spare that has not picked
+ * for this long is skipped: it may be an empty primary that was added by hand. */
 #define TURN_MS 5000
 /* A shard counts as being filled for this long after it gained a slot. The pause between two moves
  * of a resharding tool is far shorter. */
@@ -32,8 +32,9 @@ bool spare_is_me(const struct cluster *cluster)
     return is_spare(cluster, cluster->me);
 }
 
-/* Only a node's own header names its primary, and that counts only once the primary is known here.
- * Until then its shard seems to lack a replica, and the node may look like a spare. */
+/* Whether this node does not know the peer's role or primary yet. Only the peer's own message
+ * headers name its primary, and that name counts only once the primary is known here. Until then
+ * the peer's shard seems to lack a replica, and the peer may look like a spare. */
 static bool is_part_unknown(const struct peer *peer)
 {
     ensure(!peer->is_removed);
@@ -132,8 +133,8 @@ struct peer *spare_find_place(struct cluster *cluster)
     }
     PEERS_EACH(cluster, peer)
     {
-        /* While a shard is being filled with slots, the other spares wait too, so none is
-         * skipped. */
+        /* Restart the timer after which a spare that has picked no primary is skipped: while a
+         * shard is being filled with slots, the other spares wait too. */
         if (is_filling(cluster, peer)) formation->place_open_ms = 0;
     }
     if (formation->place_open_ms == 0) formation->place_open_ms = cluster->now_ms;
@@ -157,9 +158,10 @@ void spare_watch_slots(struct cluster *cluster)
     }
 }
 
-/* A tool that fills empty primaries has listed them all before its first move, this node among
- * them, and fails if one turns into a replica. So a shard that never had a replica waits while
- * slots move anywhere. A shard that has lost a replica waits only while it is filled itself. */
+/* Whether this spare must wait to become a replica of `primary` while `peer` receives slots. A tool
+ * that gives slots to empty primaries lists them all before its first move, this node among them,
+ * and fails if one turns into a replica. So a shard that never had a replica waits while slots move
+ * anywhere. A shard that has lost a replica waits only while it receives slots itself. */
 static bool concerns(const struct peer *primary, const struct peer *peer)
 {
     if (peer == primary) return true;
@@ -167,7 +169,8 @@ static bool concerns(const struct peer *primary, const struct peer *peer)
     return !had_replica && peer_is_primary(peer);
 }
 
-/* A node says that it imports slots only when it is asked (introduction.c). */
+/* Pings the relevant primaries that have not answered lately, because a node says that it imports
+ * slots only when it is asked (introduction.c). Returns whether an answer is awaited. */
 bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary)
 {
     bool has_asked = false;

@@ -58,8 +58,8 @@ static int compare_members(const void *a, const void *b)
     return member_compare(*(struct census_member *const *)a, *(struct census_member *const *)b);
 }
 
-/* A StatefulSet that shrinks removes the pods with the highest names, so those must be the
- * spares. */
+/* If there are more members than the shape needs, those with the highest names must become the
+ * spares, because a Kubernetes StatefulSet that shrinks removes those pods. */
 static void find_unwanted(struct census *census, size_t wanted)
 {
     struct census_member **named =

@@ -23,8 +23,10 @@ struct census_member {
     struct census_shard *shard; /* NULL for a witness */
     struct census_member *next; /* the next member of the same shard */
     bool is_kept;               /* the member can stay: it is neither lost nor draining */
-    bool is_unwanted;           /* the member should be a spare: enough have lower names */
-    unsigned zone_spares;       /* for a spare: the number of spares in its zone */
+    /* The member should be a spare: enough members for the shape have names that sort before its
+     * name. */
+    bool is_unwanted;
+    unsigned zone_spares; /* for a spare: the number of spares in its zone */
 };
 
 struct census_shard {
@@ -153,7 +155,8 @@ bool replica_fits(struct census *census, const struct census_member *member,
 /* Whether a planned failover to this replica is allowed, its memory aside. */
 bool replica_may_take_over(const struct census_member *replica);
 bool spare_can_join(const struct census_member *spare);
-/* Which of two spares or replicas that cost the same is used first. */
+/* Breaks a tie between two spares or replicas of equal cost: true if the planner should use
+ * `member` before `other`. */
 bool member_is_preferred(const struct census_member *member, const struct census_member *other);
 void replica_add(struct census *census, const struct census_member *member,
                  struct census_shard *shard, enum step_reason reason);

@@ -47,9 +47,10 @@ struct member_report {
 void member_report_write(const struct member_report *report, struct buffer *into);
 NODISCARD enum err member_report_read(struct bytes body, struct member_report *report);
 
-/* A step, for the node that carries it out. It applies only at these revisions. */
+/* A step of the plan, sent to the node that carries it out. It applies only while that node's shard
+ * and the target's shard are at the given revisions. */
 struct step_message {
-    enum step_action action; /* only actions that a node carries out, not marks */
+    enum step_action action; /* never the marking of a shard, which the leader proposes itself */
     uint64_t revision, target_revision;
     struct node_id target;
     struct slot_set slots;

@@ -1,4 +1,4 @@
-/* The words for the parts of a plan. */
+/* The names and texts that describe a plan's states and steps. */
 #include "cluster/planner/plan.h"
 
 #include "base/memory.h"

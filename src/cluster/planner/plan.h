@@ -28,14 +28,15 @@ enum step_action {
     STEP_ACTION_COUNT
 };
 
-/* The leader proposes a mark itself; the other steps are carried out by their `node`. */
+/* Whether the step marks a shard as filling or leaving, or removes such a mark. The leader proposes
+ * these steps itself; the others are carried out by their `node`. */
 static inline bool step_is_mark(enum step_action action)
 {
     return action <= STEP_UNMARK_SHARD;
 }
 
 enum step_reason {
-    REASON_REPLICAS, /* a shard has too few or too many */
+    REASON_REPLICAS, /* a shard has too few or too many replicas */
     REASON_DRAIN,
     REASON_GROW,
     REASON_SHRINK,
@@ -51,7 +52,7 @@ struct plan_step {
     enum step_reason reason;
     struct node_id node, target;
     struct slot_set slots;
-    uint64_t bytes;       /* of `slots`, or of the data that a new replica copies */
+    uint64_t bytes; /* the size of the data in `slots`, or of the data that a new replica copies */
     bool is_last_slot;    /* the step moves the last slot of a shard that is being removed */
     bool is_hypothetical; /* the step is only shown, because cluster-rebalance is off */
 };
@@ -65,21 +66,25 @@ struct plan {
     enum shape_state state;
     char reason[PLAN_TEXT_MAX]; /* a clause in lower case: "needs 2 more nodes"; empty if OK */
     bool is_declared;
-    struct shape_size wanted; /* if none is declared, what the cluster has or was formed with */
-    unsigned shards;          /* the number of shards that own slots */
+    /* The declared shape or, if none is declared, the shape that the cluster has or was formed
+     * with. */
+    struct shape_size wanted;
+    unsigned shards; /* the number of shards that own slots */
     unsigned degraded_shards;
     unsigned spares;        /* the number of spares that could be used now */
-    unsigned missing_nodes; /* for the wanted shape */
-    unsigned slots_to_move; /* until all shards that are filling or leaving are done */
+    unsigned missing_nodes; /* how many more nodes the wanted shape needs */
+    unsigned slots_to_move; /* slots that must move until all filling or leaving shards are done */
     bool is_rebalancing;    /* most members have cluster-rebalance yes */
     bool needs_loads;       /* more could be planned with the members' current loads */
     uint32_t pause_left_s;  /* while SHAPE_PAUSED; it may be PAUSE_FOR_EVER */
     struct slot_set pinned;
-    struct slot_set hot; /* too busy or too large for a move to help; the notes say which */
+    /* Slots that are too busy or too large for a move to help; `notes` says which. */
+    struct slot_set hot;
     size_t step_count;
     struct plan_step steps[PLAN_STEPS_MAX];
     size_t note_count;
-    char notes[PLAN_NOTES_MAX][PLAN_TEXT_MAX]; /* clauses like `reason` */
+    /* Remarks on the plan, each a clause in lower case. */
+    char notes[PLAN_NOTES_MAX][PLAN_TEXT_MAX];
     size_t draining_count;
     struct draining_node *draining; /* owned */
 };

@@ -97,8 +97,8 @@ static void list_draining(struct census *census)
         const struct census_shard *shard = member->shard;
         if (!member->entry->is_draining) continue;
         bool is_empty = shard == NULL || (!shard_is_used(shard) && !shard->has_keys);
-        /* A draining member that is down cannot leave its shard, which may have replaced it all the
-         * same. */
+        /* A draining member that is down cannot leave its shard. It counts as replaced if the shard
+         * has a primary and enough copies without it. */
         bool is_replaced = !is_empty && !member_is_up(member) && shard->primary != NULL &&
                            shard->copies >= census->least;
         bool can_go = (is_empty || is_replaced) && !member->facts->is_voter;
@@ -137,8 +137,9 @@ static bool is_reached(const struct census *census)
     return !census->has_marks && census->plan->shards == census->plan->wanted.shards;
 }
 
-/* A tool that was interrupted leaves a slot open. What waits for that node will not go on by
- * itself. */
+/* Reports the plan as waiting if every busy member has a migrating or importing slot. An
+ * interrupted tool leaves a slot in that state, and steps that wait for such a member will not
+ * proceed without help. */
 static void review_open_slots(struct census *census)
 {
     const struct census_member *open = NULL;

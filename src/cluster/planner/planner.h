@@ -23,7 +23,9 @@ struct planner_member {
     bool is_synced;     /* a replica that has its primary's data, and follows its stream */
     bool is_busy;       /* the member moves slots, fails over, or has not said otherwise */
     bool has_open_slot; /* the member is busy until an operator ends a CLUSTER SETSLOT */
-    bool saves_imports; /* saving imported slots delays no step, only the state "ok" */
+    /* The member is saving imported slots; that delays the planner's state "ok", but none of its
+     * steps. */
+    bool saves_imports;
     bool has_keys;
     bool refuses_failover; /* cluster-replica-no-failover */
     bool has_disk_alarm;   /* the member's disk fails, so it would not stay a primary */
@@ -34,8 +36,10 @@ struct planner_member {
 
 struct planner_input {
     const struct metadata *metadata;
-    const struct planner_member *members; /* in the order of the metadata's */
-    const uint32_t *slot_sizes; /* SLOT_COUNT, in SLOT_SIZE_UNIT; NULL if no member has a load */
+    const struct planner_member *members; /* in the same order as the metadata's members */
+    /* The data sizes of all SLOT_COUNT slots, in SLOT_SIZE_UNIT; NULL if no member has reported its
+     * load. */
+    const uint32_t *slot_sizes;
     bool versions_differ;
     uint32_t pause_left_s;
     /* Where the planner's search for better placements begins. In a large cluster one call does not
@@ -50,8 +54,9 @@ struct planner_input {
 /* The caller destroys the plan. No two steps touch one shard. */
 struct plan *planner_plan(const struct planner_input *input);
 
-/* The declared size; otherwise the shards that have slots, and the replicas that most of them have
- * or that the cluster was formed with. */
+/* Returns the wanted numbers of shards and replicas. If none were declared, returns the number of
+ * shards that have slots, and the number of replicas that most of them have or that the cluster was
+ * formed with. */
 struct shape_size planner_wanted_size(const struct metadata *metadata);
 
 #endif

@@ -74,8 +74,9 @@ static void reach(struct primary_search *search, struct host *host)
     search->queue[search->queue_end++] = host;
 }
 
-/* A replica of a primary of `host`, on the emptiest host with at most `most` primaries; or NULL.
- * The hosts of the other replicas join the queue. */
+/* Looks at the replicas that could take over from the primaries on `host`, and adds their hosts to
+ * the search queue. Returns the replica whose host has the fewest primaries, or NULL if each host
+ * has more than `most`. */
 static const struct census_member *visit(struct primary_search *search, const struct host *host,
                                          unsigned most)
 {
@@ -98,8 +99,9 @@ static const struct census_member *visit(struct primary_search *search, const st
     return best;
 }
 
-/* A breadth-first search, from the fullest hosts first. A host that a failed search has reached
- * leads only to hosts that are too full for every later one, so none is visited twice. */
+/* Finds a replica whose promotion spreads the primaries more evenly. The search is breadth-first,
+ * and starts from the hosts with most primaries. A host that a failed search has reached leads only
+ * to hosts that are too full for every later search, so no host is visited twice. */
 static const struct census_member *find_successor(struct primary_search *search)
 {
     unsigned gap = TEST_HOOK(search->census->input->primaries_swing) ? 1 : 2;

@@ -7,7 +7,8 @@
 
 /* --- adding --- */
 
-/* A cache is always at its maxmemory, so its data fit on any node whose maxmemory is no lower. */
+/* Whether the member can hold the shard's data as a replica. A cache is always at its maxmemory, so
+ * its data count as fitting on any node whose maxmemory is no lower. */
 bool replica_fits(struct census *census, const struct census_member *member,
                   const struct census_shard *shard)
 {
@@ -28,7 +29,8 @@ bool spare_can_join(const struct census_member *spare)
     return !spare->shard->is_busy && !spare->shard->is_taken;
 }
 
-/* The primary of an empty shard would take its replicas along, so those leave first. */
+/* Plans a step that makes `member` a replica in `shard`. If the member is the primary of an empty
+ * shard, its replicas would follow it, so they are removed from it first. */
 void replica_add(struct census *census, const struct census_member *member,
                  struct census_shard *shard, enum step_reason reason)
 {
@@ -42,7 +44,8 @@ void replica_add(struct census *census, const struct census_member *member,
     step_add(census, STEP_ADD_REPLICA, reason, member, shard->primary);
 }
 
-/* Taking from the zone with most spares leaves a choice for the next shard. */
+/* Whether `member` should be chosen before `other`. The zone with the most spares comes first,
+ * which leaves a choice of zones for the next shard. */
 bool member_is_preferred(const struct census_member *member, const struct census_member *other)
 {
     if (member->zone_spares != other->zone_spares) return member->zone_spares > other->zone_spares;
@@ -192,8 +195,8 @@ void replicas_add(struct census *census)
 
 /* --- removing --- */
 
-/* A full in-sync set leaves out replicas that count as synced, and the voters promote none of
- * those. */
+/* Whether the replica could replace its primary. Being synced is not enough: an in-sync set that is
+ * full leaves out further synced replicas, and the voters promote no replica outside the set. */
 bool replica_may_take_over(const struct census_member *replica)
 {
     const struct census_shard *shard = replica->shard;

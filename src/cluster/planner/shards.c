@@ -1,7 +1,9 @@
-/* The number of shards: which are marked as filling or leaving, and when a mark ends.
+/* Plans changes of the number of shards: which shards are marked as filling or leaving, and when a
+ * mark ends.
  *
- * The marks make the choice once. Without them a new shard would count as complete after its first
- * slots, and the shard to be emptied would change with every move. */
+ * A mark records the choice of a shard, so that it is made only once. Without marks a new shard
+ * would count as complete after its first slots, and the shard to be emptied would change with
+ * every move. */
 #include "cluster/planner/internal.h"
 
 static const struct census_member *find_last_primary(const struct census_shard *shard)
@@ -72,7 +74,8 @@ static void grow(struct census *census, unsigned missing)
             begin_shard(census, spare);
             continue;
         }
-        /* The spares are replicas in an empty shard whose primary cannot be used. */
+        /* Any remaining spares are replicas in an empty shard whose primary cannot be used. Take
+         * one of them out of that shard. */
         spare = find_new_primary(census, false);
         if (spare != NULL)
             step_add(census, STEP_REMOVE_REPLICA, REASON_GROW, spare,

@@ -111,7 +111,8 @@ struct round {
     bool evens_all;
     const struct census_shard *full;  /* a shard that had no room */
     const struct census_shard *stuck; /* a shard that waits for something outside this plan */
-    /* A member of a target, and the source's primary, which differ in their pinned databases. */
+    /* Two nodes whose pinned databases differ: a member of a slot move's target shard, and the
+     * primary of its source shard. */
     const struct census_member *differing, *source;
 };
 
@@ -250,7 +251,8 @@ static void explain(struct census *census, const struct round *round)
 
 enum slots_progress slots_move(struct census *census)
 {
-    /* Where balance has placed slots by their memory, their numbers are unequal on purpose. */
+    /* Do not even out all shards' slot counts once balancing has placed slots by their memory: the
+     * counts are then unequal on purpose. */
     struct round round = { .evens_all =
                                !census->shape->rebalances || census->shape->resting_version == 0 };
     bool has_leaving;
@@ -264,8 +266,8 @@ enum slots_progress slots_move(struct census *census)
         }
         return SLOTS_ARE_DONE;
     }
-    /* The shards' quotas of slots are valid only once all marks for filling and leaving are
-     * committed. */
+    /* Plan no slot moves while this plan marks a shard as filling or leaving: the shards' quotas of
+     * slots are valid only once all such marks are committed. */
     for (size_t i = 0; i < census->plan->step_count; i++)
         if (step_is_mark(census->plan->steps[i].action)) return SLOTS_MOVE;
     census->work_left = MAX(census->work_left, PLAN_STEPS_MAX * SLOT_COUNT / 8);

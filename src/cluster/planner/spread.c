@@ -63,7 +63,8 @@ static bool are_all_in_one_place(const struct census *census)
     return true;
 }
 
-/* While the cluster grows, only new shards are improved: before they get slots that costs least. */
+/* Spreads each shard's members over zones and hosts. While the cluster grows, only new shards are
+ * spread, because changing a shard's members costs least before it gets slots. */
 void spread_shards(struct census *census)
 {
     bool has_choice = !are_all_in_one_place(census);

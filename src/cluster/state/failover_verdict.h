@@ -18,7 +18,8 @@ enum failover_obstacle {
 
 struct failover_verdict {
     enum failover_obstacle obstacle;
-    time_ms until_ms; /* monotonic: then the obstacle ends by itself. TIME_NEVER: it does not */
+    /* The monotonic time at which the obstacle to a failover ends by itself, or TIME_NEVER. */
+    time_ms until_ms;
     const char *text; /* static; continues "The primary is not replaced:" */
 };
 

@@ -71,12 +71,16 @@ enum cluster_plant {
     /* Planted bugs in seeds, voters and hand-overs. */
     PLANT_FAILED_LOOKUP_IS_ABSENCE, /* test bug: a seed counts as absent if DNS fails */
     PLANT_SOLE_VOTER_STAYS, /* test bug: a sole voter adds no voter until three are healthy */
-    PLANT_HAND_OVER_WITHOUT_COMMIT, /* test bug: a disk error starts a failover nobody can save */
+    /* Test bug: a disk error starts a failover that cannot be committed. */
+    PLANT_HAND_OVER_WITHOUT_COMMIT,
     /* Planted bugs in recovery: one for each row of the table of recovery rules. */
     PLANT_RECOVERY_IGNORES_GONE, /* test bug in rule 1: a gone node is awaited for ever */
-    PLANT_EMPTY_SHARD_WAITS,   /* test bug in rule 2: a shard without files does not serve empty */
+    /* Test bug in recovery rule 2: a shard without data files waits, instead of serving with no
+     * keys. */
+    PLANT_EMPTY_SHARD_WAITS,
     PLANT_COMPLETE_COPY_WAITS, /* test bug in rule 3: a primary with all data awaits a replica */
-    PLANT_CURRENT_REPLICA_WAITS, /* test bug in rule 4: an up-to-date replica awaits a node */
+    /* Test bug in recovery rule 4: an up-to-date replica waits for an absent node. */
+    PLANT_CURRENT_REPLICA_WAITS,
     PLANT_POWER_LOSS_WAITS,   /* test bug in rule 5: recovery waits for ever after a power loss */
     PLANT_OLD_SNAPSHOT_WAITS, /* test bug in rule 6: recovery from an old snapshot waits for ever */
     PLANT_RESTARTED_REPLICA_WINS, /* test bug in rule 7: an unheard primary is not awaited */
@@ -177,33 +181,34 @@ struct cluster_facts {
     /* A replica's replication connection, while primary_check.c has yet to confirm that it leads to
      * the primary; otherwise 0. */
     uint64_t unchecked_connection;
-    bool is_in_full_sync;       /* replica: a snapshot is coming in */
-    bool has_diverged;          /* replica: it could not apply a write of its primary's stream */
-    bool imports_slots;         /* CLUSTER MIGRATESLOTS brings slots to this shard */
-    bool saves_imports;         /* a snapshot with imported slots is due, and has not failed */
-    bool exports_slots;         /* primary: MIGRATESLOTS takes slots from here, or is about to */
-    uint64_t unsaved_since;     /* without an AOF: changes with each snapshot that is followed by a
-                                   write; 0: there was no such write */
-    bool has_keys;              /* any key in any database */
-    bool link_is_up;            /* replica: the stream from the primary flows */
-    time_ms link_active_ms;     /* replica: when the stream last flowed (monotonic); 0: not yet */
-    bool has_synced;            /* the data have a history: synced, written as primary, or loaded */
-    bool is_drained;            /* replica: everything that the dead primary sent is applied */
-    bool lost_lineage;          /* this primary started without the data that nodes.conf records */
-    bool has_data_files;        /* start: files of an earlier run, or keys, were found */
-    bool lacks_aof;             /* start: no AOF with data was read */
-    bool has_torn_aof;          /* start: the AOF's end was incomplete, and was cut off */
-    uint64_t aof_offset;        /* a restart would load at least this much of the AOF; 0: unknown */
-    bool brings_data;           /* start: a cluster that forms is to begin with this node's data */
-    bool is_loading;            /* start: the facts about data are not valid yet */
-    bool is_stopping;           /* SIGTERM was received */
+    bool is_in_full_sync;   /* replica: a snapshot is coming in */
+    bool has_diverged;      /* replica: it could not apply a write of its primary's stream */
+    bool imports_slots;     /* CLUSTER MIGRATESLOTS brings slots to this shard */
+    bool saves_imports;     /* a snapshot with imported slots is due, and has not failed */
+    bool exports_slots;     /* primary: MIGRATESLOTS takes slots from here, or is about to */
+    uint64_t unsaved_since; /* without an AOF: changes with each snapshot that is followed by a
+                               write; 0: there was no such write */
+    bool has_keys;          /* any key in any database */
+    bool link_is_up;        /* replica: the stream from the primary flows */
+    time_ms link_active_ms; /* replica: when the stream last flowed (monotonic); 0: not yet */
+    bool has_synced;        /* the data have a history: synced, written as primary, or loaded */
+    bool is_drained;        /* replica: everything that the dead primary sent is applied */
+    bool lost_lineage;      /* this primary started without the data that nodes.conf records */
+    bool has_data_files;    /* start: files of an earlier run, or keys, were found */
+    bool lacks_aof;         /* start: no AOF with data was read */
+    bool has_torn_aof;      /* start: the AOF's end was incomplete, and was cut off */
+    uint64_t aof_offset;    /* a restart would load at least this much of the AOF; 0: unknown */
+    bool brings_data;       /* start: a cluster that forms is to begin with this node's data */
+    bool is_loading;  /* at startup: data are loading, so the facts about them are not valid yet */
+    bool is_stopping; /* SIGTERM was received */
     bool is_aof_unusable;       /* the AOF cannot be written, or has no base yet */
     unsigned disk_alarms;       /* rises every 10 s while the disk stops writes; else 0 */
     bool is_in_script;          /* a script is half done: the offset is not final, even if paused */
     bool has_unfinished_writes; /* MIGRATE runs or replies are withheld: the offset is not final */
     bool is_in_migrate;         /* MIGRATE has sent keys, and has not deleted them yet */
     bool wants_successor; /* a replica shall take over at this offset, to undo a half-done script */
-    bool gives_slots;     /* this node has allowed another to take slots, which it may have done */
+    /* This node has allowed another node to take slots; they may be taken already. */
+    bool gives_slots;
     unsigned set_aside_count;  /* how often the node has put a copy of its data aside on disk */
     unsigned replicas_online;  /* on a primary: how many of its replicas are online */
     bool has_successor;        /* primary: an eligible replica sends acknowledgements */

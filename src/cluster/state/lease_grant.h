@@ -8,7 +8,8 @@
 
 #include "cluster/codec/message.h"
 
-/* An event loop that is blocked for longer counts as hung, and the responder stops answering. */
+/* An event loop that is blocked for longer than this counts as hung, and the responder stops
+ * answering heartbeats. */
 #define BUSY_MAX_MS 30000
 
 struct lease_grant;

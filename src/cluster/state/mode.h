@@ -21,7 +21,8 @@ struct mode {
     /* The primaries with slots are the voters, and give lease grants with their PONGs. */
     bool has_classic_voters;
 
-    /* Whether an unknown node may join. `is_ordered`: an operator's MEET here has called it. */
+    /* Whether an unknown node may join. `is_ordered`: an operator has named it in a CLUSTER MEET at
+     * this node. */
     bool (*admits)(struct cluster *cluster, const struct cluster_message *message, bool is_ordered);
     /* This hook runs after each PING that this node sends. */
     void (*after_ping)(struct cluster *cluster, struct peer *peer);

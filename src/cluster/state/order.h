@@ -76,7 +76,8 @@ struct cluster_order {
     const struct processes *in_sync; /* borrowed for the call */
 };
 
-/* The answer to ORDER_SHARE, and no error, if another change came first. */
+/* The answer to ORDER_SHARE if another change of the shared settings came first. It is not an
+ * error. */
 #define ORDER_OVERTAKEN "OVERTAKEN"
 
 /* The text of the reply without its first byte and line end: "OK", or an error such as "ERR Unknown

@@ -27,7 +27,8 @@ int position_compare(const struct position *a, const struct position *b)
     if (a->is_offset_only || b->is_offset_only)
         return compare_numbers(offset_as_shown(a), offset_as_shown(b));
     if (!a->exists || !b->exists) return compare_numbers(a->exists, b->exists);
-    /* One replication id is one history, also where a file did not record the epoch. */
+    /* Ignore the data epochs if the replication ids are equal: the history is then the same, even
+     * if a file did not record the epoch. */
     bool is_one_history = memcmp(a->history_id, b->history_id, sizeof(a->history_id)) == 0;
     int order = is_one_history ? 0 : data_epoch_compare(&a->epoch, &b->epoch);
     return order != 0 ? order : compare_numbers(a->offset, b->offset);
@@ -141,8 +142,9 @@ void position_on_facts(struct cluster *cluster)
     positions->has_facts = !facts->is_loading;
     if (facts->link_is_up) positions->attachment = ATTACHMENT_SYNCED;
     if (facts->is_in_full_sync) positions->attachment = ATTACHMENT_NONE;
-    /* The offset known of the primary is no older than the replication link, because
-     * primary_check.c has waited for a new bus header. */
+    /* The primary's offset that this replica knows is no older than the replication link, because
+     * primary_check.c has waited for a new bus header. So reaching that offset means having caught
+     * up. */
     const struct peer *primary = cluster->me->primary;
     if (primary != NULL && positions->attachment == ATTACHMENT_SYNCED)
         positions->has_caught_up |= facts->offset >= primary->offset;

@@ -50,7 +50,8 @@ struct positions {
     /* The time at which this node, with writes paused, gave its slots to its present primary; else
      * 0. It then had all of the shard's data, like a replica whose link broke at that moment. */
     time_ms handed_over_ms;
-    /* Until then this replica may still be applying what its primary's former process has sent. */
+    /* The time until which this replica may still be applying what its primary's former process has
+     * sent. */
     time_ms draining_until_ms;
 };
 
@@ -78,7 +79,7 @@ bool peer_needs_in_sync(const struct peer *peer);
 /* Whether the peer's present process is in its shard's in-sync set. */
 bool peer_is_in_sync(const struct cluster *cluster, const struct peer *peer);
 bool peer_is_outside_in_sync(const struct cluster *cluster,
-                             const struct peer *peer); /* so the peer may not take over */
+                             const struct peer *peer); /* if true, the peer may not take over */
 
 /* Whether the peer understands EIR_POSITION. */
 bool position_is_spoken_by(const struct peer *peer);

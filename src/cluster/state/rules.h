@@ -16,8 +16,8 @@ void cluster_save_later(struct cluster *cluster);
 /* Like cluster_save_later, but without the delay. No packet depends on this save, so a failure
  * holds nothing back. */
 void cluster_save_now(struct cluster *cluster, enum save_manner manner);
-/* A failed save of nodes.conf is retried in front of the next packet. This function retries it too,
- * since no packet may be due. */
+/* Retries a failed save of nodes.conf. The save is also retried before the next bus packet is sent,
+ * but no packet may be due. */
 void cluster_retry_save(struct cluster *cluster);
 /* Creates a bus message with this node's id, epochs, offset, slots, flags and Eir header. */
 struct cluster_message *message_start(const struct cluster *cluster, enum message_type type);
@@ -122,11 +122,12 @@ void moves_clear(struct cluster *cluster); /* no slot is migrating or importing 
 void role_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
 /* Makes this node a primary: CLUSTER_LEAD. The caller has set epoch and slots before. */
 void role_lead(struct cluster *cluster);
-/* Takes over all slots of this node's primary with this config epoch: saves, then PONG to all. For
- * elections, TAKEOVER and forced failovers. */
+/* Takes over all slots of this node's primary under `config_epoch`, saves nodes.conf, and then
+ * sends a PONG to all nodes. Used by elections, TAKEOVER and forced failovers. */
 void role_promote(struct cluster *cluster, uint64_t config_epoch, const char *cause);
-/* For the event that reports a promotion, role_takeover_cause gives the text of its cause.
- * role_note_takeover records that an attempt begins, after a FAIL or without. */
+/* Both functions serve the event that reports a promotion. role_takeover_cause returns the text of
+ * its cause. role_note_takeover records that an attempt to take over begins; `is_failure` says
+ * whether the primary was marked FAIL. */
 const char *role_takeover_cause(enum takeover_reason reason);
 void role_note_takeover(struct cluster *cluster, bool is_failure);
 
@@ -149,8 +150,8 @@ void peer_forget(struct cluster *cluster, struct peer *peer);
 
 /* The highest config epoch of all known nodes, or the current epoch if that is higher. */
 uint64_t epochs_highest(const struct cluster *cluster);
-/* Takes a new config epoch without a vote, unless this node's is the highest already. True if it
- * changed; it is saved first. */
+/* Takes a new config epoch without a vote, unless this node's is the highest already. Returns true
+ * if the epoch changed. The new epoch is saved before any message is sent. */
 bool epochs_bump(struct cluster *cluster);
 /* Makes the current epoch, which was just raised, this node's config epoch. */
 void epochs_adopt(struct cluster *cluster);

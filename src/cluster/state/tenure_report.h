@@ -18,9 +18,9 @@ enum tenure_state {
 
 struct tenure_report {
     enum tenure_state state;
-    /* When the primary's process last asked this node for a lease, by the asker's clock. So the
-     * reports of all voters compare, whatever their own clocks say. 0: never, or forgotten in a
-     * crash. */
+    /* When the primary's process last asked this node for a lease, by the primary's clock. So the
+     * reports of all voters can be compared, whatever their own clocks say. 0: never, or forgotten
+     * in a crash. */
     time_ms asked_ms;
 };
 

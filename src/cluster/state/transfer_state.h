@@ -24,8 +24,8 @@ struct transfer {
 
     bool is_in_doubt; /* either end may become the owner: no key is served or deleted */
     bool wants_epoch; /* a new config epoch is needed, after a collision or an overtaken ballot */
-    /* Until then a source waits for the target to claim the slots, and any other node asks the
-     * voters for its first epoch. */
+    /* Until this time, the source of a slot transfer waits for the target to claim the slots, and
+     * any other node asks the voters for its first epoch. */
     time_ms until_ms;
     enum transfer_phase phase;
     uint32_t round; /* identifies the request to the voters; 0: none was sent in this phase */

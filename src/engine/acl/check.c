@@ -176,7 +176,8 @@ static struct acl_request request_of(const struct call *call)
 {
     const struct session *session = call->session;
     bool has_queue = session->flags & SESSION_MULTI && session->queue_count > 0;
-    /* The conditions of EXEC come before any SELECT in its queue. */
+    /* EXEC is checked against the session's current database, because its conditions are evaluated
+     * before any queued SELECT runs. */
     int32_t db = has_queue && !(call->entry->flags & CMD_IS_EXEC) ? session->queue_db : session->db;
     return (struct acl_request){ call->entry, call->argv, call->argc, (uint32_t)db };
 }

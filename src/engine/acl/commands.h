@@ -24,7 +24,7 @@ enum acl_fault {
 
 /* The command rules of an ACL selector. A zeroed struct means -@all. */
 struct acl_commands {
-    bool begins_with_all; /* +@all */
+    bool begins_with_all; /* the rules begin with +@all instead of -@all */
     struct buffer rules;  /* the rules after @all, in lower case, each preceded by a space */
     /* The result of acl_commands_compile. */
     struct command_set allowed;

@@ -1,7 +1,8 @@
 /* The commands and ACL categories that Redis 7.4 to 8.8 has and Eir lacks.
  *
- * Their files name them in ACL rules and in `rename-command`. To allow or forbid what does not
- * exist changes nothing, whereas any other unknown name may be a misspelt one that does. */
+ * Files written for Redis name them in ACL rules and in `rename-command`. Eir accepts these names,
+ * because allowing or forbidding what does not exist changes nothing. Any other unknown name may be
+ * a misspelling of one that exists. */
 #ifndef EIR_ENGINE_ACL_REDIS_NAMES_H
 #define EIR_ENGINE_ACL_REDIS_NAMES_H
 

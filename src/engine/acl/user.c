@@ -51,7 +51,8 @@ static bool is_password_sign(char c)
     return c == '>' || c == '<' || c == '#' || c == '!';
 }
 
-/* A word that is not a rule at all is often a password without its prefix, or the second half of
+/* Whether an error message may quote the ACL rule without revealing a password. A word that is not
+ * a rule at all is never quoted: it is often a password without its prefix, or the second half of
  * one. */
 bool acl_error_may_be_quoted(const struct acl_error *error)
 {

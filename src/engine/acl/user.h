@@ -23,7 +23,7 @@ struct acl_user {
     bool is_on;
     bool takes_any_password;    /* nopass */
     bool may_do_all;            /* the user's requests need no ACL check */
-    struct acl_words passwords; /* the SHA-256 of each */
+    struct acl_words passwords; /* the SHA-256 of each password */
     char name[];
 };
 

@@ -17,7 +17,7 @@
 #define COUNTERS_SPARE 1024
 
 struct key_counter {
-    uint64_t id; /* from the key's secret hash, and its database */
+    uint64_t id; /* derived from the key's secret hash and its database number */
     uint64_t count;
     uint32_t db;
     uint32_t name_size;
@@ -27,7 +27,7 @@ struct key_counter {
 struct hot_keys {
     struct hot_keys_options options;
     struct prng prng;
-    time_ms end_ms;                /* of the current sampling window; 0: none has begun */
+    time_ms end_ms;                /* when the current sampling window ends; 0: none has begun */
     struct key_counter **counters; /* owned, with their items */
     uint32_t count, capacity;
     struct number_map by_id;

@@ -7,8 +7,8 @@
 
 #define REQUESTS_PER_SAMPLE 64
 #define WINDOW_MS           10000
-/* The busiest slot is reported from this many samples on: a share of a third then has a standard
- * error of 6 percentage points. */
+/* The busiest slot is reported only when there are at least this many samples. A slot's share of
+ * one third then has a standard error of 6 percentage points. */
 #define SAMPLES_NEEDED 64
 
 /* The distance between two sampled requests varies from 32 to 96, with a mean of 64. A fixed

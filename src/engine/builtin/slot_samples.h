@@ -18,7 +18,7 @@ struct slot_samples {
 /* The estimated rates of requests with keys, over the last seconds. */
 struct request_rates {
     uint32_t per_s;
-    uint32_t busiest_per_s; /* 0: too few requests to tell */
+    uint32_t busiest_per_s; /* the rate of the busiest slot; 0: too few requests to tell */
     uint16_t busiest_slot;
 };
 

@@ -29,7 +29,8 @@ void engine_answer_part(struct engine *engine, struct session *session, uint64_t
 /* ---- for the engine ---- */
 
 void deferred_write_line(struct engine *engine, struct session *session, const char *line);
-/* Ends a request with deferred parts, whose reply begins at `from`. */
+/* Ends a request whose reply has deferred parts. The reply, which begins at `from` in the session's
+ * output, is held back until all parts are answered. */
 void deferred_reply_withhold(struct engine *engine, struct session *session,
                              struct output_mark from);
 /* Forgets the session's deferred parts, if it has any. Their answers will be ignored. */

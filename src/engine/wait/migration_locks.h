@@ -12,8 +12,9 @@
 
 enum slot_lock {
     SLOT_UNLOCKED,
-    SLOT_THROTTLED, /* writers to the migrating slot are slowed down; missing one does no harm */
-    SLOT_LOCKED,    /* also stops requests that may write to undeclared keys: scripts, FLUSHALL */
+    /* Writers to the migrating slot are slowed down; it does no harm if a writer escapes that. */
+    SLOT_THROTTLED,
+    SLOT_LOCKED, /* also stops requests that may write to undeclared keys: scripts, FLUSHALL */
     SLOT_LOCK_KINDS,
 };
 

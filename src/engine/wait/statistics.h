@@ -10,8 +10,8 @@ struct session;
 
 struct wait_totals {
     uint64_t clients;  /* waiting now */
-    uint64_t requests; /* that have begun to wait */
-    time_ms waited_ms; /* by all requests together, including those that still wait */
+    uint64_t requests; /* how many requests have begun to wait */
+    time_ms waited_ms; /* the total wait of all requests, including those that still wait */
 };
 
 struct wait_totals wait_totals(const struct engine *engine, enum wait_reason reason);

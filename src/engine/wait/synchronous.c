@@ -115,7 +115,8 @@ void synchronous_admit(const struct call *call, struct refusal *refusal)
      * FUNCTION LOAD to every primary. */
     if (permit->sync == SYNC_NO_SLOTS && refusal->slot < 0) return;
 
-    /* A client woken from a blocking command must not wait, or all clients behind it would too. */
+    /* A client that was just woken from a blocking command must not be made to wait again, because
+     * all clients that are blocked behind it would have to wait too. */
     bool may_wait = engine->waiting.served == NULL;
     time_ms copies_until_ms = wait_until_ms(engine, WAIT_COPIES);
     const char *error = why_refused(permit);

@@ -107,7 +107,7 @@ static void key_written(struct uncommitted *uncommitted, uint64_t hash)
     list_append(&uncommitted->keys, &key->link);
 }
 
-/* Fills engine->places, and returns the number of keys. */
+/* Stores the positions of the call's key arguments in engine->places, and returns their number. */
 static uint32_t find_keys(struct engine *engine, const struct call *call)
 {
     if (call->entry->key_shape == KEYS_ABSENT) return 0;
@@ -279,8 +279,8 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
 bool session_depends_on(const struct engine *engine, const struct session *session,
                         enum dependency dependency)
 {
-    /* Only the highest barrier of the session's replies is checked, which cannot show whether one
-     * of them has expired. */
+    /* DEPENDS_ON_EXPIRED is not supported here: this function checks only the highest barrier of
+     * the session's replies, which cannot show whether any single reply has expired. */
     ensure(dependency != DEPENDS_ON_EXPIRED);
     const struct uncommitted_replies *replies = session->uncommitted;
     if (replies == NULL) return false;

@@ -93,7 +93,8 @@ void uncommitted_destroy(struct uncommitted *uncommitted);
 /* The engine reports calls and evictions only while OBSERVER_UNCOMMITTED is set. */
 void uncommitted_note_call(struct engine *engine, const struct call *call, struct session *caller);
 void uncommitted_note_evicted(struct engine *engine, struct bytes key);
-/* Called after every write command, to number it while only writes are tracked. */
+/* Called after every write command. Gives the write its sequence number if the tracking mode is
+ * UNCOMMITTED_WRITES. */
 void uncommitted_note_write(struct engine *engine, const struct call *call, struct session *caller);
 /* True if the session has at least `size_max` bytes behind a reply that waits for a barrier.
  * Waiting requests are then woken when the next barrier passes. */

@@ -58,7 +58,8 @@ void wait_set_for(struct engine *engine, enum wait_reason reason, time_ms until_
 {
     struct waits *waits = &engine->waits;
     ensure(reason > WAIT_NONE && reason < WAIT_REASON_COUNT);
-    /* Waiting sessions keep the old deadline, so they are woken if the wait is relaxed. */
+    /* Waiting sessions keep the old deadline, so wake them if the wait now ends earlier or stops
+     * fewer kinds of request. */
     bool is_relaxed = until_ms < waits->until_ms[reason] || waits->stops[reason] & ~stops;
     waits->set |= 1u << reason;
     waits->until_ms[reason] = until_ms;

@@ -25,7 +25,8 @@
 /* The interval between two jobs that no reply waits for, as on a replica. Waking a thread and being
  * woken by it costs as much as a whole turn. */
 #define WRITE_PERIOD_MS 2
-#define IDLE_PERIOD_MS  100 /* for annotations without records */
+/* The interval between AOF writes when there are only annotations to write, and no records. */
+#define IDLE_PERIOD_MS  100
 #define RETRY_PERIOD_MS 250
 #define SYNC_PERIOD_MS  1000
 #define AGE_LIMIT_MS    2000
@@ -154,7 +155,8 @@ void aof_before_clients(struct node *node)
 {
     struct aof *aof = node->aof;
     bool is_suspended = node->config->no_appendfsync_on_rewrite && snapshots_use_disk(node);
-    /* Barriers wait for this node's syncs, and must not wait for a whole rewrite. */
+    /* Ignore no-appendfsync-on-rewrite if barriers wait for this node's AOF syncs, because they
+     * must not wait for a whole rewrite. */
     if (is_suspended && engine_permit(node->engine)->sync > SYNC_OFF)
         is_suspended = !commit_syncs_always(node);
     aof->policy = is_suspended ? CONFIG_FSYNC_NO : node->config->appendfsync;
@@ -183,8 +185,9 @@ static time_ms sync_due_ms(const struct node *node)
     return aof->sync_began_ms + SYNC_PERIOD_MS - MIN(2 * aof->sync_took_ms, SYNC_PERIOD_MS);
 }
 
-/* Returns when a job is due only to note in the AOF how much of it is synced. Under `appendfsync
- * always` the next write usually carries that line; under `no` it is written each second. */
+/* Returns when a job is due just to write a sync line, which notes in the AOF how much of it is
+ * synced. Under `appendfsync always` the next write usually carries the sync line; under `no` the
+ * line is written each second. */
 static time_ms sync_record_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -218,8 +221,9 @@ static time_ms aof_deadline(const struct node *node)
     return due_ms;
 }
 
-/* The loop risks a wait for the disk only to answer a client sooner. The kernel throttles appends
- * while a snapshot fills the page cache. */
+/* Whether the event loop may append to the AOF itself. It risks waiting for the disk only to answer
+ * a client sooner, and not while a snapshot fills the page cache, because the kernel then throttles
+ * appends. */
 static bool may_append_inline(const struct node *node)
 {
     return node->config->aof_inline_writes && is_append_awaited(node) && !snapshots_use_disk(node);
@@ -241,8 +245,8 @@ static void submit_batch(struct node *node)
     if (writes_sync_record) aof->sync_began_ms = now_ms;
 }
 
-/* Where writes cannot be made to wait, the queue is bounded by dropping it and rewriting the
- * AOF. */
+/* Whether to drop the queued AOF records and rewrite the AOF. Where writes cannot be made to wait,
+ * this is what bounds the queue. */
 static bool must_restart(const struct node *node)
 {
     if (node->aof->status.is_broken) return true;

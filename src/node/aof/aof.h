@@ -35,7 +35,7 @@ struct aof_rewrite {
     time_ms next_probe_ms;
     time_ms last_duration_ms; /* -1: never */
     enum err last_err;
-    uint64_t size_after; /* of the AOF, when the last rewrite ended */
+    uint64_t size_after; /* the AOF's size when the last rewrite ended */
     uint64_t count;
     uint64_t failures; /* rewrites that have failed in a row */
     bool has_redis_base;
@@ -57,9 +57,9 @@ struct aof {
     struct group_commit group_commit;
     struct inline_writes inline_writes;
     struct aof_rewrite rewrite;
-    uint64_t
-        /* The last write (engine/wait/uncommitted.h) that is in the stream or the batch. */
-        recorded_writes;
+    /* The number of the last write (engine/wait/uncommitted.h) that is in the replication
+     * stream or the AOF's batch. */
+    uint64_t recorded_writes;
 
     /* Jobs in progress. */
     unsigned jobs;
@@ -67,7 +67,7 @@ struct aof {
     bool is_syncing;      /* a background sync runs: only appends go to the writer */
     struct list deferred; /* owned; jobs that wait for a background sync, counted in `jobs` */
     uint64_t out_bytes;
-    time_ms out_oldest_ms; /* of the oldest record in a job; TIME_NEVER: none */
+    time_ms out_oldest_ms; /* when the oldest record in any job was added; TIME_NEVER: none */
     time_ms moved_ms;      /* when the first job was submitted, or progress was last seen */
     uint64_t steps;        /* the AOF writer's progress counter at `moved_ms` */
     uint64_t run;          /* counts stops of the writer; an older job's status is ignored */

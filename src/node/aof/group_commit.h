@@ -13,7 +13,8 @@
 
 #include "base/units.h"
 
-/* Counts are numbers of writes (engine/wait/uncommitted.h). All zero: no wait. */
+/* The state of group commit. Its counts are numbers of writes (engine/wait/uncommitted.h). All
+ * zero: the next sync does not wait. */
 struct group_commit {
     uint64_t began_ns; /* when the last sync started */
     uint64_t covered;  /* the last write that the last sync covers */

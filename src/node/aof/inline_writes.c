@@ -3,8 +3,9 @@
 
 #include "base/ensure.h"
 
-/* Inline writes need an append by the worker within this time. So a disk that has hung for longer
- * is first met by the worker, which also checks the files. */
+/* The event loop writes the AOF itself only if the worker thread has appended within this time. So
+ * a disk that has hung for longer blocks the worker first, and not the loop. The worker also checks
+ * the files. */
 #define PROOF_MS 1000
 /* Copying a larger batch takes longer than waking the worker, which then works beside the loop. */
 #define BATCH_BYTES_MAX (64 * KIB)

@@ -183,7 +183,8 @@ static void then_sync_begun(struct node *node, struct aof_job *job)
 
 /* ---- appends ------------------------------------------------------------------------------ */
 
-/* After a failure the batch waits in the writer, and the job retries it on the worker. */
+/* Tries to append the job's batch to the AOF on the event loop. If the append fails, the batch
+ * stays queued in the writer, and the job retries it on the worker thread. */
 static bool run_inline(struct node *node, struct aof_job *job)
 {
     struct inline_writes *writes = &node->aof->inline_writes;
@@ -196,8 +197,8 @@ static bool run_inline(struct node *node, struct aof_job *job)
     inline_writes_on_inline_append(writes, node->clock.now_ms, took_ns);
     node_mark(node, "AOF write");
     if (!is_written) {
-        /* Other timeouts treat an append that hangs as a pause of the process, but the time counts
-         * against the disk. */
+        /* Count the time of a hung append towards the disk's timeout, although other timeouts treat
+         * it as a pause of the process. */
         time_ms took_ms = (time_ms)(took_ns / 1000000);
         if (took_ms > PAUSE_MIN_MS) node->aof->moved_ms -= took_ms;
         return false;

@@ -20,12 +20,13 @@ struct aof_job {
     bool ends_sync;
     struct aof_sync sync; /* the background sync that this job has started */
     struct aof_status status;
-    uint64_t (*ticks)(void); /* set if the job only appends, and so shows how quick the disk is */
+    /* The clock that times the job; set if the job only appends, and so shows the disk's speed. */
+    uint64_t (*ticks)(void);
     uint64_t took_ns;
 
     /* Arguments and results, passed between the submitter, `act` and `then`. */
     bool is_snapshot;
-    char dbfilename[256]; /* no file has a longer name */
+    char dbfilename[256]; /* large enough for any file name */
     bool removes_history;
     uint64_t size;
     struct aof_manifest manifest; /* owned */
@@ -37,8 +38,9 @@ void aof_set_state(struct node *node, enum aof_state state);
 /* Submits a job. It runs after this turn, and after a background sync if one is in progress; until
  * then the caller may fill in more fields. */
 struct aof_job *aof_job_submit(struct node *node, bool syncs);
-/* Appends the batch, which need not wait for a background sync. No job may be in progress. With
- * `may_be_inline` the work can be done when this returns; otherwise a job is submitted. */
+/* Appends the batch of records to the AOF, without waiting for a background sync. No job may be in
+ * progress. With `may_be_inline` the write may happen within this call; otherwise a job is
+ * submitted. */
 void aof_append(struct node *node, bool begins_sync, bool records_sync, bool may_be_inline);
 /* Submits the deferred jobs, whether or not the background sync has ended. */
 void aof_jobs_release(struct node *node);
@@ -59,7 +61,8 @@ void aof_check_health(struct node *node);
 /* ---- rewrite.c ---- */
 
 void aof_rewrite_turn(struct node *node);
-/* CONFIG SET appendonly yes is answered when the lock is taken. */
+/* Starts the job that opens the AOF for CONFIG SET appendonly yes. The command is answered once the
+ * AOF's lock is taken. */
 void aof_rewrite_switch_on(struct node *node);
 /* Writes the first base in the foreground. No job may be in progress. */
 NODISCARD enum err aof_rewrite_now(struct node *node);

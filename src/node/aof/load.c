@@ -189,9 +189,10 @@ static int64_t modified_ns(struct disk *disk, const char *path)
     return time_ns;
 }
 
-/* Valkey's records carry neither time nor offset, so only the modification time of their file is
- * available. Copying can only make that later. For the same reason the modification time of the
- * snapshot proves nothing. */
+/* Whether the snapshot, created at `created_s`, is newer than the AOF. Valkey's AOF records carry
+ * neither time nor offset, so only the modification time of their file is available. Copying a file
+ * can only make that time later, which is also why the snapshot's modification time proves
+ * nothing. */
 static bool was_saved_later(const struct aof_replay *replay, int64_t created_s)
 {
     if (replay->summary.is_dated && created_s > replay->summary.written_s) return true;
@@ -264,9 +265,9 @@ static enum err load_aof_again(struct aof_load *load, struct node *node)
     return aof_replay_init(&load->replay, node, &load->manifest);
 }
 
-/* Valkey's AOF names no stream, and at shutdown Valkey saves some keys that it never appended. So a
- * newer snapshot counts as a descendant if it has every key of the AOF unchanged. That test is
- * impossible for an AOF that ends with an empty data set. */
+/* Valkey's AOF names no replication stream, and at shutdown Valkey saves some keys that it never
+ * appended. So a newer snapshot counts as a later state of the AOF's data if it has every key of
+ * the AOF unchanged. That test is impossible for an AOF that ends with an empty data set. */
 static void compare_data(struct aof_load *load, struct node *node)
 {
     struct buffer terms = { 0 };
@@ -321,11 +322,13 @@ static enum err cut_torn_end(const struct aof_replay *replay)
     return ERR_NONE;
 }
 
-/* The next sync record must declare all loaded data synced. Otherwise, if its own write were torn,
- * everything since the previous sync record would be cut off: in a file of Valkey's, all of it.
+/* Syncs the AOF's last file, so that the next sync line can declare all loaded data synced.
+ * Otherwise, if the write of that line were torn, everything since the previous sync line would be
+ * cut off: in a file written by Valkey, the whole file.
  *
- * A sync of an earlier process may have failed. Records behind the bytes that such a sync has lost
- * could not be loaded once those have left the page cache, so the AOF then needs a new base. */
+ * Also sets `has_lost_writes` if a failed sync, even one of an earlier process, may have lost
+ * bytes. Once those bytes have left the page cache, the records after them could not be loaded, so
+ * the AOF then needs a new base. */
 static enum err sync_last_part(const struct aof_replay *replay, bool *has_lost_writes)
 {
     const char *name = replay->part->name;

@@ -21,7 +21,7 @@ struct aof_load {
 /* Warns if an AOF exists. With `appendonly no`, a start calls this in place of loading it. */
 void aof_load_warn_ignored(const struct node *node);
 
-/* Waits for the AOF's lock. `why` has AOF_REASON_SIZE. */
+/* Waits for the AOF's lock. `why` is a buffer of AOF_REASON_SIZE bytes for the error message. */
 NODISCARD enum err aof_load_open(struct aof_load *load, struct node *node, char *why);
 /* Checks whether the node may write its AOF. A dry run calls this in place of the loading steps. */
 NODISCARD enum err aof_load_check(const struct aof_load *load, char *why);

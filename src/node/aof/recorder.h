@@ -19,9 +19,10 @@ struct aof_recorder {
     struct data_epoch epoch; /* the data epoch of the last batch of records */
     bool is_of_redis;        /* the last batch came from a stream that Redis writes */
     int64_t stamped_s;       /* the time in the last #TS annotation */
-    bool is_out_of_step;     /* counting the bytes of the batch does not give the offset */
-    bool has_open_multi;     /* after the last element that was propagated */
-    bool ends_inside_multi;  /* the batch ends inside MULTI: no annotation may follow */
+    /* The replication offset cannot be derived by counting the batch's bytes. */
+    bool is_out_of_step;
+    bool has_open_multi;    /* after the last element that was propagated */
+    bool ends_inside_multi; /* the batch ends inside MULTI: no annotation may follow */
 };
 
 /* Starts recording at the current offset of the stream. */

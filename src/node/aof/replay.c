@@ -26,7 +26,8 @@ struct aof_location aof_location_of(const struct node *node)
                                   .stem = node->config->appendfilename };
 }
 
-/* Every CONFIG SET replaces the texts of the configuration, also while the AOF is loaded. */
+/* Returns the AOF's location with its own copies of the names. Every CONFIG SET replaces the
+ * strings of the configuration, even while the AOF is being loaded. */
 static struct aof_location copy_location(const struct node *node)
 {
     struct aof_location location = aof_location_of(node);
@@ -145,7 +146,8 @@ bool aof_replay_take_error(struct aof_replay *replay, const struct call *call, e
 {
     bool skips = engine_settings(call->engine)->skips_unsupported;
     if (replay->refusal.size > 0 || (!skips && replay->unsupported.tally.count > 0)) return true;
-    /* Some commands of Redis have other effects here, so any error may show such a difference. */
+    /* If Redis wrote the AOF's base, no failed command is skipped: some commands of Redis have
+     * other effects in Eir, and any error may show such a difference. */
     bool may_skip = call->command != &unsupported_command && !replay->has_redis_base;
     if (may_skip && (skips || fails_for_writer(replay, call, failure))) {
         replay->skipped_writes += failure != FAILURE_HARMLESS;

@@ -16,7 +16,7 @@ struct aof_replay {
     bool has_redis_base;    /* the AOF's base is in an RDB version of Redis */
     bool has_base_of_other; /* neither Valkey nor Eir wrote the base */
     bool is_done;
-    uint64_t size; /* of all files, up to the end of their valid data */
+    uint64_t size; /* the total size of all files, up to the end of their valid data */
     uint64_t base_size;
     uint64_t loaded;
     uint64_t skipped_writes; /* failed writes that did not stop the loading */
@@ -31,14 +31,15 @@ struct aof_replay {
     struct session *session;             /* owned */
     struct file *file;                   /* owned; NULL between two files */
     uint64_t file_size;
-    uint64_t size_before; /* of the files that are done */
+    uint64_t size_before; /* total size of the files that are already loaded */
     time_ms file_began_ms;
     struct rdb_load rdb_load;
     struct aof_reader *reader; /* owned */
     struct buffer refusal;     /* why the first command failed; no later one is run */
     uint64_t refused_at;
     const char *refused_name; /* points to the failed command's name in the read buffer */
-    struct aof_foreign_keys unsupported; /* what the commands have written so far */
+    /* The keys of unsupported types that replayed commands have written. */
+    struct aof_foreign_keys unsupported;
 };
 
 struct aof_location aof_location_of(const struct node *node);

@@ -50,8 +50,9 @@ bool aof_rewrite_is_running(const struct node *node)
            snapshots_base_may_begin(node);
 }
 
-/* Valkey and earlier releases cannot load what Redis has written. While Redis is the primary, more
- * such writes would follow a rewrite at once. */
+/* Whether the AOF must be rewritten to remove the formats of Redis, which Valkey and earlier
+ * releases of Eir cannot load. The rewrite waits while Redis is the primary, because more such
+ * writes would follow at once. */
 static bool must_drop_redis(const struct node *node)
 {
     const struct aof_rewrite *rewrite = &node->aof->rewrite;

@@ -22,14 +22,15 @@ struct admission {
     struct key_prover prover;
     enum protection protection;
     time_ms warned_ms;
-    /* Counts links opened to verify a peer. Their numbers are odd, and far above the core's. */
+    /* Counts links opened to verify a peer. Their link numbers are odd, and far above those that
+     * the cluster core assigns. */
     link_number next_check;
 };
 
 struct link_admission {
     struct key_round round;
     struct node_id sender;  /* named by the last header; at first the node that is dialed */
-    struct address address; /* announced in the last header */
+    struct address address; /* the address that the peer announced in its last bus header */
     bool has_header;
     bool shows_cluster;
     bool has_begun; /* authentication, or the check of the peer's address, has begun */
@@ -86,7 +87,8 @@ static void begin_key_round(struct node *node, struct link *link)
     secret_send(node, link, &out);
 }
 
-/* A node may prove itself before it is known here. */
+/* Stores the member key from the link's authentication, once the peer is a known node. A peer may
+ * authenticate before this node knows it. */
 static void record_key(struct node *node, struct link *link)
 {
     const struct link_admission *state = link->admission;
@@ -151,7 +153,8 @@ static bool review_check(struct node *node, struct link *check)
 static void begin_proof(struct node *node, struct link *link)
 {
     struct link_admission *state = link->admission;
-    /* An accepted link that is admitted may be on its way to the heartbeat responder. */
+    /* Start no authentication on an inbound link that is already admitted: the link may be on its
+     * way to the heartbeat responder. */
     if (state->has_begun || (!is_outbound(link) && link->is_admitted)) return;
     state->has_begun = true;
     if (admission_of(node)->protection != PROTECTION_BY_CREDENTIAL)
@@ -238,7 +241,8 @@ static void try_to_admit(struct node *node, struct link *link)
     link->is_admitted = is_secured(node, link) || admission_of(node)->protection == PROTECTION_NONE;
     if (link->is_admitted || !(state->has_header || link->is_for_heartbeats)) return;
     link->is_admitted = judge(node, link) < ADMIT_END;
-    /* A member was downgraded. It cannot prove its key any more, on the links that it opens. */
+    /* Forget the member key of a member that was downgraded: it can no longer prove that key on the
+     * links that it opens. */
     if (link->is_admitted && is_outbound(link) && !link->takes_keys)
         member_key_remove(node, &state->sender);
 }

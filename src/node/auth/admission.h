@@ -9,7 +9,8 @@
 #include "cluster/codec/auth.h"
 #include "node/core/links.h"
 
-/* Whether messages wait, for admission or for a required cluster secret. */
+/* Whether the link's messages are held back until it is admitted, or has proved a required cluster
+ * secret. */
 bool admission_holds(const struct node *node, const struct link *link);
 
 /* Notices changed credentials, and has the open links prove them. */

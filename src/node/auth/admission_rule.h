@@ -6,18 +6,19 @@
 
 enum protection {
     PROTECTION_NONE,
-    PROTECTION_BY_HOST,       /* protected mode without credentials: the peer's host counts */
+    /* Protected mode without credentials: admission depends on the peer's host. */
+    PROTECTION_BY_HOST,
     PROTECTION_BY_CREDENTIAL, /* this node has a password or a cluster secret */
 };
 
 /* What the other end can prove, according to its header, which may lie. So claiming an older
  * program must gain nothing. */
 enum prover {
-    /* The peer proves nothing: Valkey, Eir 0.1 and 0.2; also Eir 0.3 if this node has neither
-     * requirepass nor a secret. */
+    /* The peer cannot prove a credential. This applies to Valkey and to Eir 0.1 and 0.2; also to
+     * Eir 0.3 if this node has neither requirepass nor a cluster secret. */
     PROVER_NONE,
     PROVER_CALLED,  /* Eir 0.3 proves requirepass only on a link that this node has opened */
-    PROVER_CURRENT, /* the peer proves on every link */
+    PROVER_CURRENT, /* the peer proves its credential on every link */
 };
 
 struct admission_facts {

@@ -1,4 +1,4 @@
-/* The rounds in which two nodes prove a key of their pair. */
+/* The authentication rounds in which two nodes prove that they have the same member key. */
 #include "node/auth/key_round.h"
 
 #include "cluster/view.h"
@@ -39,7 +39,8 @@ static void attempt(struct node *node, struct key_prover *prover, struct key_rou
                     struct buffer *out)
 {
     struct authenticator *authenticator = authenticator_clear(node, prover);
-    /* An empty key stands in: the real one depends on the peer's id, which is not known yet. */
+    /* Begin the authentication round with an empty key as a placeholder. The real member key
+     * depends on the peer's id, which is not known yet. */
     authenticator->count = 1;
     auth_begin(&round->proof, authenticator, out);
 }

@@ -131,7 +131,8 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
     ensure(auth_kind_of(message) != AUTH_BY_KEY);
     if (auth_kind_of(message) != AUTH_BY_SECRET) return receive_for_password(node, link, message);
     link->speaks_eir = secret->was_asked = true;
-    /* The version is still unset if the peer has begun the authentication. */
+    /* The link has no version of the cluster secret yet if the peer has begun the
+     * authentication. */
     if (secret->version == 0) secret->version = node->secret->version;
     struct buffer out = { 0 };
     enum auth_result result =

@@ -30,7 +30,8 @@ static bool make_ticket(struct login *login, struct auth *proof, const struct no
     return true;
 }
 
-/* Returns false while an authentication round is running. */
+/* Tries to make a login ticket from the authentication of this bus link. Returns false while an
+ * authentication round is running. */
 static bool try_link(struct node *node, struct login *login, struct link *link,
                      const struct node_id *peer, enum login_purpose purpose)
 {

@@ -26,7 +26,7 @@ struct member_keys {
     struct member_key *items; /* owned; sorted */
     size_t count;
     bool is_unsaved, is_saving;
-    time_ms retry_ms; /* after a failed save; else 0 */
+    time_ms retry_ms; /* when to retry a failed save; 0: the last save did not fail */
 };
 
 static struct member_keys *keys_of(const struct node *node)
@@ -34,7 +34,7 @@ static struct member_keys *keys_of(const struct node *node)
     return service_state(node, &member_keys_service);
 }
 
-/* The index of the first item that is not below the id. */
+/* Returns the index of the first member key whose node id is not less than `id`. */
 static size_t place_of(const struct member_keys *keys, const struct node_id *id)
 {
     size_t low = 0, high = keys->count;

@@ -46,7 +46,8 @@ static const char *read_file(struct disk *disk, const char *name, struct authent
      * anybody can guess. */
     if (*is_utf16 && into->count > 1) why = "cluster-secret-file " TEXT_IS_UTF16;
     buffer_fini(&text);
-    /* A file that is being written is empty for a moment. */
+    /* An empty file is an error and does not remove the secret, because a file that is being
+     * rewritten is empty for a moment. */
     return why == NULL && into->count == 0 ? "cluster-secret-file is empty" : why;
 }
 
@@ -136,7 +137,8 @@ static void reading_done(struct node *node, struct node_job *job)
     const struct secret_reading *reading = CONTAINER_OF(job, struct secret_reading, job);
     struct secret *secret = node->secret;
     secret->is_reading = false;
-    /* A CONFIG SET may have run while the file was being read. */
+    /* Discard what was read from the file if a CONFIG SET has changed the secret's options
+     * meanwhile. */
     if (reading->version != secret->version) return;
     if (strcmp(reading->name, node->config->cluster_secret_file) != 0) return;
     if (reading->why == NULL)

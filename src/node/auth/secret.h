@@ -18,7 +18,7 @@ struct secret {
     struct authenticator primaryauth; /* made from primaryauth, as of its last use */
     uint64_t version;                 /* counts changes of the cluster secret */
     bool is_reading;                  /* a job is reading the file */
-    time_ms read_ms;                  /* earliest time of the next read */
+    time_ms read_ms;                  /* when cluster-secret-file may be read again */
     const char *trouble;              /* last logged error of the file; static */
     uint64_t file_name;               /* checksum of the path in cluster-secret-file */
     time_ms warned_ms;
@@ -34,7 +34,7 @@ struct password_round {
 struct link_secret {
     struct auth proof;
     bool was_asked;      /* the peer has sent a message to authenticate by the secret */
-    uint64_t version;    /* of the cluster secret, when the last authentication began */
+    uint64_t version;    /* the version of the cluster secret when the last authentication began */
     time_ms awaited_ms;  /* since when authentication has been pending; 0: it is not */
     struct buffer early; /* received messages that wait for authentication */
     struct buffer late;  /* messages to send that wait for authentication */
@@ -48,9 +48,9 @@ struct link_secret {
 const char *secret_configure(struct node *node);
 /* Reads cluster-secret-file again when that is due. */
 void secret_watch(struct node *node);
-/* The authenticator for the current requirepass or primaryauth. An empty requirepass gives it no
- * secret to prove. An empty primaryauth does, because relay and proxy need a key for the link also
- * where members have no password. */
+/* Returns the authenticator for the current requirepass or primaryauth. With an empty requirepass
+ * it has no secret to prove. An empty primaryauth still counts as a secret, because relay and proxy
+ * need a key for the link even where members have no password. */
 struct authenticator *secret_password(struct node *node, enum auth_kind kind);
 
 /* ---- link_auth.c ---- */
@@ -65,14 +65,16 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message);
 /* Sends the authentication messages in `out` on the link, and releases `out`. */
 void secret_send(struct node *node, struct link *link, struct buffer *out);
 
-/* The queues of a link that is blocked or not admitted (admission.h). */
+/* The following functions manage the message queues of a bus link that waits for authentication or
+ * admission (admission.h). */
 bool secret_has_room(const struct link *link, size_t size);
 bool secret_has_waiting(const struct link *link);
 /* Queues a received message. Returns false if the link must close. */
 bool secret_defer(struct node *node, struct link *link, struct bytes message);
 /* Queues an outgoing message. */
 void secret_queue(struct node *node, struct link *link, struct bytes message);
-/* Sends the queued messages, and returns the received ones. The caller owns the buffer. */
+/* Releases the messages that waited for the link's authentication: sends the outgoing ones, and
+ * returns the received ones. The caller owns the buffer. */
 struct buffer secret_unblock(struct node *node, struct link *link);
 
 /* Whether a message's sender differs from the node that authenticated on this link. */

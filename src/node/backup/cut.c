@@ -32,7 +32,8 @@ static struct cut *cut_of(const struct node *node)
     return service_state(node, &backup_cut_service);
 }
 
-/* During a handover, another node may become the slots' owner before this node hears of it. */
+/* Whether this node is handing slots over, as in a failover, a shutdown or a migration. Another
+ * node may then become their owner before this node hears of it. */
 static bool is_handing_over(const struct node *node)
 {
     struct transfer_view transfer;
@@ -42,7 +43,8 @@ static bool is_handing_over(const struct node *node)
            cluster_transfer_view(node->cluster, &transfer);
 }
 
-/* Returns NULL if this node alone can write to its slots now. */
+/* Returns NULL if this node is now the only node that can write to its slots, and otherwise the
+ * reason why that is not certain. */
 static const char *why_not_sole_writer(const struct node *node, const struct cluster_status *status)
 {
     const struct permit *permit = engine_permit(node->engine);
@@ -194,8 +196,9 @@ void backup_run_release(struct call *call)
         reply_error_format(call, "TRYAGAIN %s", why);
         return;
     }
-    /* The turn's clock may be older than this request. So, like the reply to a write, this reply is
-     * sent only under a lease. */
+    /* The hold was checked by the turn's clock, which may have been read before this request
+     * arrived. So, like the reply to a write, this reply is sent only if the primary still has its
+     * lease. */
     call->session->write_turn = node->turn;
     reply_ok(call);
 }

@@ -14,18 +14,21 @@
 #include <stdio.h>
 
 #define DOWNLOADS_MAX 8
-#define PIECE_BYTES   (256 * KIB) /* the tool buffers about two for each shard */
-#define AHEAD_BYTES   (1 * MIB)
-#define SPOOL_USUAL   (8 * MIB)
-#define SPOOL_MAX     (1 * GIB)
+/* The most snapshot bytes in one reply; the backup tool buffers about two replies for each
+ * shard. */
+#define PIECE_BYTES (256 * KIB)
+#define AHEAD_BYTES (1 * MIB)
+#define SPOOL_USUAL (8 * MIB)
+#define SPOOL_MAX   (1 * GIB)
 
 struct download {
     struct snapshot_job snapshot;
     struct list_link link;
-    connection_number connection; /* 0: dropped; the job is ending */
+    /* The client's connection; 0: the download was dropped, and its job is ending. */
+    connection_number connection;
     bool is_allowed;
     bool is_awaited; /* the client is blocked in BACKUP-READ */
-    time_ms read_ms; /* of the client's last request or answer */
+    time_ms read_ms; /* when the client last sent a request or got an answer */
     struct buffer ready;
     size_t memory_reported;
     uint64_t lag;     /* bytes left in the spool after the last batch */
@@ -262,8 +265,8 @@ void backup_download_read(struct node *node, struct call *call)
 
 /* ---- the service ---- */
 
-/* The session of a client that has left stays while it has requests, and those wait behind the
- * blocked BACKUP-READ. */
+/* Whether the client has disconnected. Its session does not show that: a session stays while it has
+ * requests, and those wait behind the blocked BACKUP-READ. */
 static bool has_left(const struct link *link)
 {
     return link->is_gone || list_link_is_in(&link->ended_link);

@@ -14,7 +14,7 @@ bool backup_download_has_room(const struct node *node);
  * read before backup_download_allow. */
 void backup_download_open(struct node *node, connection_number connection,
                           const struct slot_set *slots);
-/* Allowing and dropping do nothing if the connection has no download. */
+/* backup_download_allow and backup_download_drop do nothing if the connection has no download. */
 void backup_download_allow(struct node *node, connection_number connection);
 void backup_download_drop(struct node *node, connection_number connection);
 /* Answers, now or later, with the number of keys encoded so far and the next bytes of the RDB file;

@@ -15,12 +15,14 @@ struct bus {
     struct number_map bus_links; /* struct link by the core's number */
     link_number next_inbound;
     struct number_list accepted; /* links not yet reported to the core */
-    uint64_t lease_grant_terms;  /* see heartbeat_links_review_grants */
-    uint16_t saved_port;         /* the bus port that nodes.conf had at startup, or 0 */
-    bool has_password;           /* as last reported to the core */
+    /* The settings under which heartbeat links were admitted; a change revokes their lease grants
+     * (heartbeat_links_review_grants). */
+    uint64_t lease_grant_terms;
+    uint16_t saved_port; /* the bus port that nodes.conf had at startup, or 0 */
+    bool has_password;   /* as last reported to the core */
     uint64_t bytes_in;
     uint64_t bytes_out;
-    uint64_t pubsub_bytes_in; /* the part that is published messages */
+    uint64_t pubsub_bytes_in; /* the part of `bytes_in` that is published messages */
     uint64_t pubsub_bytes_out;
 };
 

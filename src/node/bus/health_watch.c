@@ -42,7 +42,8 @@ struct health_watch {
     struct replica_acks acks;
     struct lack *lacks; /* owned; in the order of the nodes */
     size_t lack_count;
-    uint64_t shape_group, shape_version; /* of the metadata behind `wants_replicas` */
+    /* The group and version of the metadata from which `wants_replicas` was computed. */
+    uint64_t shape_group, shape_version;
     unsigned admission; /* the flags for refusing requests, as last seen (admission_of) */
     /* These inputs of the health verdict are kept between reviews; see struct health_facts. */
     time_ms timeout_ms, quorum_ms, assigned_ms;
@@ -115,8 +116,9 @@ static bool is_worth_telling(const struct node *node, const struct health_watch 
     /* A replica reports a long loading, which explains why it acknowledges nothing. */
     if (cluster_peer_slot_count(node->cluster, 0) == 0)
         return problem_kind_is_of_shard(kind) || (kind == PROBLEM_LOADING && has_lasted);
-    /* During each failover all primaries see the cluster down, and each would tell all nodes. So
-     * that is reported only if it lasts, or if the cluster has never been up. */
+    /* During each failover all primaries see the cluster as down, and each would tell all nodes. So
+     * a primary reports the cluster as down only if that lasts, or if the cluster has never been
+     * up. */
     return kind != PROBLEM_SEES_DOWN || has_lasted || !watch->has_been_ok;
 }
 
@@ -272,8 +274,9 @@ static void review_replicas(struct node *node, struct health_watch *watch,
         log_replica(node, &watch->acks.items[i], health);
 }
 
-/* Whether the shape wants replicas is cached for each version of the metadata, because it can take
- * a walk over all slots. Classic mode has no shape, but neither does it remove a dead replica. */
+/* Whether the cluster's shape asks for replicas. The answer is cached for each version of the
+ * metadata, because it can take a walk over all slots. In classic mode it is false: that mode has
+ * no shape, but it does not remove a dead replica either. */
 static bool wants_replicas(const struct node *node, struct health_watch *watch)
 {
     struct group_view group;
@@ -349,8 +352,8 @@ time_ms health_watch_wall_ms(const struct node *node, time_ms at_ms)
     return node->clock.wall_ms + (at_ms - node->clock.now_ms);
 }
 
-/* An outage that ends within the heartbeat timeout is not logged here. It has events of its own,
- * and so has a formation. */
+/* Logs the start and the end of an outage. An outage that ends within the heartbeat timeout is not
+ * logged here: other events report it, as they do the formation of a cluster. */
 static void log_outage(struct node *node, struct health_watch *watch, const struct health *health)
 {
     if (health->slots_refused == 0 && !health->is_excluded && watch->logged.size > 0) {

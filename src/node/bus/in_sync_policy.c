@@ -29,7 +29,8 @@ static const struct copy_facts *find_replica(const struct in_sync_facts *facts,
     return found;
 }
 
-/* Finds the primary, and the members that are connected and delay no barrier by `delay_ms`. */
+/* Collects the responsive processes of the in-sync set: the primary, and the connected replicas
+ * that have delayed no barrier by `delay_ms` or more. */
 static void find_responsive(const struct in_sync_facts *facts, time_ms delay_ms,
                             struct processes *responsive)
 {

@@ -8,7 +8,7 @@
 /* A replica that is online and has named its process. */
 struct copy_facts {
     struct process process;
-    int64_t offset;    /* acknowledged, as barriers count it */
+    int64_t offset;    /* the offset that the replica has acknowledged, as it counts for barriers */
     time_ms delay_ms;  /* for how long the replica has left a barrier unacknowledged */
     bool may_be_added; /* the cluster core would accept the addition */
 };

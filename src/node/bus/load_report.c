@@ -22,7 +22,8 @@
 /* If measuring the keys' memory takes longer than this, it goes on, and the load report uses the
  * previous measurement, if there is one. */
 #define ANSWER_WITHIN_MS 200
-/* A measurement of the keys' memory is too old for a report this long after the next became due. */
+/* A measurement of the keys' memory may be used in load reports until the next measurement is
+ * overdue by this long. */
 #define USABLE_AFTER_REST_MS 60000
 
 struct slot_measure {

@@ -11,10 +11,11 @@ struct node;
 
 /* The state of a background save. */
 struct conf_writing {
-    bool is_running;   /* one of the save's two jobs has not returned yet */
-    bool is_stale;     /* a newer version is on disk: this one is discarded */
-    bool wants_more;   /* the state has changed again since the job began */
-    bool needs_marker; /* the next start must learn if a change was never saved */
+    bool is_running; /* one of the save's two jobs has not returned yet */
+    bool is_stale;   /* a newer version is on disk: this one is discarded */
+    bool wants_more; /* the state has changed again since the job began */
+    /* A marker file is needed, to tell the next start if a change of nodes.conf was never saved. */
+    bool needs_marker;
     bool has_marker;   /* the file that marks an unfinished save may be on the disk */
     enum err last_err; /* of the last save */
 

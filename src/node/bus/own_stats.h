@@ -1,4 +1,4 @@
-/* This node's statistics for the status page: its own, and that of any other node that asks. */
+/* This node's statistics, for its own status page and for the status page of any node that asks. */
 #ifndef EIR_NODE_BUS_OWN_STATS_H
 #define EIR_NODE_BUS_OWN_STATS_H
 

@@ -12,7 +12,8 @@
 
 enum group { GROUP_FAILOVERS, GROUP_WARNINGS, GROUP_NOTICES, GROUP_COUNT };
 
-/* The most events of each group that one answer holds, and that are kept of all nodes together. */
+/* Limits for each group of events: how many one answer to a peer holds, and how many are kept from
+ * all nodes together. */
 static const size_t sent_max[GROUP_COUNT] = { 4, 8, 16 };
 static const size_t kept_max[GROUP_COUNT] = { 10, 20, PEER_EVENTS_MAX - 30 };
 

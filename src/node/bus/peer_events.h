@@ -23,7 +23,8 @@ struct peer_events {
 
 /* Appends the latest of a node's events whose ids are above `known_id`, and its last failover. */
 void peer_events_write(const struct events *events, uint64_t known_id, struct buffer *into);
-/* Takes what peer_events_write made, up to a malformed record, and raises `known_id`. */
+/* Merges the event records that peer_events_write made, stopping at a malformed one. Raises
+ * `known_id` to the highest event id among them. */
 void peer_events_merge(struct peer_events *merged, const struct node_id *reporter,
                        struct bytes records, uint64_t *known_id);
 void peer_events_fini(struct peer_events *merged);

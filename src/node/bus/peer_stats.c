@@ -17,7 +17,7 @@
 #include "node/core/state.h"
 #include "node/core/switches.h"
 
-#define ROUND_SIZE       5 /* about 60 us each */
+#define ROUND_SIZE       5 /* peers asked for statistics per round; each costs about 60 us */
 #define FIRST_ROUND_SIZE 128
 #define ROUND_PAUSE_MS   500
 /* A node that syncs, moves slots or has a problem is asked for statistics this many times as often
@@ -37,8 +37,8 @@
  * whose id no longer matches is reset. */
 struct row {
     struct node_id id;
-    time_ms asked_ms, answered_ms; /* last; 0: never */
-    time_ms awaited_ms;            /* since the first unanswered question; 0: there is none */
+    time_ms asked_ms, answered_ms; /* times of the last question and answer; 0: never */
+    time_ms awaited_ms;            /* when the oldest unanswered request was sent; 0: none */
     uint64_t known_event_id;
     struct node_stats stats;
 };

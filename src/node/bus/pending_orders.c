@@ -28,7 +28,8 @@ static struct pending_orders *pending_of(const struct node *node)
     return service_state(node, &pending_orders_service);
 }
 
-/* Replies to the replication stream and to the AOF are discarded, so nobody waits for those. */
+/* Only a client waits for the answer to an order. Replies to commands from the replication stream
+ * or the AOF are discarded. */
 static bool can_wait(const struct call *call)
 {
     return call->session->kind == SESSION_CLIENT;

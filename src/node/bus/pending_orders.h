@@ -12,7 +12,8 @@ struct resp_writer;
  * order to the cluster core. If the outcome is known before pending_order_end, it replaces
  * `answer`. */
 uint64_t pending_order_begin(struct call *call, struct cluster_answer *answer);
-/* Call after the order was given. Defers the call's reply if that answer is still pending. */
+/* Call this after giving an order to the cluster core. Defers the call's reply if the core's answer
+ * is still pending. */
 void pending_order_end(struct call *call);
 /* pending_order_end_with replaces pending_order_end for a reply that is more than the answer's
  * text. `reply` writes the reply when the answer is known, or at once if the client cannot wait. */

@@ -1,12 +1,14 @@
-/* Reports between the nodes of a cluster with proxy-port.
+/* Reports between the nodes of a cluster with proxy-port, by which a node notices lost Pub/Sub
+ * messages.
  *
- * The bus drops a PUBLISH when it has no link, and loses those on a link that breaks. Both ends
- * count the messages of each link, and the sender reports how many others it has published. That
- * must be the number which the receiver has had on earlier links. So a link can be replaced without
- * a false alarm, and a message costs one increment.
+ * The bus drops a PUBLISH when it has no link, and loses the messages on a link that breaks. Both
+ * ends count the messages of each link, and the sender reports how many messages it has published
+ * besides those of the present link. That must be the number which the receiver has had on earlier
+ * links. So a link can be replaced without a false alarm, and a message costs one increment.
  *
- * A node that stops says that its report is the last. Any other end may have cost messages.
- * Earlier releases send no reports, so each beginning and end of their links counts as a gap. */
+ * A node that stops says that its report is the last. If a node ends in any other way, messages may
+ * be lost. Earlier releases send no reports, so each beginning and end of their links counts as a
+ * gap in the messages. */
 #include "node/bus/proxy_reports.h"
 
 #include "base/digest.h"
@@ -17,7 +19,8 @@
 #include "node/bus/gap_notices.h"
 #include "node/core/state.h"
 
-/* A PING that is unanswered for so long is not merely on its way. */
+/* A peer that leaves a PING unanswered for this long counts as silent: the answer is not merely in
+ * transit. */
 #define LATE_MS 1000
 
 /* Another node, and its last report. A node that was never heard counts as stopped. */
@@ -37,7 +40,7 @@ struct reporter {
 struct proxy_reports {
     struct list reporters;
     struct number_map by_id;
-    uint64_t publication_count; /* of this process */
+    uint64_t publication_count; /* PUBLISH messages that originated in this process */
     struct gap_notices notices;
     const char *why_gap;
 };
@@ -233,8 +236,9 @@ static void read_gossip(struct node *node, const struct gossip *entry)
         reporter->gossiped_ms = node->clock.now_ms;
 }
 
-/* A node that is heard runs, even if its first report has not been taken yet. The id of a handshake
- * is made up, and the end of that handshake must not look like a removal. */
+/* Records that a node is running because it was heard, even if its first report has not been
+ * processed yet. A node in a handshake is skipped: its id is made up, and the end of the handshake
+ * must not look like a removal. */
 static void note_running(struct node *node, const struct node_id *id)
 {
     ptrdiff_t index = cluster_peer_find(node->cluster, id);
@@ -304,8 +308,8 @@ static void review_reporter(struct node *node, struct reporter *reporter)
         note_gap(node, "a node is silent on the bus, and answers other nodes");
     }
     if (silent_ms < LATE_MS || reporter->report.is_last) return;
-    /* A node that has failed publishes nothing more. One that only this node suspects may go on
-     * publishing. */
+    /* Keep reporting possibly missed Pub/Sub messages only while the silent node is PFAIL: a failed
+     * node publishes nothing more, but a node that only this node suspects may go on publishing. */
     bool is_suspected = cluster_peer_flags(node->cluster, (size_t)index) & NODE_PFAIL;
     if (reporter->noted_ms != 0 && !is_suspected) reporter->noted_ms = silent_ms;
     if (silent_ms - reporter->noted_ms < node->config->standalone.proxy_timeout_ms) return;

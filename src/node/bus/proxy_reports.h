@@ -10,10 +10,12 @@
 /* Why a published message may have been missed since the last call, as a static clause; NULL: none
  * was. */
 const char *proxy_reports_take_gap(struct node *node);
-/* The planned failover that has made this known node a primary, as far as it has said. */
+/* Returns the planned failover that made the known node at `index` a primary, as far as that node
+ * has reported it. */
 struct planned_failover proxy_reports_failover(const struct node *node, size_t index);
 
-/* For bus.c, which counts the PUBLISH messages sent on each link in `publication_count`. */
+/* Counts a message that this node publishes. The caller, bus.c, itself counts the PUBLISH messages
+ * sent on each link, in the link's `publication_count`. */
 void proxy_reports_count_publication(struct node *node);
 /* Call this after the cluster core has handled a message from the link. */
 void proxy_reports_on_message(struct node *node, struct link *link,

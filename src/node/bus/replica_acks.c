@@ -17,8 +17,8 @@ static bool is_id(const struct node_id *id, const char *hex)
 
 /* ---- the list of replicas ---- */
 
-/* A failover repairs no replica, so it does not restart the clock of a replica that was reported as
- * overdue. */
+/* Creates the record of a replica's acknowledgements. A replica that the previous primary reported
+ * as overdue stays overdue since the same time, because a failover repairs no replica. */
 static struct replica_ack first_entry(const struct replica_acks *acks, const char *id,
                                       time_ms now_ms)
 {
@@ -51,8 +51,9 @@ static void list_replicas(struct replica_acks *acks, const struct health_facts *
 
 /* ---- links ---- */
 
-/* A link counts as online when its sync is sent, and the newlines of a replica that still loads
- * renew its lag. Only the first acknowledgement gives it an offset. */
+/* A replica counts as acknowledging only once its link has an offset, which the first
+ * acknowledgement sets. State and lag are not enough: a link is online as soon as its full sync is
+ * sent, and the newlines of a replica that is still loading reset the lag. */
 static void credit(struct replica_ack *entry, const struct follower_view *link,
                    const struct ack_facts *facts)
 {

@@ -15,7 +15,8 @@ typedef enum err (*file_replacer)(struct disk *disk, const char *name, struct by
 
 /* Whether a save has failed for lack of space, inodes or descriptors. */
 bool save_is_short_of_resources(enum err err);
-/* Sets room aside beside the file `name`, if the disk has it. */
+/* Reserves disk space for later saves of the file `name`, next to that file, if the disk has
+ * enough. */
 void save_reserve_fill(struct save_reserve *reserve, struct disk *disk, const char *name,
                        size_t content_size);
 /* Replaces the file by `replace`. While that fails for lack of space, inodes or descriptors,

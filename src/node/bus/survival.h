@@ -18,14 +18,14 @@ struct survival_facts {
     const struct survival_node *nodes;
     size_t count;
     bool is_classic;
-    bool advises_consensus; /* the sentence ends with what consensus mode would change */
+    bool advises_consensus; /* end the verdict's text with what consensus mode would change */
     bool is_down_for_slots; /* some slots have no owner, and full coverage is required */
 };
 
 struct survival {
     unsigned voters, voters_reachable;
-    /* After the loss of this many nodes, whichever they are, at once, a failover restores every
-     * slot. */
+    /* How many nodes the cluster can lose at once, whichever they are, so that failovers still
+     * restore every slot. */
     unsigned losses;
     char clause[EVENT_TEXT_MAX]; /* the sentence between "This cluster " and the full stop */
 };

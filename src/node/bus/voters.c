@@ -50,7 +50,8 @@ static ptrdiff_t find_owner(const struct node *node, size_t index,
     return peer->may_succeed && (peer->is_eir || !peer->lacks_data) ? primary : -1;
 }
 
-/* A replica is marked FAIL only after the node timeout, long after its crash is known. */
+/* Describes a node for survival_judge. Whether it is up is judged by the contact with it, because a
+ * replica is marked FAIL only after the node timeout, long after its crash is known. */
 static struct survival_node describe(const struct node *node, const struct group_view *group,
                                      const struct health_facts *health, size_t index)
 {
@@ -66,7 +67,8 @@ static struct survival_node describe(const struct node *node, const struct group
         .cannot_save = report != NULL && report->cannot_save,
         .owner = health_find_unacked(health, index) != NULL ? -1 : find_owner(node, index, &peer),
     };
-    /* A successor serves only when it has saved its new role. */
+    /* A replica that cannot save cannot replace its primary, because a successor serves only when
+     * it has saved its new role. */
     if (described.cannot_save && peer.slot_count == 0) described.owner = -1;
     if (described.name.host == NULL) described.name.host = "";
     return described;

@@ -17,7 +17,8 @@ void voters_judge_survival(const struct node *node, struct survival *survival);
 /* The running replicas that could take over from the primary with this index. */
 unsigned voters_count_successors(const struct node *node, size_t primary);
 
-/* Logs what the cluster survives, and notes when there last was a quorum. */
+/* This service logs which failures the cluster can survive, and records when this node last had a
+ * quorum. */
 extern const struct service voters_service;
 
 #endif

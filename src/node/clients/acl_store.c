@@ -208,8 +208,8 @@ static struct acl_user *create_declared(const struct config_user *line,
     return NULL;
 }
 
-/* If a line declares an open default user, Valkey admits every client, which an operator who set
- * requirepass does not expect. */
+/* Whether this is a default user that needs no password, although requirepass is set. Valkey then
+ * admits every client, which an operator who set requirepass does not expect. */
 static bool contradicts_requirepass(const struct node *node, const struct acl_user *user)
 {
     return bytes_equal(bytes_text(user->name), ACL_DEFAULT_USER) && acl_user_is_open(user) &&

@@ -9,7 +9,8 @@ struct acl_users;
 struct node;
 struct session;
 
-/* Only reads the ACL file. The caller finishes `users` in any case. */
+/* Reads the ACL file into `users`, without applying it. The caller must call acl_users_fini, even
+ * after a failure. */
 bool acl_store_read(const struct node *node, struct acl_users *users, struct buffer *errors);
 /* Runs ACL LOAD, which replaces all users or none. */
 bool acl_store_load(struct node *node, struct buffer *errors);

@@ -9,7 +9,7 @@ struct node;
 
 #define CLIENT_BUCKET_FIRST 15 /* clients below 2^15 bytes share the first bucket */
 #define CLIENT_BUCKET_COUNT 19 /* up to 32 KiB, and then each power of two up to 8 GiB and more */
-#define CLIENT_RECENT_COUNT 8  /* seconds */
+#define CLIENT_RECENT_COUNT 8  /* peak buffer sizes are kept for this many seconds */
 
 /* The largest buffers of any client in one second. */
 struct client_peaks {
@@ -21,8 +21,8 @@ struct client_peaks {
 struct client_memory {
     size_t of[2]; /* total bytes of ordinary clients [0] and of replicas [1] */
     struct list buckets[CLIENT_BUCKET_COUNT]; /* links, by log2 of their memory */
-    uint32_t place;                           /* of the link that the cron measured last */
-    bool is_exact; /* a limit is set, and every client is measured after each turn */
+    uint32_t place; /* the index in struct links of the link that the cron measured last */
+    bool is_exact;  /* a limit is set, and every client is measured after each turn */
     struct client_peaks recent[CLIENT_RECENT_COUNT];
     uint64_t evicted;
     time_ms stalled_due_ms; /* stalled.c does not check clients again before this */

@@ -28,7 +28,8 @@ struct primary_client {
     bool is_relayed;
     bool has_remote_hop;
 };
-/* Serves a connection of another kind as a new client with the addresses in link->names. */
+/* Turns `link`, which was not a client connection so far, into a new client with the addresses in
+ * link->names. */
 void clients_adopt(struct node *node, struct link *link, const struct primary_client *client);
 /* Whether `more` new connections would exceed maxclients, less the places for priority clients. */
 bool clients_exceed_limit(const struct node *node, unsigned more);

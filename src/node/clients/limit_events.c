@@ -20,7 +20,7 @@ struct limit_watch {
 struct limit_events {
     struct limit_watch rejected, evicted, refused, aof, descriptors;
     time_ms aof_waits_since_ms; /* 0: no write waits for the AOF */
-    uint64_t given_up;          /* connections, for lack of descriptors */
+    uint64_t given_up;          /* connections closed or not opened for lack of descriptors */
     size_t descriptor_limit;
     enum err shortage; /* the kernel resource that connections have lacked since the last cron */
     bool is_short;

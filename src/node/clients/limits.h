@@ -24,7 +24,7 @@ void limits_tell_fault(struct node *node, struct session *session);
 /* Marks a new client that comes from priority-subnets; forgets a client that is gone. */
 void limits_add_client(struct node *node, struct link *link);
 void limits_remove_client(struct node *node, struct session *session);
-/* The places that are kept for priority clients and are still free. */
+/* Returns how many of the connections reserved for priority clients are still free. */
 int64_t limits_free_reserve(const struct node *node);
 
 /* For the shell's budget of descriptors: how many other nodes are known, and whether one of them

@@ -36,7 +36,8 @@ static bool has_lease(const struct node *node)
 
 /* ---- KILL FORCE --------------------------------------------------------------------------- */
 
-/* In consensus mode a planned failover waits for a commit before it pauses. */
+/* Testing for a pause is not enough to detect a planned failover: in consensus mode it waits for a
+ * commit before it pauses writes. */
 static bool is_failing_over(const struct node *node)
 {
     struct cluster_status status = { 0 };
@@ -94,7 +95,8 @@ static void begin_force(struct node *node)
         force_here(node, "kept as one transaction, no replica can take over");
 }
 
-/* A replica may still win its election after the pause; only a new lease proves that none has. */
+/* Checks the outcome of the failover that is to undo a killed script's writes. A replica may still
+ * win its election after this primary's pause has ended; only a new lease proves that none has. */
 static void follow_force(struct node *node)
 {
     bool is_late = node->clock.now_ms >= node->long_script->hand_over_by_ms;
@@ -172,7 +174,8 @@ static void end_if_not_permitted(struct node *node, const struct script_coroutin
 static void keep_if_primary(struct node *node)
 {
     if (node_is_replica(node) || node->is_stopping || is_paused(node)) return;
-    /* A demoted node follows its new primary only when it has saved its new role. */
+    /* Ask the cluster core for the role too: a demoted node begins to replicate only when it has
+     * saved its new role. */
     if (node->cluster != NULL && cluster_peer_primary(node->cluster, 0) >= 0) return;
     node_emit(node, EVENT_SCRIPT_WRITES_KEPT);
     coroutine_keep_aborted(node->engine);
@@ -192,7 +195,8 @@ static void long_script_before_turn(struct node *node)
     if (!coroutine->is_frozen) end_if_not_permitted(node, coroutine);
 }
 
-/* A slot may have been assigned to this shard again meanwhile, with the data of a new primary. */
+/* Drops the keys of the slots that this shard lost while a script ran. It skips any slot that was
+ * assigned to this shard again meanwhile, which may hold the data of a new primary. */
 static void drop_lost_slots(struct node *node)
 {
     struct slot_set *lost = node->long_script->lost_slots;
@@ -222,7 +226,8 @@ static void long_script_add_facts(const struct node *node, struct cluster_facts 
 {
     facts->wants_successor = node->long_script->hands_over;
     facts->is_in_script = long_script_is_suspended(node);
-    /* Keys that an unfinished script has deleted still count, and the failover of a shutdown
+    /* Do not tell the cluster core that the node has become empty while the script that deleted its
+     * keys is unfinished. Do not tell it of a shutdown either, so that the shutdown's failover
      * waits for the script's end. */
     if (!node_keyspace_is_consistent(node)) facts->has_keys |= told->has_keys;
     if (facts->is_in_script) facts->is_stopping &= told->is_stopping;

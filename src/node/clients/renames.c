@@ -14,8 +14,9 @@
 /* Commands of Valkey, and of Redis before it, that this server does not have. */
 static const char *const missing[] = { "sentinel", "stralgo" };
 
-/* Only commands of modules have a dot in their names, and there are no modules. An earlier line may
- * have renamed a missing command. */
+/* Whether `name` is a command of Valkey or Redis that this server lacks. That includes any name
+ * with a dot: only module commands have such names, and Eir has no modules. It also includes a name
+ * that an earlier `rename-command` line gave to a missing command. */
 static bool is_missing(const struct config_renames *renames, size_t count, struct bytes name)
 {
     if (bytes_index_of(name, '.') > 0 || acl_name_is_of_redis(name)) return true;

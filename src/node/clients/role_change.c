@@ -37,7 +37,8 @@ static bool is_application(const struct node *node, const struct session *sessio
 {
     if (session->kind != SESSION_CLIENT || session->has_cluster_view) return false;
     if (session->flags & SESSION_REPLICATES) return false;
-    /* The operator who has ordered this change may still be waiting for the reply. */
+    /* Keep a client whose last command administers the cluster: the operator who has ordered this
+     * role change may still be waiting for the reply. */
     const struct command_entry *last = session->last_command;
     if (last != NULL && last->flags & CMD_ADMIN && last->command->group == GROUP_CLUSTER)
         return false;
@@ -68,7 +69,8 @@ static struct role role_now(const struct node *node)
                           .primary_id = myself.primary_id };
 }
 
-/* A replica that resumes its role after loading has not changed it. */
+/* Records the node's initial role after loading, so that a replica that resumes its role does not
+ * count as a role change. */
 static void role_change_begin(struct node *node)
 {
     if (config_hides_cluster(node->config)) state_of(node)->role = role_now(node);

@@ -128,12 +128,14 @@ void memory_shares_measure(const struct node *node, struct memory_shares *shares
 
 /* ---- startup ------------------------------------------------------------------------------ */
 
-/* Keys that change before a snapshot reaches them are kept in memory while the disk is slower than
- * the writes. A fifth of the data leaves room for that, and for fragmentation. */
+/* A fifth of the data size is allowed for fragmentation and for a snapshot's copies of keys that
+ * change before it reaches them. These copies stay in memory while the disk is slower than the
+ * writes. */
 #define COPIED_PART 5
 
 /* The largest maxmemory, in MiB, that leaves room for client buffers and a snapshot's copies of
- * changed keys; half of the total where BOUND_MIN would take most of it. */
+ * changed keys. It is at least half of `total`, even if the minimum for client buffers (BOUND_MIN)
+ * would take most of the memory. */
 static size_t largest_fitting_mib(size_t total)
 {
     size_t by_part = total / (100 + 100 / BOUND_PART + 100 / COPIED_PART) * 100;

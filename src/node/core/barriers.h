@@ -5,8 +5,8 @@
 
 #include "base/units.h"
 
-/* The queue holds one barrier for each turn of a round trip: enough for 10 ms at 100,000 turns a
- * second. */
+/* The capacity of the queue of barriers. Each turn may add a barrier, which stays for one round
+ * trip to the replicas, so this is enough for a round trip of 10 ms at 100,000 turns a second. */
 #define BARRIERS_MAX 1024
 
 struct barrier {

@@ -39,7 +39,7 @@ struct commit {
     enum aof_state aof_state;
     enum config_fsync policy;
     time_ms failed_since_ms;     /* TIME_NEVER: the AOF can write */
-    int64_t synced_offset;       /* -1: none */
+    int64_t synced_offset;       /* the replication offset synced in the AOF; -1: none */
     int64_t local_record_offset; /* of the last unsynced, unreplicated AOF record; -1: none */
 
     uint64_t last_always_write; /* writes up to this one ran under `appendfsync always` */
@@ -157,7 +157,8 @@ struct replica_search {
     const struct node_id *id;
     int64_t offset;
     bool is_connected, has_acked;
-    unsigned unnamed_acks; /* by replicas that do not send their node id, as before Valkey 9 */
+    /* Acknowledgements from replicas that do not send their node id, as before Valkey 9. */
+    unsigned unnamed_acks;
 };
 
 static void match_replica(void *context, const struct follower_view *view)
@@ -193,8 +194,9 @@ const struct node_id *commit_find_lagging_successor(const struct node *node, int
     return NULL;
 }
 
-/* Every replica that could be elected must acknowledge. WAIT does not say which replicas did, so
- * the others that can be expected to acknowledge are counted as well. */
+/* Every replica that could be elected must acknowledge the write. WAIT does not say which replicas
+ * did, so the required count also includes the other replicas that can be expected to
+ * acknowledge. */
 unsigned commit_remote_replica_count(const struct node *node, ptrdiff_t primary)
 {
     unsigned candidates = 0, others = 0;
@@ -241,8 +243,8 @@ struct process_search {
     int64_t offset;
 };
 
-/* A node that has restarted may acknowledge, but its new process is not the process that can be
- * elected. */
+/* A replica's acknowledgement counts only if both node id and incarnation match. A restarted node
+ * may acknowledge too, but its new process is not the process that can be elected. */
 static void match_process(void *context, const struct follower_view *view)
 {
     struct process_search *search = context;
@@ -336,7 +338,8 @@ static void append_barrier(struct node *node)
 
 static void pass_barriers(struct node *node)
 {
-    /* A barrier that was requested after commit_turn must not wait for the next input. */
+    /* If a barrier was requested after commit_turn, schedule another turn at once, so that the
+     * barrier does not wait for the next input. */
     if (is_barrier_due(node)) node->next_cron_ms = node->clock.now_ms;
     if (node->commit->barriers.count == 0) return;
     struct in_sync_view view;
@@ -656,8 +659,8 @@ static void fail_unconfirmed(struct node *node, struct session *session, enum de
     node->traffic.replies_unconfirmed += count - session_count_unconfirmed(node->engine, session);
 }
 
-/* A primary that is deposed answers with UNCONFIRMED too, and at once. If it closed the connection,
- * many clients would send their commands again. */
+/* Replaces replies whose barrier is overdue with UNCONFIRMED. A deposed primary does so at once: if
+ * it closed the connection instead, many clients would send their commands again. */
 static enum verdict judge_barrier(struct node *node, struct link *link)
 {
     struct session *session = link->session;

@@ -62,8 +62,8 @@ void commit_on_aof_policy(struct node *node, enum config_fsync policy, bool defe
 /* Reports the AOF's progress at the end of each turn, when the AOF has taken all writes of the
  * turn. */
 void commit_on_aof_progress(struct node *node, const struct aof_progress *progress);
-/* The AOF has taken a record that replicas do not get, at this offset of the stream. -1: it begins
- * to record, and has no such record. */
+/* Reports that the AOF has taken a record that replicas do not get, at `offset` of the replication
+ * stream. An offset of -1 means that the AOF is beginning to record, and has no such record yet. */
 void commit_on_aof_local_record(struct node *node, int64_t offset);
 /* The AOF has been unable to write since `since_ms`. TIME_NEVER: it can write. */
 void commit_on_aof_failure(struct node *node, time_ms since_ms);
@@ -102,7 +102,8 @@ struct commit_goal {
 };
 
 bool commit_is_reached(const struct node *node, const struct commit_goal *goal);
-int64_t commit_synced_offset(const struct node *node); /* -1: none */
+/* Returns the replication offset up to which the AOF is synced, or -1 if there is none. */
+int64_t commit_synced_offset(const struct node *node);
 /* True if the offset is synced here, or this node has no AOF that it syncs. */
 bool commit_is_synced_by_policy(const struct node *node, int64_t offset);
 /* True if no reply waits for the AOF because of this write or an earlier one. */
@@ -118,8 +119,9 @@ const struct node_id *commit_find_lagging_successor(const struct node *node, int
 unsigned commit_remote_replica_count(const struct node *node, ptrdiff_t primary);
 
 enum commit_remote {
-    REMOTE_CONFIRMED,  /* as many replicas as were asked for have acknowledged */
-    REMOTE_SUFFICIENT, /* fewer replicas than asked for have acknowledged, but enough by now */
+    REMOTE_CONFIRMED, /* as many replicas as were asked for have acknowledged */
+    /* Fewer replicas than asked for have acknowledged, but no more are needed now. */
+    REMOTE_SUFFICIENT,
     REMOTE_SHORT,
 };
 /* Decides whether enough replicas of another primary, the target of MIGRATE, have the moved keys.
@@ -132,7 +134,8 @@ enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primar
 /* This node's tenure as a primary that may run synchronous commands; 0: none. When it changes, no
  * earlier barrier passes any more. */
 void commit_on_tenure(struct node *node, uint64_t tenure);
-/* Replicas that all barriers wait for, pending ones too, before their addition is requested. */
+/* Sets the replicas that are about to join the in-sync set. All barriers, including pending ones,
+ * wait for these replicas even before their addition to the set is requested. */
 void commit_on_joining(struct node *node, const struct processes *joining);
 /* Appends a barrier in this turn or the next, even if no reply needs one. */
 void commit_request_barrier(struct node *node);
@@ -140,7 +143,8 @@ void commit_request_barrier(struct node *node);
 bool commit_syncs_always(const struct node *node);
 /* Finds a replica's node id and incarnation. False if the replica has not sent them. */
 bool commit_replica_process(const struct follower_view *replica, struct process *process);
-/* For how long a copy that has acknowledged this offset has delayed a barrier; 0: it does not. */
+/* Returns how long a replica that has acknowledged only `offset` has delayed a barrier, or 0 if it
+ * delays none. */
 time_ms commit_barrier_delay_ms(const struct node *node, int64_t offset);
 /* True if the in-sync set is large enough and has the offset, or if cluster-sync-copies is 0. */
 bool commit_is_in_sync(const struct node *node, int64_t offset);
@@ -179,7 +183,8 @@ void commit_defer_for_lease(struct node *node);
  * replies must never be sent to `close_client`. */
 void commit_release_replies(struct node *node,
                             void (*close_client)(struct node *node, struct link *link));
-size_t commit_deferred_count(const struct node *node); /* of clients */
+/* Returns the number of clients that have deferred replies. */
+size_t commit_deferred_count(const struct node *node);
 /* How many bytes of its output a link with held-back replies may send. */
 size_t commit_sendable(const struct node *node, const struct link *link);
 

@@ -18,7 +18,7 @@ struct data {
     uint64_t expired_keys;    /* expired keys that the last load skipped */
     bool has_reported_idempotency;
     bool has_losses;       /* RESTORE has dropped data, which is not logged yet */
-    time_ms log_losses_ms; /* when the losses of RESTORE are logged */
+    time_ms log_losses_ms; /* when to log that RESTORE has dropped data */
 };
 
 struct keyspace *data_create_keyspace(struct node *node);

@@ -113,7 +113,8 @@ static void log_event(const struct event *event)
 
 void node_emit_event(struct node *node, const struct event *event)
 {
-    /* The event's copy has its long texts cut. It is logged, so that log and records agree. */
+    /* Copying an event truncates its long texts. Log the copy, so that the log and the event
+     * records agree. */
     struct event *copy = event_copy(event);
     log_event(copy);
     if (event_level(copy->kind) >= LOG_LEVEL_NOTICE) {

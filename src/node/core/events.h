@@ -19,10 +19,11 @@ void events_destroy(struct events *events);
  */
 void node_emit_event(struct node *node, const struct event *event);
 
-/* The records, oldest first. Borrowed until the next event. */
+/* The records of events are indexed oldest first. A record is borrowed until the next event. */
 size_t events_count(const struct events *events);
 const struct event_record *events_at(const struct events *events, size_t index);
-/* True from a failover until a client's first write, which is found among the propagated ones. */
+/* True from a failover until a client's first write, which is detected among the propagation
+ * records. */
 bool events_await_write(const struct events *events);
 
 /* Adopts a record, for events_file.c. Returns false and frees the record if its id is not above the

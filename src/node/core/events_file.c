@@ -190,7 +190,8 @@ static enum err load(struct node *node, char *why)
     file->size = content.size;
     file->last_id = count > 0 ? events_at(node->events, count - 1)->id : 0;
     file->needs_rewrite = err != ERR_NONE && err != ERR_NOT_FOUND;
-    /* Nothing depends on old events, so the node starts. But it replaces only a damaged file. */
+    /* The node starts even if the events file cannot be loaded, because nothing depends on old
+     * events. But it overwrites the file only if that is damaged, not after a read error. */
     file->is_used = !file->needs_rewrite || err == ERR_MALFORMED || err == ERR_TOO_LARGE;
     if (file->needs_rewrite)
         node_emit(node, EVENT_EVENTS_LOST, .name = bytes_text(name), .count = (int64_t)count,

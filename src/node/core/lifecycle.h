@@ -20,7 +20,7 @@ enum stop_kind { STOP_DEFAULT, STOP_SAVE, STOP_NOSAVE };
 struct stop {
     enum stop_kind kind;
     bool is_forced;
-    bool is_by_signal;           /* SIGKILL will follow */
+    bool is_by_signal;           /* a signal began the shutdown, so expect SIGKILL to follow */
     struct number_list sessions; /* ids of SHUTDOWN's callers, answered if it fails */
     bool has_had_turn;           /* a turn has run, so the cluster core knows of the shutdown */
     bool is_finished;            /* nodes.conf is final, and the process exits after this turn */
@@ -28,7 +28,7 @@ struct stop {
     time_ms hand_over_by_ms;
     time_ms script_by_ms;     /* a long script may run until then */
     int64_t offset;           /* of the last write, which the replicas must have */
-    time_ms by_ms;            /* the wait for replicas ends then */
+    time_ms by_ms;            /* the deadline of the wait for replicas */
     bool is_waiting;          /* the wait for replicas has been logged */
     bool has_logged_replicas; /* the number of replicas in sync has been logged */
     bool holds_stream;        /* a replica applies nothing more, so that its AOF can be synced */

@@ -20,7 +20,7 @@ struct relayed;
 /* One connection. */
 struct link {
     connection_number number; /* 0: the place is free */
-    uint32_t uses;            /* how often this place has been used */
+    uint32_t uses;            /* how often this entry of the table of links has been used */
     enum connection_kind kind;
     bool is_closing;      /* NODE_CLOSE or NODE_CLOSE_FLUSHED was issued */
     bool wants_send;      /* the link is listed in links.sends */
@@ -32,13 +32,15 @@ struct link {
     bool is_secured; /* the TLS handshake has finished */
     struct endpoint_names names;
 
-    struct session *session;   /* CLIENT; owned by the engine */
+    struct session *session;   /* the session of a CLIENT link; owned by the engine */
     struct follower *follower; /* CLIENT that sent REPLCONF or PSYNC; owned by node->primary */
 
-    uint64_t idle_bytes;        /* CLIENT: its traffic at the last check for idleness */
-    time_ms over_soft_since_ms; /* CLIENT: over the soft limit of its output; 0: not */
+    uint64_t idle_bytes; /* CLIENT: its traffic at the last check for idleness */
+    /* CLIENT: since when its output exceeds the soft limit; 0: it does not. */
+    time_ms over_soft_since_ms;
 
-    /* CLIENT that has closed its side while its last requests wait: see clients.c */
+    /* CLIENT: in the list of clients that have closed their side of the connection while their last
+     * requests wait (clients.c). */
     struct list_link ended_link;
     bool is_gone; /* the shell has closed the connection */
 
@@ -53,15 +55,17 @@ struct link {
     uint64_t moved_bytes; /* the client's transferred bytes at the last check */
     time_ms stalled_since_ms;
 
-    struct output output;       /* the bytes to send, for a link without a session */
-    struct buffer input;        /* BUS: a partial message. CLIENT: its certificate's user names */
-    bool is_for_heartbeats;     /* BUS: the peer serves this link on its responder thread */
-    link_number bus_link;       /* BUS: the cluster core's number for this link */
-    bool speaks_eir;            /* BUS: a message has shown that the peer runs Eir */
-    bool has_spoken;            /* BUS: the peer has sent its capabilities. CLIENT: bytes came */
-    bool takes_logins;          /* BUS: the peer has EIR_CAN_LOGIN */
-    bool takes_keys;            /* BUS: the peer has EIR_CAN_RECOVERY, and so proves member keys */
-    bool takes_additions;       /* BUS: the peer has EIR_CAN_AGE, so light messages may be longer */
+    struct output output;   /* the bytes to send, for a link without a session */
+    struct buffer input;    /* BUS: a partial message. CLIENT: its certificate's user names */
+    bool is_for_heartbeats; /* BUS: the peer serves this link on its responder thread */
+    link_number bus_link;   /* BUS: the cluster core's number for this link */
+    bool speaks_eir;        /* BUS: a message has shown that the peer runs Eir */
+    bool has_spoken;        /* BUS: the peer has sent its capabilities. CLIENT: bytes came */
+    bool takes_logins;      /* BUS: the peer has EIR_CAN_LOGIN */
+    bool takes_keys;        /* BUS: the peer has EIR_CAN_RECOVERY, and so proves member keys */
+    /* BUS: the peer has the capability EIR_CAN_AGE, so it accepts additional fields in light
+     * messages. */
+    bool takes_additions;
     bool is_admitted;           /* BUS: the cluster core may hear the peer (auth/admission.h) */
     bool has_unrecorded_key;    /* BUS: the peer has proved a key, to be stored once it is known */
     bool takes_health;          /* BUS: this node sends its health reports on this link */
@@ -76,14 +80,17 @@ struct link {
     struct proxy_hop *hop;      /* HOP: the proxy's state for this connection */
     uint32_t next_free;         /* of an unused entry: the next in the free list */
 
-    struct link_admission *admission; /* BUS: owned; NULL where there is nothing to decide */
+    /* BUS: the state of admitting the peer to the bus; owned; NULL where there is nothing to
+     * decide. */
+    struct link_admission *admission;
     /* BUS: a report from a node that the cluster core does not know yet; all zero: none. */
     struct proxy_report pending_report;
-    bool has_dropped_publication; /* BUS: the core has ignored a PUBLISH of that unknown node */
+    /* BUS: the core has ignored a PUBLISH from a still unknown sender. */
+    bool has_dropped_publication;
 };
 
 struct links {
-    struct link **items; /* owned; by place */
+    struct link **items; /* owned; the table of links, including its free entries */
     uint32_t count;
     uint32_t first_free;
     uint32_t bus_count;       /* of bus links, inbound and outbound */
@@ -98,8 +105,8 @@ struct traffic {
     uint64_t net_in;
     uint64_t net_out;
     uint64_t net_repl_in;  /* bytes received from this node's primary */
-    uint64_t net_repl_out; /* of net_out, to replicas */
-    uint64_t net_slots_in; /* of slot migrations */
+    uint64_t net_repl_out; /* the part of net_out that was sent to replicas */
+    uint64_t net_slots_in; /* bytes received for slot migrations */
     uint64_t net_slots_out;
     uint64_t reads;               /* completed reads */
     uint64_t writes;              /* completed writes */
@@ -107,13 +114,15 @@ struct traffic {
     uint64_t unsupported_skipped; /* skipped writes of data types that Eir lacks */
     uint64_t connections_received;
     uint64_t connections_rejected;
-    uint64_t clients_over_output;   /* closed for client-output-buffer-limit */
+    uint64_t clients_over_output;   /* clients closed for exceeding client-output-buffer-limit */
     uint64_t bus_links_over_output; /* closed for cluster-link-sendbuf-limit */
     uint64_t bus_links_accepted, bus_links_connected;
-    uint64_t relay_connections; /* that the primary has taken from this node */
-    uint64_t relay_failures;    /* clients of primary-port that got an error instead */
-    uint64_t relay_refusals;    /* connections from other nodes' relays that this node refused */
-    uint64_t relay_to_primary;  /* bytes relayed to the primary */
+    /* Connections that this node has relayed and the primary has accepted. */
+    uint64_t relay_connections;
+    /* Clients of primary-port that got an error instead of being relayed. */
+    uint64_t relay_failures;
+    uint64_t relay_refusals;   /* connections from other nodes' relays that this node refused */
+    uint64_t relay_to_primary; /* bytes relayed to the primary */
     uint64_t relay_to_clients;
     uint64_t proxy_requests; /* requests that the proxy has forwarded */
     uint64_t proxy_retries;  /* parts of requests that came back without having run */
@@ -122,7 +131,7 @@ struct traffic {
     uint64_t proxy_hop_failures;  /* failed attempts to open a hop */
     uint64_t proxy_clients_lost;  /* closed, because the outcome of a write was unknown */
     uint64_t proxy_feed_gaps;     /* subscribers closed, because they may have missed messages */
-    uint64_t clients_stalled;     /* closed, see clients/stalled.c */
+    uint64_t clients_stalled;     /* clients closed for making no progress (clients/stalled.c) */
     uint64_t replies_unconfirmed; /* replaced by UNCONFIRMED, see commit.c */
 };
 

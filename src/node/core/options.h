@@ -12,19 +12,21 @@ struct node;
 struct primary_options;
 struct session;
 
-/* A CONFIG SET that waits for the shell, which applies at most this many kinds of change. */
+/* struct config_change is a CONFIG SET that waits for the shell to apply it. This is the maximum
+ * number of kinds of change that the shell applies. */
 #define CONFIG_CHANGE_PARTS 6
 struct config_change {
-    struct config *before; /* owned; NULL: none waits */
+    struct config *before; /* owned: the options before the change; NULL: no CONFIG SET waits */
     uint32_t areas;
-    uint64_t session_id; /* 0: no client waits */
+    uint64_t session_id; /* the client that waits for CONFIG SET's reply; 0: none */
     /* For each kind of change, the option to name in the error if it fails; or NULL. */
     const char *blamed[CONFIG_CHANGE_PARTS];
 };
 
 void options_engine(const struct node *node, struct engine_settings *settings);
-void options_sample_keys(struct node *node);                     /* for HOTKEYS */
-struct value_rules options_value_rules(const struct node *node); /* without the hash key */
+/* Passes the options for the key sampling of HOTKEYS to the engine. */
+void options_sample_keys(struct node *node);
+struct value_rules options_value_rules(const struct node *node); /* leaves `hash_key` unset */
 void options_primary(const struct node *node, struct primary_options *options);
 /* Fills in the cluster core's options. `seeds` must hold config->cluster_seeds.count entries. */
 void options_cluster(const struct node *node, struct cluster_options *options,

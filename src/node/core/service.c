@@ -59,8 +59,8 @@ void services_init(struct node *node, const struct service *const *rows, size_t 
         add_row(services, rows[i]);
         if (rows[i]->size == 0) continue;
         void *state = services->states[i] = memory_alloc_zero(rows[i]->size);
-        /* `field` is the offset in struct node of the pointer to the service's state. 0 can mean
-         * none, because the magic number is there. */
+        /* `field` is the offset in struct node of the pointer to the service's state. 0 means that
+         * there is no such pointer, since offset 0 holds the node's magic number. */
         if (rows[i]->field != 0) memcpy((char *)node + rows[i]->field, &state, sizeof(state));
     }
 }

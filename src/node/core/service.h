@@ -42,12 +42,12 @@ enum config_stage {
     CONFIG_STAGE_FINAL,  /* the command is over, and node->config stays as it is */
 };
 
-/* What happens on the connections of one kind. `received` and `closed` are required, unless
+/* The callbacks for the connections of one kind. `received` and `closed` are required, unless
  * `accepted` gives the link another kind. */
 struct connection_handler {
     enum connection_kind kind;
-    /* `accepted` is called between turns, so it must not add effects. Required if the shell listens
-     * for this kind. */
+    /* `accepted` is called between turns, so it must not add effects. It is required if the shell
+     * listens for connections of this kind. */
     void (*accepted)(struct node *node, struct link *link);
     /* Handles NODE_CONNECTED. Required if the service opens connections of this kind. */
     void (*connected)(struct node *node, struct link *link);
@@ -58,7 +58,8 @@ struct connection_handler {
     void (*ended)(struct node *node, struct link *link);
     /* The connection is gone: the service releases the link, now or later. */
     void (*closed)(struct node *node, struct link *link, enum close_cause cause);
-    /* From node_link_release, whoever calls it: frees what the service keeps for the link. */
+    /* Frees what the service keeps for the link. Every call of node_link_release runs this
+     * callback, whoever makes that call. */
     void (*released)(struct node *node, struct link *link);
 };
 
@@ -93,11 +94,13 @@ struct service {
     /* True while the service has work left: the loop does not wait. */
     bool (*is_busy)(const struct node *node);
 
-    const struct connection_handler *connections; /* one service for each kind */
+    /* Handles one kind of connection; each kind belongs to one service. */
+    const struct connection_handler *connections;
 
     /* ---- Propagation (stream.c) ---- */
-    /* Appends the engine's new records to the backlog in place of the core (propagate_to_backlog),
-     * or returns false. At most one service has it. */
+    /* Lets a service append the engine's new propagation records to the backlog, in place of
+     * propagate_to_backlog. Returns false if it has not done so. At most one service has this
+     * hook. */
     bool (*append_records)(struct node *node);
     /* Called when the engine's new records (engine_propagation_at) are in the backlog. */
     service_step take_records;
@@ -134,8 +137,9 @@ struct service {
     bool (*awaits_snapshot_file)(const struct node *node);
 };
 
-/* A service uses this in place of `.size`, for a struct that `struct node` points to: the node sets
- * that pointer. It is for state that other files read, or that is needed in every turn. */
+/* A service's row uses this macro in place of `.size` if `struct node` has a pointer to the
+ * service's state; the node then sets that pointer. Use the macro for state that other files read,
+ * or that is needed in every turn. */
 #define SERVICE_FIELD(member)                                                                      \
     .size = sizeof(*((struct node *)NULL)->member), .field = offsetof(struct node, member)
 
@@ -156,17 +160,18 @@ struct services {
     const struct service *with_add_facts[SERVICES_MAX + 1];
 };
 
-/* Allocates the state of each row. It calls no function of a row. */
+/* Allocates the state of each service in `rows`, without calling any of the services' functions. */
 void services_init(struct node *node, const struct service *const *rows, size_t count);
 void services_fini(struct node *node);
-/* The struct of a service whose row has a size. It is found by a search of the list. */
+/* Returns the state struct of a service, whose row must have a `size`. It searches the list of
+ * services. */
 void *service_state(const struct node *node, const struct service *service);
 
 void services_run_phase(struct node *node, enum phase phase);
 
 /* Each services_NAME function calls the function NAME of every service that has one. */
 void services_create(struct node *node);
-NODISCARD enum err services_open(struct node *node, char *why); /* up to the first error */
+NODISCARD enum err services_open(struct node *node, char *why); /* stops at the first error */
 void services_begin(struct node *node);
 void services_destroy(struct node *node);
 void services_configure(struct node *node, enum config_stage stage, uint32_t areas);

@@ -34,8 +34,9 @@ static const char *doubt_myself(const struct node *node)
     return NULL;
 }
 
-/* A node that was removed may never learn that, nor of any later failover. The members still answer
- * its PINGs, but open no link to it. */
+/* Whether neither the primary nor any voter has opened a link to this node. That is how the members
+ * treat a removed node, although they still answer its PINGs. Such a node may never learn of its
+ * removal, nor of any later failover. */
 static bool is_ignored(const struct cluster *cluster, const struct cluster_peer_view *primary)
 {
     if (primary->has_inbound) return false;
@@ -50,14 +51,14 @@ static bool is_ignored(const struct cluster *cluster, const struct cluster_peer_
 static const char *doubt_peer(const struct node *node, const struct cluster_peer_view *peer)
 {
     if (peer->flags & (NODE_PFAIL | NODE_FAIL)) return "the primary does not answer";
-    /* What nodes.conf says may be long out of date. */
+    /* Require an answer from the primary, because what nodes.conf says may be long out of date. */
     if (!peer->is_connected || !peer->has_answered) return "the primary is not connected";
     if (is_ignored(node->cluster, peer))
         return "no voter connects to this node, which may have been removed";
     struct group_view group;
     cluster_group_view(node->cluster, &group);
     if (group.mode != MODE_CONSENSUS) return NULL;
-    /* The other nodes may have replaced the primary without this node hearing of it. */
+    /* Without a quorum, this node may not hear that the others have replaced the primary. */
     if (!group.has_quorum) return "the cluster has no quorum";
     if (peer->incarnation == 0) return "the primary is not connected";
     const struct metadata_shard *shard = metadata_shard_of(group.metadata, &peer->id);

@@ -9,7 +9,7 @@ struct node;
 
 /* What this node knows of the primary, borrowed until the next step of the cluster core. */
 struct shard_primary {
-    ptrdiff_t index; /* among the peers; -1: no node has slots, and `peer` is all zero */
+    ptrdiff_t index; /* the primary's peer index; -1: no node has slots, and `peer` is all zero */
     bool is_myself;
     /* Why no client should be sent to the primary now, as a clause in lower case; NULL: there is no
      * such reason. Never NULL without a primary. */

@@ -16,8 +16,9 @@ struct command;
 struct node;
 struct lease_grant;
 
-/* Numbers of connections are given out by the node: the low CONNECTION_PLACE_BITS are a place in
- * dense tables on both sides, the rest says how often the place was used. 0 is none. */
+/* The node assigns the numbers of connections. The low CONNECTION_PLACE_BITS are an index into
+ * dense tables, in both the node and the shell. The other bits count how often that index has been
+ * used. 0 means no connection. */
 typedef uint64_t connection_number;
 #define CONNECTION_PLACE_BITS 20
 #define CONNECTION_PLACE_MASK ((1u << CONNECTION_PLACE_BITS) - 1)
@@ -47,7 +48,7 @@ struct endpoint_names {
     char local_ip[46];
     uint16_t remote_port;
     uint16_t local_port;
-    bool is_unix; /* remote_ip and local_ip hold nothing then */
+    bool is_unix; /* a Unix socket; remote_ip and local_ip are then unset */
     bool is_tls;
     bool has_certificate; /* the peer has shown a valid one; known from NODE_SECURED on */
     int fd;               /* only printed (CLIENT LIST) */
@@ -89,13 +90,14 @@ struct node_input {
 };
 
 enum node_effect_type {
-    NODE_SEND,          /* output of the connection has bytes: send what node_output shows */
+    NODE_SEND,          /* the connection has output: send the bytes that node_output shows */
     NODE_CONNECT,       /* connect to `host` and `port`; answer NODE_CONNECTED or NODE_CLOSED */
     NODE_CLOSE,         /* close the connection at once; no NODE_CLOSED follows */
     NODE_CLOSE_FLUSHED, /* close when the output is sent, or fails to be; NODE_CLOSED follows */
     NODE_END_OUTPUT,    /* once all output is sent, the peer is told that no more will come */
-    NODE_WATCH_PATH,    /* notice soon if a relay has closed this hop during a partition */
-    NODE_HOLD,          /* do not read from the connection until NODE_UNHOLD */
+    /* Probe this hop often, to notice soon if its relay has closed it during a partition. */
+    NODE_WATCH_PATH,
+    NODE_HOLD, /* do not read from the connection until NODE_UNHOLD */
     NODE_UNHOLD,
     NODE_PREFER,  /* read the connection before other clients: they depend on it */
     NODE_RESPOND, /* pass a released link to the heartbeat thread (bus/heartbeat_links.h), which
@@ -155,15 +157,15 @@ struct node_measures {
 struct node_io_stats {
     bool is_active; /* some connection is on an I/O thread */
     uint64_t reads, writes;
-    unsigned thread_count;                  /* that may be used; 0 or 1: only the main thread */
+    unsigned thread_count;                  /* usable threads; 0 or 1: only the main thread */
     time_us active_us[NODE_IO_THREADS_MAX]; /* CPU time, by the thread's index */
 };
 
-/* Commands that a node is given from outside. */
+/* A table of additional commands, which the code that creates a node passes to it. */
 struct node_rows {
     const struct command *rows; /* closed by a row without a name */
-    /* Creates the rows that replace `rows` without a cluster; the node frees them. NULL: the same
-     * rows serve there. */
+    /* Creates the command rows that replace `rows` when cluster mode is off; the node frees them.
+     * If this pointer is NULL, `rows` is used in both modes. */
     struct command *(*create_alone)(void);
     bool is_replayed; /* only a primary's stream or an AOF may run these commands */
 };
@@ -178,9 +180,12 @@ struct node_options {
     const struct node_rows *rows;
     uint64_t seed;             /* entropy of this start */
     uint64_t (*entropy)(void); /* bits that nobody can guess: ACL GENPASS; may be NULL */
-    uint64_t (*ticks)(void);   /* nanoseconds from anywhere: only measures and ends turns */
-    void (*measure)(struct node_measures *measures); /* NULL: all zero */
-    struct node_io_stats *io_stats;                  /* borrowed; NULL: all zero */
+    /* Returns nanoseconds since an arbitrary start. Used only to measure durations and to end
+     * turns. */
+    uint64_t (*ticks)(void);
+    /* Measures the process's resident memory and CPU time. NULL: all figures are zero. */
+    void (*measure)(struct node_measures *measures);
+    struct node_io_stats *io_stats; /* borrowed; NULL: all zero */
     /* The used memory that a snapshot or a load report records. NULL: that of this process. */
     size_t (*snapshot_memory)(void);
     /* Requests this limit of open files, and returns the limit in force. NULL: unlimited. */
@@ -192,12 +197,12 @@ struct node_options {
     /* Called periodically while a long turn makes progress, for a watchdog. May be NULL. */
     void (*on_progress)(void *shell);
     void *shell;
-    const char *system;                      /* "Linux 6.1.0 x86_64"; printed */
+    const char *system;                      /* the OS, for display: "Linux 6.1.0 x86_64" */
     const char *loop;                        /* name of the loop's back end; printed */
     const char *manager;                     /* the service manager; printed */
     uint64_t boot_id;                        /* changes when the machine boots; 0: unknown */
-    long process_id;                         /* printed */
-    const struct certificates *certificates; /* borrowed; printed. NULL: there are none */
+    long process_id;                         /* only for display, as in INFO */
+    const struct certificates *certificates; /* borrowed, for INFO; NULL: there are none */
     const char *executable;
     const char *config_path; /* absolute, or empty */
     size_t memory_total;     /* of the machine, or what its container allows */
@@ -210,8 +215,8 @@ struct node_options {
     unsigned TEST_FIELD(cluster_plant); /* a deliberate bug for tests: enum cluster_plant */
 };
 
-/* Attributes the time since the last mark to this part of the turn. INFO names the longest part of
- * the longest turn. */
+/* Attributes the time since the previous node_mark call to the named part of the turn. INFO names
+ * the longest part of the longest turn. */
 void node_mark(struct node *node, const char *part);
 /* The shell has performed the turn's effects. */
 void node_turn_done(struct node *node);

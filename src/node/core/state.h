@@ -31,15 +31,16 @@ struct lease_history {
 struct node {
     uint32_t magic; /* must be the first field: call_host checks the struct's type by it */
     struct node_clock clock;
-    struct node_effects *effects; /* of the current turn; NULL between turns */
+    struct node_effects *effects; /* the current turn's effects; NULL between turns */
     uint64_t turn;                /* the number of the current turn */
     struct node_options options;  /* as given to node_create */
     struct config *config;        /* owned */
     struct prng prng;
     char run_id[40];
-    uint64_t run_stamp;             /* a digest of `run_id`; never 0 */
-    uint64_t epoch_at_start;        /* the config epoch that nodes.conf had */
-    char node_id[NODE_ID_SIZE + 1]; /* in the cluster; empty without one */
+    uint64_t run_stamp;      /* a digest of `run_id`; never 0 */
+    uint64_t epoch_at_start; /* the config epoch that nodes.conf had */
+    /* This node's id in the cluster; empty if there is no cluster. */
+    char node_id[NODE_ID_SIZE + 1];
     struct node_clock started;
     size_t memory_at_start;
 
@@ -47,7 +48,7 @@ struct node {
     time_ms healthy_ms;        /* when the cluster was last healthy; 0: never */
     time_ms quorum_ms;         /* when this node last had a quorum (bus/voters.c); 0: never */
     time_ms answer_awaited_ms; /* when a peer's first answer was last pending */
-    char why_not_synced[256];  /* the reason for being unready that quotes a sync error */
+    char why_not_synced[256];  /* why the node is not ready, if that text quotes a sync error */
 
     /* The node owns these cores. */
     struct engine *engine;
@@ -99,8 +100,8 @@ struct node {
 
     /* These fields hold the node's timers, how far its start has come, and its pending work. */
     time_ms cron_ms;         /* when the cron last ran */
-    time_ms next_cron_ms;    /* at the latest */
-    time_ms client_heard_ms; /* replicas do not count */
+    time_ms next_cron_ms;    /* when the cron must run again at the latest */
+    time_ms client_heard_ms; /* when a client other than a replica last sent data */
     bool has_begun;          /* the data is loaded and the services have begun */
     enum load_stage load_stage;
     time_ms load_resumes_ms; /* loading waits until then (snapshot/test_delays.c) */
@@ -140,7 +141,8 @@ bool node_is_loading(const struct node *node);
 bool stop_wants_save(const struct node *node);
 bool node_has_keys(const struct node *node);
 /* False while the keyspace may hold only some of a script's writes: while the script is suspended,
- * and from its undoing until the full sync. Nothing may read, change, save or migrate keys then. */
+ * and from when it is aborted until a full sync has undone its writes. Nothing may read, change,
+ * save or migrate keys then. */
 bool node_keyspace_is_consistent(const struct node *node);
 
 #endif

@@ -10,7 +10,8 @@ struct propagation;
 /* Propagates the writes that the engine has recorded since the last call. It does not step the
  * cluster core, so it may run while that core's effects are performed. */
 void propagate_writes(struct node *node);
-/* Propagates the writes, and then the published messages, which do go through the cluster core. */
+/* Propagates the recorded writes, and then the pub/sub messages. Unlike the writes, the messages go
+ * through the cluster core. */
 void propagate_all(struct node *node);
 
 /* For a service's `append_records`: passes each new record to `append`, which puts it into the

@@ -9,7 +9,7 @@
 struct debug_switches {
     bool skips_expire_cycle; /* SET-ACTIVE-EXPIRE 0 */
     bool pauses_cron;
-    bool skips_checksums; /* of snapshots and of RESTORE */
+    bool skips_checksums; /* checksums of snapshots and RESTORE payloads are not verified */
     bool counts_output_as_list;
     bool scripts_may_debug;
     bool skips_random_ping;
@@ -20,7 +20,7 @@ struct debug_switches {
     bool prevents_slot_failover;
     bool TEST_FIELD(slot_iterators_miss); /* a planted bug: only the simulator sets it */
     int64_t dropped_type;
-    time_ms removal_timeout_ms; /* of a dead member; 0: default */
+    time_ms removal_timeout_ms; /* the time after which a dead member is removed; 0: default */
     time_ms peak_kept_ms;       /* how long a client's output peak is kept; 0: default */
     size_t list_plain_min;      /* list elements of this size get their own node; 0: off */
 };

@@ -21,7 +21,8 @@ struct ask_barrier {
     bool has_offset;
     struct commit_goal goal;
     time_ms raised_ms;
-    time_ms lease_until_ms; /* the lease when the timeout ended */
+    /* The end of the lease, as it stood when the wait for replicas timed out. */
+    time_ms lease_until_ms;
 };
 
 /* Call when this turn has written something that changes which keys get ASK. */

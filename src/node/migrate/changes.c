@@ -31,7 +31,8 @@ static bool is_flush(const struct node *node, const struct request *request)
 static void forward_element(struct node *node, const struct propagation *element)
 {
     struct slot_jobs *jobs = &node->migrations->jobs;
-    /* Without exports only flushes matter, and those have at most two words. */
+    /* While no slots are exported, skip commands of more than two words: only FLUSHALL and FLUSHDB
+     * matter then, and those have at most two. */
     if (list_is_empty(&jobs->exports) && element->argc > 2) return;
     struct request *request = &node->migrations->request;
     struct request_parser parser = { 0 };

@@ -277,7 +277,8 @@ bool slot_exports_received(struct node *node, struct link *link)
 
 static void open_iterator(struct node *node, struct slot_job *job)
 {
-    /* No write may await propagation: it would be sent twice, in the snapshot and as a change. */
+    /* All writes must be propagated before the snapshot opens. A pending write would be sent twice,
+     * in the snapshot and as a change. */
     ensure(engine_propagation_count(node->engine) == 0);
     struct snapshot_iterator_options options = { .slots = job->slots->bits,
                                                  .TEST_FIELD(misses_changes) =
@@ -321,7 +322,8 @@ static void send_slice(struct node *node, struct slot_job *job, struct link *lin
 static bool may_pause(const struct node *node, const struct slot_job *job, uint64_t behind)
 {
     int64_t allowed = node->config->slot_migration_max_failover_repl_bytes;
-    /* A key that MIGRATE has sent elsewhere must be deleted before the pause. */
+    /* The export does not pause writes while a MIGRATE runs: the keys that MIGRATE has sent
+     * elsewhere must be deleted first. */
     return (allowed < 0 || behind <= (uint64_t)allowed + UNAPPLIED_MAX) &&
            !wait_is_set(node->engine, WAIT_KEY_MIGRATION) && job->state == EXPORT_CATCHING_UP &&
            !node->debug->prevents_slot_pause && slot_handover_may_give(node);
@@ -395,8 +397,9 @@ static bool share_shard(const struct node *node, ptrdiff_t one, ptrdiff_t other)
     return node_id_equal(&first.shard_id, &second.shard_id);
 }
 
-/* Writers wait during the pause, so a target that is cut off gets no more time than a silent
- * primary does. Without a grant it cannot claim the slots: giving up is safe at any moment. */
+/* Whether the target of a paused export has been silent for too long. Writers wait during the
+ * pause, so a target that is cut off gets no more time than a silent primary does. The target
+ * cannot claim the slots until the source grants them, so giving up is safe at any moment. */
 static bool is_target_silent(const struct node *node, const struct slot_job *job)
 {
     if (job->state != EXPORT_PAUSED || !job->export->is_eir) return false;

@@ -24,9 +24,11 @@ void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch,
 /* ---- the source ---- */
 
 bool slot_handover_may_give(const struct node *node);
-/* Records that the target may take the slots, and returns the epoch to send. False: not now. */
+/* Records that the target may take the slots, and sets `epoch` to the epoch to send to the target.
+ * Returns false if the slots cannot be handed over now. */
 bool slot_handover_give(struct node *node, struct slot_job *job, uint64_t *epoch);
-/* Decides granted exports, and makes sure that a claim which comes too late loses. */
+/* Decides the outcome of the exports whose slots were granted to a target, and makes sure that a
+ * target which claims the slots too late does not get them. */
 void slot_handover_turn(struct node *node);
 void slot_handover_fini(struct node *node);
 

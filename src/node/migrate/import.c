@@ -30,7 +30,8 @@
 #define SLICE_BYTES (128 * KIB)
 /* The connection is not read while more than this many bytes wait. */
 #define RECEIVED_MAX (512 * KIB)
-/* The shortest wait for replicas before the pause: a full sync may start only after 5 s. */
+/* The minimum timeout of an import's wait for its replicas, before the source pauses writes. A full
+ * sync may take 5 s to start. */
 #define REPLICAS_AWAITED_MIN_MS 10000
 
 #define COMMAND_FAILED "Failed to process command during slot migration"
@@ -40,7 +41,7 @@ struct slot_import {
     struct session *applier;   /* owned */
     struct buffer received;    /* as received, possibly compressed */
     struct unpacker *unpacker; /* owned */
-    struct buffer commands;    /* decompressed */
+    struct buffer commands;    /* the received commands, decompressed */
     /* A long command runs from this buffer, so that its value can be stored without a copy. */
     struct buffer alone;
     struct request_parser parser;
@@ -117,15 +118,16 @@ static void request_copies(struct node *node, struct slot_import *import)
     commit_request_copies(node);
 }
 
-/* Before the pause no client is blocked, so the wait may last until a dead replica is marked
- * FAIL. */
+/* How long a slot import waits for this node's replicas. Until the source pauses writes no client
+ * is blocked, so the wait may last until a dead replica is marked FAIL. */
 static time_ms replicas_awaited_ms(const struct node *node, const struct slot_job *job)
 {
     if (job->state == IMPORT_COMPLETE) return node->config->cluster_manual_failover_timeout_ms;
     return MAX(2 * node->config->cluster_node_timeout_ms, REPLICAS_AWAITED_MIN_MS);
 }
 
-/* Until the slots are requested, the source can still keep them. */
+/* Fails the import if this node cannot write its AOF. Until this node has requested the slots, the
+ * source can still keep them. */
 static void check_aof(const struct node *node, struct slot_job *job)
 {
     const char *why = engine_permit(node->engine)->lacks_aof;
@@ -135,8 +137,9 @@ static void check_aof(const struct node *node, struct slot_job *job)
 static bool copies_are_ready(struct node *node, struct slot_job *job)
 {
     struct slot_import *import = job->import;
-    /* nodes.conf will assign the slots to this node at once, so the keys must survive a power
-     * cut. An AOF that waits for its base, a first or a new one, has none of them. */
+    /* nodes.conf will assign the slots to this node at once, so the imported keys must survive a
+     * power cut. An AOF that still waits for its base, whether the first or a replacement, has none
+     * of these keys. */
     if (node->aof->state == AOF_NEEDS_BASE) return false;
     if (!commit_is_synced_by_policy(node, import->offset)) return false;
     const struct node_id *late = commit_find_lagging_successor(node, import->offset);
@@ -182,8 +185,9 @@ static void take_syncslots(struct node *node, struct slot_job *job, const struct
     }
 }
 
-/* An operator's move into a full cache evicts keys afterwards (engine/import.c). The planner's must
- * not, and was chosen by estimates that may be wrong by now. */
+/* Fails a slot import that the planner began if this node exceeds its memory limit. An operator's
+ * move into a full cache evicts keys afterwards (engine/import.c). The planner's move must not
+ * evict, and was chosen by size estimates that may be wrong by now. */
 static void check_planned_limit(const struct node *node, struct slot_job *job)
 {
     uint64_t limit_bytes = load_limit_bytes(node);
@@ -227,7 +231,8 @@ static void take_command(struct node *node, struct slot_job *job, const struct r
     buffer_fini(&error);
 }
 
-/* Checks the source's ACL permissions; on false the job is decided. */
+/* Checks that the source's ACL permissions allow the request. If they do not, fails the migration
+ * job and returns false. */
 static bool has_permission(struct node *node, struct slot_job *job, struct session *source,
                            const struct request *request)
 {
@@ -350,8 +355,8 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
 {
     if (link->session->blocked.reason != BLOCK_NONE) begin(node, job, link);
     apply_slice(node, job, link->session);
-    /* An AOF error fails the import only after the source has said whether it reads the reason (see
-     * `disconnect`). */
+    /* An AOF error fails the import only after the source has said whether it is an Eir node, which
+     * can be told why the import failed (see `disconnect`). */
     if (job->state > IMPORT_ESTABLISHED && job->state < IMPORT_REQUESTED) check_aof(node, job);
     if (slot_job_is_decided(job)) return;
     if (job->state == IMPORT_COPIED && copies_are_ready(node, job)) {

@@ -26,9 +26,10 @@ enum slot_job_state {
     IMPORT_COPYING,
     IMPORT_COPIED, /* the target's replicas catch up */
     IMPORT_STREAMING,
-    IMPORT_COMPLETE, /* the target's replicas catch up with the rest */
+    /* The source has paused; the target's replicas catch up with the last changes. */
+    IMPORT_COMPLETE,
     IMPORT_REQUESTED,
-    IMPORT_CLAIMING, /* the voters decide */
+    IMPORT_CLAIMING, /* the voters decide whether the target gets the slots */
     IMPORT_CLEANING,
     IMPORT_ON_PRIMARY,
     SLOT_JOB_ENDED,
@@ -81,7 +82,7 @@ struct slot_job {
     time_ms created_wall_ms, changed_wall_ms, heard_wall_ms;
     time_ms changed_ms, heard_ms;
     uint64_t keys_total, keys_copied; /* the progress of an export's snapshot */
-    size_t waiting_bytes;             /* to be sent, or applied */
+    size_t waiting_bytes;             /* bytes that wait to be sent (export) or applied (import) */
     struct slot_stream *listener;     /* borrowed; gets the writes to the slots, unless NULL */
     union {
         struct slot_export *export; /* owned by export.c */

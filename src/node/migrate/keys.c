@@ -38,7 +38,7 @@ struct migrate_route {
     char host[KEY_MIGRATION_HOST_SIZE];
     uint16_t port;
     connection_number connection;
-    int64_t db; /* selected at the target */
+    int64_t db; /* the database that is selected at the target */
     time_ms used_ms;
 };
 
@@ -59,10 +59,10 @@ struct key_migration {
     struct buffer login;        /* the AUTH request, or empty */
     struct buffer sent;         /* a copy of the RESTOREs sent, while may_retry */
     struct buffer names;        /* the key names, concatenated */
-    struct bytes *keys;         /* owned; into `names` */
+    struct bytes *keys;         /* owned; the entries point into `names` */
     uint32_t key_count;
     uint32_t answer_count;
-    struct bytes *removal; /* owned; DEL and the keys that have arrived */
+    struct bytes *removal; /* owned; the argv of a DEL of the keys that reached the target */
     uint32_t removal_count;
     time_ms timeout_ms;
     time_ms waited_ms; /* the sum of the timeouts of the WAITs sent to the target */
@@ -250,7 +250,8 @@ static void send_setup(struct node *node, struct key_migration *migration)
     node_link_wants_send(node, link);
 }
 
-/* Tools name a member by the address that it announces, and people on its machine by localhost. */
+/* Whether MIGRATE's target is another member of this cluster. Tools name a member by the address
+ * that it announces, and people on its machine name it localhost. */
 static bool is_member(const struct node *node, const struct key_migration_plan *plan)
 {
     const char *host = strcmp(plan->host, "localhost") == 0 ? "127.0.0.1" : plan->host;
@@ -329,12 +330,14 @@ static void abort_migration(struct node *node, struct key_migration *migration)
         snprintf(migration->error, sizeof(migration->error),
                  "-IOERR error or timeout %s to target instance", is_sent ? "reading" : "writing");
     outbound_disconnect(node, migration->route->connection);
-    /* Without the reply to WAIT, no key is deleted here: only the word DEL remains. */
+    /* If the target has not answered WAIT, no key is deleted on this node: cut the prepared DEL
+     * command down to its name. */
     if (migration->wait_is_due) migration->removal_count = 1;
     migration->is_over = true;
 }
 
-/* Tools that move slots often hide the error, and an operator has to fix a missing permission. */
+/* Logs an authentication or permission error from MIGRATE's target. Tools that move slots often
+ * hide the error, and an operator has to fix the missing permission. */
 static void log_no_permission(struct bytes line)
 {
     if (!bytes_starts_with(line, BYTES("-NOPERM")) && !bytes_starts_with(line, BYTES("-NOAUTH")) &&

@@ -55,7 +55,8 @@ static bool add_library(struct node *node, struct session *source, const struct 
     return true;
 }
 
-/* An error may quote the library's code, and must stay one line of the log. */
+/* Replaces unprintable bytes by '?', because an error may quote the library's code, and must stay
+ * one line of the log. */
 static const char *printable(struct buffer *text)
 {
     for (size_t i = 0; i < text->size; i++)

@@ -187,7 +187,8 @@ static void migrations_take_records(struct node *node)
     if (slot_jobs_run(&node->migrations->jobs)) slot_changes_forward(node);
 }
 
-/* An import key by key has no job: it has ended when its slot is no longer open. */
+/* Notices the end of a key-by-key slot import. Such an import has no migration job: it has ended
+ * when its slot is no longer IMPORTING. */
 static void migrations_slots_changed(struct node *node, struct permit *permit)
 {
     const uint8_t *end = permit->verdicts + SLOT_COUNT;
@@ -211,8 +212,9 @@ static bool has_live_imports(const struct node *node)
     return false;
 }
 
-/* A shutdown or a disk alarm starts a planned failover. Neither is reported while a MIGRATE is in
- * progress: see quiesce.c. */
+/* Tells the cluster core about migrations in progress. A shutdown or a disk alarm would start a
+ * planned failover, so neither is reported to the core while a MIGRATE is in progress: see
+ * quiesce.c. */
 static void migrations_add_facts(const struct node *node, struct cluster_facts *facts,
                                  const struct cluster_facts *told)
 {

@@ -4,7 +4,8 @@
 
 #include "node/core/shell.h"
 
-/* The link accepts output at once. If no link has the number any more, the connection is lost. */
+/* Connects to a server, and returns the number of a link that accepts output at once. When no link
+ * has that number any more, the connection is lost. */
 connection_number outbound_connect(struct node *node, const char *host, uint16_t port);
 void outbound_disconnect(struct node *node, connection_number connection);
 

@@ -6,7 +6,7 @@
 
 struct cluster_effect;
 
-/* An order that waits for the turn of the migrations. */
+/* The planner's order to export slots, kept until the migration service next runs. */
 struct planned_export {
     struct node_id target;
     struct slot_set slots;
@@ -14,7 +14,8 @@ struct planned_export {
 
 /* Keeps the planner's order to export slots, in place of any order that has not started. */
 void planned_export_take_effect(struct node *node, const struct cluster_effect *effect);
-/* Starts the order that is kept, or logs why it cannot start. Either way it is forgotten. */
+/* Starts the slot export that the planner has ordered, or logs why it cannot start. Either way the
+ * order is then dropped. */
 void planned_export_start(struct node *node);
 
 #endif

@@ -48,6 +48,7 @@ void quiesce_turn(struct node *node)
         migrations->quiesce.since_ms = is_wanted ? node->clock.now_ms : 0;
         wait_switch(node->engine, WAIT_QUIESCE, is_wanted);
     }
-    /* Sending a reply causes no turn, so poll. */
+    /* Check every millisecond whether the unfinished writes are done, because sending their replies
+     * does not cause another turn. */
     if (is_wanted) node->next_cron_ms = MIN(node->next_cron_ms, node->clock.now_ms + 1);
 }

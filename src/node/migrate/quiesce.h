@@ -14,7 +14,8 @@ struct quiesce {
 
 /* True while a MIGRATE is in progress, or replies to writes are deferred. */
 bool quiesce_has_unfinished_writes(const struct node *node);
-/* True if a shutdown has not fixed its final offset yet, and must not do so now. */
+/* True if a shutdown has not yet determined its final replication offset, and must wait before it
+ * does. */
 bool quiesce_delays_stop(const struct node *node);
 void quiesce_turn(struct node *node);
 

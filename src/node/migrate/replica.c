@@ -10,8 +10,8 @@
 
 void slot_replica_hide(struct node *node, const struct slot_job *job, bool is_hidden)
 {
-    /* Standalone client mode: a snapshot of this node's time in the other mode may name an import.
-     */
+    /* In standalone client mode there are no slots to hide. An import can still occur here: a
+     * snapshot that this node saved in cluster client mode may name one. */
     if (!keyspace_is_clustered(node->keyspace)) return;
     SLOT_RANGES_EACH(&job->ranges, slot) keyspace_hide_slot(node->keyspace, slot, is_hidden);
 }
@@ -30,7 +30,8 @@ static void finish(struct node *node, struct slot_job *job, enum slot_job_end en
 void slot_replica_begin_import(struct node *node, const struct node_id *name,
                                struct slot_ranges *ranges)
 {
-    /* A new primary that did not know of an earlier import has never sent its FINISH. */
+    /* End any earlier import of these slots. It may still be open on this replica, because a new
+     * primary that did not know of it has never sent its FINISH. */
     SLOT_RANGES_EACH(ranges, slot)
     {
         struct slot_job *old = slot_jobs_with_slot(&node->migrations->jobs.imports, slot);

@@ -49,7 +49,8 @@ static struct entry_commands *begin_key(struct slot_stream *stream, const struct
     return cursor;
 }
 
-/* The queue refers to a long string. A write to the key then copies it, if it is still unsent. */
+/* Queues a long string value by reference, without copying it. If the key is written to before the
+ * string is sent, that write makes a copy. */
 static size_t encode_shared(struct slot_stream *stream, const struct entry *entry,
                             struct shared *shared)
 {

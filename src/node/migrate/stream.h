@@ -14,8 +14,8 @@ struct slot_stream {
     struct snapshot_iterator *iterator; /* owned; NULL unless the snapshot is being read */
     struct entry_commands *cursor;      /* owned; the position in a large value */
     struct buffer scratch;
-    struct output front;          /* the snapshot, and messages that may overtake the changes */
-    struct output changes;        /* sent when the snapshot is complete */
+    struct output front;   /* the snapshot, and messages that may overtake the changes */
+    struct output changes; /* writes since the snapshot began; sent when the snapshot is complete */
     int64_t front_db, changes_db; /* the database last selected in each queue; -1: none */
     struct sink *packer;          /* owned; NULL: not compressed */
     struct sink sink;             /* appends what is sent to the output `to` */

@@ -10,11 +10,13 @@
 #include "node/migrate/throttle.h"
 
 #define SHARE 2
-/* When the target is more than CROWDED_BYTES behind, clients may write less for each byte that it
- * takes: a snapshot of many gigabytes must not have half its size queued behind it. */
+/* When the migration's target is more than CROWDED_BYTES behind, clients may write only one byte
+ * for every SHARE_CROWDED bytes that the target takes: a snapshot of many gigabytes must not have
+ * half its size queued behind it. */
 #define SHARE_CROWDED 16
 #define CROWDED_BYTES (64 * MIB)
-/* The excess that is tolerated until the handover: some tens of milliseconds of a target's work. */
+/* Until the slots are handed over, clients may write this much more than the throttle allows before
+ * they must wait. A target needs some tens of milliseconds for so many bytes. */
 #define SLACK_BYTES (4 * MIB)
 
 #define WAIT_FIRST_MS 4

@@ -18,7 +18,7 @@ struct slot_throttle {
     struct throttle_facts seen;
     uint64_t debt;        /* bytes that clients have written beyond the allowed rate */
     time_ms progress_ms;  /* when the target last took bytes, or had them all */
-    time_ms until_ms;     /* writers wait; 0: they do not */
+    time_ms until_ms;     /* until when writers wait; 0: they do not wait */
     unsigned doublings;   /* how often the longest wait of writers has been doubled */
     time_ms judged_ms;    /* when the length of the writers' waits was last reviewed */
     uint64_t judged_debt; /* the debt at `judged_ms` */

@@ -12,10 +12,12 @@
 #include "cluster/view.h"
 #include "node/bus/bus.h"
 
-/* A member without slots answers everything at once. If it stays silent this long, it was replaced
- * because it hangs, which the voters know long before it is marked as failed. */
+/* A hop to a member without slots is dropped after this long without a reply. Such a member answers
+ * everything at once, so a silent one is a primary that was replaced because it hangs. The voters
+ * know that long before it is marked as failed. */
 #define SILENCE_MS 2000
-/* A probe is not needed for a question that has only just left. */
+/* A member must have been silent this long before the proxy opens a connection to probe it: a
+ * request that has only just been sent needs no probe. */
 #define PROBE_AFTER_MS 100
 /* A probe that has not connected is replaced after this long, because TCP would wait ever
  * longer. */
@@ -86,11 +88,13 @@ static void probe_if_due(struct node *node, struct proxy_peer *peer)
     peer->probed_ms = node->clock.now_ms;
     peer->probe = proxy_hop_create(node, peer, NULL, &why);
     if (peer->probe != NULL) peer->probe->user = &probe_hops;
-    /* This node lacks a connection or a key, which is not the member's silence. */
+    /* If no probe can be opened because this node lacks a connection or a key, do not count the
+     * member as silent. */
     if (peer->probe == NULL && !peer->is_silent_on_bus) peer->silent_ms = 0;
 }
 
-/* An idle hop is awaited too if it has to bring invalidations. */
+/* Whether the proxy expects anything from the member: a reply, or invalidations for a client's
+ * cache, which even an idle hop may bring. */
 static bool is_awaited(const struct proxy_peer *peer)
 {
     LIST_EACH(&peer->hops, struct proxy_hop, hop, in_peer)
@@ -100,7 +104,8 @@ static bool is_awaited(const struct proxy_peer *peer)
     return false;
 }
 
-/* While one member is late, the voters are asked too: it may be this node that is cut off. */
+/* Checks on a member that has been quiet. While any member is late in answering, the voters are
+ * pinged too, because it may be this node that is cut off. */
 static void ask_if_quiet(struct node *node, struct proxy_peer *peer, bool is_voter)
 {
     if (peer->silent_ms != 0) return;
@@ -111,7 +116,8 @@ static void ask_if_quiet(struct node *node, struct proxy_peer *peer, bool is_vot
     if (is_witness_of_cut || is_awaited(peer)) proxy_peer_note_question(peer, node->clock.now_ms);
 }
 
-/* A member that is back on the bus gets a new chance at once, and the requests for it wait anew. */
+/* When a member has restarted or answers on the bus again, its silence and refused connections are
+ * forgotten. So it is tried again at once, and requests wait for it again. */
 static void follow_bus(struct node *node, struct proxy_peer *peer, size_t index, bool has_restarted)
 {
     time_ms since_ms = cluster_peer_silent_ms(node->cluster, index);
@@ -122,8 +128,8 @@ static void follow_bus(struct node *node, struct proxy_peer *peer, size_t index,
     }
     peer->is_silent_on_bus = is_silent;
     if (is_silent && peer->heard_ms <= since_ms) proxy_peer_note_question(peer, since_ms);
-    /* If the member's hops have brought something since the bus fell silent, the silence counts
-     * from now. The next byte on a hop ends it. */
+    /* If the member has sent bytes on a hop since it fell silent on the bus, it counts as silent
+     * only from now. The next byte on a hop ends the silence. */
     if (is_silent) proxy_peer_note_question(peer, node->clock.now_ms);
 }
 
@@ -149,11 +155,14 @@ static void drop_stale_hops(struct node *node, struct proxy_peer *peer)
     {
         time_ms since_ms = MAX(hop->active_ms, peer->emptied_ms);
         bool is_idle = list_is_empty(&hop->sent);
-        /* If the bus had not named the process yet, a quiet hop may lead to an earlier process. */
+        /* A hop that was opened before the bus reported the member's incarnation is assigned that
+         * incarnation now. The exception is a quiet hop on which a client's cache depends, since it
+         * may lead to an earlier process of the member. */
         bool is_doubted =
             hop->guards_cache && node_waited_ms(node, hop->active_ms) >= PROBE_AFTER_MS;
         if (hop->incarnation == 0 && !is_doubted) hop->incarnation = peer->incarnation;
-        /* A host that reboots quickly is never marked as failed, and has closed nothing. */
+        /* Drop a hop to an earlier process of the member. A host that reboots quickly is never
+         * marked as failed, and has not closed its old connections. */
         if (hop->incarnation != peer->incarnation) {
             proxy_hop_drop(node, hop, "the primary has restarted");
         } else if (peer->slot_count == 0 && is_idle && hop->is_tracking) {
@@ -175,7 +184,8 @@ static void give_up(struct node *node, struct proxy_peer *peer)
     }
 }
 
-/* Other nodes may still reach a primary that only this node suspects. */
+/* Decides whether the proxy treats the peer as failed. A primary that is only PFAIL is first given
+ * the proxy's timeout, because other nodes may still reach it. */
 static void note_suspicion(struct node *node, struct proxy_peer *peer, uint16_t flags)
 {
     bool is_suspected = flags & NODE_PFAIL;

@@ -1,5 +1,6 @@
-/* Which members may have had the events of slots that have changed hands (struct slot_doubt).
- * subscriptions.c resolves each doubt, by a sync or by closing subscribers. */
+/* Tracks which members may have had events for subscribers in slots that have changed owner (struct
+ * slot_doubt). subscriptions.c resolves each such doubt: it confirms by HOP_SYNC that no event was
+ * missed, or closes the subscribers. */
 #include "node/proxy/internal.h"
 
 #include "base/memory.h"
@@ -39,8 +40,8 @@ static void doubt_owners(struct node *node, struct proxy_peer *const *peers)
     }
 }
 
-/* In the versions of the metadata that this node has missed, any member may have had the slots of a
- * changed shard, and their keyspace events. */
+/* Records for every member that it may have had the slots of each changed shard, and their keyspace
+ * events. That is possible in the versions of the metadata that this node has missed. */
 static void doubt_all(struct node *node, struct proxy_peer *const *peers)
 {
     struct proxy *proxy = node->proxy;

@@ -10,7 +10,9 @@
 
 /* A client's writes in one shard. */
 struct written_shard {
-    struct shard_tenure tenure;    /* of the first write; version 0: its loss has been reported */
+    /* The tenure in which the client first wrote; version 0: the loss of its writes was
+     * reported. */
+    struct shard_tenure tenure;
     int32_t first_slot, last_slot; /* all written slots are in this range */
     bool is_judged;                /* a WAIT has been answered since `tenure` ended */
 };
@@ -31,8 +33,9 @@ static struct written_shard *find_written(const struct proxy_client *client,
     return NULL;
 }
 
-/* As on a node's own port, WAIT gives the same answer until the next write. Writes that it has
- * confirmed are of no more interest then, nor is a possible loss that it has reported. */
+/* Forgets the writes that the client's last WAIT has confirmed, and any possible loss that it has
+ * reported. This happens only at the next write, because until then WAIT must give the same answer,
+ * as on a node's own port. */
 static void forget_reported(struct proxy_client *client)
 {
     size_t count;
@@ -64,8 +67,9 @@ void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct re
     hop->is_write_noted = true;
 }
 
-/* A primary knows only of the failover that has promoted it, and a rolling restart makes two
- * failovers. */
+/* Updates each client's record of the shards it has written to after a planned failover. This is
+ * done for every failover, because a primary knows only of the failover that promoted it, and a
+ * rolling restart makes two failovers. */
 void fanout_follow_failovers(struct node *node)
 {
     const struct proxy *proxy = node->proxy;
@@ -137,7 +141,8 @@ static bool has_slots(const struct proxy *proxy, const struct node_id *shard)
     return false;
 }
 
-/* A shard that has no slots any more has passed its keys on, as its last primary had them. */
+/* Whether a shard that has lost all slots has passed on the writes of the tenure `written`. It has
+ * passed on the keys as its last primary had them, so `written` must be its last tenure. */
 static bool was_passed_on(const struct proxy *proxy, const struct shard_tenure *written)
 {
     for (size_t i = 1; i <= MIN(proxy->emptied_count, (size_t)EMPTIED_MAX); i++) {
@@ -166,8 +171,9 @@ static void ask_owners(struct proxy *proxy, int32_t first_slot, int32_t last_slo
         if (proxy->owners[slot] >= 0) proxy->peers[proxy->owners[slot]]->is_asked = true;
 }
 
-/* After a slot move the writes are with the present owners of their slots. A shard that has given
- * all those slots away is asked only if it may have lost the writes before. */
+/* Chooses the primaries to ask for a client's WAIT. After a slot move, the client's writes are with
+ * the present owners of their slots. A shard that has given all those slots away is asked only if
+ * it may have lost the writes before the move. */
 static void choose_written(struct node *node, const struct proxy_client *client)
 {
     struct proxy *proxy = node->proxy;

@@ -19,8 +19,9 @@
 /* A blocked request whose hop was closed to free a connection is sent again after about this
  * long. */
 #define EVICTED_PAUSE_MS 500
-/* A hop that is ended sooner than this may not have begun to block, and would close without a
- * frame. */
+/* A blocked request's hop is ended to free a connection only after being idle for this long. Any
+ * sooner, the request may not have begun to block, and the hop would close without a frame that
+ * gives the request back. */
 #define EVICTABLE_MS       100
 #define BROADCAST_RETRY_MS 1000
 
@@ -76,7 +77,9 @@ static void take_back(struct node *node, struct proxy_client *client, struct req
 
 /* ---- sending ------------------------------------------------------------------------------- */
 
-/* A client that has loaded a function expects every primary to have it. */
+/* Returns the metadata version that a member needs to serve this client, or 0. A client that has
+ * changed a shared setting, for example loaded a function, expects every primary to have the
+ * change. */
 static uint64_t version_needed(const struct node *node, const struct proxy_client *client)
 {
     if (!client->has_changed_settings) return 0;
@@ -193,7 +196,9 @@ static struct proxy_hop *find_hop(struct node *node, struct proxy_client *client
         found->user = &client_hops;
         return found;
     }
-    /* CLIENT LIST must work when hops are scarce. INFO comes from every client that connects. */
+    /* When hops are scarce, clients take turns to open them. Requests for all members are exempt,
+     * because CLIENT LIST must still work. INFO is not exempt, because every client that connects
+     * sends it. */
     if (why == NULL && part->request->reach != REACH_MEMBERS && !takes_turn(node, client)) {
         note_why(client, BYTES("the node of proxy-port is short of connections: raise maxclients, "
                                "or add nodes"));
@@ -206,7 +211,8 @@ static struct proxy_hop *find_hop(struct node *node, struct proxy_client *client
     return NULL;
 }
 
-/* The primaries of a fan-out follow from the slot map, so another map takes another request. */
+/* Rebuilds the client's first request if it goes to several primaries. The slot map determines
+ * those primaries, so the request must be rebuilt when the map changes. */
 static void repeat_fanout(struct node *node, struct proxy_client *client)
 {
     const struct proxy_request *first = pipeline_first(&client->pipeline);
@@ -244,7 +250,7 @@ static bool has_waited_to_leave(const struct node *node, const struct proxy_clie
            node->clock.now_ms - pipeline->stalled_ms >= LEAVING_WAIT_MS;
 }
 
-/* Whether the parts that have come back have waited for long enough. */
+/* Whether it is time to stop retrying the parts that members have returned without running them. */
 static bool is_overdue(const struct node *node, const struct proxy_client *client)
 {
     const struct pipeline *pipeline = &client->pipeline;
@@ -253,9 +259,10 @@ static bool is_overdue(const struct node *node, const struct proxy_client *clien
     return node_waited_ms(node, pipeline->stalled_ms) >= timeout_of(node, pipeline);
 }
 
-/* A stand-alone server is loading only to a new connection. ioredis asks INFO there and waits, but
- * passes a later LOADING to the application. So a client that has found its pinned database ready
- * is closed instead, behind the earlier replies. Returns false if the part gets no error. */
+/* Answers a request's part with an error, unless the client has already found the part's pinned
+ * database ready. Such a client is closed instead, after its earlier replies, because a stand-alone
+ * server shows LOADING only on a new connection. ioredis checks INFO on connecting and waits, but
+ * passes a later LOADING to the application. Returns false if the part gets no error. */
 static bool fail_part(struct node *node, struct proxy_client *client, struct request_part *part)
 {
     if (!client->knows_ready || part->slot != proxy_client_pinned_slot(node, client)) {
@@ -266,8 +273,9 @@ static bool fail_part(struct node *node, struct proxy_client *client, struct req
     return false;
 }
 
-/* Sends a part, or fails that part alone. A part for a lost member is still tried once, unless the
- * member is silent. Returns false if the round has to end before this part. */
+/* Sends a part of a request, or fails that part alone. A part for a lost member is still tried
+ * once, unless the member is silent. Returns false if the caller must stop sending before this part
+ * for now. */
 static bool send_part(struct node *node, struct proxy_client *client, struct request_part *part,
                       bool is_late)
 {
@@ -401,7 +409,8 @@ static void supply_script(struct node *node, struct proxy_hop *hop, struct bytes
     note_why(hop->client, BYTES("the primary does not keep the script"));
 }
 
-/* XREAD comes back with ids in place of "$", or it would skip what is added meanwhile. */
+/* Replaces a request's text by the one that the member has sent back. An XREAD comes back with ids
+ * in place of "$", so that sending it again skips no entries that were added meanwhile. */
 static void replace_text(struct request_part *part, struct bytes text)
 {
     struct proxy_request *request = part->request;
@@ -490,8 +499,10 @@ static void hop_buffered(struct node *node, struct proxy_hop *hop)
     count_buffered(node, hop, hop->link->input.capacity);
 }
 
-/* The last part that must not be sent again. Reads before it would see what was sent after them.
- * A read that keeps losing its hop is probably the cause, as by an output limit. */
+/* Returns the last request part on this hop that must not be sent again, or NULL. Reads before that
+ * part cannot be repeated either, since they would see the effects of later requests. If the client
+ * keeps losing its hop, no read is repeated: the read probably causes the loss, for example by
+ * exceeding an output limit. */
 static const struct request_part *last_in_doubt(const struct proxy_hop *hop)
 {
     const struct request_part *last = NULL;
@@ -503,8 +514,9 @@ static const struct request_part *last_in_doubt(const struct proxy_hop *hop)
     return last;
 }
 
-/* An error would make many clients send a write again, and ends a Celery worker. Every client
- * expects that a connection can break, with an unknown outcome. */
+/* If a hop ends and a write's outcome is unknown, an ordinary client is disconnected rather than
+ * sent an error. An error would make many clients send the write again, and ends a Celery worker.
+ * But every client expects that a connection can break, with an unknown outcome. */
 static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end, const char *why)
 {
     struct proxy_client *client = hop->client;
@@ -566,8 +578,9 @@ static void spare_later_writes(struct node *node, struct proxy_client *client)
         replies_tell_doubt(node, client, LIST_FIRST(&pipeline->doubted, struct request_part, link));
 }
 
-/* A member answers what it can at once, and blocks for no connection whose input has ended. So an
- * element is either popped and passed on, or stays where it is. */
+/* Half-closes the client's hops that have been blocked for `blocked_ms`, and returns whether there
+ * were any. The member then answers what it can at once, and stops blocking. So an element is
+ * either popped and passed on to the client, or stays in its key. */
 static bool end_blocking(struct node *node, struct proxy_client *client, time_ms blocked_ms)
 {
     bool has_ended = false;
@@ -581,7 +594,8 @@ static bool end_blocking(struct node *node, struct proxy_client *client, time_ms
     return has_ended;
 }
 
-/* Blocked clients are evicted in turn, so that every queue is served. */
+/* Ends the hops of up to `count` blocked clients. The clients are chosen round-robin, so that every
+ * queue on which they block is served. */
 void forward_evict_blocked(struct node *node, unsigned count)
 {
     struct list *clients = &node->proxy->clients;
@@ -636,7 +650,8 @@ static bool must_close(struct node *node, struct proxy_client *client)
     return true;
 }
 
-/* A client that is sent away finds another node sooner than a primary, and gets no error. */
+/* Whether the proxy gives up resending the client's requests. A client that is being disconnected
+ * finds another node sooner than the proxy finds a primary, and gets no error that way. */
 static bool is_not_sent_again(const struct node *node, const struct proxy_client *client)
 {
     const struct pipeline *pipeline = &client->pipeline;

@@ -14,9 +14,11 @@
 
 #define RETRY_MS       10
 #define WARN_PERIOD_MS 10000
-/* A parked hop serves an application that connects for each request. */
-#define PARKED_MS    1000
-#define PARKED_LOOKS 64 /* parked hops that are searched for a client's host */
+/* How long a hop is kept for reuse ("parked") after its client has left. This helps applications
+ * that open a new connection for each request. */
+#define PARKED_MS 1000
+/* How many hops kept for reuse are searched, at most, for one that suits a client's host. */
+#define PARKED_LOOKS 64
 /* This fraction of maxclients is left to the hops that are being opened. It is less than proxy.c
  * keeps free by closing idle hops. */
 #define RESERVE_PART 10
@@ -41,8 +43,9 @@ static const struct endpoint_names *names_of(const struct proxy_client *client)
     return &link->names;
 }
 
-/* This node is reached where its clients reach it: the address that it announces may lead through a
- * NAT, or be unknown. */
+/* Returns the address for a hop to a member. A hop to this node itself uses the local address at
+ * which clients have connected, because the announced address may lead through a NAT, or be
+ * unknown. */
 static struct address address_of(const struct node *node, const struct cluster_peer_view *view,
                                  bool is_myself)
 {
@@ -53,8 +56,8 @@ static struct address address_of(const struct node *node, const struct cluster_p
     return address;
 }
 
-/* Clients that have begun to open their hops need the last free connections, and a hop to this node
- * takes two. */
+/* Whether maxclients lets another client begin to open hops. The last free connections are reserved
+ * for clients that have begun already, and a hop to this node takes two connections. */
 bool proxy_hops_have_room(const struct node *node)
 {
     bool is_alone = list_is_empty(&node->proxy->opening);
@@ -117,7 +120,8 @@ static void hop_connected(struct node *node, struct link *link)
     node_link_wants_send(node, link);
 }
 
-/* A subscription link or a probe has no client, and stands for itself. */
+/* Answers a member's challenge with the signed addresses of the hop's client. A subscription link
+ * or a probe has no client, so it sends the addresses of its own connection. */
 static bool introduce(struct node *node, struct proxy_hop *hop, struct bytes challenge)
 {
     const struct auth *key = relay_find_key(node, &hop->peer->id, &hop->peer->asked_ms);
@@ -252,7 +256,8 @@ void proxy_hop_park(struct node *node, struct proxy_hop *hop)
     list_prepend(&hop->peer->parked, &hop->in_client);
 }
 
-/* Compares the properties of a client's connection by which the member has admitted a hop. */
+/* Whether two client connections are equal in all the properties that a member checks when it
+ * admits a hop. */
 static bool is_admitted_alike(const struct endpoint_names *a, const struct endpoint_names *b)
 {
     return strcmp(a->remote_ip, b->remote_ip) == 0 && strcmp(a->local_ip, b->local_ip) == 0 &&

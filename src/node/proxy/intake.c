@@ -30,7 +30,7 @@ struct intake {
     bool has_found; /* the request is offered again, after its lookup */
 };
 
-/* True if the request has to wait for room in the pipeline, and does. */
+/* If the client's pipeline is too full for the request, makes the session wait and returns true. */
 static bool must_wait(const struct intake *intake, uint32_t flags)
 {
     struct proxy_client *client = intake->client;
@@ -45,7 +45,7 @@ static enum offer run_here(const struct intake *intake, enum offer offer)
     return must_wait(intake, FORWARD_ALONE) ? OFFER_WAITS : offer;
 }
 
-/* A "%s" in the error is `word`. */
+/* Refuses the request with `error`, in which a "%s" is replaced by `word`. */
 static enum offer refuse_with(const struct intake *intake, const char *error, const char *word)
 {
     struct refusal *refusal = intake->refusal;
@@ -108,7 +108,8 @@ static enum offer add(const struct intake *intake, struct proxy_request *request
     return OFFER_TAKEN;
 }
 
-/* Sends the text in the draft to several members, for the proxy's own purposes. */
+/* Sends a request of the proxy's own to several members. The caller has written its text into the
+ * proxy's `draft`. */
 static void add_own(struct node *node, struct proxy_client *client, enum reach reach,
                     uint32_t flags, enum merge merge)
 {
@@ -138,7 +139,7 @@ static bool read_found(const struct intake *intake, struct bytes *text)
     return true;
 }
 
-/* Forwards the text in the draft as a request with one part. */
+/* Forwards the request text that was assembled in `proxy->draft`, as a request with one part. */
 static enum offer add_whole(const struct intake *intake, int32_t slot, uint32_t flags)
 {
     struct request_draft *draft = &intake->node->proxy->draft;
@@ -299,8 +300,9 @@ static enum offer split_transaction(const struct intake *intake, uint32_t flags)
     return add(intake, proxy_request_create(draft), flags, MERGE_TRANSACTION);
 }
 
-/* Sends a transaction's scripts ahead, for a primary that cannot ask for them: after WATCH nothing
- * is sent again, nor after HOP_NO_SOURCE. */
+/* Sends the sources of a transaction's scripts ahead of it, for when the primary cannot ask for a
+ * missing script. Asking makes the proxy resend the transaction, which it never does after WATCH or
+ * HOP_NO_SOURCE. */
 static void supply_scripts(const struct intake *intake)
 {
     struct node *node = intake->node;
@@ -365,7 +367,8 @@ static enum offer scan(const struct intake *intake)
     return forward_keyless(intake, is_pinned(intake) ? slot_for_keyless(intake) : slot);
 }
 
-/* The shards are flushed one by one. Only a cache can tolerate a flush that is not atomic. */
+/* FLUSHDB and FLUSHALL. The shards are flushed one by one, and only a cache can tolerate a flush
+ * that is not atomic. So an ordinary database must be in proxy-split-databases. */
 static enum offer flush(const struct intake *intake)
 {
     const struct node *node = intake->node;
@@ -456,15 +459,17 @@ static enum offer subscribe(const struct intake *intake)
     }
     client->subscribing_ms = 0;
     if (why == NULL) return OFFER_UNCHECKED;
-    /* No stand-alone server refuses a subscription for its state. A library that subscribes again
-     * by itself would ignore the error, and stay without messages. */
+    /* Close the client, rather than only refuse its subscription. No stand-alone server refuses a
+     * subscription because of the server's state, so a library that subscribes again by itself
+     * would ignore the error, and stay without messages. */
     (void)snprintf(client->why, sizeof(client->why), "%s", why);
     replies_give_up(node, client);
     return OFFER_TAKEN;
 }
 
-/* A change of this node alone would hold for some connections and not for others. A change of a
- * shared setting only asks the voters, so a replica can make it too. */
+/* Lets a client of proxy-port change a setting only if it is shared: a change on this node alone
+ * would hold for some connections and not for others. Changing a shared setting is only a request
+ * to the voters, so a replica can do it too. */
 static enum offer change_shared(const struct intake *intake, const char *setting)
 {
     struct node *node = intake->node;
@@ -490,7 +495,8 @@ static enum offer set_options(const struct intake *intake)
 
 /* ---- the decision -------------------------------------------------------------------------- */
 
-/* A member takes the user's name on trust, and must mean the same user by it. */
+/* Whether the client's user name means the same user on every member. That is required because a
+ * member trusts the name that the proxy sends. */
 static bool is_user_known_everywhere(const struct intake *intake)
 {
     struct proxy_client *client = intake->client;
@@ -511,9 +517,11 @@ static enum offer change_connection(const struct intake *intake)
     return offer;
 }
 
-/* A server that loads fails PING too. Celery backs off only then: after a PONG it starts its
- * consumer again at once, and leaks a connection each time. A load balancer's check is about all
- * databases, however: it selects none, and names no library. */
+/* Handles PING. If the primary of the client's pinned database is lost, PING is forwarded, so that
+ * it fails as on a server that is loading. Celery backs off only if PING fails: after a PONG it
+ * starts its consumer again at once, and leaks a connection each time. A load balancer still gets
+ * PONG, because its check is about all databases. It is recognized by selecting no database and
+ * naming no library. */
 static enum offer ping(const struct intake *intake)
 {
     const struct session *session = intake->call->session;
@@ -532,7 +540,8 @@ static enum offer track(const struct intake *intake)
     return change_connection(intake);
 }
 
-/* In broadcast mode the client gets its OK when all primaries that answer have the prefixes. */
+/* Applies a proxy client's new CLIENT TRACKING mode. In broadcast mode the client gets its OK only
+ * when all primaries that answer have its key prefixes. */
 bool intake_take_tracking(struct call *call, const struct tracking_mode *mode)
 {
     struct node *node = node_of(call);
@@ -545,9 +554,10 @@ bool intake_take_tracking(struct call *call, const struct tracking_mode *mode)
     return true;
 }
 
-/* With proxy-announce, the slot map that clients get depends on no state, so a node that loads or
- * runs a script gives it too. A transaction would take the map from a primary, which may lack the
- * option. */
+/* Handles a proxy client's command about the cluster. With proxy-announce, the slot map that
+ * clients get depends on no state, so this node answers even while it loads data or runs a script.
+ * The command is refused in a transaction, which would take the map from a primary that may lack
+ * the option. */
 static enum offer ask_about_cluster(const struct intake *intake)
 {
     if (!call_sees_announced_proxy(intake->call))
@@ -604,7 +614,8 @@ enum offer intake_offer(struct call *call, bool is_valid, struct refusal *refusa
         session_await_proxy(node->engine, session);
         return OFFER_WAITS;
     }
-    /* The engine ends watches in many ways, and the member learns of all of them here. */
+    /* If the client's WATCH has ended, tell the member that watches the keys. This one check covers
+     * the many ways in which the engine ends a WATCH. */
     if (client->watch_hop != 0 && session->watch_count == 0) {
         if (must_wait(&intake, FORWARD_ALONE)) return OFFER_WAITS;
         forward_unwatch(node, client);

@@ -53,7 +53,8 @@ struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
                                    struct proxy_client *client, const char **why);
 /* Keeps a hop whose client leaves for the next client from the same host, or destroys it. */
 void proxy_hop_park(struct node *node, struct proxy_hop *hop);
-/* Gives the client a parked hop to this member. Returns NULL if no parked hop fits. */
+/* Gives the client a hop to this member that was kept for reuse after its last client left. Returns
+ * NULL if no such hop fits. */
 struct proxy_hop *proxy_hop_take_over(struct proxy_peer *peer, struct proxy_client *client);
 void proxy_hops_close_parked(struct node *node, struct proxy_peer *peer);
 /* Destroys the hop without telling its hop_user. */
@@ -110,7 +111,8 @@ int32_t proxy_any_slot(const struct proxy *proxy);
 
 /* ---- fanout.c ---- */
 
-/* Makes a request of the text in the draft. */
+/* Creates a request from the command in `proxy->draft`, with a part for each member that `reach`
+ * selects. */
 struct proxy_request *fanout_create(struct node *node, struct proxy_client *client,
                                     enum reach reach);
 /* Creates a copy of `old` whose parts follow the present slot map. */
@@ -155,11 +157,13 @@ void proxy_tracking_void_cache(struct node *node, struct proxy_client *client);
 
 void forward_add(struct node *node, struct proxy_client *client, struct proxy_request *request);
 void forward_make_due(struct node *node, struct proxy_client *client);
-/* Sends what may be sent, passes on what is answered, and lets the session go on. */
+/* Sends the client's requests that may be sent now. Then closes the session if it must end, or
+ * unblocks it if its pipeline has room again. */
 void forward_settle(struct node *node, struct proxy_client *client);
-/* Lets the first client of the queue open hops, and then runs forward_settle for it. */
+/* Takes `client`, the first of the clients that wait to open hops, out of their queue. Allows it to
+ * open hops, and then runs forward_settle for it. */
 void forward_give_turn(struct node *node, struct proxy_client *client);
-/* The client is closed behind the replies that are due, and runs nothing more. */
+/* Closes the client once its outstanding replies are sent, and runs no more of its requests. */
 void forward_send_away(struct node *node, struct proxy_client *client);
 /* Gives each client that tracks in broadcast mode a hop to every primary. */
 void forward_cover_broadcasts(struct node *node);

@@ -248,7 +248,8 @@ static bool merge_values(const struct proxy_request *request, struct replies rep
     ensure_unreachable();
 }
 
-/* The proxy's own error promises that nothing has run, unless it says otherwise. */
+/* Writes the error of the failed part. An error made by the proxy itself implies that nothing has
+ * run, so it gets a remark if the request is a write that has partly run. */
 static void write_error(const struct proxy_request *request, const struct request_part *failed,
                         struct output *output)
 {

@@ -1,4 +1,4 @@
-/* The order of a client's parts, and their retries. */
+/* Keeps the parts of a proxy client's requests in order, and retries them. */
 #include "node/proxy/pipeline.h"
 
 #include "base/ensure.h"
@@ -101,8 +101,8 @@ bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms n
     return true;
 }
 
-/* A part waits for the replies of other members. Otherwise `SET data; DEL lock` could release the
- * lock first. */
+/* A part is not sent to a member until other members have answered the earlier parts. Otherwise
+ * `SET data; DEL lock` could release the lock first. */
 bool pipeline_allows(const struct pipeline *pipeline, const struct request_part *part,
                      const void *member)
 {

@@ -22,9 +22,9 @@ struct pipeline {
     struct list unsent;   /* the parts still to send, in order; invalid while `must_resend` */
     struct list doubted;  /* parts that may have run. Nothing is sent while there are any */
     uint32_t part_count;
-    uint32_t sent_count; /* of outstanding parts */
-    size_t size;         /* of the requests */
-    uint64_t generation; /* of the slot map that the outstanding parts were sent by */
+    uint32_t sent_count; /* the number of parts that are sent and not answered */
+    size_t size;         /* of all requests in the pipeline, in bytes */
+    uint64_t generation; /* the generation of the slot map that routed the outstanding parts */
     const void *member;  /* the member with all outstanding parts; NULL: several have some */
     bool must_resend;
     unsigned attempts; /* the number of retries since a request was last answered */
@@ -70,13 +70,15 @@ bool pipeline_allows(const struct pipeline *pipeline, const struct request_part 
 /* The pipeline_on_* functions record what became of a request's part. The part is in no list
  * afterwards, unless it is unknown whether it has run. */
 void pipeline_on_sent(struct pipeline *pipeline, struct request_part *part, const void *member);
-/* The part has not run: no member could be found for it, or it has come back. */
+/* Records that a request's part has not run: no member was found for it, or the member has sent it
+ * back. */
 void pipeline_on_not_run(struct pipeline *pipeline, struct request_part *part, time_ms now_ms);
 void pipeline_on_answer(struct pipeline *pipeline, struct request_part *part);
-/* The part may have run, and there will be no answer. */
+/* Records that a request's part may have run, but will get no answer. */
 void pipeline_on_doubt(struct pipeline *pipeline, struct request_part *part);
 
-/* A part waits for a hop to open, or for a member that need not answer. */
+/* Starts timing the wait for a member, unless it is timed already. Call it when a request's part
+ * waits for a hop to open, or for a member whose answer is optional. */
 void pipeline_note_stall(struct pipeline *pipeline, time_ms now_ms);
 /* Restarts the wait for a member, as when a request comes back after blocking at its primary. */
 void pipeline_note_progress(struct pipeline *pipeline);

@@ -9,12 +9,15 @@ enum proxy_plant {
     PROXY_PLANT_RETRY_BY_TEXT,
     /* A test's bug against rule 1: the requests of a lost hop count as not having run. */
     PROXY_PLANT_RETRY_IN_DOUBT,
-    /* A test's bug against rule 2: a member that has not run a request runs the next. */
+    /* A test's bug against rule 2 of pipeline.h: a member that has not run a request still runs the
+     * next request of that hop. */
     PROXY_PLANT_RUNS_AFTER_NOT_RUN,
-    /* A test's bug against rule 3: a new slot map is used while replies are outstanding. */
+    /* A test's bug against rule 3 of pipeline.h: a new slot map is used while replies are
+     * outstanding. */
     PROXY_PLANT_NEW_MAP_AT_ONCE,
-    PROXY_PLANT_WAIT_ANY_TENURE,   /* WAIT counts replicas although the write may be lost */
-    PROXY_PLANT_KEEPS_CACHE,       /* the end of a hop that tracks invalidates nothing */
+    PROXY_PLANT_WAIT_ANY_TENURE, /* WAIT counts replicas although the write may be lost */
+    /* Test bug: the client's cache is not invalidated when a hop with CLIENT TRACKING ends. */
+    PROXY_PLANT_KEEPS_CACHE,
     PROXY_PLANT_INVALIDATES_EARLY, /* an invalidation overtakes the kept reply that it is about */
     PROXY_PLANT_KEEPS_SUBSCRIBERS, /* subscribers stay although the bus has lost a message */
 };

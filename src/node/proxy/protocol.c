@@ -173,7 +173,8 @@ void frame_append(const struct hop_frame *frame, struct buffer *into)
     into->data[start] = RESP_PUSH;
 }
 
-/* Returns the number of elements, or 0 unless they are at most `capacity` bulk strings. */
+/* Reads the elements of `reply` into `items`, and returns their number. Returns 0 if there are more
+ * than `capacity`, or if one is not a bulk string. */
 static size_t read_bulks(struct bytes reply, enum resp_type type, struct bytes *items,
                          size_t capacity)
 {

@@ -15,15 +15,19 @@ enum hop_message_type {
     HOP_STATE, /* sets the session's state; a member that has refused a request resumes */
     HOP_MULTI, /* the following commands are queued */
     HOP_UNWATCH,
-    HOP_SCRIPT,    /* `text` is the source of a script that the member lacked */
-    HOP_NO_SOURCE, /* the proxy lacks a script of the next request too: NOSCRIPT is the reply */
-    /* The next five exist since release 0.5. An earlier release closes the hop when it gets them,
-     * so tracking never fails unnoticed. */
+    HOP_SCRIPT, /* `text` is the source of a script that the member lacked */
+    /* The proxy cannot supply a missing script for the next request, so the member replies
+     * NOSCRIPT. */
+    HOP_NO_SOURCE,
+    /* HOP_TRACK to HOP_FIND_SCRIPT exist since release 0.5. An earlier release closes the hop when
+     * it gets one of them, so key tracking never fails unnoticed. */
     HOP_TRACK,   /* `number` has enum track_flag, and `text` is one more prefix */
     HOP_CACHING, /* passes the client's CLIENT CACHING on to the member */
-    HOP_PONG,    /* answers FRAME_PING. Only its arrival counts, also behind a blocked request */
-    HOP_CONFIRM, /* asks for an OK, which shows that earlier messages have arrived */
-    HOP_FIND_SCRIPT, /* a request for the source of the digest in `text`; may get an error */
+    /* Answers FRAME_PING. It counts as soon as it arrives, even if it is queued behind a blocked
+     * request. */
+    HOP_PONG,
+    HOP_CONFIRM,     /* asks for an OK, which shows that earlier messages have arrived */
+    HOP_FIND_SCRIPT, /* asks for the script whose digest is `text`; may get an error */
     /* The remaining messages make the connection a subscription link. */
     HOP_SUBSCRIBE, /* subscribes to `text` of `kind`, for `number` clients */
     HOP_UNSUBSCRIBE,
@@ -52,7 +56,9 @@ struct hop_state {
     bool is_resp3;
     bool is_no_touch;
     enum hop_sync sync;
-    uint64_t version; /* of the metadata, which the member must have: they hold shared settings */
+    /* The metadata version that the member must have, because the metadata hold the shared
+     * settings. */
+    uint64_t version;
     /* The next fields apply to a single request, which is the client's only outstanding one. */
     bool has_slot; /* the keyless request runs only where `slot` is served */
     uint16_t slot;
@@ -72,7 +78,7 @@ struct hop_message {
 };
 
 void hop_message_write(const struct hop_message *message, struct buffer *into);
-/* Whether a request that is no command is meant as a message. */
+/* Whether a request that is not a command is meant as a message of the proxy protocol. */
 bool hop_message_is(const struct bytes *argv);
 /* Returns false if the message is malformed. */
 bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_message *message);
@@ -80,20 +86,23 @@ bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_messag
 /* The first three frame types stand in place of a reply: the request has not run, and no later
  * request runs until the next HOP_STATE. */
 enum frame_type {
-    FRAME_NOT_RUN, /* the request has not run; `text` says why, for the first of a series */
+    /* The request has not run; in the first of consecutive such frames, `text` says why. */
+    FRAME_NOT_RUN,
     /* A blocked request is given back to the proxy; `request`, if not empty, is sent in its
      * place. */
     FRAME_UNBLOCKED,
     FRAME_NO_SCRIPT, /* `text` is the digest of the script that the request needs */
-    FRAME_CLOSING,   /* no request without an answer has run or will, and no message was lost */
-    FRAME_SYNCED,    /* `text` is the number of a HOP_SYNC, `request` the metadata's version */
-    FRAME_STALE,     /* between any replies: `text` is a tracked key that has changed */
+    /* The hop closes: no unanswered request has run or will run, and no message was lost. */
+    FRAME_CLOSING,
+    FRAME_SYNCED, /* `text` is the number of a HOP_SYNC, `request` the metadata's version */
+    FRAME_STALE,  /* between any replies: `text` is a tracked key that has changed */
     FRAME_ALL_STALE,
     FRAME_PING, /* before the reply to a blocked request: does the proxy still read this hop? */
     FRAME_TYPE_COUNT
 };
 
-/* The text of FRAME_UNBLOCKED for a request that has given its connection to others. */
+/* The text of FRAME_UNBLOCKED when a blocked request is sent back to free its connection for other
+ * clients. */
 #define FRAME_WHY_EVICTED                                                                          \
     BYTES("the nodes are short of connections: raise maxclients, or add nodes")
 

@@ -19,11 +19,12 @@
 /* Idle hops are closed while less than this part of maxclients is free. */
 #define HEADROOM_PART  8
 #define SHORTAGE_LOOKS 32
-/* While requests fail at once, the return of their member must not wait for the cron. */
+/* How often the proxy rechecks the members while one of them is late in answering. Requests for
+ * that member may be failing at once, so its return must be noticed before the next cron. */
 #define LATE_REVIEW_MS 10
-/* A client that has closed its side after waiting this long has given up. It may repeat its
- * requests elsewhere, and the originals must not run after the repeats. `echo SET a 1 | nc` closes
- * at once. */
+/* A client that half-closes its connection after waiting this long for a reply has given up. It may
+ * repeat its requests elsewhere, and the originals must not run after the repeats. A client that
+ * half-closes at once, such as `echo SET a 1 | nc`, is still served. */
 #define HALF_CLOSE_MS 100
 
 /* ---- clients ------------------------------------------------------------------------------- */
@@ -117,8 +118,9 @@ static void review_quorum(struct node *node)
     if (!node->is_stopping) send_clients_away(node, why);
 }
 
-/* Without an error, the client sees what it would of a server that is down. Every library connects
- * again then, while an error to its first command ends a Celery worker. */
+/* Closes a new client. If `error` is NULL, the client gets no reply, as from a server that is down.
+ * Every library reconnects then, whereas a Celery worker exits if its first command gets an
+ * error. */
 static void refuse_client(struct node *node, struct session *session, const char *error)
 {
     if (error != NULL) resp_error(&session->writer, error);
@@ -135,10 +137,11 @@ static void proxy_accepted(struct node *node, struct link *link)
                   &(struct primary_client){ .greeting = BYTES_EMPTY, .users = BYTES_EMPTY });
     struct session *session = link->session;
     if (session->close != SESSION_STAYS) return;
-    /* The reason to refuse clients may have ended since the last cron, and CLUSTER INFO already
-     * says so. */
+    /* Check the quorum again before refusing the client: the reason to refuse may have ended since
+     * the last cron, and CLUSTER INFO would already show that. */
     if (proxy->why_closed != NULL && node->cluster != NULL) review_quorum(node);
-    /* If clients took all connections, none of them could open a hop. */
+    /* Keep a quarter of maxclients free: if clients took all connections, no hop could be opened
+     * for them. */
     if ((int64_t)proxy->client_count >= node->config->maxclients - node->config->maxclients / 4)
         refuse_client(node, session, error_proxy_full);
     else if (proxy->why_closed != NULL)
@@ -151,8 +154,8 @@ static void proxy_accepted(struct node *node, struct link *link)
 
 /* ---- turns --------------------------------------------------------------------------------- */
 
-/* The proxy stays in use from its first client on, so that a client which connects for each request
- * finds current verdicts. */
+/* Once the proxy has had a client, it counts as in use even without clients. So it keeps track of
+ * which members answer, for a client that connects anew for each request. */
 static bool is_in_use(const struct proxy *proxy)
 {
     return proxy->client_count > 0 || proxy->owners != NULL;
@@ -187,9 +190,10 @@ static void settle_clients(struct node *node)
         forward_settle(node, LIST_FIRST(&proxy->due, struct proxy_client, in_due));
 }
 
-/* Closes hops while connections are scarce. A hop that this node serves is gone only in the next
- * turn, so such hops are counted here. Workers that block may wait for a client that needs a
- * connection. So where no idle hop is found, the workers give their hops up in turn, and poll. */
+/* Closes hops while the node is near maxclients. A hop from another node's proxy is gone only in
+ * the turn after it is closed, so this function counts those closes itself. Blocked clients, such
+ * as queue workers, may be waiting for a client that needs a connection. So if no idle hop is
+ * found, blocked clients take turns to give up their hops, and poll instead. */
 static void make_room(struct node *node)
 {
     const struct proxy *proxy = node->proxy;
@@ -314,7 +318,8 @@ static void proxy_destroy(struct node *node)
     heap_fini(&proxy->timers);
 }
 
-/* The link is a client's as soon as it is accepted, so it gets no input here. */
+/* A connection to proxy-port becomes a client connection as soon as it is accepted, so this handler
+ * gets no input. */
 static const struct connection_handler proxied_connections = {
     .kind = CONNECTION_PROXIED,
     .accepted = proxy_accepted,

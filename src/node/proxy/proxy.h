@@ -17,8 +17,8 @@ struct proxy_view {
 };
 struct proxy_view proxy_look(const struct node *node);
 
-/* For a stopping node that has handed its slots over: sends other nodes' hops away. Returns true
- * while replies are still on their way through this node. */
+/* For a stopping node that has handed its slots over: closes the hops that other nodes have opened
+ * to it. Returns true while replies are still on their way through this node. */
 bool proxy_prepare_stop(struct node *node);
 
 extern const struct service proxy_service;     /* for CONNECTION_PROXIED */

@@ -38,8 +38,9 @@ static struct proxy_request *find_last_kept(const struct proxy_client *client)
     return NULL;
 }
 
-/* The client may have the old value already, and a kept reply may be about to bring it. So the
- * client gets the invalidation now, and again behind the last such reply. */
+/* Sends a tracking invalidation to the client. The client may have the key's old value already, and
+ * a reply that the proxy still buffers may contain it too. So the invalidation is sent now, and
+ * again after the last buffered reply. */
 void replies_invalidate(struct node *node, struct proxy_client *client,
                         const struct hop_frame *frame)
 {
@@ -117,7 +118,8 @@ static void pass_answered(struct node *node, struct proxy_client *client)
     }
 }
 
-/* The usual reply goes straight to the output. */
+/* A reply goes straight to the client's output in the usual case: its request is the oldest, and
+ * needs no merging. */
 void replies_answer(struct node *node, struct proxy_client *client, struct request_part *part,
                     struct bytes reply)
 {
@@ -148,9 +150,10 @@ static void answer_error(struct node *node, struct proxy_client *client, struct 
     buffer_fini(&reply);
 }
 
-/* A pinned database is like one server, and that server is away. Workers take LOADING for a reason
- * to try again, and end on any other error. Elsewhere a part of the keys is concerned, which no
- * library should take for the state of the server. */
+/* Returns "LOADING " as the error code for a client of a pinned database, whose one server is
+ * unavailable, and for a request that blocks on keys. Job queue workers retry after LOADING, and
+ * exit on any other error. Other requests get no such code: only some keys are unavailable, which a
+ * client library should not take for the state of the whole server. */
 static const char *retry_code(const struct node *node, const struct proxy_client *client,
                               const struct proxy_request *request)
 {

@@ -17,10 +17,10 @@ enum reach {
 enum merge {
     MERGE_NONE, /* the reply of the first part, unless any reply is an error */
     MERGE_ANY,  /* any reply that is no error */
-    MERGE_SUM,  /* of integers; in arrays, element by element */
+    MERGE_SUM,  /* the sum of integer replies; arrays are added element by element */
     MERGE_MIN,  /* of integers; in arrays, element by element */
     MERGE_ARRAYS,
-    MERGE_DISTINCT, /* arrays, without repeating an element */
+    MERGE_DISTINCT, /* the arrays are joined, without repeating an element */
     MERGE_TEXTS,
     MERGE_RANDOM,      /* any reply that is not null */
     MERGE_KEYSPACE,    /* the sum of INFO's keyspace sections */
@@ -40,7 +40,7 @@ enum forward_flag {
     FORWARD_WATCHES = 1 << 7,    /* the request is a WATCH */
     /* The request is an EXEC that must use the hop of its WATCH, whose number is in `detail`. */
     FORWARD_WATCHED = 1 << 8,
-    FORWARD_VOID = 1 << 9,        /* a WAIT for writes that may be lost: it counts no copy */
+    FORWARD_VOID = 1 << 9, /* a WAIT for writes that may be lost; its reply counts 0 copies */
     FORWARD_RAN_BEFORE = 1 << 10, /* some parts have run by an earlier slot map */
     FORWARD_FAILED = 1 << 11,     /* a part has found no primary */
     FORWARD_CACHING = 1 << 12,    /* CLIENT CACHING has preceded the request */
@@ -48,7 +48,8 @@ enum forward_flag {
     FORWARD_LOOKUP = 1 << 13,
     /* The proxy asks the primaries to confirm tracking, and then answers CLIENT TRACKING. */
     FORWARD_CONFIRMS = 1 << 14,
-    FORWARD_ADDITION = 1 << 15, /* a member of a release before 0.5 is left out */
+    /* The request needs release 0.5 or later, so members that run an older release are skipped. */
+    FORWARD_ADDITION = 1 << 15,
     FORWARD_ANYWHERE = 1 << 16, /* the request has no keys, and any primary can run it */
 };
 
@@ -82,9 +83,10 @@ struct proxy_request {
     uint32_t open_count;  /* of parts that are not answered */
     const uint32_t *plan; /* which part has the reply for each key of a split request: split.h */
     size_t plan_count;
-    struct bytes text; /* of all parts together */
+    struct bytes text; /* the text of all parts together */
     struct buffer replacement;
-    struct buffer invalidations; /* frames that the client gets again behind the reply */
+    /* Cache invalidation frames that the client gets again after this request's reply. */
+    struct buffer invalidations;
     struct request_part parts[];
 };
 

@@ -6,8 +6,9 @@
 #define CACHE       .kind = ROUTE_KEYS, QUEUED, .is_cache = true
 #define SPLIT(step) CACHE, .key_step = (step)
 
-/* The commands to split are named, since MSETEX has the tip multi_shard despite its NX and XX. The
- * writes of a split transaction are few, so that a job queue in such a database fails at once. */
+/* The commands to split are listed by name and not found by the command tip multi_shard, which
+ * MSETEX has despite its NX and XX. Only a few write commands are allowed in a split transaction,
+ * so that a job queue fails at once in a database whose transactions are split. */
 /* clang-format off */
 static const struct {
     const char *name;

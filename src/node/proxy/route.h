@@ -30,7 +30,9 @@ enum route_kind {
     /* In a pinned database, commands with the remaining routes go to the owner of its slot. */
     ROUTE_SCAN,     /* to the owner of the cursor's slot */
     ROUTE_DATABASE, /* the command goes to all primaries */
-    ROUTE_FLUSH,    /* to all primaries, if each database concerned is pinned or split */
+    /* The command goes to all primaries, if each database concerned is pinned or in
+     * proxy-split-databases. */
+    ROUTE_FLUSH,
 };
 
 struct command_route {
@@ -50,7 +52,8 @@ struct routes {
 };
 
 struct command_route route_decide(const struct command_entry *entry);
-/* The command that a row of the table names, for its test. NULL: there are no more. */
+/* For the test of the routing table: returns the name of the command in row `index`, or NULL past
+ * the last row. */
 const char *route_row_name(size_t index);
 
 static inline const struct command_route *route_find(struct routes *routes,

@@ -35,8 +35,9 @@ struct served {
      * requests run. */
     const char *why_not;
     bool has_had_state; /* a HOP_STATE was accepted */
-    /* The output position of the reply to a request whose script the proxy lacks too
-     * (HOP_NO_SOURCE). The position identifies the request if it waits and is tried again. */
+    /* Marks a request whose script neither this node nor the proxy has (HOP_NO_SOURCE), by the
+     * output position of its reply. The position still identifies the request if it waits and is
+     * tried again. */
     uint64_t sourceless_reply;
     uint64_t digest, tenure;
 };
@@ -54,7 +55,8 @@ static void stop_running(struct served *served, const char *why_not)
     served->session->flags |= SESSION_INTERCEPTED;
 }
 
-/* Answers the present request with a frame. Later requests must not overtake it. */
+/* Answers the current request with a frame that tells the proxy that it has not run. Later requests
+ * are not run either, because they must not overtake it. */
 static void send_back(struct engine *engine, struct session *session, enum frame_type type,
                       struct bytes text)
 {
@@ -86,7 +88,8 @@ static bool take_refusal(struct engine *engine, struct session *session, const c
 
 /* ---- messages ------------------------------------------------------------------------------ */
 
-/* The other node has authenticated the client, under options that may be laxer than this node's. */
+/* Returns why the hop may not run requests as the client's user, or NULL. The proxy's node has
+ * authenticated the client, but its options may be laxer than this node's. */
 static const char *why_not_assumed(const struct node *node, const struct served *served,
                                    const struct hop_state *state, const struct acl_user *user)
 {
@@ -164,8 +167,8 @@ static void take_state(struct node *node, struct served *served, const struct ho
     set_flag(session, SESSION_INTERCEPTED, false);
 }
 
-/* Whether the hop may do what no ACL check covers here, because the client's own node has checked
- * it. */
+/* Whether this node trusts the hop's proxy to have checked its client's permissions. The hop may
+ * then do things that no ACL check on this node covers. */
 static bool is_trusted(const struct node *node, const struct served *served)
 {
     const struct acl_user *anybody = engine_acl(node->engine)->default_user;
@@ -179,7 +182,8 @@ static void invalidate(struct output *into, const struct bytes *keys, size_t cou
         frame_write(&(struct hop_frame){ .type = FRAME_STALE, .text = keys[i] }, into);
 }
 
-/* Returns false if broadcast mode would show the names of keys to a stranger. */
+/* Applies a client's CLIENT TRACKING mode to its hop. Returns false if an untrusted hop asks for
+ * broadcast mode, which would show it the names of keys. */
 static bool take_tracking(struct node *node, struct served *served,
                           const struct hop_message *message)
 {
@@ -297,8 +301,9 @@ static uint64_t digest_of_served(const struct permit *permit)
     return digest;
 }
 
-/* A former owner keeps the keys of a slot until it has saved that it has lost the slot. KEYS and
- * DBSIZE would have them twice. INFO is about all databases. */
+/* Whether the command would show keys of slots that this node does not serve. A former owner keeps
+ * the keys of a slot until it has saved that it has lost the slot, so KEYS and DBSIZE through the
+ * proxy would count them twice. For INFO, all databases are checked. */
 static bool shows_foreign_keys(const struct call *call, const struct permit *permit)
 {
     const struct keyspace *keyspace = node_of(call)->keyspace;
@@ -321,8 +326,9 @@ static const char *why_not_run(const struct call *call, const struct served *ser
     const struct interception *intercept = &call->session->intercept;
     if (served->why_not != NULL) return served->why_not;
     if (permit->not_admitting != NULL) return permit->not_admitting;
-    /* Subscribers do not listen to a primary that has been replaced. And a script that may write
-     * would get CLUSTERDOWN only when it has begun, too late to be sent again. */
+    /* A primary without a lease does not publish: it may have been replaced, and then no subscriber
+     * listens to it. A script that may write is also refused in advance. It would get CLUSTERDOWN
+     * only when it has begun, too late to be sent again. */
     uint32_t flags = call->entry != NULL ? call->entry->flags : 0;
     if (flags & CMD_IS_EXEC) flags = call->session->queue_flags_any;
     if (flags & CMD_MAY_REPLICATE && flags & (CMD_PUBSUB | CMD_RUNS)) {
@@ -363,7 +369,7 @@ static const struct bytes *find_missing_script(struct node *node, const struct c
     return NULL;
 }
 
-/* Whether this primary is known to have all that its shard wrote in that tenure. */
+/* Whether this primary is known to have all writes that its shard made during `tenure`. */
 static bool has_writes_of(const struct node *node, uint64_t tenure)
 {
     struct group_view group;
@@ -381,8 +387,8 @@ static enum offer offer_wait(struct node *node, struct call *call, const struct 
     call->session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;
     if (served->tenure == 0 || has_writes_of(node, served->tenure)) return OFFER_DECLINED;
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_WAIT_ANY_TENURE)) return OFFER_DECLINED;
-    /* A primary that is only now being promoted or replaced cannot tell whether it has the
-     * writes. */
+    /* Do not answer WAIT with 0 while this primary is being promoted or replaced: it cannot tell
+     * then whether it has the client's writes. */
     const struct permit *permit = engine_permit(node->engine);
     if (permit->verdicts[call->session->intercept.slot] != SLOT_SERVED ||
         permit->not_serving != NULL)
@@ -426,7 +432,8 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
     if (session->intercept.origin == ORIGIN_FEED ||
         (route != NULL && route->kind < ROUTE_INFO && !route->is_queued))
         return close_misused(call);
-    /* The client has had its QUEUED. All is checked at EXEC, which has the only reply. */
+    /* Queue a command inside MULTI without checks or a reply: the proxy has already sent QUEUED to
+     * the client. Everything is checked at EXEC, which alone gets a reply. */
     if (session->flags & SESSION_MULTI &&
         !(call->entry != NULL && call->entry->flags & CMD_IS_EXEC)) {
         session->flags |= SESSION_REPLY_SKIP;
@@ -464,8 +471,8 @@ static bool is_evictable(const struct session *session)
     return session->close == SESSION_STAYS && session->blocked.reason == BLOCK_KEYS;
 }
 
-/* The proxy ends a hop's input when it needs the connection, or its client has left. A frame tells
- * the proxy that nothing was popped. */
+/* The proxy closes its side of a hop when it needs the connection, or its client has left. If the
+ * hop is blocked on keys, a frame then tells the proxy that nothing was popped. */
 static void end_input(struct engine *engine, struct session *session)
 {
     if (is_evictable(session)) send_away(engine_host(engine), session, FRAME_WHY_EVICTED);
@@ -539,8 +546,8 @@ void served_close_all(struct node *node)
     LIST_EACH(&node->proxy->served, struct served, served, link)
     {
         struct session *session = served->session;
-        /* A request that is suspended or waits for the host has run, and its reply is still to
-         * come. */
+        /* Skip a session whose request is suspended, or will be answered later by the node
+         * (BLOCK_HOST): the request has run, and its reply is still to come. */
         if (session->is_suspended || session->blocked.reason == BLOCK_HOST) continue;
         if (session->close == SESSION_STAYS)
             send_away(node, session, BYTES("the primary is stopping"));

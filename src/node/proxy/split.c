@@ -21,7 +21,8 @@ static uint32_t key_count_of(const struct split_command *command)
     return step == 0 ? 1 : (command->argc - 1) / step;
 }
 
-/* Fills in `items`, and writes the plan, except for the indexes of the parts. */
+/* Fills in `items`, and writes `plan`, which tells merge.c where each key's reply is. The indexes
+ * of the parts are added to the plan later. */
 static void collect_items(const struct split_command *commands, size_t count,
                           struct split_item *items, uint32_t *plan)
 {

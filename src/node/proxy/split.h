@@ -16,8 +16,9 @@ struct split_command {
     int32_t slot; /* unused if the route has a key_step */
 };
 
-/* Each part's text is `before`, the pieces of the commands, and `after`. The draft must be empty,
- * and every key must have all its words. */
+/* Splits the commands into one part per slot, and adds the parts to `draft`, which must be empty.
+ * Each part's text is `before`, the pieces of the commands for its slot, and `after`. Every key
+ * must have all the arguments that go with it, such as its value in MSET. */
 void split_commands(struct request_draft *draft, const struct split_command *commands, size_t count,
                     struct bytes before, struct bytes after);
 

@@ -29,8 +29,8 @@ struct refusals {
     time_ms first_ms, last_ms; /* the times of the first and last refusal; first_ms 0: none */
 };
 
-/* Slots that have changed hands, and of which a member may have had events. The member's
- * subscription link has yet to show that it has brought those events. */
+/* Slots that have changed owner, and for which a member may have published keyspace events. The
+ * proxy has yet to confirm that its subscription link to that member delivered those events. */
 struct slot_doubt {
     struct slot_set slots;
     uint64_t version; /* the metadata's version before the slots changed their owner */
@@ -42,9 +42,11 @@ struct slot_doubt {
 /* The connection to a member on which this node subscribes for all its clients. */
 struct subscription_link {
     struct proxy_hop *hop; /* NULL: none */
-    uint64_t synced;       /* the link has the subscriptions up to this number; 0: not yet */
-    uint64_t version;      /* of the member's metadata when the link began; 0: unknown */
-    time_ms asked_ms;      /* since when the link has owed an answer; 0: it owes none */
+    /* The member has confirmed the proxy's subscriptions up to this sequence number; 0: no
+     * confirmation yet. */
+    uint64_t synced;
+    uint64_t version; /* of the member's metadata when the link began; 0: unknown */
+    time_ms asked_ms; /* since when the link has owed an answer; 0: it owes none */
     time_ms retry_ms;
     /* When the member shut down cleanly; 0: never. For proxy-timeout after that, it is taken to
      * have no keyspace events. */
@@ -94,7 +96,8 @@ enum hop_end {
     HOP_IN_DOUBT,
 };
 
-/* What a hop is for: a client, a subscription link, a probe, or the next client. */
+/* The callbacks for one use of a hop: serving a client, being a subscription link or a probe, or
+ * waiting idle for the next client. */
 struct hop_user {
     void (*opened)(struct node *node, struct proxy_hop *hop);
     /* Takes one whole RESP value, borrowed. Returns false if that is unexpected, which ends the
@@ -123,12 +126,14 @@ struct proxy_hop {
     struct list_link in_client;  /* in the client's `hops`, or in the member's `parked` */
     /* Owned. While the hop is kept for reuse, the addresses of its last client; otherwise NULL. */
     struct endpoint_names *parked_for;
-    struct list sent;           /* parts without an answer, in order */
-    uint64_t state_version;     /* of the client's state at the member; 0: send HOP_STATE */
+    struct list sent; /* parts without an answer, in order */
+    /* The version of the client's state that the member has. 0: HOP_STATE must be sent. */
+    uint64_t state_version;
     struct shard_tenure tenure; /* the member's tenure when the requests were sent */
     size_t buffered_size;       /* bytes of a partial reply, counted for the client */
     bool is_watching;
-    bool is_ending;     /* the hop's output has ended, so the member blocks no longer */
+    /* The proxy has closed the hop's sending side, so the member ends any blocking command. */
+    bool is_ending;
     bool is_taken_over; /* the hop serves a new client, and the member is not told yet */
     bool is_tracking;
     bool guards_cache; /* the client may have copies that only this hop would invalidate */
@@ -156,7 +161,7 @@ struct proxy_client {
     unsigned loss_count; /* hops lost with unanswered requests since the client's last reply */
     bool has_changed_settings;
     bool is_tracking;  /* the client tracks keys, as far as its hops know */
-    bool is_sent_away; /* the client is closed behind the replies that are due */
+    bool is_sent_away; /* the client is closed after it has been sent the replies that are due */
     /* The client has closed its side after a long wait, so its requests wait for no more hops. */
     bool has_given_up;
     bool knows_ready; /* a reply or INFO has shown the client that its server is not loading */

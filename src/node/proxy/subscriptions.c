@@ -12,21 +12,24 @@
 #include "base/table.h"
 #include "node/bus/proxy_reports.h"
 
-#define RETRY_MS         100
-#define RETRY_REFUSED_MS 1000 /* an earlier release will refuse again */
+#define RETRY_MS 100
+/* The longer pause after a member has refused a subscription link: a member of an earlier release
+ * will refuse again. */
+#define RETRY_REFUSED_MS 1000
 /* How long a channel or pattern without subscribers is kept, for a client that still waits to
  * subscribe. */
 #define KEPT_MS 1000
 
 struct subscribed_name {
     struct list_link link;
-    /* The subscription's serial number; a subscription link synced up to it has subscribed. */
+    /* The subscription's serial number. A subscription link that is confirmed up to this number has
+     * this subscription. */
     uint64_t number;
     time_ms kept_until_ms;
-    int32_t slot;    /* the slot whose owner has all messages of the name; -1: none */
+    int32_t slot;    /* the slot whose owner has all messages of this subscription; -1: none */
     uint64_t source; /* the number of the member that has sent the name's last message */
-    /* The number of the HOP_SYNC that was asked for when the sender of the messages last
-     * changed. */
+    /* The number of the HOP_SYNC that was requested when this name's messages last began to come
+     * from a different member. It serves to detect late messages from an earlier sender. */
     uint64_t source_number;
     size_t key_size;
     char key[]; /* the enum pubsub_kind, then the name */
@@ -68,8 +71,9 @@ static void tell_links(struct node *node, const struct hop_message *message)
     }
 }
 
-/* SPUBLISH answers with the number of subscribers, so the members are told each change. A shard
- * channel is on the subscription links while it has subscribers. */
+/* Tells the members each change in the number of a shard channel's subscribers at this proxy,
+ * because SPUBLISH replies with the number of subscribers. The subscription links carry a shard
+ * channel while it has subscribers. */
 static void tell_count(void *host, const struct channel *channel)
 {
     struct node *node = host;
@@ -157,9 +161,10 @@ static void link_opened(struct node *node, struct proxy_hop *hop)
     send_sync(node, hop);
 }
 
-/* After a slot move, the messages of the new owner can overtake the last messages of the old owner,
- * and this node may not know of the move yet. So a change of the sender asks all members for a
- * sync: what a member sends before its answer may be older. */
+/* Handles a published message from a member. After a slot move, the messages of the new owner can
+ * overtake the last messages of the old owner, and this node may not know of the move yet. So when
+ * a channel's sender changes, this node sends HOP_SYNC to all members: what a member sends before
+ * its answer may be older than this message. */
 static void take_message(struct node *node, struct proxy_peer *peer,
                          const struct published_message *message)
 {
@@ -214,7 +219,8 @@ static void link_ended(struct node *node, struct proxy_hop *hop, enum hop_end en
 {
     struct proxy_peer *peer = hop->peer;
     bool was_open = hop->phase == HOP_OPEN;
-    /* The member has stopped in order, and this node will soon hear of its successor. */
+    /* Note whether the member has shut down cleanly. If so, this node will soon hear of its
+     * successor. */
     bool has_stopped = end == HOP_NOT_RUN && was_open;
     if (has_stopped) peer->subscription.stopped_ms = node->clock.now_ms;
     bool is_doubted = peer->doubt != NULL && !peer->doubt->is_only_losing;
@@ -363,9 +369,10 @@ static void drop_unwanted(struct node *node)
 
 /* ---- turns --------------------------------------------------------------------------------- */
 
-/* A subscription link that began before slots changed hands has brought all their events once it
- * has answered a sync. A member without such a link may have had events out of this node's
- * reach. */
+/* Checks whether subscribers may have missed events of slots that changed their owner. A
+ * subscription link that began before the change has delivered all those events once it has
+ * answered a HOP_SYNC. A member without such a link may have had events that never reach this
+ * node. */
 static void follow_doubts(struct node *node)
 {
     for (size_t i = 0; i < node->proxy->peer_count; i++) {
@@ -403,8 +410,8 @@ void proxy_subscriptions_turn(struct node *node)
     }
 }
 
-/* A subscription link that hangs must not pass for a link without events, nor hold up new
- * subscriptions. */
+/* Checks that the subscription link to `peer` works. A link that hangs must not be mistaken for one
+ * without events, nor delay new subscriptions. */
 static void review_link(struct node *node, struct proxy_peer *peer)
 {
     time_ms quiet_ms = contact_quiet_ms(node);

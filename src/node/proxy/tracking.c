@@ -1,10 +1,11 @@
-/* CLIENT TRACKING: the client's session here has the mode, and each of its hops to a primary tracks
- * in that mode. So an invalidation follows the reply that it is about, on the same connection.
+/* CLIENT TRACKING through the proxy. The client's session on this node holds the tracking mode, and
+ * each of its hops to a primary tracks in that mode. So an invalidation follows the reply that it
+ * is about, on the same connection.
  *
- * A member forgets its readers with the hop. When a hop ends that guards a part of the client's
- * cache, the client is told that all of it is stale. In broadcast mode other connections may fill
- * that cache, so the client needs a hop to every primary, and its whole cache is also declared
- * stale when a hop opens late. */
+ * When a hop ends, the member forgets which keys were read on it. If the hop tracked a part of the
+ * client's cache, the client is told that its whole cache is stale. In broadcast mode other
+ * connections may fill that cache, so the client needs a hop to every primary, and its whole cache
+ * is also declared stale when a hop opens late. */
 #include "node/proxy/internal.h"
 
 #include "base/memory.h"

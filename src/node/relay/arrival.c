@@ -75,7 +75,8 @@ static bool is_proved(struct node *node, struct relayed *relayed,
         login_check_signature(node, introduction->kind, introduction->signed_text,
                               introduction->signature, &relayed->member);
     if (proof != LOGIN_ON_OPEN_BUS) return proof == LOGIN_PROVED;
-    /* On an open bus, the hop's own certificate is proof enough. */
+    /* The signature proves nothing here, because anybody who reaches the bus can become a member.
+     * But a TLS certificate on the hop is proof enough. */
     if (link->names.has_certificate) return true;
     /* An unauthenticated relay is accepted only if it gains no right that an anonymous client
      * lacks. */
@@ -83,7 +84,8 @@ static bool is_proved(struct node *node, struct relayed *relayed,
            !introduction->names.has_certificate;
 }
 
-/* The relaying node's options may be laxer than this one's. */
+/* Returns why this node's TLS options forbid the relayed client, or NULL. The client is checked
+ * again here because the relaying node's options may be laxer. */
 static const char *why_not_admitted(const struct config *config, const struct link *link,
                                     const struct relay_introduction *introduction)
 {
@@ -170,7 +172,8 @@ const char *arrival_why_orphaned(const struct node *node, struct relayed *relaye
     struct cluster_peer_view member;
     cluster_peer_view(node->cluster, (size_t)index, &member);
     if (member.flags & (NODE_PFAIL | NODE_FAIL)) return "the relaying node does not answer";
-    /* A host that reboots quickly is never marked as failed, and has closed nothing. */
+    /* Check whether the relaying node has restarted: a host that reboots quickly is never marked as
+     * failed, and has not closed its connections. */
     if (relayed->member_incarnation == 0) relayed->member_incarnation = member.incarnation;
     if (member.incarnation != 0 && member.incarnation != relayed->member_incarnation)
         return "the relaying node has restarted";
@@ -180,8 +183,9 @@ const char *arrival_why_orphaned(const struct node *node, struct relayed *relaye
     return "the relaying node has restarted";
 }
 
-/* A relay that is cut off gives its hops up after RELAY_WAIT_MS, and this node may miss that. So
- * it closes them a little earlier. Only a blocked client can take a job that nobody gets. */
+/* Whether the relaying node may soon give up this client's hop. A relay that is cut off does so
+ * after RELAY_WAIT_MS, and this node may not notice, so it closes the hop a little earlier. This
+ * matters only for a blocked client, which could pop an element that nobody would receive. */
 static bool may_be_given_up(const struct node *node, const struct link *link)
 {
     const struct session *session = link->session;
@@ -193,8 +197,9 @@ static bool may_be_given_up(const struct node *node, const struct link *link)
            node_waited_ms(node, MAX(since_ms, link->received_ms)) >= RELAY_WAIT_MS * 3 / 4;
 }
 
-/* TCP would keep the hops of a dead host for minutes, and each blocked client would take a job. No
- * reply can reach these clients, so none is waited for. */
+/* Closes the clients whose relaying node is lost. TCP would keep the hops of a dead host open for
+ * minutes, and each blocked client would pop a job from its queue meanwhile. No reply can reach
+ * these clients, so they are closed without waiting for their replies to be sent. */
 void arrival_close_orphans(struct node *node)
 {
     LIST_EACH(&node->relay->states[RELAYED_WATCHED], struct relayed, relayed, in_state)

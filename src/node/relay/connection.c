@@ -8,7 +8,8 @@
 #include "base/memory.h"
 #include "node/core/effects.h"
 
-/* A queue is full at two reads of the loop, so that a peer which keeps up is never suspended. */
+/* A relay's output queue counts as full at the size of two socket reads of the event loop, so that
+ * reading is never suspended while the receiver keeps up. */
 #define QUEUED_FULL    (128 * KIB)
 #define QUEUED_LOW     (32 * KIB)
 #define WARN_PERIOD_MS 10000

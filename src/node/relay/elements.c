@@ -1,12 +1,14 @@
-/* No element for a blocked client that this node may have lost, be it a relay's or a proxy's.
+/* Keeps popped elements from going to a blocked client of a relay or proxy that may no longer be
+ * connected.
  *
- * A node that loses its power closes nothing, and each of its blocked clients would take one job.
- * So such a client gets an element only if it was heard of a moment ago. Otherwise its node is
- * pinged first. That costs a round trip for a worker that was idle, and nothing in a busy queue.
+ * A node that loses power closes no connection, and each of its blocked clients would take one job
+ * from a queue. So such a client gets an element only if it was heard of a moment ago. Otherwise
+ * its node is pinged first. That costs a round trip for a worker that was idle, and nothing in a
+ * busy queue.
  *
- * A proxy is pinged on the hop itself: it may have given that hop up during a cut, and answer on
- * the bus all the same. A relay passes bytes on unread, so it is pinged on the bus, as is a proxy
- * of release 0.4.
+ * A proxy is pinged on the hop itself: it may have given that hop up during a partition, and still
+ * answer on the bus. A relay passes bytes on unread, so it is pinged on the bus, as is a proxy of
+ * release 0.4.
  *
  * A node that answers late was paused, and has yet to tell which of its clients have left. So its
  * client is passed over until the node has answered a second ping, a little later. */
@@ -16,11 +18,12 @@
 #include "engine/intercept.h"
 #include "node/bus/bus.h"
 
-/* A client counts as present for this long after it was heard, so the jobs of this time can go to a
- * node that has just died. An AOF loses a second of them. */
+/* A blocked client of a relay or proxy counts as alive for this long after it was last heard. So
+ * queue elements pushed in this time can be lost to a node that has just died. For comparison, an
+ * AOF can lose a second's worth of elements. */
 #define FRESH_MS 250
-/* While the ping to a blocked client's node is unanswered, the clients blocked behind it wait this
- * long before they are served first. */
+/* While the ping to a blocked client's node is unanswered, the clients queued behind that client
+ * wait this long. Then they are served ahead of it. */
 #define ANSWER_MS 250
 /* A node that takes longer than PROMPT_MS to answer a ping gets WAKING_MS to close the hops of
  * clients that have left. */
@@ -62,13 +65,15 @@ enum taker relay_find_taker(void *host, const struct session *session)
     struct relayed *relayed = link->watched;
     if (relayed == NULL) return TAKER_PRESENT;
     if (!list_link_is_in(&relayed->in_asked)) {
-        /* The PONG may be that of a new process, and the cron has yet to close this client. */
+        /* A recent PONG of the relaying node does not prove that the client is there: the node may
+         * have restarted, and the cron may not have closed the client yet. */
         bool is_orphan =
             !session->intercept.answers_ping && arrival_why_orphaned(node, relayed) != NULL;
         if (!is_orphan && node->clock.now_ms - heard_ms(node, link) < FRESH_MS)
             return TAKER_PRESENT;
-        /* The engine is in the middle of a turn, so the ping is left to the next turn. Other
-         * clients wait only once for a dead node, however many clients it had. */
+        /* The engine is in the middle of a turn, so the ping to this client's node is left to the
+         * next turn. The ping counts as late at once if another client of that node is absent, so
+         * that other clients wait only once for a dead node, however many clients it had. */
         relayed->ping = (struct client_ping){
             .due_ms = node->clock.now_ms + (is_orphan ? WAKING_MS : 0),
             .is_late = is_orphan || has_absent_client(node, &relayed->member),
@@ -86,7 +91,8 @@ static const struct link *find_blocked(const struct node *node, const struct rel
     return link->session->blocked.reason == BLOCK_KEYS ? link : NULL;
 }
 
-/* Returns true when the ping needs no answer any more. */
+/* Advances the ping that checks whether a blocked client's relay or proxy is alive. Returns true
+ * once the ping is answered, or the client is no longer blocked. */
 static bool follow_ping(struct node *node, struct relayed *relayed)
 {
     struct client_ping *state = &relayed->ping;

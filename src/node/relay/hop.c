@@ -139,7 +139,9 @@ static void take_answer(struct node *node, struct relayed *relayed)
     }
 }
 
-/* Only RELAY_CLOSED decides anything. After any other answer the question is repeated later. */
+/* Handles the primary's answer to a probe, which asks whether it still serves a hop. Only
+ * RELAY_CLOSED ends the relayed connection. After any other answer the question is repeated
+ * later. */
 static void probe_received(struct node *node, struct relayed *relayed, struct bytes bytes)
 {
     struct link *probe = relayed->probe;

@@ -34,7 +34,8 @@ enum relayed_state {
     RELAYED_CHALLENGED, /* the relay's introduction is awaited */
     RELAYED_ADMITTED,   /* the client waits until this node serves */
     RELAYED_WATCHED,    /* the client is served here until its relaying member is gone */
-    /* The states of both kinds of connection: */
+    /* The states that both a client of primary-port and a connection from another node's relay can
+     * have: */
     RELAYED_SERVED,  /* now a client of this node; the engine borrows its first bytes */
     RELAYED_CLOSING, /* the remaining connection closes once its output is sent */
     RELAYED_STATE_COUNT
@@ -67,13 +68,15 @@ struct relayed {
     struct node_id member_run_id;         /* of the relaying process, in standalone client mode */
     enum hop_trust trust;                 /* ADMITTED: what the relaying node has proved */
 
-    struct buffer early;             /* what the client has sent before it had a primary */
-    struct buffer users;             /* named by the client's certificate, a zero behind each */
+    struct buffer early; /* what the client has sent before it had a primary */
+    struct buffer users; /* the user names in the client's certificate, each NUL-terminated */
     enum config_tls_user user_field; /* the certificate's field that `users` are from */
     bool has_ended;                  /* the client sends no more */
     bool has_remote_hop;             /* ADMITTED: the hop is not over loopback or a Unix socket */
 
-    time_ms since_ms;    /* start of the wait; DRAINING: when the primary last sent or could not */
+    /* When the current wait began. In RELAYED_DRAINING: when the primary last sent bytes, or was
+     * kept from sending because the hop was not being read. */
+    time_ms since_ms;
     time_ms progress_ms; /* when the client's queue last changed; without a client, the hop's */
     size_t unsent;       /* the bytes that were queued at the last check */
     time_ms probed_ms;
@@ -92,13 +95,14 @@ struct relay {
     size_t counts[RELAYED_STATE_COUNT];
     struct list held; /* clients with one side not read, because the other side is slow */
     size_t probe_count;
-    struct list asked; /* blocked clients that get an element once their node answers a ping */
+    /* Blocked clients that may pop an element only once their relay or proxy answers a ping. */
+    struct list asked;
 
     bool is_due;            /* the primary may have changed */
     struct node_id primary; /* the shard's primary at the relay's last check */
-    struct node_id run_id;  /* of the primary's process; none: not heard yet */
+    struct node_id run_id;  /* the run id of the primary's process; none: not heard yet */
     time_ms doubted_ms;     /* since when the primary has been in doubt; 0: it is not */
-    time_ms asked_ms;       /* spaces the requests for the key that signs hops */
+    time_ms asked_ms; /* when the key that signs hops was last requested; limits the request rate */
     time_ms warned_ms;
     struct silence silence;
     struct auth own_key; /* for hops from this node to itself; made when first needed */
@@ -114,8 +118,8 @@ void relayed_pass(struct node *node, struct relayed *relayed, struct link *to, s
 /* Keeps bytes of a client that has no primary yet, and stops reading when too many are kept. */
 void relayed_keep(struct node *node, struct relayed *relayed, struct bytes bytes);
 void relayed_read_again(struct node *node, struct link *link);
-/* Whether a side that is not read could be read again; relayed_resume_drained resumes the
- * reading. */
+/* Whether reading can resume on any relayed connection that was paused because the other side had
+ * too much output queued. relayed_resume_drained resumes the reading. */
 bool relayed_any_drained(const struct node *node);
 void relayed_resume_drained(struct node *node);
 void relayed_drop_hop(struct node *node, struct relayed *relayed);
@@ -127,15 +131,17 @@ void relayed_close(struct node *node, struct relayed *relayed);
 /* Sends the client an error, such as "ERR " and a reason, and closes both sides. */
 void relayed_refuse(struct node *node, struct relayed *relayed, const char *code,
                     struct bytes reason);
-/* One side is gone. The other one gets what is queued for it, and is closed. */
+/* Handles the loss of `link`, one side of a relayed connection. The other side is sent its queued
+ * output, and is then closed. */
 void relayed_lose(struct node *node, struct link *link);
-/* True at most once in ten seconds: a failure of the relay repeats for each client. */
+/* Whether a warning may be logged now. True at most once in ten seconds, because a failure of the
+ * relay repeats for each client. */
 bool relay_may_warn(struct node *node);
 
 /* ---- silence.c ---- */
 
-/* Forgets the primary's silence, unless a client waits for the primary (`is_awaited`) or has just
- * waited in vain. */
+/* Resets the timer of how long the primary has not answered, unless a client waits for the primary
+ * (`is_awaited`) or has just given up waiting. */
 void silence_review(struct node *node, bool is_awaited);
 /* Whether the primary has been silent for so long that a client's wait ends. `accepts` says that
  * the primary accepts connections, and so may only be busy. */
@@ -150,7 +156,7 @@ static inline void silence_end(struct relay *relay)
 
 /* Starts an attempt to reach the primary. If that fails, the client is WAITING again. */
 void hop_open(struct node *node, struct relayed *relayed, const struct cluster_peer_view *primary);
-/* Ends an attempt that the primary has not accepted yet. */
+/* Ends an attempt to open a hop that the primary has not accepted yet, and schedules a retry. */
 void hop_try_later(struct node *node, struct relayed *relayed, struct bytes why);
 /* Asks the primary whether it still serves the hop, and aborts `relayed` if it does not. */
 void hop_probe(struct node *node, struct relayed *relayed, const struct cluster_peer_view *primary);
@@ -162,12 +168,14 @@ void arrival_received(struct node *node, struct link *link, struct bytes bytes);
 /* Why the member that relays the client counts as gone, as a clause in lower case; NULL: it does
  * not. */
 const char *arrival_why_orphaned(const struct node *node, struct relayed *relayed);
-/* Closes the WATCHED clients of members that are gone, and forgets the clients that have ended. */
+/* Closes the clients served here whose relaying member is gone, and forgets the clients that have
+ * ended. */
 void arrival_close_orphans(struct node *node);
 
 /* ---- elements.c ---- */
 
-/* Sends the PINGs that are wanted, and lets waiters go on whose node has answered, or will not. */
+/* Sends the due PINGs to the relays and proxies of blocked clients. When such a node has answered
+ * or is late, tries again to serve the blocked clients. */
 void elements_turn(struct node *node);
 time_ms elements_deadline(const struct node *node);
 

@@ -36,10 +36,13 @@
 #define RELAY_CHALLENGE_SIZE   16
 #define RELAY_USERS_MAX        4096
 #define RELAY_INTRODUCTION_MAX (RELAY_USERS_MAX + 150)
-#define RELAY_ANSWER_MAX       512 /* with its line end; protected mode's error is the longest */
-/* This prefix marks an error that another attempt may not get. */
+/* The maximum size of an answer to a relay, including its line end. The longest answer is protected
+ * mode's error. */
+#define RELAY_ANSWER_MAX 512
+/* This prefix marks a temporary error: a retry may succeed. */
 #define RELAY_AGAIN "TRYAGAIN "
-/* Begins a relay's question whether the primary still serves a hop; no introduction begins so. */
+/* The prefix with which a relay asks whether the primary still serves a hop. A relay's
+ * introduction, which opens a hop, never has this prefix. */
 #define RELAY_QUESTION BYTES("?")
 #define RELAY_OPEN     BYTES("+OPEN\r\n")
 #define RELAY_CLOSED   BYTES("+CLOSED\r\n")
@@ -59,7 +62,8 @@ enum relay_read { RELAY_READ_MORE, RELAY_READ_DONE, RELAY_READ_MALFORMED };
 
 void introduction_write(const struct relay_introduction *introduction, const struct auth *key,
                         struct buffer *into);
-/* Bytes behind the introduction are malformed: the relay waits for the answer. */
+/* Parses a relay's introduction of its client. Any further bytes make the input malformed, because
+ * a relay sends nothing more until it has the answer. */
 enum relay_read introduction_read(struct bytes input, struct relay_introduction *introduction);
 
 /* The number of the primary's connection that a challenge stands for. */

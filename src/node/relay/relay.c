@@ -19,8 +19,8 @@
 #define POLL_MS 10
 /* A former primary that sends nothing for so long has nothing left to send, or is frozen. */
 #define DRAIN_MS 1000
-/* The longest time between a client's requests and the end of its output, if it still wants the
- * replies. */
+/* A waiting client that half-closes its connection within this time after its requests still wants
+ * the replies. A client that does so later has given up. */
 #define HALF_CLOSE_MS 100
 
 #define EACH_IN(state) LIST_EACH(&node->relay->states[state], struct relayed, relayed, in_state)
@@ -187,7 +187,8 @@ static void place_waiting(struct node *node, const struct shard_primary *primary
     }
 }
 
-/* A relay may know of a promotion before the new primary serves. */
+/* Serves the clients that relays have passed to this node, or lets them wait a while: a relay may
+ * know of a promotion before the new primary serves. */
 static void place_admitted(struct node *node, const struct shard_primary *primary)
 {
     const char *doubt = primary->is_myself ? primary->doubt : "the relay knows a former primary";
@@ -225,8 +226,8 @@ static void drain_open(struct node *node)
         relayed_move(node, relayed, RELAYED_DRAINING);
         relayed->since_ms = node->clock.now_ms;
         node_add_effect(node, NODE_END_OUTPUT)->connection = relayed->hop->number;
-        /* The client's requests are discarded from now on. It may not read before it has sent
-         * them. */
+        /* Resume reading the client's requests, which are discarded from now on: the client might
+         * not read its replies until it has sent all its requests. */
         relayed_read_again(node, relayed->client);
     }
 }
@@ -258,8 +259,9 @@ static void check_draining(struct node *node)
     }
 }
 
-/* Returns true if the primary is another node than before, or another process: a host that reboots
- * quickly is never replaced, and has closed nothing. */
+/* Returns true if the primary is another node or another process than before. The process matters
+ * because a primary whose host reboots quickly is never replaced, and has not closed its old
+ * connections. */
 static bool note_process(struct relay *relay, const struct shard_primary *primary)
 {
     const struct node_id *run_id = &primary->peer.standalone.run_id;
@@ -278,7 +280,8 @@ static void follow_primary(struct node *node, const struct shard_primary *primar
     struct relay *relay = node->relay;
     time_ms now_ms = node->clock.now_ms;
     bool has_changed = note_process(relay, primary);
-    /* A primary that is new or back on the bus gets the whole wait again, as does a new fault. */
+    /* Restart the timeout for the primary's silence if the primary is new or back on the bus, or if
+     * a new fault has begun. */
     bool is_back = primary->doubt == NULL && relay->doubted_ms != 0;
     bool is_new_fault =
         primary->doubt != NULL && relay->doubted_ms == 0 && relay->silence.gone_ms != 0;

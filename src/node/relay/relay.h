@@ -17,8 +17,8 @@ struct relay_view {
 };
 struct relay_view relay_look(const struct node *node);
 
-/* The proxy introduces its clients as the relay does, but has authenticated them itself. So it
- * matters what its node has proved. */
+/* Which credential the node at the other end of a hop has proved. This matters for a proxy, which
+ * introduces its clients to the primary as the relay does, but has authenticated them itself. */
 enum hop_trust { TRUST_NONE, TRUST_REQUIREPASS, TRUST_SECRET };
 /* Returns the key that signs introductions, as login_find_key does. `peer` may also be this
  * node. */
@@ -30,7 +30,8 @@ void relay_introduce(struct node *node, struct link *hop, struct bytes challenge
  * hop is a client of this node now, and awaits RELAY_ACCEPTED unless it was refused as a client. */
 struct session *relay_take_hop(struct node *node, enum hop_trust *trust);
 
-/* For the engine's `find_taker`: whether the node of a relayed or forwarded client is there. */
+/* The engine's `find_taker` callback, asked before a blocked client gets an element. Tells whether
+ * the node that relays or forwards the client still answers. */
 enum taker relay_find_taker(void *host, const struct session *session);
 
 /* Returns true while relayed replies are still on their way through this node, which delays its

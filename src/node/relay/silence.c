@@ -24,7 +24,8 @@ bool silence_ends_wait(struct node *node, const struct relayed *relayed, bool ac
 {
     time_ms since_ms = node->relay->silence.since_ms;
     time_ms own_ms = node_waited_ms(node, relayed->since_ms);
-    /* Only an attempt can show that a primary which the bus trusts is back, so it gets a moment. */
+    /* If the bus reports no fault of the primary, let each client try for a moment before it is
+     * refused. Only an attempt to connect can show that such a primary is back. */
     if (node->relay->doubted_ms == 0 && own_ms < VERDICT_LATE_MS) return false;
     struct verdict_facts facts = {
         .silent_ms = MAX(own_ms, since_ms == 0 ? 0 : node_waited_ms(node, since_ms)),

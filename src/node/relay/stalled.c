@@ -5,9 +5,11 @@
  * primary's kernel. So the relay asks for it on another connection (protocol.h). */
 #include "node/relay/internal.h"
 
-/* A peer that has taken nothing for so long does not read. */
+/* A connection counts as stalled when its peer has read none of the pending output for this
+ * long. */
 #define STALLED_MS 30000
-/* Probes are not held to maxclients, so they must fit into NODE_FILES_RESERVED. */
+/* The most connections that probe stalled hops at once. They are not limited by maxclients, so they
+ * must fit into NODE_FILES_RESERVED. */
 #define PROBES_MAX 8
 
 static bool is_stalled(struct node *node, struct relayed *relayed, const struct link *link)
@@ -30,7 +32,8 @@ static void probe_if_due(struct node *node, struct relayed *relayed)
     cluster_peer_view(node->cluster, (size_t)index, &primary);
     relayed->probed_ms = node->clock.now_ms;
     hop_probe(node, relayed, &primary);
-    /* Clients that have waited for a free probe come first next time. */
+    /* Move this client to the end of the list, so that clients that were held back by the limit on
+     * probes come first next time. */
     list_remove(&relayed->in_held);
     list_append(&relay->held, &relayed->in_held);
 }

@@ -1,7 +1,9 @@
-/* The verdict on a member: what traffic of proxy or relay its silence stops. It is pure.
+/* Decides which traffic the proxy or the relay stops sending to a member that is silent. This code
+ * is pure.
  *
  * One verdict holds for all clients, so that no request has to find out anew that a member is gone.
- * Giving up a hop puts its writes in doubt. So a member that may only be busy keeps its hops. */
+ * Giving up a hop leaves it unknown whether its writes have run. So a member that may only be busy
+ * keeps its hops. */
 #ifndef EIR_NODE_RELAY_VERDICT_H
 #define EIR_NODE_RELAY_VERDICT_H
 
@@ -15,10 +17,12 @@ enum verdict {
     VERDICT_GONE,   /* the proxy gives up its open hops; a relay refuses waiting clients */
 };
 
-/* A healthy member answers much sooner than this, from anywhere. */
+/* A member counts as late after this long without an answer. A healthy member answers much sooner,
+ * however far away it is. */
 #define VERDICT_LATE_MS 1000
-/* The kernel accepts connections for a process that runs a long command. The voters give such a
- * primary this long. */
+/* A silent member that still accepts connections is not given up before this time. It may be
+ * running a long command, while its kernel accepts them. The voters wait equally long for such a
+ * primary. */
 #define VERDICT_BUSY_MS 30000
 
 struct verdict_facts {

@@ -56,8 +56,8 @@ static void say(struct node *node, struct link *link, const struct bytes *words,
     node_link_wants_send(node, link);
 }
 
-/* The source would drop a last command if the connection were reset, so the link stays for the
- * replies, and the source closes it. */
+/* Ends the connection to the source by sending QUIT. The link stays open for the replies until the
+ * source closes it, because the source would drop the last command if the connection were reset. */
 static void hang_up(struct node *node, struct cutover *cutover)
 {
     struct link *link = node_link_find(node, cutover->connection);

@@ -16,7 +16,8 @@ enum cutover_state {
     CUTOVER_FAILED,
 };
 
-/* Pausing and fencing may each take `timeout_ms`. The link to the source must be up. */
+/* Starts a cut-over. Pausing the source, and making it refuse writes, may each take `timeout_ms`.
+ * The link to the source must be up. */
 void cutover_start(struct node *node, time_ms timeout_ms);
 enum cutover_state cutover_state(const struct node *node);
 const char *cutover_failure(const struct node *node); /* one line; borrowed */

@@ -44,11 +44,14 @@ struct follow {
     time_ms log_json_ms; /* earliest time of the next log line */
 
     /* The state of replicating from a server outside the cluster (source.h). */
-    struct source source;    /* the cluster's source */
-    bool is_from_source;     /* this node is the primary, and replicates from the source */
-    bool keeps_own_data;     /* this node would replicate the source, but has data from elsewhere */
-    uint64_t restart_ms_min; /* for the epoch of this node's writes after it has left a source */
-    void (*change_source)(struct call *call); /* REPLICAOF while is_from_source; node/share/ */
+    struct source source; /* the cluster's source */
+    bool is_from_source;  /* this node is the primary, and replicates from the source */
+    bool keeps_own_data;  /* this node would replicate the source, but has data from elsewhere */
+    /* The lowest `restart_ms` for the data epoch of this node's writes after it has stopped
+     * replicating a source. */
+    uint64_t restart_ms_min;
+    /* Handles REPLICAOF while is_from_source is set; implemented in node/share/. */
+    void (*change_source)(struct call *call);
 };
 
 void follow_options(const struct node *node, struct replica_options *options);
@@ -68,7 +71,8 @@ uint64_t follow_unchecked_connection(const struct node *node);
 void follow_connected(struct node *node, struct link *link);
 void follow_received(struct node *node, struct link *link, struct bytes bytes);
 void follow_closed(struct node *node, struct link *link, enum close_cause cause);
-void follow_cut(struct node *node, struct link *link); /* by CLIENT KILL */
+/* Closes the link to this node's primary, for CLIENT KILL. */
+void follow_cut(struct node *node, struct link *link);
 void follow_timer(struct node *node);
 bool follow_is_busy(const struct node *node);
 /* Applies the received part of the primary's stream, up to the limit of one turn. */

@@ -8,7 +8,8 @@
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 
-/* Each open snapshot adds a check to every write, and holds some megabytes. Further syncs wait. */
+/* The limit of open snapshots for full syncs; further syncs wait. Each open snapshot adds a check
+ * to every write, and holds some megabytes. */
 #define STREAMS_MAX 16
 #define SHARERS_MAX 64
 #define FILE_SLICE  (256 * KIB)

@@ -10,7 +10,7 @@
  * takes it over. */
 struct syncs {
     struct list waiting; /* syncs whose snapshot has not started */
-    struct list saving;  /* the snapshot file is being saved */
+    struct list saving;  /* syncs whose snapshot file is being saved */
     struct list sending; /* the file is being sent */
     struct list streams; /* borrowed; the snapshots of diskless syncs (sync_stream.c) */
     size_t stream_count;

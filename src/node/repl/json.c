@@ -32,7 +32,8 @@ static bool is_unfit(const struct node *node, const struct follower_view *view)
     struct node_id id;
     if (!view->may_lack_json) return false;
     if (view->is_eir || !node->config->json.peers_have_module) return true;
-    /* The handshake of release 0.1 is Valkey's. */
+    /* In the replication handshake, Eir 0.1 looks like Valkey. So check what the cluster knows of
+     * the replica. */
     if (node->cluster == NULL || !node_id_parse(bytes_text(view->node_id), &id)) return false;
     ptrdiff_t index = cluster_peer_find(node->cluster, &id);
     return index >= 0 && is_unfit_member(node, (size_t)index);
@@ -105,7 +106,8 @@ bool json_admit_replica(struct call *call, struct follower *follower)
     if (unportable_writes(node) > 0)
         follower_deny_partial_sync(follower, "it may misread JSON writes in the backlog");
     if (!is_unfit(node, &view)) return true;
-    /* The documents may be gone, but the backlog can still have writes to them. */
+    /* Deny a partial sync even if all JSON documents are gone: the backlog can still have writes to
+     * them. */
     if (totals.created > 0) follower_deny_partial_sync(follower, "it may be unable to hold JSON");
     if (totals.count == 0) return true;
     tell_refusal(node, &view);

@@ -8,7 +8,8 @@ struct call;
 struct follower;
 struct node;
 
-/* Whether a replica of this node, connected or not, keeps it from taking documents. */
+/* Whether this node has a replica, connected or not, that cannot hold JSON documents, and so keeps
+ * this node from accepting them. */
 bool json_has_unfit_replica(const struct node *node);
 /* The engine's callback that says whether a JSON write is refused, because a replica cannot hold
  * documents. */
@@ -16,8 +17,8 @@ bool json_is_refused(const struct call *call);
 /* Checks a replica at PSYNC. False: the replica cannot hold this node's documents, and the call is
  * answered. */
 bool json_admit_replica(struct call *call, struct follower *follower);
-/* Drops the replicas that cannot hold JSON documents, if documents have come nevertheless. Call it
- * before the stream is sent. */
+/* Disconnects the replicas that cannot hold JSON documents, if this node has got documents despite
+ * having such replicas. Call it before the replication stream is sent. */
 void json_review_replicas(struct node *node);
 
 #endif

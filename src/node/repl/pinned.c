@@ -62,8 +62,8 @@ bool pinned_admit_replica(struct call *call, struct follower *follower)
 
     int32_t db = keyspace_first_with_keys(node->keyspace, &disputed);
     if (db < 0) {
-        /* The databases that only one side pins are empty now, but the backlog can still have
-         * writes to them. */
+        /* Force a full sync: the databases that only one of primary and replica pins are empty now,
+         * but the backlog can still have writes to them. */
         follower_deny_partial_sync(follower, "it differs in cluster-pinned-databases");
         database_set_add_all(&permit->closed_databases, &disputed);
         permit->has_closed_databases = true;
@@ -76,7 +76,9 @@ bool pinned_admit_replica(struct call *call, struct follower *follower)
     return false;
 }
 
-/* Keys can still arrive in a closed database: by a restore, or from this node's own primary. */
+/* Closes databases to writes if this node and the replica disagree on whether they are pinned. If
+ * such a database has keys, disconnects the replica instead: even a closed database can get keys,
+ * by a restore or from this node's own primary. */
 static void review_replica(void *context, const struct follower_view *view)
 {
     struct node *node = context;
@@ -118,9 +120,9 @@ static struct database_set find_unpinned_at_owner(const struct node *node, ptrdi
     return unpinned;
 }
 
-/* Closes to writes each database that is pinned on one shard and ordinary on another: with keys of
- * both kinds in it, no value of the option would start all nodes. A database that exists only where
- * it is pinned stays open. */
+/* Closes to writes each database that is pinned on one shard and ordinary on another. If it got
+ * keys on both shards, no value of cluster-pinned-databases would let all nodes start. A database
+ * that exists only where it is pinned stays open. */
 void pinned_review_shards(struct node *node)
 {
     if (!keyspace_is_clustered(node->keyspace)) return;
@@ -155,8 +157,8 @@ void pinned_describe(const struct node *node, struct replica_options *options)
     options->pinned = *keyspace_pinned(keyspace);
     for (uint32_t db = 0; db < database_set_end(&options->pinned); db++)
         if (!keyspace_has_database(keyspace, db)) database_set_add(&options->unused, db);
-    /* Every primary has a database 0, and a primary that knows no pinned databases hashes its
-     * keys. */
+    /* A pinned database 0 is a conflict even while it is empty: every primary has a database 0, and
+     * a primary that does not support pinned databases hashes that database's keys to all slots. */
     bool conflicts = keyspace_is_pinned(keyspace, 0) ||
                      keyspace_first_with_keys(keyspace, &options->pinned) >= 0;
     options->caution = node->follow->is_from_source ? REPLICA_TRUSTS

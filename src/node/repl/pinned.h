@@ -12,7 +12,9 @@ struct replica_options;
 /* Checks a replica at PSYNC. False: the replica cannot keep this node's keys, and the call is
  * answered. */
 bool pinned_admit_replica(struct call *call, struct follower *follower);
-/* Before the stream is sent: opens and closes databases, and drops replicas that no longer fit. */
+/* Recomputes which databases are closed to writes because nodes disagree on pinning them, and
+ * disconnects replicas that disagree on a database with keys. Call it before the replication stream
+ * is sent. */
 void pinned_review_replicas(struct node *node);
 /* After a change of the cluster: closes databases that are pinned on one shard and ordinary on
  * another, and stops redirects that could go in a circle. */

@@ -11,9 +11,9 @@
 #include "node/repl/follow.h"
 #include "repl/replica.h"
 
-/* Returns the outside server that the cluster replicates. Only a commit removes that source, and
- * leaves an empty item. So metadata that are lost, or were begun anew, do not open a primary for
- * writes. */
+/* Returns the source: the outside server that the cluster replicates. Only a commit removes the
+ * source, and it leaves an empty item in the metadata. If the item is missing, the last known
+ * source stays, so that metadata that are lost or begun anew do not open a primary for writes. */
 static struct source find_source(const struct node *node)
 {
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);

@@ -7,7 +7,8 @@
 struct source {
     char host[256];
     uint16_t port; /* 0: there is no source */
-    /* Data that came from the source have this as `restart_ms` of their epoch, and no others do. */
+    /* Marks the data that were replicated from the source: they, and no other data, have this value
+     * as `restart_ms` of their data epoch. */
     uint64_t mark_ms;
 };
 

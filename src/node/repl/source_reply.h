@@ -1,4 +1,4 @@
-/* The replies of a cluster's source during a cut-over, from bytes. */
+/* Parses the replies that a cluster's source sends during a cut-over. */
 #ifndef EIR_NODE_REPL_SOURCE_REPLY_H
 #define EIR_NODE_REPL_SOURCE_REPLY_H
 
@@ -8,7 +8,7 @@ enum source_reply_type {
     SOURCE_REPLY_MORE, /* the reply is not complete */
     SOURCE_REPLY_OK,
     SOURCE_REPLY_ERROR,
-    SOURCE_REPLY_INFO, /* of the section Replication */
+    SOURCE_REPLY_INFO, /* the reply to INFO replication */
     SOURCE_REPLY_INVALID,
 };
 

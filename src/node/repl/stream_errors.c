@@ -16,8 +16,9 @@
 #include "repl/replica.h"
 #include "script/scripts.h"
 
-#define LOG_PERIOD_MS      1000
-#define SKIP_LOG_PERIOD_MS 60000 /* skipping may go on for days */
+#define LOG_PERIOD_MS 1000
+/* Between log lines about skipped writes, which may go on for days. */
+#define SKIP_LOG_PERIOD_MS 60000
 #define NAME_SHOWN_MAX     64
 #define TEXT_SHOWN_MAX     160
 
@@ -60,7 +61,7 @@ void stream_errors_note(const struct call *call, struct bytes error)
     bool is_of_primary = record->session == follow->stream_session;
     /* A slot import applies a stream too, but an error there fails the import job. */
     if (!is_of_primary && record->session->kind != SESSION_LOADING) return;
-    /* The error for an unknown command quotes arguments, which are users' data. */
+    /* Replace the error for an unknown command: it quotes the arguments, which are users' data. */
     if (call->entry == NULL) error = BYTES("ERR unknown command or subcommand");
     enum failure failure = failure_classify(call->entry != NULL ? call->command : NULL, call->argc,
                                             error, is_in_script);

@@ -23,9 +23,10 @@ bool footprint_fits(const struct footprint *footprint, const struct footprint_ro
 {
     uint64_t limit = room->limit_bytes;
     if (limit == 0) return true;
-    /* A write is accepted while the memory is below the limit, so the last write has gone beyond
-     * it. That may have been the largest key, or many small keys. The allowance is at most a
-     * quarter of the limit, as for an import. */
+    /* Let the restored data exceed maxmemory by one write: a server accepts a write while its
+     * memory is below the limit, so its last write may have gone beyond it. That may have been the
+     * largest key, or many small keys. The allowance is at most a quarter of the limit, as for an
+     * import. */
     uint64_t last_write = MIN(MAX(footprint->largest_bytes, limit / 64), limit / 4);
     return footprint_least_bytes(footprint, room) <= MAX(limit + last_write, room->used_bytes);
 }

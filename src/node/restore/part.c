@@ -77,7 +77,8 @@ static void propagate_key(struct restore_part *part, uint32_t db, const struct e
 {
     char number[NUMBER_TEXT_MAX];
     bool expires = entry_expiry_ms(entry) != EXPIRY_NONE;
-    /* To RESTORE, 0 is no expiry. The reader has dropped keys that ended as early as that. */
+    /* RESTORE reads an expiry of 0 as "no expiry". No key here really expires at time 0, because
+     * the snapshot reader has dropped such keys. */
     struct bytes expiry =
         bytes_of(number, number_print(expires ? entry_expiry_ms(entry) : 0, number));
     if (entry_type(entry) == VALUE_STRING) {
@@ -192,8 +193,9 @@ static bool refuse(struct restore_part *part, struct call *call)
     return false;
 }
 
-/* Like a request that is being received, an unfinished value evicts no key and refuses no write.
- * Its size is known from what the memory has grown by since the last value. */
+/* Counts a partly restored value as query buffer memory, like a partly received request, so that it
+ * causes no eviction and no refused write. Its size is the growth of used memory since the last
+ * complete value. */
 static void note_unfinished(struct restore_part *part, int64_t growth)
 {
     size_t bytes = part->has_finished_value

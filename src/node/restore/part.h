@@ -6,7 +6,7 @@
 #include "cluster/codec/types.h"
 #include "node/restore/footprint.h"
 
-#define RESTORE_PARTS_MAX SLOT_COUNT /* one for each shard */
+#define RESTORE_PARTS_MAX SLOT_COUNT /* a backup has one snapshot for each shard */
 
 struct call;
 struct node;
@@ -34,8 +34,8 @@ void restore_part_begin(struct restore_parts *parts, size_t index, const struct 
                         const struct slot_set *open, bool is_whole);
 /* restore_part_feed and restore_part_end answer the call, and return false after an error. */
 bool restore_part_feed(struct restore_part *part, struct call *call, struct bytes bytes);
-/* Destroys the part if it succeeds. The reply is the number of keys that were loaded, and of those
- * that had expired. */
+/* Finishes loading a part, and destroys the part on success. The reply is the number of keys that
+ * were loaded, and of those that had expired. */
 bool restore_part_end(struct restore_part *part, struct call *call);
 /* The memory of the part's buffers and unfinished value, which does not count for maxmemory. */
 size_t restore_part_unfinished_bytes(const struct restore_part *part);

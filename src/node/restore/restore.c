@@ -56,12 +56,13 @@ struct dry_run {
 struct node_restore {
     struct dry_run dry_run;
 
-    uint64_t closer_id;          /* the session of the last CLOSE */
-    struct restore_parts *parts; /* owned; NULL unless `closer_id` is still the restorer */
-    struct slot_set slots;       /* the slots that the node had at CLOSE */
-    struct restore_mark before;  /* the mark that CLOSE replaced */
-    bool has_loaded;             /* a part has begun since CLOSE */
-    bool has_fit;                /* the backup has fit in the restorer's dry run */
+    uint64_t closer_id; /* the session that sent the last LOADBACKUP CLOSE */
+    /* Owned; NULL unless the session `closer_id` still runs the restore. */
+    struct restore_parts *parts;
+    struct slot_set slots;      /* the slots that the node had at CLOSE */
+    struct restore_mark before; /* the mark that CLOSE replaced */
+    bool has_loaded;            /* a part has begun since CLOSE */
+    bool has_fit; /* the restoring client's dry run found that the backup fits in memory */
     bool evicts;
 
     struct restore_mark placed; /* the last restore mark whose replication offset is known */
@@ -300,7 +301,8 @@ static bool run_close(struct call *call, struct node_restore *restore)
     return true;
 }
 
-/* Only the restorer may flush, so a run that was displaced deletes no keys of the next run. */
+/* Deletes all keys for a restore. Only the session that runs the current restore may do so, so that
+ * a restore which another has displaced cannot delete the other's keys. */
 static bool run_flush(struct call *call, struct node_restore *restore)
 {
     engine_counters(call->engine)->has_flushed_all = true;
@@ -556,7 +558,8 @@ static void restore_cron(struct node *node)
     if (id != 0 && engine_session_find(node->engine, id) == NULL) end_dry_run(restore_of(node));
 }
 
-/* Eviction runs before the clients, when the last turn's keys are in the stream and no longer count
+/* Evicts keys during a restore. This runs before the clients' requests, because by then the keys
+ * restored in the last turn are in the replication stream, and their memory no longer counts
  * twice. */
 static void evict_excess(struct node *node)
 {

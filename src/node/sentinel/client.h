@@ -9,18 +9,19 @@
 #include "node/sentinel/records.h"
 #include "resp/request.h"
 
-/* The limits of one client. Requests to a Sentinel have some dozen bytes, and records 700. */
+/* The limits of one client. For scale: a request to a Sentinel has a few dozen bytes, and the
+ * description of a node in a reply about 700. */
 #define SENTINEL_INPUT_MAX         (64 * KIB)  /* bytes of requests that have not run */
 #define SENTINEL_OUTPUT_MAX        (256 * KIB) /* bytes of unread replies, plus one more reply */
 #define SENTINEL_SUBSCRIPTIONS_MAX 64          /* Valkey's Sentinel has about 45 channels */
-#define SENTINEL_TEXT_MAX          128         /* a channel, a pattern, or a client's name */
+#define SENTINEL_TEXT_MAX          128         /* bytes in a channel, pattern or client name */
 
 struct node_measures;
 
 /* CONFIG RESETSTAT resets these counters. */
 struct sentinel_counters {
     uint64_t connections;
-    uint64_t rejected; /* for the limit of connections, or by protected mode */
+    uint64_t rejected; /* connections refused by the connection limit or by protected mode */
     uint64_t dropped;  /* clients closed for exceeding the limit of input or output */
     uint64_t commands;
     uint64_t wrong_passwords;

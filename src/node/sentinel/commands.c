@@ -137,7 +137,8 @@ static bool failover_runs(const struct sentinel *sentinel)
            sentinel->monitor.view.epoch == sentinel->failover_epoch;
 }
 
-/* Any replica catches up before it takes over; with the most advanced one the pause is shortest. */
+/* Chooses the eligible replica with the highest offset. Any replica catches up before it takes
+ * over, but this choice makes the pause of writes shortest. */
 static const struct sentinel_node *choose_successor(const struct sentinel_view *view)
 {
     const struct sentinel_node *best = NULL;

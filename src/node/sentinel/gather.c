@@ -25,7 +25,8 @@ static void gather_addresses(const struct node *node, const struct cluster_peer_
     }
 }
 
-/* A dead primary that was replaced keeps its role and its shard until it returns. */
+/* Whether to show the peer as a replica. That includes a dead primary that was replaced, because
+ * the cluster lists it with its old role and shard until it returns. */
 static bool is_replica(const struct cluster_peer_view *peer, const struct shard_primary *primary)
 {
     if (peer->flags & NODE_REPLICA) return true;
@@ -61,7 +62,8 @@ static void gather_node(const struct node *node, const struct cluster_peer_view 
         .sentinel_port = peer->standalone.sentinel_port,
         .is_myself = is_myself,
         .is_replica = is_replica(peer, primary),
-        /* Replicas refuse synchronous reads. The option is the same on all nodes. */
+        /* With cluster-sync-default, replicas are hidden, because they refuse synchronous reads.
+         * That option is the same on all nodes. */
         .is_hidden = peer->standalone.is_hidden || node->config->synchronous.is_default,
         .is_failed = (peer->flags & NODE_FAIL) != 0,
         .is_connected = peer->is_connected && peer->has_answered,
@@ -70,7 +72,8 @@ static void gather_node(const struct node *node, const struct cluster_peer_view 
         .ping_age_ms = age_of(node, peer->ping_sent_wall_ms),
         .pong_age_ms = is_myself ? 0 : age_of(node, peer->pong_received_wall_ms),
     };
-    /* A replica is not marked until the node timeout, but a closed link shows a crash at once. */
+    /* A disconnected node is shown as down too: a replica is not marked PFAIL until the node
+     * timeout, but its closed link shows a crash at once. */
     shown->is_down = (peer->flags & (NODE_PFAIL | NODE_FAIL)) != 0 || !shown->is_connected;
     bool is_refusing = refuses_reads(node, peer, primary);
     shown->lacks_data =
@@ -80,8 +83,9 @@ static void gather_node(const struct node *node, const struct cluster_peer_view 
     gather_addresses(node, peer, shown);
 }
 
-/* A member that is gone stays known for a while. If another has its address, as a pod has that of
- * its predecessor, clients must find one record for that address: that of the living one. */
+/* Drops from the view each disconnected member whose address another member has, as a pod has that
+ * of its predecessor. A member that is gone stays known for a while, but clients must find only the
+ * living member's record for that address. */
 static void drop_replaced(struct sentinel_view *view)
 {
     for (size_t i = view->count; i-- > 1;) {

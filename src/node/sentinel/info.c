@@ -6,7 +6,8 @@
 
 #define SECONDS_A_DAY 86400
 
-/* StackExchange.Redis before 2.12.27 knows a Sentinel only by redis_mode. */
+/* The Server section includes redis_mode, because StackExchange.Redis before 2.12.27 recognizes a
+ * Sentinel only by that field. */
 static void print_server(const struct sentinel_call *call, struct buffer *into)
 {
     const struct sentinel *sentinel = call->sentinel;

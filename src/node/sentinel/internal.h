@@ -4,7 +4,7 @@
 
 #include "node/sentinel/client.h"
 
-#define SHOWN_MAX 128 /* of a client's word in an error */
+#define SHOWN_MAX 128 /* the most bytes of a client's argument that an error quotes */
 /* The two arguments of "%.*s" for a client's word in an error. */
 #define SHOWN(word) (int)MIN((word).size, SHOWN_MAX), (word).data
 

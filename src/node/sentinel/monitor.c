@@ -73,7 +73,8 @@ static void tell_switch(struct monitor *monitor, const struct sentinel_node *for
     const struct sentinel_view *view = &monitor->trusted;
     const struct sentinel_node *primary = primary_of(view);
     const struct sentinel_node *now = find(view, &former->id);
-    /* The commit of a failover can arrive before the news of the failure. */
+    /* If the former primary is down, announce that before the switch: the commit of a failover can
+     * arrive before the news of the failure. */
     if (now != NULL && now != primary && now->is_down) tell_primary_down(monitor, former, true);
     if (view->epoch != monitor->before.epoch)
         tell(monitor, CHANNEL_NEW_EPOCH, ROLE_PRIMARY, primary);
@@ -139,9 +140,9 @@ static void trust(struct monitor *monitor, bool was_in_doubt)
     } else if (was_in_doubt) {
         if (monitor->has_told_sdown) tell(monitor, CHANNEL_SDOWN_ENDS, ROLE_PRIMARY, primary);
         if (monitor->has_told_odown) tell(monitor, CHANNEL_ODOWN_ENDS, ROLE_PRIMARY, primary);
-        /* A client may ask for the primary once when it subscribes, and then rely on
-         * +switch-master. If it got no answer, it may still use a primary from before this node's
-         * start. */
+        /* Publish +switch-master although no switch was seen. A client may ask for the primary only
+         * once, when it subscribes, and then rely on that event. If it got no answer, it may still
+         * use a primary from before this node's start. */
         tell(monitor, CHANNEL_SWITCH, ROLE_PRIMARY, primary)->is_repeat = true;
     }
     monitor->has_told_sdown = monitor->has_told_odown = false;
@@ -159,8 +160,9 @@ static void carry_times(const struct sentinel_view *last, struct sentinel_node *
     node->unusable_since_ms = was_unusable ? old->unusable_since_ms : now_ms;
 }
 
-/* Some clients ask only the first Sentinel that accepts their connection, so no reply can send them
- * on. Where another node may know better, this one looks like a Sentinel that is down. */
+/* Whether the Sentinel port may accept connections. Some clients ask only the first Sentinel that
+ * accepts their connection, and no reply makes them try another. So when another node may know the
+ * primary better, this node stops listening, like a Sentinel that is down. */
 static bool may_listen(const struct monitor *monitor, time_ms now_ms)
 {
     if (!monitor->is_in_doubt || monitor->view.is_doubt_shared) return true;

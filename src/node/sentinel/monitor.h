@@ -46,7 +46,7 @@ struct monitor {
     time_ms doubt_since_ms;
     bool is_listening; /* false: the port refuses connections, so that clients ask another node */
     bool has_told_sdown, has_told_odown; /* +sdown or +odown was published for the primary */
-    struct sentinel_event *events;       /* owned; of the last update */
+    struct sentinel_event *events;       /* owned; the events of the last monitor_update */
     size_t event_count, event_capacity;
 };
 

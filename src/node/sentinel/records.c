@@ -217,7 +217,8 @@ void records_print_event(const struct record_context *context, const struct sent
         buffer_printf(into, " @ %s", context->name);
         print_address(context, event->primary, ROLE_PRIMARY, into);
     }
-    /* A node is marked FAIL when a quorum agrees; how many more did is not kept. */
+    /* Print the quorum as the number of agreeing nodes too: a node is marked FAIL when a quorum
+     * agrees, and the actual number is not kept. */
     if (event->channel == CHANNEL_ODOWN)
         buffer_printf(into, " #quorum %u/%u", view->quorum, view->quorum);
 }

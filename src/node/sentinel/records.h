@@ -5,7 +5,8 @@
 #include "node/sentinel/monitor.h"
 #include "resp/reply.h"
 
-/* What is shown, and to whom. Everything is borrowed. */
+/* The state that Sentinel's records show, and the client that they are written for. All pointers
+ * are borrowed. */
 struct record_context {
     const struct monitor *monitor;
     const char *name; /* sentinel-name */

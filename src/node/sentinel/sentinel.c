@@ -12,7 +12,7 @@
 #include "node/core/state.h"
 #include "node/sentinel/gather.h"
 
-#define CLOSING_MS 10000 /* for a client to read its last replies */
+#define CLOSING_MS 10000 /* the time that a closing client gets to read its last replies */
 
 #define DENIED                                                                                     \
     "-DENIED Eir is running in protected mode because protected mode is enabled and "              \
@@ -31,7 +31,7 @@ struct sentinel_connection {
 
 struct sentinel_port {
     struct sentinel sentinel;
-    struct number_map by_number; /* struct sentinel_connection */
+    struct number_map by_number; /* connection number to struct sentinel_connection */
     struct list connections;
     struct list ready;   /* connections with input, or something to send */
     struct list waiting; /* connections that wait until a primary can be named */
@@ -82,7 +82,8 @@ static void enqueue(struct list *queue, struct sentinel_connection *connection)
     list_append(queue, &connection->queue);
 }
 
-/* The port is often open without a password, so it cannot take more than half of maxclients. */
+/* Returns the error that refuses a new client of sentinel-port, or NULL. That port is often open
+ * without a password, so its clients may take only half of maxclients. */
 static const char *find_refusal(const struct node *node, const struct link *link)
 {
     const struct config *config = node->config;
@@ -285,9 +286,9 @@ static void sentinel_slots_changed(struct node *node, struct permit *permit)
     want_view(node);
 }
 
-/* As on the client port, subscribers may be silent for ever. They also stay while the port refuses
- * connections, and are told when a primary is known again. Other clients are closed then, so they
- * try the next node without the retries that follow an error. */
+/* As on the client port, subscribers have no idle timeout. While sentinel-port refuses connections,
+ * subscribers stay connected, and are told when a primary is known again. Other clients are closed
+ * during that time, so they try the next node without the retries that follow an error. */
 static void sentinel_cron(struct node *node)
 {
     want_view(node);

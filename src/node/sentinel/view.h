@@ -33,7 +33,8 @@ struct sentinel_view {
     struct sentinel_node *nodes; /* owned; the first is this node */
     size_t count;
     ptrdiff_t primary; /* index; -1: no node has slots */
-    /* A constant text that says why clients are told no primary; NULL: they are told. */
+    /* A constant text that says why this node names no primary to Sentinel clients; NULL if it does
+     * name the primary. */
     const char *doubt;
     bool is_doubt_shared; /* no other node could name the primary either */
     uint64_t epoch;       /* the primary's config epoch */

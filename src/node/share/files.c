@@ -131,7 +131,7 @@ void own_files_review(struct node *node, const struct shared_items *items)
         if (!files->is_compared) compare(node, items, name);
     }
     buffer_fini(&names);
-    /* Digests of passwords are not for an open bus. */
+    /* The note may hold digests of passwords, which must not be sent over an unprotected bus. */
     if (!share_bus_is_protected(node->config)) buffer_clear(&files->note);
     /* If this node's note has named an option of `shared_guarantees`, the note must be replaced
      * when the configuration file drops that option. */
@@ -150,7 +150,7 @@ void own_files_review(struct node *node, const struct shared_items *items)
 
 /* --- proposals --- */
 
-/* Takes back a change that cannot be made. */
+/* Takes a proposed change of a shared setting back if it was refused or is too large. */
 static void check(struct node *node, struct proposal *proposal, struct bytes setting)
 {
     struct shared_items result = shared_change_apply(&proposal->change, proposal->base);

@@ -119,7 +119,8 @@ static const struct shared_item *find_code(const struct shared_items *items, str
     return NULL;
 }
 
-/* Clients send the command to every primary, so code that is there already is no error. */
+/* Computes the change for a FUNCTION command that loads libraries. Clients send such a command to
+ * every primary, so it is not an error if the same code is already loaded. */
 static void load(struct node *node, const struct share_command *command, struct proposal *proposal)
 {
     bool is_flush = command->action == LIBRARIES_FLUSH;
@@ -177,7 +178,8 @@ static void compute(struct node *node, const struct share_command *command,
                            "-READONLY You can't write against a read only replica.");
         return;
     }
-    /* New code is checked against this node's libraries. */
+    /* New function code is checked against this node's libraries, so those must be up to date
+     * first. */
     bool needs_own = is_started && !is_flush && command->action != LIBRARIES_DELETE;
     if (node_is_replica(node))
         proposal->must_wait = !has_caught_up(node, proposal->base);

@@ -37,9 +37,10 @@ struct share_command {
     void (*compute)(struct node *node, const struct share_command *command,
                     struct proposal *proposal);
     void (*committed)(struct node *node, const struct share_command *command); /* may be NULL */
-    void (*finished)(struct node *node); /* whatever the outcome; may be NULL */
-    time_ms extra_ms;                    /* time added to the command's usual timeout */
-    const char *setting;                 /* static; the first setting that the command changes */
+    /* Called when the command ends, whatever the outcome; may be NULL. */
+    void (*finished)(struct node *node);
+    time_ms extra_ms;    /* time added to the command's usual timeout */
+    const char *setting; /* static; the first setting that the command changes */
     /* The command's arguments. Once it is queued, they are copies in its own allocation. */
     const struct bytes *words;
     size_t word_count;
@@ -55,7 +56,7 @@ struct share_command {
 /* What this node's configuration file, command line and ACL file say. */
 struct own_files {
     struct config *config;     /* owned */
-    struct shared_items users; /* owned; empty if they are too large to be shared */
+    struct shared_items users; /* owned; empty if the users are too large to be shared */
     bool is_config_written, are_users_written;
     struct buffer note;
     time_ms next_ms; /* the earliest time to propose a change that comes from the files */
@@ -68,7 +69,8 @@ struct share {
 
     /* The order that the cluster core is working on; there is at most one. */
     bool is_ordered;
-    struct share_command *ordered; /* borrowed; NULL: the order is from files.c */
+    /* Borrowed: the command that gave the pending order; NULL: files.c gave it. */
+    struct share_command *ordered;
     struct buffer change, reply;
     struct cluster_answer answer;
 
@@ -86,7 +88,7 @@ struct share {
     /* This node keeps its own cluster-sync-* values while the metadata have none yet. */
     bool keeps_sync_options;
     bool is_sync_refusal_logged;
-    char reason[SYNC_REASON_SIZE]; /* of the last refusal of the two sync options */
+    char reason[SYNC_REASON_SIZE]; /* why values of the cluster-sync-* options were last refused */
 };
 
 static inline struct share *share_of(const struct node *node)
@@ -98,7 +100,8 @@ static inline struct share *share_of(const struct node *node)
 enum share_route {
     ROUTE_LOCAL,
     ROUTE_SHARED,
-    ROUTE_BLOCKED, /* this node lists the setting, but its cluster is in classic mode */
+    /* This node's cluster-share lists the setting, but its cluster is in classic mode. */
+    ROUTE_BLOCKED,
 };
 enum share_route share_route(const struct node *node, const char *setting);
 bool share_is_guarantee(struct bytes setting);
@@ -157,15 +160,15 @@ bool shared_options_apply(struct node *node, const struct shared_items *items);
 #define SYNC_OPTION_COUNT 2
 extern const char *const sync_options[SYNC_OPTION_COUNT];
 bool sync_option_is_one(struct bytes setting);
-/* Whether `setting` is one of the two sync options, and `config` has a weaker value than the
- * items. */
+/* Whether `setting` is one of the two cluster-sync-* options, and has a weaker value in `config`
+ * than in the shared settings `items`. */
 bool sync_option_is_weaker(const struct config *config, const struct shared_items *items,
                            struct bytes setting);
 /* At startup, raises the cluster-sync-* options to the values that nodes.conf has kept. */
 void sync_options_restore(struct node *node);
 void sync_options_on_configure(struct node *node);
-/* Whether an earlier group had stronger sync options than the items have.
- * sync_options_propose_missing proposes those values. */
+/* Whether an earlier group had stronger cluster-sync-* options than the shared settings in `items`
+ * have. sync_options_propose_missing proposes the stronger values. */
 bool sync_options_are_missing(const struct node *node, const struct shared_items *items);
 void sync_options_propose_missing(struct node *node, struct proposal *proposal);
 /* Whether the metadata may be about to get this node's values of the cluster-sync-* options. The

@@ -67,7 +67,8 @@ static void log_line(void *context, bool is_grave, const char *message)
     log_warning("%s", message);
 }
 
-/* `keeps_user`: requirepass does not change the default user, who is shared as a whole. */
+/* Applies a shared option on this node. With `keeps_user`, setting requirepass does not change the
+ * default user, because that user is shared as a whole. */
 static void set_here(struct node *node, struct bytes name, struct bytes value, bool keeps_user)
 {
     if (shared_option_has_value(node->config, name, value)) return;
@@ -190,7 +191,8 @@ void shared_option_propose(struct node *node, struct proposal *proposal,
         put_option(proposal, config, bytes_text(name));
 }
 
-/* The configuration with the pairs applied, or NULL. */
+/* Returns a copy of the configuration with the name-value pairs applied, or NULL if they are
+ * rejected. */
 static struct config *try_pairs(const struct node *node, const struct bytes *pairs, size_t count,
                                 bool is_local_client, struct buffer *error)
 {
@@ -256,7 +258,8 @@ static void compute_set(struct node *node, const struct share_command *command,
     buffer_fini(&error);
 }
 
-/* Other nodes get only the digest of requirepass, but this node can show what it was told. */
+/* Sets requirepass locally too. Other nodes get only the password's digest, but this node has
+ * received the CONFIG SET, and so can show the password itself. */
 static void on_set(struct node *node, const struct share_command *command)
 {
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);
@@ -269,7 +272,7 @@ static void on_set(struct node *node, const struct share_command *command)
 
 /* The options of one CONFIG SET. */
 struct option_routes {
-    const char *shared, *local; /* the first option of each kind */
+    const char *shared, *local; /* the names of the first shared and the first local option */
     const char *changed;        /* the first shared option that gets another value */
 };
 
@@ -312,8 +315,8 @@ bool share_takes_config_set(struct call *call, bool is_local_client)
     /* Leave an invalid CONFIG SET to the local command, which replies with the error. */
     if (config == NULL) return false;
     struct option_routes routes = routes_of(call, config);
-    /* An adjusted value is logged here. Only the usable value is stored, which no release aborts
-     * on, so no other node sees the adjustment. */
+    /* Log here any value that was clamped to its usable range. Only the clamped value, on which no
+     * release aborts, is stored in the metadata, so no other node can tell that it was clamped. */
     if (routes.local == NULL)
         config_warnings_of_change(config, node_of(call)->config, log_line, NULL);
     config_destroy(config);

@@ -62,7 +62,8 @@ static void follow(struct node *node, const struct shared_items *items)
     if (is_protected && !share->are_functions_current) shared_functions_apply(node, items);
 }
 
-/* The users of a file may be older than the shared ones: it may name a user that was deleted. */
+/* Admits clients once this node no longer waits for the metadata with the shared users. Until then
+ * it has only the users of its own files, which may be outdated and include a deleted user. */
 static void review_admission(struct node *node)
 {
     struct permit *permit = engine_permit(node->engine);
@@ -172,7 +173,8 @@ static void propose_command(struct node *node, const struct metadata *metadata,
     struct proposal proposal = { .base = &metadata->shared.items };
     compute(node, command, &proposal);
     if (is_refused(&proposal)) {
-        /* A reply is one line, and an error may quote what the client sent. */
+        /* Replace line breaks with spaces: an error reply must be one line, but may quote what the
+         * client sent. */
         for (size_t i = 0; i < proposal.reply.size; i++)
             if (strchr("\r\n", proposal.reply.data[i]) != NULL) proposal.reply.data[i] = ' ';
         buffer_append_byte(&proposal.reply, '\0');

@@ -27,7 +27,8 @@ bool share_takes_acl_load(struct call *call);
 void share_run_source(struct call *call);
 void share_run_cutover(struct call *call);
 
-/* After a local CONFIG SET: NULL, or why it must be undone. `*blamed` is the name of an option. */
+/* Checks a local CONFIG SET after it has run. Returns NULL, or why it must be undone; `*blamed`
+ * then names the option at fault. */
 const char *share_check_config(const struct node *node, const struct config *before,
                                const char **blamed);
 /* After CONFIG REWRITE and after ACL SAVE: the files now say what is in effect. */

@@ -125,7 +125,8 @@ static void change_source(struct call *call, struct share_command *model)
         cutover_cancel(node, "the source was changed meanwhile");
 }
 
-/* The command changes the node's role, which closes all other connections before their replies. */
+/* Keeps the caller's connection open. Its command changes the node's role, and a role change closes
+ * other clients' connections before their replies are sent. */
 static void keep_connection(struct call *call)
 {
     call->session->has_cluster_view = true;
@@ -137,7 +138,8 @@ void share_run_source(struct call *call)
     change_source(call, &(struct share_command){ .compute = compute_source });
 }
 
-/* By REPLICAOF the source's Sentinels name its successor. They must not promote this node. */
+/* Runs REPLICAOF while the cluster replicates an outside source. The source's Sentinels send it to
+ * name the source's successor. NO ONE is refused, because they must not promote this node. */
 void source_run_replicaof(struct call *call)
 {
     if (is_no_one(call->argv + 1))
@@ -149,7 +151,8 @@ void source_run_replicaof(struct call *call)
 
 /* --- CLUSTER CUTOVER --- */
 
-/* The command's words are the record of the source for which the cut-over was started. */
+/* Computes the proposal of CLUSTER CUTOVER. `command->words[0]` describes the replication source
+ * for which the cut-over was started. */
 static void compute_cutover(struct node *node, const struct share_command *command,
                             struct proposal *proposal)
 {

@@ -1,8 +1,8 @@
-/* cluster-sync-copies and cluster-sync-default. They never fall without a command: neither by a
- * file, nor with the metadata or the group (cluster/group/sync_settings.h).
+/* The options cluster-sync-copies and cluster-sync-default. Only a command lowers them: a file does
+ * not, nor does the loss of the metadata or the end of the group (cluster/group/sync_settings.h).
  *
- * The default without enough copies makes every data command fail. So the two are judged as a pair,
- * and neither a command nor the files bring a cluster that serves into that state. */
+ * With cluster-sync-default on and too few copies, every data command fails. So the two are checked
+ * as a pair, and neither a command nor the files bring a serving cluster into that state. */
 #include "base/memory.h"
 #include "cluster/consensus/in_sync_set.h"
 #include "cluster/health_view.h"
@@ -69,7 +69,8 @@ static bool is_below_kept(const struct node *node, struct sync_settings settings
 
 void sync_options_restore(struct node *node)
 {
-    /* On a node with metadata, files.c logs where the configuration file differs. */
+    /* Log the cluster-sync-* options that the configuration file sets lower than the cluster has
+     * them. On a node with metadata, files.c logs these differences instead. */
     bool is_logged_later = cluster_shared_metadata(node->cluster) != NULL;
     for (size_t i = 0; i < SYNC_OPTION_COUNT && !is_logged_later; i++)
         if (is_below_kept(node, of_config(node->config), sync_options[i]))
@@ -80,8 +81,8 @@ void sync_options_restore(struct node *node)
     share_of(node)->configured = of_config(node->config);
 }
 
-/* Without metadata, only a command changes the cluster-sync-* options. So a lowered value also
- * lowers what nodes.conf keeps. */
+/* While this node has no metadata, only a command can have changed the cluster-sync-* options. So
+ * if an option was lowered, also lower the value that nodes.conf keeps for it. */
 void sync_options_on_configure(struct node *node)
 {
     struct sync_settings before = share_of(node)->configured, now = of_config(node->config);
@@ -119,7 +120,7 @@ void sync_options_propose_missing(struct node *node, struct proposal *proposal)
 struct shard_size {
     unsigned nodes;    /* the nodes that are connected, not suspected, and replicating */
     unsigned unsynced; /* further nodes that run, but do not replicate */
-    unsigned one_slot; /* names the shard */
+    unsigned one_slot; /* one of the shard's slots, which identifies the shard */
 };
 
 /* Returns the smallest of the shards that have slots. Without any, `nodes` is IN_SYNC_MAX. */
@@ -185,7 +186,9 @@ static bool knows_slots(const struct node *node)
     return false;
 }
 
-/* A node that knows no slots has no commands to stop, and may be prepared for its cluster. */
+/* Returns why a node without metadata refuses this change of the options for synchronous commands,
+ * or NULL. A node that knows no assigned slots serves no commands that the change could stop, so it
+ * may be configured in advance for its cluster. */
 static const char *refusal_without_metadata(const struct node *node, struct sync_settings before,
                                             struct sync_settings after)
 {
@@ -215,8 +218,9 @@ const char *sync_options_refusal(const struct node *node, const struct config *b
                             : refusal_without_metadata(node, old, after);
 }
 
-/* A command that sets one cluster-sync-* option may have to fix the other too. Otherwise a value
- * that is still on its way, from the group's founder or the members' files, could contradict it. */
+/* Returns the other cluster-sync-* option if a command that sets `setting` must propose it too, or
+ * NULL. Without that, a value of the other option that is still on its way, from the group's
+ * founder or the members' files, could contradict the command. */
 const char *sync_option_implied(const struct config *config, const char *setting)
 {
     struct sync_settings settings = of_config(config);
@@ -273,8 +277,9 @@ static bool awaits_founder(const struct node *node, const struct metadata *metad
                                             shared_note_of(metadata, founder).size == 0);
 }
 
-/* While the sync options are awaited, clients that expect synchronous commands get an error, and no
- * asynchronous command. */
+/* Whether this node's stricter options for synchronous commands are still expected to appear in the
+ * shared settings. Meanwhile a command that clients expect to be synchronous gets an error, instead
+ * of running asynchronously. */
 bool sync_options_are_awaited(const struct node *node, const struct metadata *metadata)
 {
     const struct shared_items *items = &metadata->shared.items;

@@ -53,8 +53,9 @@ static bool declares(const struct shared_item *item, bool is_role)
            bytes_index_of(rest, '\n') < 0;
 }
 
-/* A line may name a command that this node lacks or has renamed. The user is then switched off, and
- * the role grants nothing, because their former rules may allow more than the new ones. */
+/* Reads the ACL line of a shared user or role. If the line names a command that this node lacks or
+ * has renamed, the user is switched off, or the role grants nothing, because the former rules may
+ * allow more than the new ones. */
 static void read_item(struct node *node, const struct shared_item *item, bool is_role,
                       struct acl_users *into)
 {
@@ -110,7 +111,8 @@ void shared_users_apply(struct node *node, const struct shared_items *items)
 void shared_users_replace(struct proposal *proposal, const struct shared_items *users)
 {
     shared_change_clear(&proposal->change, proposal->base, SHARED_USER);
-    /* An ACL file need not name the default user. This node's requirepass may be an old one. */
+    /* Keep the shared default user unless `users` has one. An ACL file need not name that user, and
+     * this node's requirepass may be outdated. */
     shared_items_delete(&proposal->change, SHARED_USER, ACL_DEFAULT_USER);
     SHARED_EACH(users, SHARED_USER, item)
     {
@@ -140,7 +142,8 @@ void shared_users_require_password(struct node *node, struct proposal *proposal,
     acl_user_destroy(user);
 }
 
-/* Clients send ACL SETUSER to every node, so a password that it removes may be gone already. */
+/* Removing a password that the user lacks is no error here. Clients send ACL SETUSER to every node,
+ * so the password may be gone already. */
 static struct acl_user *create_changed(struct node *node, const struct share_command *command,
                                        struct acl_error *error)
 {

@@ -22,7 +22,8 @@ struct snapshot_job_target {
     /* Whether the snapshot's target wants more keys encoded now. If this function is NULL, it
      * always does, and the job ends when all is written. */
     bool (*wants_bytes)(const struct snapshot_job *snapshot);
-    /* Whether the snapshot's target has work of its own for the event loop, and one slice of it. */
+    /* `has_work` tells whether the snapshot's target has work of its own for the event loop; `work`
+     * does one slice of that work. */
     bool (*has_work)(const struct node *node, const struct snapshot_job *snapshot);
     void (*work)(struct node *node, struct snapshot_job *snapshot);
     /* Prepares the next batch of the snapshot while the worker has none. Returns true if the worker
@@ -93,8 +94,8 @@ struct snapshot_jobs_view snapshot_jobs_look(const struct node *node);
 
 typedef void (*snapshot_job_ended)(struct node *node, struct snapshot_job *snapshot, enum err err);
 
-/* Starts a snapshot into the file, and adopts that. The returned job is borrowed until `ended`
- * returns. */
+/* Starts writing a snapshot into the file, and takes ownership of the file. The returned job is
+ * borrowed until `ended` returns. */
 struct snapshot_job *snapshot_job_to_file(struct node *node, const struct snapshot_file *file,
                                           const struct snapshot_options *options,
                                           snapshot_job_ended ended);

@@ -22,8 +22,8 @@ struct snapshot_job_shares {
 /* Times are readings of the `ticks` clock. */
 struct job_budget {
     int64_t due_ns, spare_ns; /* time left for snapshot work in each share; negative: overdrawn */
-    uint64_t since_ns;        /* the last call */
-    uint64_t served_ns;       /* the last turn with commands */
+    uint64_t since_ns;        /* when the budget was last updated */
+    uint64_t served_ns;       /* when commands last ran in a turn */
     bool has_commands;        /* commands have run in this turn */
 };
 

@@ -25,7 +25,7 @@ struct snapshots {
     snapshots_written base_written; /* not NULL: the file is an AOF base */
     snapshots_saved for_replicas;   /* not NULL: replicas wait for the file */
     bool is_cancelled;
-    bool is_save_queued;      /* BGSAVE SCHEDULE */
+    bool is_save_queued;      /* BGSAVE SCHEDULE has asked for a save that has not begun */
     time_ms refuses_since_ms; /* since when a failed save stops writes; 0: none does */
     bool is_flush_unsaved;    /* the file still has the keys that FLUSHALL removed */
     bool wants_save;          /* a background save is to start, from the end of this turn on */
@@ -40,9 +40,10 @@ struct snapshots {
     uint64_t aof_switched_at;
     uint64_t dirty_saved; /* keyspace_dirty when the last snapshot was taken */
     uint64_t saves;
-    /* Imports of slots: all so far, those in the running save, and those in the file. */
+    /* Counts of slot imports: all so far, those that the running save includes, and those that the
+     * saved file includes. */
     uint64_t imports, imports_at_start, imports_saved;
-    time_ms imported_ms;                  /* of the last import */
+    time_ms imported_ms;                  /* the time of the last import of slots */
     size_t last_memory, last_base_memory; /* peak unwritten bytes of the last save and base */
     struct key_delay loading_delay;
     struct key_delay saving_delay;
@@ -54,7 +55,8 @@ bool snapshots_save(struct node *node);
 unsigned snapshots_alarms(const struct node *node);
 /* Saves a snapshot in the foreground to another file, which does not count as a save. */
 NODISCARD enum err snapshots_save_as(struct node *node, const char *name);
-/* Replaces the data with the file's; on false they are unchanged. */
+/* Replaces the node's data with those of the RDB file. On failure, returns false and leaves the
+ * data unchanged. */
 bool snapshots_reload(struct node *node);
 /* Adds the file's keys to the keyspace. False: a key exists and may not be replaced, or the file
  * cannot be read. */
@@ -95,7 +97,8 @@ void test_delay_saving(struct node *node, struct snapshot_options *options);
 /* How many bytes to load between two calls of test_delay_loaded. */
 size_t test_delay_load_slice(const struct node *node, size_t usual);
 void test_delay_loaded(struct node *node, uint64_t keys);
-void test_delay_received(struct node *node, uint64_t keys); /* of a full sync */
+/* For tests: slows down the loading of a full sync, by the delay for this many keys. */
+void test_delay_received(struct node *node, uint64_t keys);
 
 extern const struct service snapshots_service;
 

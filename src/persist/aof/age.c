@@ -48,17 +48,18 @@ enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
         return lineage->offset > aof->lineage.offset ? AOF_SNAPSHOT_DESCENDS : AOF_IS_NEWER;
     if (created_s > 0 && created_s < aof->written_s) return AOF_IS_NEWER;
     if (is_after_failover(lineage, &aof->lineage)) return AOF_IS_NEWER;
-    /* A later epoch proves nothing if its primary had restarted: that may have been with the wrong
-     * options, and without data. */
+    /* A later data epoch does not prove that the snapshot has the AOF's data if the primary of that
+     * epoch had restarted: it may have restarted with the wrong options, and without data. */
     if (!has_same_id && is_after_failover(&aof->lineage, lineage) && lineage->epoch.restart_ms == 0)
         return AOF_SNAPSHOT_DESCENDS;
     /* A later snapshot may be the newer file even if its offset is lower: a cluster primary of
      * release 0.1 ignores the AOF, and continues the replication id of an old snapshot. */
     if (aof->is_dated && created_s > aof->written_s) return AOF_AGE_UNKNOWN;
 
-    /* Offsets decide if the AOF and the snapshot were written in the same second, or the AOF ends
-     * in records without a time, as after a kill. The AOF's offset may be inexact, by a SELECT or
-     * by what another writer appended, but is then only too large. */
+    /* Replication offsets decide which file is newer when the AOF and the snapshot were written in
+     * the same second, or when the AOF ends in records without a time, as after a kill. The AOF's
+     * offset may be too large, by a SELECT or by what another writer appended, but never too
+     * small. */
     if (has_same_id && lineage->offset <= aof->lineage.offset) return AOF_IS_NEWER;
     for (size_t i = 0; i < AOF_FORMER_IDS; i++)
         if (is_one_stream(&aof->former[i], lineage) && lineage->offset <= aof->former[i].offset)
@@ -71,8 +72,9 @@ static bool is_of_shard(const struct data_epoch *epoch, const char *shard_id)
     return memcmp(epoch->shard_id, shard_id, DATA_EPOCH_SHARD_SIZE) == 0;
 }
 
-/* A full sync replaces the data at once, but each file only when it is next written. A crash in
- * between leaves files of two shards, or of two histories of one shard. */
+/* Chooses between the AOF and the snapshot by their shard and data epoch. A full sync replaces the
+ * data in memory at once, but each file only when it is next written. A crash in between leaves
+ * files of two shards, or of two histories of one shard. */
 enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_epoch *snapshot,
                               const char *shard_id, bool is_replica)
 {

@@ -17,7 +17,7 @@ struct aof_summary {
     int64_t written_s; /* the latest time annotated; 0: none */
     bool is_dated;     /* no record was written after written_s */
     uint64_t commands;
-    struct database_set pinned; /* at the server that wrote the last records */
+    struct database_set pinned; /* the pinned databases of the server that wrote the last records */
 };
 
 void aof_summary_set_time(struct aof_summary *summary, int64_t wall_s);
@@ -26,9 +26,10 @@ void aof_summary_set_id(struct aof_summary *summary, const char *id);
 enum aof_age {
     AOF_IS_NEWER,
     AOF_SNAPSHOT_DESCENDS, /* the snapshot has all data of the AOF, and later writes */
-    AOF_AGE_UNKNOWN,       /* includes a later snapshot that may have a different history */
-    /* With the FITS_SHARD results it is unknown whether the AOF or the snapshot is newer, so the
-     * node's shard and role decide. The other file is kept. */
+    /* Either file may be newer; also if a later snapshot may have a different history. */
+    AOF_AGE_UNKNOWN,
+    /* The FITS_SHARD results mean that it is unknown whether the AOF or the snapshot is newer, so
+     * the node's shard and role decide which is loaded. The file that is not loaded is kept. */
     AOF_FITS_SHARD,
     AOF_SNAPSHOT_FITS_SHARD,
 };

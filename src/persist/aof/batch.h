@@ -12,7 +12,7 @@
 #include "persist/aof/annotations.h"
 
 struct aof_piece {
-    struct shared *shared; /* counted; NULL: the bytes are in the batch's `own` buffer */
+    struct shared *shared; /* reference-counted; NULL: the bytes are in the batch's `own` buffer */
     union {
         const char *data;
         size_t own_at;
@@ -28,10 +28,11 @@ struct aof_batch {
     struct buffer own;
     size_t size;      /* of all pieces */
     time_ms since_ms; /* when the batch's first record was added */
-    bool begins_file; /* has no records; a new base ends here, so a new increment must start */
+    /* This batch has no records. It marks where a new base ends, so a new increment must start. */
+    bool begins_file;
 
-    /* With the replication id, offset and database before it, any batch can start a new file, which
-     * is needed after a failed sync. */
+    /* Each batch keeps the replication id, offset and database that were current before it. So any
+     * batch can start a new AOF file, as is needed after a failed sync. */
     char id[AOF_ID_SIZE];
     int64_t offset_before;
     int db_before; /* the database selected before the batch; -1: a SELECT comes first */

@@ -11,7 +11,8 @@
 #include <stdio.h>
 
 #define SECTOR_SIZE 512
-/* A power cut may expose the old content of one block. More than that is treated as real data. */
+/* A power cut may expose the old content of one disk block at the end of an AOF. A longer invalid
+ * tail is treated as real data. */
 #define GARBAGE_MAX (4 * KIB)
 
 /* Advances `at` to the next occurrence of `byte`, or to the end of the file. */

@@ -27,7 +27,8 @@ struct aof_damage {
     uint64_t checked_size; /* size verified by checksums */
     bool has_annotations;  /* this file's writer emits sync lines */
     enum aof_verdict verdict;
-    /* How the file was converted (static text), or NULL. Truncation does not repair that. */
+    /* How the file was converted, such as "is compressed with gzip" (static text), or NULL.
+     * Truncation does not repair a converted file. */
     const char *conversion;
 };
 

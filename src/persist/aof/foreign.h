@@ -8,9 +8,10 @@
 struct set;
 
 enum foreign_kind {
-    FOREIGN_KEYS,   /* writes keys of a known type, and no others */
-    FOREIGN_MODULE, /* of an unknown module: the first argument is only presumed to be its key */
-    FOREIGN_INDEX,  /* defines a search index, and writes no key */
+    FOREIGN_KEYS, /* writes keys of a known type, and no others */
+    /* A command of an unknown module: the first argument is only presumed to be its key. */
+    FOREIGN_MODULE,
+    FOREIGN_INDEX, /* defines a search index, and writes no key */
 };
 
 struct foreign_write {
@@ -21,8 +22,9 @@ struct foreign_write {
 
 /* Whether a command writes data that Eir cannot hold. If so, `write` describes it. */
 bool aof_foreign_write(const struct bytes *argv, uint32_t argc, struct foreign_write *write);
-/* aof_foreign_write takes every JSON write for a write of Redis. Callers must exclude those in a
- * file or stream of Valkey or Eir, and those in JSON_OWN_SPELLING. */
+/* aof_foreign_write treats every JSON write as written by Redis. Callers must exclude the JSON
+ * writes in a file or stream of Valkey or Eir, and those whose command name begins with
+ * JSON_OWN_SPELLING, which marks them as Eir's. */
 bool aof_is_json_write(struct bytes name);
 bool aof_json_write_is_ours(struct bytes name);
 

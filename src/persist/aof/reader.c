@@ -71,7 +71,8 @@ static bool may_have_hole(struct aof_reader *reader)
 
 static enum aof_step ended(struct aof_reader *reader)
 {
-    /* There is no proof of a power cut, so the data are kept, but not used for a partial resync. */
+    /* Zeros in the file may be a hole left by a power cut. There is no proof of that, so the data
+     * are kept, but not used for a partial resync. */
     if (may_have_hole(reader)) reader->summary->lineage.is_known = false;
     return reader->err ? AOF_READ_ERROR : AOF_READ_END;
 }

@@ -13,12 +13,14 @@
 #include "resp/run.h"
 
 enum aof_step {
-    AOF_READ_RUN,        /* the commands are in `run` */
-    AOF_READ_COMMAND,    /* `record`, in run.db: too long, or too many arguments, for a run */
-    AOF_READ_ANNOTATION, /* `annotation`, outside transactions */
+    AOF_READ_RUN, /* the commands are in `run` */
+    /* One command, too long or with too many arguments for `run`, is in `record`; its database is
+     * run.db. */
+    AOF_READ_COMMAND,
+    AOF_READ_ANNOTATION, /* an annotation outside a transaction is in `annotation` */
     AOF_READ_OTHER,      /* nothing to do for the caller */
     AOF_READ_END,        /* this result and the following ones end the reading */
-    AOF_READ_DAMAGE,     /* `damage`, already classified */
+    AOF_READ_DAMAGE,     /* the file is damaged; `damage` describes and classifies that */
     AOF_READ_ERROR,      /* the error is in `err` */
 };
 

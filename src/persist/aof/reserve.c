@@ -30,7 +30,8 @@ void aof_reserve_fill(struct aof_reserve *reserve, const struct aof_location *lo
     enum err err = reserve->file == NULL ? create_unlinked(reserve, location) : ERR_NONE;
     if (!err) err = file_allocate(reserve->file, whole);
     if (!err) reserve->size = whole;
-    /* Free space does not reflect quotas, and a failed allocation may keep part of the space. */
+    /* Truncate after a failed allocation, which may keep part of the space. An allocation can fail
+     * despite enough free space, because that figure does not reflect quotas. */
     if (err && reserve->file != NULL && file_truncate(reserve->file, reserve->size))
         aof_reserve_fini(reserve);
     reserve->is_short = err == ERR_NO_SPACE;

@@ -22,11 +22,12 @@
 /* The end of the increment, and the replication position that a loader would compute there. */
 struct file_end {
     struct aof_tail tail;
-    bool has_records; /* written by this process */
+    bool has_records; /* this process has written records to the file */
     bool has_pinned;  /* this process has recorded in the file which databases are pinned */
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;
-    bool is_of_redis; /* this process last noted in this file that Redis writes the stream */
+    /* This process last noted in this file that the replication stream comes from Redis. */
+    bool is_of_redis;
     int64_t offset;
     int64_t records_offset; /* the offset of the last batch with records */
     uint64_t writes;
@@ -74,7 +75,7 @@ struct aof_writer {
     bool must_save_manifest;
 
     uint64_t size_before; /* of the AOF without the open increment */
-    uint64_t size_split;  /* of the files that the coming base replaces */
+    uint64_t size_split;  /* the size of the files that the coming base replaces */
     int64_t first_kept;   /* the first increment that the coming base does not replace */
     struct aof_status status;
     uint64_t steps; /* atomic; counts returned syncs, to show that the disk makes progress */
@@ -316,7 +317,8 @@ static void append_bytes(struct append *append, struct bytes bytes)
     }
 }
 
-/* The selected database does not carry over to the next file or process. */
+/* Appends a SELECT, unless the batch begins with one: the selected database does not carry over to
+ * the next AOF file or process. */
 static void append_select(struct append *append, const struct aof_batch *batch)
 {
     struct bytes own = BYTES("*2\r\n$6\r\nSELECT\r\n");
@@ -521,8 +523,8 @@ static void sync_failed(struct aof_writer *writer)
     writer->end = writer->good;
     writer->is_dirty = false;
     writer->must_leave_file = true;
-    /* Truncate immediately. Otherwise a later process could read the lost bytes from the page cache
-     * and append to them. */
+    /* Truncate the file immediately. Otherwise a later process could read the bytes whose sync has
+     * failed from the page cache, and append to them. */
     (void)cut(writer);
 }
 
@@ -753,7 +755,8 @@ static enum err advance(struct aof_writer *writer, const struct aof_flush *flush
 void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch)
 {
     ensure(writer->lock != NULL);
-    /* Without pinned databases, a rewrite leaves files that Valkey can read. */
+    /* A new file names the pinned databases only if there are any, so that otherwise a rewrite
+     * leaves files that Valkey can read. */
     if (batch->begins_file && writer->end.has_pinned)
         writer->must_name_pinned = !database_set_is_empty(&writer->pinned);
     writer->status.queued += batch->size;
@@ -826,7 +829,8 @@ enum err aof_writer_try_files(const struct aof_writer *writer)
 {
     /* A rewrite needs three new files: an increment, a manifest and a base. */
     static const char *const suffixes[] = { "try1", "try2", "try3" };
-    /* The check for free inodes and descriptors only protects appends to a working AOF. */
+    /* Skip the check for free inodes and descriptors unless the AOF is working: its only purpose is
+     * to keep a rewrite from blocking appends. */
     if (!writer->is_listed || writer->status.err) return ERR_NONE;
     struct file *files[COUNT_OF(suffixes)] = { NULL };
     enum err err = ERR_NONE;
@@ -838,8 +842,8 @@ enum err aof_writer_try_files(const struct aof_writer *writer)
         file_close(files[i]);
         remove_quietly(writer, aof_temporary_path(&writer->location, suffixes[i]).text);
     }
-    /* A disk without free blocks may refuse a new file too, but the reserved disk space covers that
-     * case. */
+    /* Ignore a failure to create a file if the disk has no free blocks: the reserved disk space
+     * covers that case. */
     bool lacks_blocks = err == ERR_NO_SPACE && writer->reserve.is_short;
     return lacks_blocks ? ERR_NONE : err;
 }

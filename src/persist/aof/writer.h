@@ -27,7 +27,7 @@ struct aof_loaded {
     struct file *lock;
     struct aof_tail tail; /* of the last increment, if there is one */
     uint64_t base_size;
-    uint64_t size;   /* of the base and all increments */
+    uint64_t size;   /* the total size of the base and all increments */
     bool has_pinned; /* the AOF's last records were written with pinned databases */
 };
 
@@ -44,13 +44,15 @@ struct aof_flush {
 struct aof_status {
     enum err err;                /* why the last flush failed */
     bool is_broken;              /* a sync failed and its batches were not kept; needs a new base */
-    bool lacks_files;            /* broken because files were removed */
+    bool lacks_files;            /* the AOF is broken because some of its files were removed */
     bool is_short;               /* the disk is full except for the reserved space */
     bool is_unsynced;            /* there are records that no sync has covered */
     bool is_sync_record_pending; /* the AOF does not yet have a line that notes its last sync */
-    time_ms oldest_ms;           /* of kept and waiting batches; TIME_NEVER: none has records */
-    uint64_t queued;             /* bytes of the kept and waiting batches */
-    uint64_t written_writes;     /* written to the kernel, in a file that a restart would load */
+    /* When the oldest record of the kept and waiting batches was added; TIME_NEVER: they have no
+     * records. */
+    time_ms oldest_ms;
+    uint64_t queued;         /* bytes of the kept and waiting batches */
+    uint64_t written_writes; /* written to the kernel, in a file that a restart would load */
     uint64_t safe_writes;
     int64_t safe_offset;
     /* The replication offset that loading reaches after a power cut. Batches without records are

@@ -12,8 +12,9 @@
 #define EASY_PERCENT 50
 #define GAP_PERCENT  15 /* a smaller difference between the loads of two threads is noise */
 #define CALM_MS      2000
-/* A thread that is busy with fewer connections is busy with their commands, or with work of its
- * own, and another thread would only add latency. */
+/* Connections move away from a busy thread only if it has at least this many active ones. With
+ * fewer, the thread is busy with their commands or with work of its own, and another thread would
+ * only add latency. */
 #define ACTIVE_MIN 4
 
 /* Gives up I/O threads once fewer have sufficed for CALM_MS. Returns true if it did. */

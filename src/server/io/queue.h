@@ -35,7 +35,8 @@ void io_queue_close(struct io_queue *queue);
 
 /* ---- the producer ---- */
 
-/* Adds a message like `head`, whose data the caller fills in. NULL: there is no room now. */
+/* Adds a message with the header `head` to the queue, and returns it for the caller to fill in the
+ * data. NULL: the queue is full now. */
 struct io_message *io_queue_add(struct io_queue *queue, struct io_message head);
 /* Like io_queue_add, but a full queue makes it publish and wait for room. Returns NULL if the queue
  * is closed. */

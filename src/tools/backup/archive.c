@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #define MAGIC_SIZE 8  /* enough to tell all formats apart */
-#define LAYERS_MAX 26 /* a file can unpack to itself */
+#define LAYERS_MAX 26 /* limits nested archives, because a file can unpack to itself */
 
 struct layer {
     struct byte_source input; /* reads `from`, starting with the bytes saved in `head` */
@@ -51,7 +51,8 @@ static enum err read_from(struct layer *layer, struct bytes *bytes)
     return layer->from_err;
 }
 
-/* A pipe may deliver its first bytes one by one. */
+/* Reads enough of the input to recognize its format. That needs a loop, because a pipe may deliver
+ * its first bytes one by one. */
 static enum err read_head(struct layer *layer)
 {
     while (layer->head.size < MAGIC_SIZE && !layer->is_drained) {
@@ -145,7 +146,8 @@ static enum err next_member(struct layer *layer, struct archive_member *member)
     int status = archive_read_next_header(layer->archive, &entry);
     layer->has_ended = status == ARCHIVE_EOF;
     if (layer->has_ended) return ERR_NONE;
-    /* A warning of libarchive is about a name that the locale cannot show, or an attribute. */
+    /* Ignore libarchive's warnings: they are only about a file name that the locale cannot show, or
+     * about a file attribute. */
     if (status != ARCHIVE_OK && status != ARCHIVE_WARN) return fail(layer);
     if (archive_format(layer->archive) == ARCHIVE_FORMAT_RAW) return ERR_NONE;
     member->path = archive_entry_pathname(entry);
@@ -217,7 +219,8 @@ static enum err open_layers(struct archive_reader *reader)
             if (!err) err = next_member(layer, &only);
             if (err) return err;
         } else {
-            /* A plain RDB file needs no copy, and from a pipe each piece is passed on at once. */
+            /* A plain RDB file bypasses libarchive. That saves a copy, and each piece from a pipe
+             * is passed on at once. */
             bool is_file = !reader->reads_tar || head.size == 0 || archive_head_is_snapshot(head);
             return is_file ? ERR_NONE : open_library(layer, false);
         }

@@ -9,7 +9,8 @@
 
 /* Each kind of byte source embeds this struct. */
 struct byte_source {
-    /* Lends the next bytes until the next call; none at the end. */
+    /* Sets `bytes` to the next bytes, which are valid until the next call. They are empty at the
+     * end of the source. */
     enum err (*read)(struct byte_source *source, struct bytes *bytes);
     /* Skips at most `count` bytes, and returns their number. NULL if the source cannot skip. */
     uint64_t (*skip)(struct byte_source *source, uint64_t count);

@@ -79,7 +79,8 @@ static enum err read_content(struct byte_source *source, struct bytes *bytes)
     if (!gzip->is_open) return ERR_NO_MEMORY;
     stream->next_out = (Bytef *)gzip->slice;
     stream->avail_out = sizeof(gzip->slice);
-    /* zlib may hold output back when the slice is full, but a member's trailer is then unread. */
+    /* Reading more input whenever zlib has none left is safe. zlib may hold output back when the
+     * output buffer is full, but the gzip trailer is then still unread in its input. */
     while (!gzip->has_ended && stream->avail_out == sizeof(gzip->slice)) {
         enum err err = stream->avail_in == 0 ? refill(gzip) : unpack(gzip);
         if (err) return err;

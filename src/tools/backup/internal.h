@@ -27,7 +27,8 @@ bool backup_locate(struct backup_reader *reader);
 bool backup_check_skipped(struct backup_reader *reader);
 /* Adds a part that may hold any slot. */
 bool backup_locate_add_file(struct backup_reader *reader, const struct listed_file *file);
-/* Parses a manifest as it may be after an editor or a copy in text mode. */
+/* Parses a backup's manifest. Tolerates what an editor or a copy in text mode may have added: a
+ * byte-order mark, other line ends, and empty lines. */
 bool backup_locate_parse(struct backup_reader *reader, const char *name, struct bytes text,
                          struct backup_manifest *manifest);
 

@@ -242,7 +242,8 @@ enum err listing_read_directory(struct backup_listing *listing, struct disk *dis
     bool has_index = false;
     for (size_t i = 0; i < listing->count; i++)
         has_index |= member_path_is_index(listing->files[i].plain);
-    /* The listing is the queue of this walk. Only root can read a volume's lost+found. */
+    /* Walk the subdirectories breadth-first, with the growing listing as the queue. Skip
+     * lost+found, which only root can read. */
     for (size_t i = 0; !is_flat && !err && i < listing->count && !listing->is_full; i++) {
         struct listed_file *file = &listing->files[i];
         walk.below = file->path;

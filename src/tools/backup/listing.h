@@ -29,7 +29,8 @@ struct backup_listing {
     const char *directory;     /* borrowed; NULL for an archive */
     struct listed_file *files; /* owned */
     size_t count;
-    /* The paths of hidden files, and of second forms of a file. Each ends with a zero byte. */
+    /* The paths that are left out of `files`: hidden files, and other forms of a listed file, such
+     * as a compressed copy. Each path ends with a zero byte. */
     struct buffer unlisted;
     size_t size; /* total bytes of the stored paths and file contents */
     bool is_full;
@@ -40,9 +41,10 @@ void listing_fini(struct backup_listing *listing);
  * sub-directories are entered, and with `is_flat` none. */
 NODISCARD enum err listing_read_directory(struct backup_listing *listing, struct disk *disk,
                                           const char *directory, bool is_flat);
-/* Returns NULL if the listing is full. */
+/* Adds a file to the listing, and returns its entry. Returns NULL if the listing is full. */
 struct listed_file *listing_add(struct backup_listing *listing, struct bytes path);
-/* Adds a member of an archive, unless it is ignored, and reads it if it is an index. */
+/* Adds a member of an archive to the listing, unless it is ignored. Also reads its content if it is
+ * a file that lists a backup's parts, such as a manifest. */
 void listing_add_member(struct backup_listing *listing, const struct archive_member *member,
                         size_t ordinal, struct byte_source *content);
 /* Sorts by `plain`, and keeps one file for each such path: the uncompressed and latest version. */

@@ -239,7 +239,7 @@ static bool is_dated_manifest(struct bytes home, const struct listed_file *file)
                        BYTES("/" BACKUP_MANIFEST_NAME));
 }
 
-/* The backups of a directory of --cluster-keep. */
+/* The backups in a directory that was written with --cluster-keep. */
 struct series {
     struct bytes home;                /* the directory: empty, or ending in '/' */
     const struct listed_file *plain;  /* the manifest of an undated backup in the directory */
@@ -321,8 +321,8 @@ static bool take_newest(struct backup_reader *reader, struct series *series)
     return take_manifest(reader, series->newest);
 }
 
-/* Finds the backups of --cluster-keep. The root is itself a dated directory if all other dated
- * directories are empty. */
+/* Finds the backups that --cluster-keep has written. If all dated directories but one are empty,
+ * the reader's root is that one directory, so the search begins in its parent. */
 static struct series find_series(const struct backup_reader *reader)
 {
     struct series series = { .home = root_of(reader) };

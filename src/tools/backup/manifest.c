@@ -138,8 +138,9 @@ uint64_t backup_manifest_key_count(const struct backup_manifest *manifest)
     return count;
 }
 
-/* Two backups count as of one cluster if they share at least two nodes, which are most of the
- * shorter node list and half of the longer one: a cluster may have doubled. */
+/* Two backups count as coming from the same cluster if they share at least two nodes, and these are
+ * more than half of the shorter node list and at least half of the longer list. Half is enough
+ * because a cluster may have doubled in size. */
 static bool share_most_nodes(const struct backup_manifest *a, const struct backup_manifest *b)
 {
     size_t shared = 0;
@@ -160,8 +161,8 @@ static bool has_kept_a_slot(const struct backup_part *part, const struct backup_
     return false;
 }
 
-/* Do the older backup's primaries of most slots each still own one of their slots? This holds
- * however many nodes were added, and whatever became of the replicas. */
+/* Whether most slots of the older backup belong to primaries that still own at least one of their
+ * old slots in the newer backup. Added nodes and changes of replicas do not affect this test. */
 static bool keeps_most_primaries(const struct backup_manifest *older,
                                  const struct backup_manifest *newer)
 {

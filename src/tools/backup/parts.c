@@ -1,12 +1,15 @@
-/* Reading the parts of a backup: files side by side, an archive from its start to its end. */
+/* Reading the parts of a backup. Separate files are read several at a time; an archive is read
+ * sequentially. */
 #include "tools/backup/internal.h"
 
 #include "base/ensure.h"
 #include "base/text.h"
 #include "tools/backup/stream.h"
 
-#define TEXTS_SIZE_MAX (8 * MIB) /* larger text files must be exactly as they were written */
-#define FILES_MAX      32        /* read side by side, so that many primaries load at once */
+/* The most bytes of a backup's text files that are kept in memory. Files beyond this limit must be
+ * exactly as they were written. */
+#define TEXTS_SIZE_MAX (8 * MIB)
+#define FILES_MAX      32 /* read side by side, so that many primaries load at once */
 
 struct pass {
     struct backup_reader *reader;
@@ -49,7 +52,8 @@ static const char *size_fault(const struct pass *pass, size_t index)
                            : "its chunks do not add up to the size in the manifest";
 }
 
-/* Counts a text file as it was written, if only an editor or a copy in text mode has changed it. */
+/* Gives a text file the size and checksum that the manifest lists, if the file differs only by the
+ * conversions of an editor or of a copy in text mode. */
 static void undo_conversions(struct part_reading *part, const struct backup_part *entry)
 {
     struct buffer clean = { 0 };

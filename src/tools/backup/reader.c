@@ -138,7 +138,8 @@ static void warn_of_interrupted_move(struct backup_reader *reader)
                        reader->directory, BACKUP_STAGING_NAME);
 }
 
-/* The path of an index, such as a manifest, stands for its directory without sub-directories. */
+/* Returns a copy of `path`, or its directory if it names an index file such as a manifest. An index
+ * file stands for its directory, without the sub-directories. */
 static char *directory_of(const char *path)
 {
     if (!member_path_is_index(bytes_text(path))) return memory_copy_text(path);

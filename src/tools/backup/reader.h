@@ -26,8 +26,8 @@ struct part_reading {
     uint64_t chunk_count, size, checksum;
     struct buffer text; /* the content of a part that is no snapshot */
     bool has_ended;
-    bool was_read;           /* some reading has reached the part's end */
-    uint64_t first_checksum; /* from the first complete reading */
+    bool was_read;           /* the part has been read to its end at least once */
+    uint64_t first_checksum; /* the part's checksum when it was first read to its end */
 };
 
 /* All zero is a closed reader. It must not move while it is open. */
@@ -42,7 +42,7 @@ struct backup_reader {
     bool lacks_extras;          /* nodes.json or users.acl, say, is absent or has changed */
     uint64_t done, total;       /* bytes of input in this reading; a total of 0 is unknown */
     struct buffer warnings;     /* lines; the caller prints and clears them */
-    enum err err;               /* after a failure; ERR_NONE if the consumer stopped */
+    enum err err; /* why the reading has failed; ERR_NONE if the consumer stopped it */
     struct buffer culprit, why; /* after a failure: a file's name, if any, and the cause */
 
     struct disk *disk;             /* borrowed */

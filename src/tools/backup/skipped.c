@@ -15,8 +15,8 @@ struct skipping {
     size_t count;
 };
 
-/* Matches a name like s1.rdb.gpg, whose content shows nothing, but not a checksum or
- * description. */
+/* Whether the file's name suggests a snapshot, such as s1.rdb.gpg, which cannot be recognized by
+ * its content. The names of checksum and description files do not match. */
 static bool is_named_like_snapshot(const char *path)
 {
     static const char *const harmless[] = { ".md5",    ".sha1", ".sha256", ".sha256sum",

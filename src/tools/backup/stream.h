@@ -35,7 +35,8 @@ bool backup_stream_complete_header(struct backup_manifest *header,
 /* ---- writing: each function appends whole files of the archive ---- */
 
 void backup_stream_write_header(const struct backup_manifest *header, struct buffer *into);
-/* `number` counts the part's chunks from 0. The content is not empty. */
+/* Appends one chunk of a backup part. `number` counts the part's chunks from 0. `content` must not
+ * be empty. */
 void backup_stream_write_chunk(const struct backup_manifest *header, size_t part_index,
                                uint64_t number, struct bytes content, struct buffer *into);
 /* Appends the manifest, and the end of the archive. */

@@ -33,7 +33,7 @@ struct snapshot_survey {
     int later_version;      /* a later RDB version that a part has; 0: none */
     struct part_survey *parts; /* owned; one for each part of the manifest */
     size_t part_count;
-    uint64_t key_count, expired_count; /* the first includes the second */
+    uint64_t key_count, expired_count; /* `key_count` includes the expired keys */
     uint64_t stray_count;              /* keys in a part that does not name their slot */
     bool has_documents;
     uint64_t last_database;

@@ -1,7 +1,7 @@
 /* The scenario "proxy": CPU time of a GET at the proxy, at the relay, and at twemproxy.
  *
- * Only the process that forwards is measured. The servers behind it run beside the clients, so a
- * rate would tell of their core, and none is printed. */
+ * Only the process that forwards is measured. The servers behind it share a CPU core with the
+ * clients. A request rate would show the limit of that core, so no rate is printed. */
 #include "tools/benchmark/proxy.h"
 
 #include "base/memory.h"
@@ -42,9 +42,9 @@ struct proxy_trial {
     size_t way_count; /* without --compare, twemproxy is left out */
     size_t client_count;
     struct fill fill;
-    struct histogram *latency_us; /* owned; a load needs one */
+    struct histogram *latency_us; /* owned; exists only because load_run needs a histogram */
 
-    /* The row that is being measured. */
+    /* The following fields belong to the row of the result table that is being measured. */
     size_t pipeline;
     bool reconnects;
     struct load_target targets[WAYS];

@@ -20,7 +20,7 @@
 /* The compared metrics. Each is a row in the printed table and a field in JSON. */
 enum replica_metric {
     REPLICA_CPU,    /* microseconds per SET */
-    REPLICA_BEHIND, /* milliseconds */
+    REPLICA_BEHIND, /* the replica's lag at the end of a round, in milliseconds */
     PRIMARY_CPU,
     PRIMARY_RATE, /* SETs per second */
     REPLICA_METRICS,

@@ -17,7 +17,7 @@
 /* One round of measurement is sized to cost the average server this much CPU time, without -n. */
 #define ROUND_CPU_US  30000.0
 #define PIPELINES_MIN 4  /* in one round of measurement */
-#define COMMANDS_MAX  16 /* in a request */
+#define COMMANDS_MAX  16 /* the most commands in one benchmark request */
 #define PAUSE_MS      3
 #define ROWS_MAX      256
 

@@ -4,8 +4,9 @@
  * requests are pipelined, or the kernel's work would hide the command's. */
 #include "tools/benchmark/sweep_rows.h"
 
-/* The start of every script that fills. id() prints a number as __rand_int__ does. text() gives
- * bytes from `low` to `high` that do not compress, the same on every server. */
+/* The start of every Lua script that writes the benchmark's data. id() prints a number as
+ * __rand_int__ does. text() gives bytes from `low` to `high` that do not compress, the same on
+ * every server. */
 #define FILL                                                                                       \
     "local call = redis.call "                                                                     \
     "local function id(i) return string.format('%012d', i) end "                                   \

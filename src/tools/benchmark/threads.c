@@ -89,7 +89,8 @@ static void suspend(const struct threads_subject *subject, bool is_suspended)
     probe_suspend(subject->contestant->server.pid, is_suspended);
 }
 
-/* An I/O thread may start at any time, and then has the core of the main thread. */
+/* Pins the server's threads to CPU cores, if the trial asks for that. An I/O thread may start at
+ * any time, and shares the main thread's core until it is pinned. */
 static bool pin(const struct trial *trial, const struct threads_subject *subject)
 {
     const struct comparison *comparison = trial->comparison;
@@ -147,8 +148,8 @@ static bool add_servers(struct trial *trial, int64_t io_threads)
     return true;
 }
 
-/* Resumes the server for a warm-up and some rounds. The warm-up also takes the time of the
- * suspension, which the server may count as active. */
+/* Resumes the suspended server for a warm-up and some rounds. The server may count its suspension
+ * as active time; the warm-up keeps that time out of the measured rounds. */
 static bool run_turn(struct trial *trial, struct threads_subject *subject,
                      const struct load_work *work, size_t first_round, size_t round_count)
 {

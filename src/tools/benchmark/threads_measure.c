@@ -131,7 +131,8 @@ static void run_load(void *context)
     load_run(thread->load, &thread->work, &thread->tally, thread->latency_us);
 }
 
-/* Leaves the latencies and the number of replies of all threads in the contestant. */
+/* Runs the load on all threads, and stores their combined latencies and number of replies in
+ * `subject->contestant`. */
 static bool run_loads(struct threads_subject *subject, const struct load_work *work)
 {
     struct contestant *contestant = subject->contestant;

@@ -22,8 +22,9 @@ enum threads_figure {
 struct threads_subject {
     struct contestant *contestant; /* borrowed */
     bool is_peer;
-    int64_t io_threads;        /* the value of io-threads */
-    size_t io_threads_running; /* beside the main thread, after the last run */
+    int64_t io_threads; /* the value of io-threads */
+    /* The I/O threads running after the last run, not counting the main thread. */
+    size_t io_threads_running;
     struct load_thread *loads; /* owned */
     size_t load_count;
     double samples[THREADS_FIGURES][ROUNDS_MAX];

@@ -21,7 +21,7 @@ static const struct column {
 };
 
 struct ratio {
-    const char *name; /* in JSON */
+    const char *name; /* the ratio's key in the JSON output */
     const char *title;
     double value;
 };

@@ -9,7 +9,7 @@
 #include "tools/common/duplicates.h"
 
 struct check_report {
-    bool is_json; /* nothing is printed before the end */
+    bool is_json; /* the report is JSON, printed only when the check ends */
     time_ms wall_ms;
     struct check_stats *stats;     /* borrowed; NULL without --stats */
     struct check_support *support; /* borrowed; collects the data that Eir does not support */
@@ -24,7 +24,8 @@ struct check_report {
     uint64_t libraries;
 };
 
-/* A snapshot_visit; the context is the report. */
+/* A snapshot_visit callback that adds what the snapshot reader has seen to the report in
+ * `context`. */
 void check_report_visit(void *context, const struct snapshot_sighting *sighting);
 /* Prints the result, after the reader has finished or failed with `err`. */
 void check_report_end(const struct check_report *report, const char *name,

@@ -4,8 +4,8 @@
 
 #include "resp/read.h"
 
-/* `docs` is the reply to COMMAND DOCS. Appends nothing if the line names no command or is
- * complete. */
+/* Appends a hint with the arguments that the command in `line` still lacks. `docs` is the reply to
+ * COMMAND DOCS. Appends nothing if the line names no command or is complete. */
 void cli_hint(const struct resp_value *docs, struct bytes line, struct buffer *into);
 
 #endif

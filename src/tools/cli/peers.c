@@ -4,7 +4,8 @@
 #include "base/memory.h"
 #include <stdio.h>
 
-#define TRY_MS 2000 /* for each node, unless -t says otherwise: enough for one lost SYN */
+/* The timeout for each node, unless -t sets another; allows for one lost SYN. */
+#define TRY_MS 2000
 
 void cli_peers_learn(struct cli_link *link)
 {

@@ -1,8 +1,9 @@
 /* Splitting the input of --pipe with the server's own parser, so that both agree on where a request
  * ends and a value is never mistaken for a comment.
  *
- * A barrier costs a round trip. An AOF may switch databases at every other command, so only the
- * first SELECT of each database waits. */
+ * Waiting for a request's reply before sending more (a barrier) costs a round trip. An AOF may
+ * switch databases at every other command, so only the first SELECT of each database is a
+ * barrier. */
 #include "tools/cli/requests.h"
 
 #include "base/ensure.h"

@@ -22,7 +22,7 @@ struct cli_requests {
     size_t taken;        /* bytes of `input` already processed */
     struct request_parser parser;
     struct request request;
-    uint64_t count; /* of requests handed out */
+    uint64_t count; /* requests handed to the caller so far */
     enum cli_barrier barrier;
     bool is_in_transaction;
     struct cli_queue queue;
@@ -35,10 +35,11 @@ struct cli_requests {
 
 void cli_requests_init(struct cli_requests *requests);
 void cli_requests_fini(struct cli_requests *requests);
-/* Appends whole requests to `into`, until the input has no more or a barrier is reached. */
+/* Appends whole requests to `into`, until the input has no more, or --pipe has to wait for a reply
+ * before it sends more. */
 void cli_requests_take(struct cli_requests *requests, struct buffer *into);
-/* Takes the reply that --pipe has stopped sending to wait for, which is reply number `count`.
- * Returns false if nothing more may be sent. */
+/* Handles reply number `requests->count`, for which --pipe has paused its sending. Returns false if
+ * nothing more may be sent. */
 bool cli_requests_pass_barrier(struct cli_requests *requests, const struct resp_value *reply);
 
 #endif

@@ -18,7 +18,7 @@ struct cluster_options {
     int64_t slots;
     int64_t timeout_ms;
     int64_t pipeline; /* keys per MIGRATE; 0: adaptive */
-    int64_t keep;     /* dated backups; 0: the backup goes into the directory itself */
+    int64_t keep;     /* how many dated backups to keep; 0: back up into the directory itself */
     int64_t retries;
     double threshold; /* percent */
     const char *from;

@@ -12,7 +12,7 @@ struct cli_login {
     struct bytes password;
 };
 
-/* Returns false if the command is not a login. */
+/* Reads a command's user and password into `login`. Returns false if the command is not a login. */
 bool cli_context_read_login(size_t argc, const struct bytes *argv, struct cli_login *login);
 /* Returns false if the command is not a SELECT. An invalid database number is reported as -1. */
 bool cli_context_read_select(size_t argc, const struct bytes *argv, int64_t *database);

@@ -46,7 +46,7 @@ struct members {
 bool members_read(struct members *members, struct bytes text);
 void members_fini(struct members *members);
 void member_fini(struct member *member);
-/* The hosts are borrowed from the member. */
+/* Returns the member's addresses. Their host strings are borrowed from the member. */
 struct node_addresses member_addresses(const struct member *member);
 /* Returns the entry of the answering node, or NULL. */
 struct member *members_find_myself(const struct members *members);

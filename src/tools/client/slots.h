@@ -5,7 +5,7 @@
 #include "base/buffer.h"
 #include "base/digest.h"
 
-/* All zero is the empty set. */
+/* A set of slots. A zeroed struct is the empty set. */
 struct slot_bitmap {
     uint8_t bits[SLOT_COUNT / 8];
     size_t count;

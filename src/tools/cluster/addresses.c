@@ -1,4 +1,4 @@
-/* Completing the addresses of a subcommand. */
+/* Fills in the default host and port in the address arguments of a subcommand. */
 #include "tools/cluster/addresses.h"
 
 #include "base/memory.h"
@@ -21,8 +21,9 @@ static char *address_of(const char *host, uint16_t port)
     return buffer_take(&text, NULL);
 }
 
-/* Should -h and -p supply the address? A variable that is empty in a script must not send a change
- * to whatever listens on the default port. */
+/* Should -h and -p supply the node's address? Their defaults do so only for subcommands that only
+ * read: an empty variable in a shell script must not send a change to whatever listens on the
+ * default port. */
 static bool lacks_address(const struct cli_options *options, struct address_rules rules)
 {
     const struct cluster_options *given = &options->cluster;

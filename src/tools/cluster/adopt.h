@@ -12,8 +12,8 @@ int64_t *adopt_count_keys(struct view *view, size_t slot);
  * contain a candidate. */
 struct remote_node *adopt_choose(struct view *view, const int64_t *keys, size_t slot,
                                  bool only_owners);
-/* Makes `owner` the only owner. Prints an error and returns false if a step fails, or if a node
- * cannot migrate its keys; in that case nothing was changed. */
+/* Makes `owner` the slot's only owner. Prints an error and returns false if a step fails, or if a
+ * node cannot migrate its keys; in the latter case nothing was changed. */
 bool adopt_claim(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys);
 /* Migrates the keys from all other nodes to the owner, and sets the slot to STABLE. */
 bool adopt_gather(struct mover *mover, struct remote_node *owner, size_t slot, const int64_t *keys);

@@ -262,7 +262,8 @@ static bool save_without_cut(struct backup *backup)
     char reason[BACKUP_REASON_MAX];
     memcpy(reason, backup->manifest.no_cut_reason, sizeof(reason));
     reload_view(backup);
-    /* What is left of a broken cluster is worth saving, but not in place of a whole backup. */
+    /* If some primaries are unreachable, the other shards are still worth saving. But such a
+     * partial backup must not take the place of a complete one. */
     bool is_whole = backup->view->unreachable_primaries == 0;
     if (!is_whole && (writer->root == NULL || writer->is_dated || backup_writer_replaces(writer)))
         return refuse_unreachable(backup->view);

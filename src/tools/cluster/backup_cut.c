@@ -12,7 +12,8 @@
 /* Requests for pieces of a snapshot that are in flight on each connection. Their unread replies
  * take no memory in this process. */
 #define READS_AHEAD 4
-/* The server may first have to encode a large value, or finish a script. */
+/* Extra timeout for reading a piece of a snapshot: the server may first have to encode a large
+ * value, or finish a script. */
 #define READ_WORK_MS 50000
 
 void backup_note_no_cut(struct backup_manifest *manifest, const char *format, ...)

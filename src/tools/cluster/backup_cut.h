@@ -9,7 +9,7 @@
 enum cut_result {
     CUT_VALID,
     CUT_FAILED,     /* another attempt may succeed */
-    CUT_IMPOSSIBLE, /* a node does not know the commands, or the user may not run them */
+    CUT_IMPOSSIBLE, /* a node lacks the commands for a cut, or the user may not run them */
 };
 
 /* In backup_cut_take and backup_cut_read, part i of the manifest is the snapshot of

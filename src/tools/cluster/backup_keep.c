@@ -80,8 +80,8 @@ struct conversion_search {
     char found[BACKUP_NAME_MAX]; /* the name of a compressed or encrypted part, or empty */
 };
 
-/* Looks for a part that was compressed or encrypted. The file is not ours to remove, and is of
- * little use without the others. */
+/* Looks for a file of the backup that someone has compressed or encrypted. The tool must not remove
+ * such a file, which is also of little use without the backup's other files. */
 static void find_converted(void *context, const char *name)
 {
     struct conversion_search *search = context;
@@ -103,7 +103,7 @@ static enum err remove_file(struct disk *disk, const char *directory, const char
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-/* The manifest goes last, so that the next run finishes an interrupted removal. */
+/* The manifest is removed last, so that the tool's next run can finish an interrupted removal. */
 static enum err remove_files(struct disk *disk, const char *directory,
                              const struct backup_manifest *manifest)
 {

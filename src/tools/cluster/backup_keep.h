@@ -4,8 +4,8 @@
 
 #include "tools/cluster/backup_writer.h"
 
-/* Leaves `count` backups, the writer's included, which is committed and verified and has
- * `key_count` keys. On failure, prints an error. */
+/* Removes older backups until `count` remain, including the one that `writer` has made. That backup
+ * must be committed and verified, and has `key_count` keys. On failure, prints an error. */
 bool backup_keep(const struct backup_writer *writer, size_t count, uint64_t key_count,
                  size_t *removed_count);
 

@@ -18,8 +18,8 @@ bool backup_sync_describe(struct remote_node **primaries, size_t count,
 bool backup_sync_read(struct remote_node **primaries, size_t count,
                       const struct cli_options *options, struct backup_writer *writer);
 
-/* Compares the manifest's slots with a view from after the reading. If slots have moved, keys may
- * be in none of the snapshots. */
+/* Compares the manifest's slots with a view of the cluster taken after the snapshots were read. If
+ * slots have moved, keys may be in none of the snapshots. */
 bool backup_sync_have_slots_moved(const struct backup_manifest *manifest, const struct view *view);
 
 #endif

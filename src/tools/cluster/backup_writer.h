@@ -20,7 +20,8 @@ struct backup_writer {
     struct backup_manifest *manifest; /* borrowed; NULL: not begun */
     struct part_output *outputs;      /* owned; one for each part */
     size_t output_count;
-    struct buffer archive; /* of a stream: bytes on their way out */
+    /* If the backup is a stream: the archive's bytes that are not written yet. */
+    struct buffer archive;
 };
 
 /* `root` is a directory, which is created and locked, or "-". Close the writer in any case. */
@@ -31,13 +32,15 @@ void backup_writer_close(struct backup_writer *writer);
 /* Would a commit replace the files of an earlier backup? */
 bool backup_writer_replaces(const struct backup_writer *writer);
 
-/* The manifest lists all parts; the writer fills in their sizes and checksums. A directory may be
- * begun again, which discards what was written; a stream may not. Fails if a commit would harm what
- * is there (backup_replace.h), for which it needs the content of the part with the users. */
+/* Begins a backup. The manifest lists all parts; the writer fills in their sizes and checksums. A
+ * backup to a directory may be begun again, which discards what was written; a backup to a stream
+ * may not. Fails if a commit would harm existing files (backup_replace.h). That check needs
+ * `users`, the content of the part with the ACL users. */
 bool backup_writer_begin(struct backup_writer *writer, struct backup_manifest *manifest,
                          struct bytes users);
 bool backup_writer_append(struct backup_writer *writer, size_t part_index, struct bytes bytes);
-/* Makes the backup durable and gives it its place. Without a manifest it is marked incomplete. */
+/* Makes the backup durable and moves it to its final location. Without a manifest the backup is
+ * marked incomplete. */
 bool backup_writer_commit(struct backup_writer *writer, bool has_manifest);
 
 #endif

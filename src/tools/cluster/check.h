@@ -11,7 +11,8 @@ struct findings {
     bool disagree;
     struct slot_bitmap open;
     struct slot_bitmap uncovered;
-    struct slot_bitmap contested; /* with several owners, or with orphaned keys */
+    /* Slots with several owners, or with keys on a node that does not own them. */
+    struct slot_bitmap contested;
 };
 
 /* Prints the heading, and optionally the nodes. The checks below run in this order. Each prints its

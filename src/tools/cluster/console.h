@@ -47,8 +47,9 @@ void console_note_failure(struct console *console, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Prints a document that a subcommand has made itself. */
 void console_print_json(struct console *console, const struct json *json);
-/* In JSON mode, prints a document unless there is one: `ok`, the members of `result`, and after a
- * failure `error`, which has what was printed as CONSOLE_BAD or noted as a failure. */
+/* In JSON mode, prints the result as a document, unless a document has been printed already. It has
+ * `ok`, the members of `result`, and after a failure `error`, which has what was printed as
+ * CONSOLE_BAD or noted as a failure. */
 void console_print_result(struct console *console, bool is_good);
 
 /* Prints the question and reads one line, trimmed. Returns false at the end of input. */

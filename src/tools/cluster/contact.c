@@ -4,9 +4,12 @@
  * may have lost its disk or been reset, or belong to another cluster, and must get no order. */
 #include "tools/cluster/contact.h"
 
-#define TRY_MS 2000 /* for each node, unless -t says otherwise: enough for one lost SYN */
+/* The timeout for each node, unless -t sets another; allows for one lost SYN. */
+#define TRY_MS 2000
 
-/* A node may not know its own address, or announce one that this tool cannot reach. */
+/* Takes over the list of members, and gives the contacted node the address by which this tool
+ * reached it. A node may not know its own address, or may announce one that this tool cannot
+ * reach. */
 static void adopt_members(struct contact *contact, struct members *members)
 {
     struct member *myself = members_find_myself(members);

@@ -6,7 +6,7 @@
 
 struct contact {
     const struct view *view;    /* borrowed: its options and console */
-    struct console muted;       /* for the connections: losing one is no error */
+    struct console muted;       /* a silent console, since a lost connection is no error */
     struct remote_node *server; /* owned; NULL: not connected */
     struct members members;     /* owned: as the last node that answered lists them */
     struct route route;

@@ -14,7 +14,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define TRY_MS     2000 /* for each node, unless -t says otherwise: enough for one lost SYN */
+#define TRY_MS     2000 /* the timeout for each node, unless -t sets one: enough for one lost SYN */
 #define POLL_US    500000
 #define POLL_COUNT "16" /* events per poll; if all of them are new, the rest is asked for */
 /* An attempt to reach a node holds up all others, so the pause after it is ten times as long as it
@@ -79,7 +79,8 @@ static struct event_source *find_or_add(struct history *history, const char *id)
     return source;
 }
 
-/* A node may not know its own address, so only the others' are taken. */
+/* Updates the nodes to ask for events from one node's list of members. That node may not know its
+ * own address, so only the other members' addresses are taken. */
 static void adopt_members(struct history *history, struct members *members)
 {
     for (size_t i = 0; i < history->count; ++i) history->sources[i].is_listed = false;
@@ -98,7 +99,8 @@ static void adopt_members(struct history *history, struct members *members)
     members_fini(members);
 }
 
-/* Asks another node for the members in each round, since any one node may be cut off. */
+/* Asks a different node for the list of members in each round of polling, since any one node may be
+ * cut off. */
 static void refresh_members(struct history *history)
 {
     for (size_t i = 0; i < history->count; ++i) {
@@ -398,7 +400,8 @@ int subcommand_events(struct cluster_run *run)
         refresh_members(&history);
         show_round(&history, false);
     }
-    /* A node that is down is often the reason to ask for events, so that is no failure. */
+    /* A node that has never answered does not fail the command, because a node that is down is
+     * often the reason to ask for events. */
     bool has_missed = false;
     for (size_t i = 0; i < history.count; ++i) {
         has_missed |= history.sources[i].is_heard && !history.sources[i].is_reached;

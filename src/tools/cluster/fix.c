@@ -290,7 +290,8 @@ int subcommand_fix(struct cluster_run *run)
     if (!check_coverage(view, &findings) &&
         (view->unchecked.count > 0 || !fix_coverage(&mover, &findings.uncovered)))
         is_good = false;
-    /* Orphaned keys may be stale, so they are moved only on request. */
+    /* Keys on a node that does not own their slot may be stale, so they are moved only on
+     * request. */
     if (!run->options->searches_owners)
         is_good = check_orphaned_keys(view, &findings) && is_good;
     else if (!check_owners(view, &findings))

@@ -84,7 +84,8 @@ static bool select_database(struct import *import)
     return server_command(import->source, "SELECT", import->database, NULL);
 }
 
-/* A connection to one of this machine's own addresses also comes from that address. */
+/* Whether the import's source runs on this machine. A connection to one of the machine's own
+ * addresses has equal local and remote addresses. */
 static bool is_source_here(const struct import *import)
 {
     struct socket_address remote, local;
@@ -186,8 +187,8 @@ static bool scan(struct import *import, bool (*visit)(struct import *, const str
 
 /* --- what cannot be imported --- */
 
-/* Returns the type in a reply to TYPE if Eir lacks it, and otherwise NULL. After an error reply,
- * MIGRATE will tell. */
+/* Returns the type in a reply to TYPE if Eir lacks it, and otherwise NULL. An error reply gives
+ * NULL too: MIGRATE will then show whether the key can be imported. */
 static const char *unsupported_type(const struct resp_value *reply)
 {
     static const char *const known[] = {

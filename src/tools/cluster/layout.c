@@ -75,8 +75,8 @@ void layout_init(struct layout *layout, const char *const *hosts, size_t count,
 
     size_t free_count = count - layout->primary_count;
     size_t *free_nodes = memory_alloc((free_count + 1) * sizeof(*free_nodes));
-    /* Rotate by one: with as many hosts as primaries, the next node shares the first primary's
-     * host. */
+    /* Rotate the list of future replicas by one: with as many hosts as primaries, the first node in
+     * it would share the first primary's host. */
     for (size_t i = 0; i < free_count; ++i)
         free_nodes[i] = layout->primaries[layout->primary_count + (i + 1) % free_count];
     for (size_t i = 0; i < layout->primary_count; ++i)

@@ -19,7 +19,7 @@ struct layout {
     size_t count;
     size_t *primaries; /* owned: indexes of the primaries, in the order of their slots */
     size_t primary_count;
-    size_t replicas_each; /* as requested */
+    size_t replicas_each; /* the requested number of replicas for each primary */
     size_t *replicas; /* owned: indexes of the replicas, primary by primary, then the extra ones */
     size_t replica_count;
     size_t extra_count; /* the last replicas, beyond the requested number */

@@ -13,7 +13,8 @@ enum skipping {
 };
 
 enum skipping left_out_ask(struct remote_node *server);
-/* Does the node read this later version of RDB? If not, that is reported. */
+/* Whether the node will load an RDB file of `version`, which is newer than the supported versions.
+ * Prints an error if not. */
 bool left_out_accepts_version(struct console *console, struct remote_node *server, int version);
 /* These report unsupported keys, as an error or a warning. `place` names their server or file. */
 void left_out_refuse(struct console *console, const char *place,

@@ -131,7 +131,8 @@ static bool move_replicas(struct view *view, const struct member *gone)
     return true;
 }
 
-/* A node that never knew the id has nothing to forget: the replacement of that node, say. */
+/* Sends CLUSTER FORGET. "Unknown node" counts as success: the server may never have known the id,
+ * for example if it has replaced the removed node. */
 static bool forget_at(struct remote_node *server, const char *id)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("FORGET"), bytes_text(id) };
@@ -161,7 +162,8 @@ static const struct member *find_absent(const struct view *view, const char *id)
     return NULL;
 }
 
-/* Nodes that are down must not keep each other from being removed. */
+/* Whether the tool has failed to reach a running node other than `gone`. Nodes that are down do not
+ * count, or they would keep each other from being removed. */
 static bool has_missed_running_node(const struct view *view, const struct member *gone)
 {
     bool has_missed = false;

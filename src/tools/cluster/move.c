@@ -17,7 +17,7 @@
 #define WORDS_BEFORE_KEYS 12
 #define DOWN_MAX_MS       15000
 #define DOWN_PAUSE_US     50000
-#define DUMP_MAX_MS       60000 /* a value may be gigabytes */
+#define DUMP_MAX_MS       60000 /* the timeout of DUMP; a value may be gigabytes */
 
 /* Keys per MIGRATE. With small values, round trips dominate a reshard; with large ones, clients
  * wait for each batch. So the batch grows only while it is fast. Ten is valkey-cli's default. */
@@ -278,9 +278,9 @@ bool mover_give_slot(struct mover *mover, struct remote_node *to, size_t slot)
     for (size_t i = 0; i < mover->view->count; ++i) {
         struct remote_node *server = mover->view->servers[i];
         if (server == to || server->self.is_replica) continue;
-        /* Errors are ignored. A node that misses this learns it by gossip, because the target has
-         * the newest epoch. A node that lost its last slot may already replicate the target and
-         * refuse. */
+        /* Announce the slot's new owner, and ignore errors. A node that misses the announcement
+         * learns the owner by gossip, because the target has the newest epoch. A node that lost its
+         * last slot may already replicate the target, and refuse the command. */
         announce_owner(server, slot, to);
         slot_set_remove(&server->self.slots, slot);
     }
@@ -294,8 +294,8 @@ static bool moves_only_atomically(struct remote_node *from, struct remote_node *
 
 static bool open_slot(struct remote_node *from, struct remote_node *to, size_t slot)
 {
-    /* Nodes with proxy-port refuse to open a slot, even one that was open before they got the
-     * port. */
+    /* Do not repeat CLUSTER SETSLOT for a slot that is already open: nodes with proxy-port refuse
+     * to open a slot, even one that was open before they got the port. */
     if (server_has_open_slot(from, slot) && server_has_open_slot(to, slot) &&
         moves_only_atomically(from, to))
         return true;
@@ -361,8 +361,8 @@ static void print_slot_end(struct mover *mover, bool is_moved)
 static enum atomic_result move_at_once(struct mover *mover, struct remote_node *from,
                                        struct remote_node *to, const struct slot_bitmap *slots)
 {
-    /* An import would discard keys that the target has in these slots. MIGRATE keeps them, and
-     * reports a conflict. */
+    /* Do not use atomic slot migration if the target already has keys in these slots, because it
+     * would discard them. MIGRATE keeps them, and reports a conflict. */
     struct slot_bitmap orphaned = { 0 };
     size_t *key_counts = memory_alloc_zero(SLOT_COUNT * sizeof(*key_counts));
     /* A failure to count keys is not printed: the move then falls back to MIGRATE. */

@@ -17,11 +17,13 @@ enum reach_failure {
     REACH_OTHER_NODE, /* another node answers at the member's most probable address */
 };
 
-/* `members` is the list of the entry node, which the user has named. */
+/* Decides which addresses of members to try, by how the entry node was reached. `members` is the
+ * member list of the entry node, which is the node that the user has named. */
 struct route reach_route(const struct remote_node *entry, const struct members *members,
                          const struct cli_options *options);
-/* Connects to the member and refreshes it; `others` is as in server_refresh. Whoever has another id
- * gets no further request. On failure, prints an error and returns NULL. `failure` may be NULL. */
+/* Connects to the member and reads its current state; `others` is as in server_refresh. If a node
+ * with a different id answers, it gets no further request. On failure, prints an error and returns
+ * NULL. `failure` may be NULL. */
 struct remote_node *reach_member(struct reachability reach, const struct member *member,
                                  struct members *others, enum reach_failure *failure);
 

@@ -95,7 +95,8 @@ static bool outbid(struct recover *recover, const struct recover_node *node,
     return true;
 }
 
-/* Even a primary that has kept running may have been replaced by the absent nodes. */
+/* Sends CLUSTER RECOVER, where needed, to every primary with slots, to raise its config epoch. Even
+ * a primary that has kept running may have been replaced in a failover among the absent nodes. */
 static void outbid_at_all_primaries(struct recover *recover, const struct recover_survey *survey)
 {
     for (size_t i = 0; i < survey->count; i++) {
@@ -192,8 +193,9 @@ static bool knows_slots_of(const struct recover_node *node, const struct recover
     return knows;
 }
 
-/* In classic mode a removed shard's nodes stay known: forgotten ones would return as a second
- * cluster. In consensus mode they find no quorum, and CLUSTER RECOVER only records the loss. */
+/* Removes a lost shard. In classic mode its nodes stay known, because forgotten nodes would return
+ * as a second cluster. In consensus mode they are forgotten, since they would find no quorum, and
+ * CLUSTER RECOVER only records the loss. */
 static void remove_shard(struct recover *recover, const struct recover_survey *survey,
                          const struct recover_node *primary)
 {
@@ -234,7 +236,8 @@ static bool take_steps(struct recover *recover, const struct recover_survey *sur
            assign(recover, survey, &plan->unassigned);
 }
 
-/* True if the cluster is in its former mode, or cannot return to it. */
+/* Returns the cluster to consensus mode, if it was in that mode before the recovery. True if the
+ * cluster is in its former mode, or cannot return to it. */
 static bool restore_mode(struct recover *recover, const struct recover_survey *survey)
 {
     if (!recover->approved.plan.is_in_consensus) return true;
@@ -271,7 +274,9 @@ static bool has_consent(struct recover *recover, const struct recover_survey *su
     return !recover_explain_stopped(survey, &recover->error);
 }
 
-/* Nodes are asked in turn, so during a promotion slots may seem to have no owner. */
+/* Whether a survey that looks worse than the approved one may only be inconsistent, which is
+ * assumed for SETTLE_MS. Nodes are asked one after another, so during a promotion slots may seem to
+ * have no owner. */
 static bool may_be_torn(struct recover *recover, const struct recover_survey *survey)
 {
     bool is_worse = survey->plan.needs_stopped && !recover->approved.plan.needs_stopped;

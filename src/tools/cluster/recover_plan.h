@@ -7,7 +7,7 @@
 
 struct remote_node;
 
-/* How far a node's data are. Valkey and earlier releases tell only the offset. */
+/* The replication position of a node's data. Valkey and earlier releases report only the offset. */
 struct data_position {
     bool exists, is_offset_only, has_diverged;
     int64_t epoch, restart_ms, offset;

@@ -5,7 +5,8 @@
 
 #include <inttypes.h>
 
-/* A node has no address when another one has taken it. */
+/* Returns the node's address, or its id if it has no address, as when another node has taken that
+ * address. */
 static const char *name_of(const struct recover_node *node)
 {
     return node->member.is_reachable ? node->address : node->member.id;

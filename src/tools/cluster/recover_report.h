@@ -6,7 +6,8 @@
 #include "tools/cluster/recover_survey.h"
 
 void recover_print_plan(struct console *console, const struct recover_survey *survey);
-/* Prints what is still refused, although the cluster serves. */
+/* Prints warnings about refused requests and unusable nodes that remain although the cluster
+ * serves. */
 void recover_print_warnings(struct console *console, const struct recover_survey *survey);
 /* Writes the plan as fields of an open JSON object. */
 void recover_write_plan(struct json *json, const struct recover_survey *survey);

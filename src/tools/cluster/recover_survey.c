@@ -1,5 +1,6 @@
-/* The survey of --cluster recover. No single node's list is trusted: without a quorum each may have
- * another, and an address may belong to another node by now. */
+/* Gathers the state of the nodes for --cluster recover. No single node's list of members is
+ * trusted: without a quorum the lists may differ, and an address may belong to another node by
+ * now. */
 #include "tools/cluster/recover_survey.h"
 
 #include "base/memory.h"

@@ -13,7 +13,7 @@ struct recover_survey {
     char refusal[512];       /* why a node refuses writes; or empty */
     char classic_reason[80]; /* why consensus mode is off */
     struct route route;
-    struct console muted; /* for the connections: an absent node is no error */
+    struct console muted; /* hides connection errors, since an absent node is no error here */
 };
 
 /* Asks every node that any other node lists. False, with an error printed, if the entry node does

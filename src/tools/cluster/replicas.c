@@ -11,9 +11,12 @@
 #include "os/terminal.h"
 #include "tools/common/info_reply.h"
 
-#define WATCH_MS 3000 /* replicas try again once a second */
+/* How long down replication links are polled; replicas retry once a second. */
+#define WATCH_MS 3000
 #define PAUSE_US 100000
-/* A handshake ends within a few round trips, unless the primary delays its answer to PSYNC. */
+/* A replica that is in its handshake in this many consecutive polls counts as waiting for a full
+ * sync. A handshake ends within a few round trips, unless the primary delays its answer to
+ * PSYNC. */
 #define HANDSHAKES_OF_WAITING 4
 
 enum link_state {

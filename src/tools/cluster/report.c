@@ -113,7 +113,8 @@ int subcommand_check(struct cluster_run *run)
     struct findings findings;
     json_open(&json, NULL, '{');
     bool is_good = report(view, &json);
-    report_survival(view, &json); /* not at the end: scripts read the verdict from the last line */
+    /* The survival report must not come last: scripts read the verdict from the last line. */
+    report_survival(view, &json);
     shape_report(view->servers[0], &json);
     if (!check_copies(view, &json)) is_good = false;
     bool serves = check_service(view, &json);

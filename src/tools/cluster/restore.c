@@ -27,7 +27,8 @@ struct cluster_restore {
 
 /* ---- before anything is written ---- */
 
-/* A node would refuse unsupported keys too, but only after the cluster was closed and flushed. */
+/* Checks the backup for unsupported keys before anything is written. A node would refuse them too,
+ * but only after the cluster was closed to clients and flushed. */
 static bool accepts_types(struct cluster_restore *restore)
 {
     const struct snapshot_survey *survey = restore->source.survey;
@@ -121,7 +122,8 @@ static bool has_database(struct cluster_restore *restore, uint64_t database)
     return true;
 }
 
-/* Each database is checked: a node with a pinned database may lack those with lower numbers. */
+/* Whether the target nodes have all databases of the backup. Checking the highest is not enough: a
+ * node with a pinned database may lack those with lower numbers. */
 static bool has_databases(struct cluster_restore *restore)
 {
     const struct backup_manifest *manifest = restore->source.manifest;
@@ -143,8 +145,10 @@ static bool has_databases(struct cluster_restore *restore)
     return true;
 }
 
-/* If a database is pinned on one side only, each primary picks its keys out of the whole backup.
- * Among primaries that differ, none might pick a key. A pipe cannot be surveyed beforehand. */
+/* Plans the restore of pinned databases. If only the backup or only the cluster pins a database,
+ * each primary picks its keys out of the whole backup. All primaries must pin the same databases,
+ * or a key might be picked by none. A backup from a pipe cannot be inspected beforehand, so it is
+ * assumed to differ if the cluster pins any database. */
 static bool plan_pinned(struct cluster_restore *restore)
 {
     struct restore_targets *targets = &restore->targets;

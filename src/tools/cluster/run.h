@@ -8,7 +8,9 @@
 struct cluster_run {
     const struct cluster_options *options;
     struct view view;
-    char host[MEMBER_HOST_MAX]; /* of the first address argument; backup reads its own list */
+    /* The host in the first address argument; the subcommand backup reads its own list of
+     * addresses. */
+    char host[MEMBER_HOST_MAX];
     uint16_t port;
 };
 

@@ -10,7 +10,7 @@
 #include "os/terminal.h"
 #include <stdio.h>
 
-#define POLL_US 200000 /* each CLUSTER PLAN asks all members */
+#define POLL_US 200000 /* the pause between polls; each CLUSTER PLAN asks all members */
 /* A node that is cut off shows an old plan. So while there is no progress, others are asked. */
 #define STAY_MS 2000
 
@@ -136,7 +136,7 @@ static bool await_goal(struct scale_watch *watch)
     }
 }
 
-/* Frees the watch, and returns the exit status. */
+/* Frees `watch`, and returns the subcommand's exit status. */
 static int finish(struct scale_watch *watch, bool is_good)
 {
     if (watch->run->view.console->is_json) {

@@ -447,7 +447,8 @@ bool server_can_own_slots(struct remote_node *server)
     return !server->is_witness;
 }
 
-/* Pipelined requests; `counts` gets their integer replies, and 0 for others. False: one failed. */
+/* Sends pipelined requests. `counts` gets each integer reply, and 0 for any other reply. Returns
+ * false if a request has failed. */
 static bool ask_counts(struct remote_node *server, struct bytes requests, int64_t *counts,
                        size_t count)
 {

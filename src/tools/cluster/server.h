@@ -40,8 +40,8 @@ struct remote_node *server_create(const struct cli_options *options, struct cons
 struct remote_node *server_create_closed(const struct cli_options *options, struct console *console,
                                          const char *host, uint16_t port);
 bool server_connect(struct remote_node *server, const struct cli_options *options);
-/* Connects and authenticates anew, with the options that it was created with. Fails if another
- * node has taken the address. */
+/* Connects and authenticates anew. `options` are those that the server was created with. Fails if
+ * another node has taken the address. */
 bool server_reconnect(struct remote_node *server, const struct cli_options *options);
 /* Sets this server's timeout in place of -t; 0 means the default. */
 void server_set_timeout(struct remote_node *server, time_ms timeout_ms);
@@ -90,7 +90,8 @@ const struct database_set *server_pinned(struct remote_node *server);
 bool server_pins_slot(struct remote_node *server, size_t slot);
 /* Was the node migrating or importing the slot when it was last asked? */
 bool server_has_open_slot(const struct remote_node *server, size_t slot);
-/* A node with proxy-port refuses to migrate slots key by key. False also if it does not say. */
+/* Whether the node has a proxy-port; such a node refuses to migrate slots key by key. False also if
+ * its INFO does not tell. */
 bool server_has_proxy_port(struct remote_node *server);
 /* The number of databases in which any slot can have keys; pinned ones may be above it. */
 int64_t server_database_count(struct remote_node *server);

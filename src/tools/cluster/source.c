@@ -224,8 +224,8 @@ static bool has_no_duplicates(struct key_search *search)
 {
     enum err err = duplicates_find(search->duplicates, &search->found);
     if (search->found.count > 0) return report_duplicates(search);
-    /* Files that share no slot cannot share a key, so a failure of the temporary file is
-     * harmless. */
+    /* If the search for duplicates could not write its temporary file, that is harmless when the
+     * snapshots share no slot: they cannot share a key then. */
     if (!err || !share_a_slot(search)) return true;
     console_print(search->source->console, CONSOLE_BAD,
                   "[ERR] The search for duplicate keys cannot write to %s: %s. Set TMPDIR to a "

@@ -23,18 +23,21 @@ struct backup_source {
     struct backup_reader reader;
 };
 
-/* Gets the bytes of the snapshot parts, which are interleaved. False ends the reading. */
+/* A callback that receives the bytes of a backup's snapshots; bytes of different parts are
+ * interleaved. It returns false to stop the reading. */
 typedef bool (*source_consumer)(void *context, size_t part_index, struct bytes bytes);
 
 /* The functions that open and read a backup print what is wrong, and return false. */
 
-/* Reads which parts there are. `path` is "-" for standard input. Call source_fini in any case. */
+/* Opens a backup and reads the list of its parts. `path` is "-" for standard input. Call
+ * source_fini even after a failure. */
 bool source_open(struct backup_source *source, struct console *console, const char *path);
 /* Like source_open, but also takes the paths of several RDB files. */
 bool source_open_all(struct backup_source *source, struct console *console, char *const *paths,
                      size_t count);
-/* Reads and checks everything, also that no key is there twice. What the consumer (or NULL) gets is
- * valid only if this succeeds. A second reading only checks that the bytes are the same. */
+/* Reads and checks the whole backup, including that no key occurs twice. `consume` may be NULL; the
+ * data that it gets are valid only if this call succeeds. A second call only checks that the
+ * backup's bytes are unchanged. */
 bool source_read(struct backup_source *source, source_consumer consume, void *context);
 void source_fini(struct backup_source *source);
 

@@ -240,7 +240,8 @@ int cluster_run_subcommand(const struct cli_options *options)
     return 1;
 }
 
-/* The options have been read only up to the bad one, so the arguments themselves are searched. */
+/* Reports an invalid command line. Parsing has stopped at the bad option, so `argv` itself is
+ * searched for the options that select the output format. */
 void cluster_report_refusal(const struct cli_options *options, int argc, char **argv)
 {
     bool is_json = false, is_cluster = false, is_backup = false, has_dash = false;

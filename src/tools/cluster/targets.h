@@ -48,7 +48,8 @@ struct restore_targets {
     for (struct restore_target *target = (targets)->items;                                         \
          target < (targets)->items + (targets)->count; target++)
 
-/* Fails unless every slot has a reachable owner of this release. Finish `targets` in any case. */
+/* Finds the primaries to restore into. Fails unless every slot has a reachable owner that supports
+ * restores. Call restore_targets_fini even after a failure. */
 bool restore_targets_load(struct restore_targets *targets, struct cluster_run *run);
 void restore_targets_fini(struct restore_targets *targets);
 enum restore_outlook targets_judge(const struct restore_targets *targets);
@@ -59,7 +60,8 @@ static inline bool target_needs_dry_run(const struct restore_target *target)
     return target->has_new_steps && target->state.memory_max > 0;
 }
 
-/* Sends a request without waiting for its reply, unless many are due already. */
+/* Sends a request without waiting for its reply. If too many replies are outstanding, it first
+ * waits for some of them. */
 bool target_send(struct restore_targets *targets, struct restore_target *target, size_t argc,
                  const struct bytes *argv);
 /* Reads the replies that are due, and sends one more request. The caller owns its reply, which is

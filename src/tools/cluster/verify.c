@@ -26,7 +26,8 @@ bool backup_verify_directory(struct console *console, const char *path, uint64_t
     return is_good;
 }
 
-/* A server ignores what follows a snapshot, such as padding. Returns false if that has keys. */
+/* Warns of data after the end of a snapshot, such as padding, which a server ignores. Returns false
+ * if those data hold keys. */
 static bool warn_of_excess(const struct backup_source *source)
 {
     bool is_harmless = true;
@@ -65,8 +66,8 @@ bool backup_warn_of_gaps(const struct backup_source *source)
     struct console *console = source->console;
     const struct snapshot_survey *survey = source->survey;
     size_t missing = source_missing_slot_count(source);
-    /* At a cut no slot is open, so keys outside a part's slots are copies, as of an unfinished
-     * import. */
+    /* During a backup's cut no slot is MIGRATING or IMPORTING. So keys outside a part's slots are
+     * only copies, for example from an unfinished import, and leaving them out loses nothing. */
     bool loses_strays = survey->stray_count > 0 && !source->manifest->has_cut;
     if (missing > 0)
         console_print(console, CONSOLE_WARNING,

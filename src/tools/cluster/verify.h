@@ -6,8 +6,8 @@
 
 /* Reads the whole backup. If it is damaged or incomplete, says so and returns false. */
 bool backup_verify_directory(struct console *console, const char *path, uint64_t *key_count);
-/* Warns of what a checked source lacks. Returns false if keys of its cluster would not come
- * back. */
+/* Warns of anything that is missing from a backup that has been checked. Returns false if a restore
+ * would not bring back all keys of the original cluster. */
 bool backup_warn_of_gaps(const struct backup_source *source);
 
 #endif

@@ -99,7 +99,8 @@ bool view_load(struct view *view, const char *host, uint16_t port)
 
 bool view_reports_missed(const struct view *view, const struct member *absent, enum view_need need)
 {
-    /* A node in a handshake is no member yet; one without an address has lost it to another. */
+    /* Two kinds of node are not expected to answer: a node in a handshake is no member yet, and a
+     * node without an address has lost that address to another node. */
     bool may_run =
         absent->is_reachable && (need == NEEDS_HEARD ? absent->is_heard : !absent->is_failed);
     if (!may_run && absent->slots.count == 0) return false;

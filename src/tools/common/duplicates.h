@@ -13,7 +13,7 @@ struct duplicates;
 struct duplicates_found {
     uint64_t count;  /* surplus copies of keys: all but the first of each */
     size_t parts[2]; /* the two snapshots that hold one of the duplicate keys; may be equal */
-    uint64_t fingerprint[2]; /* of one duplicate key */
+    uint64_t fingerprint[2]; /* identifies one of the duplicate keys */
 };
 
 /* `table_size` is how many fingerprints are compared at once: a power of two, or 0 for the usual

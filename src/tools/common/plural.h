@@ -11,7 +11,7 @@ static inline const char *plural_choose(uint64_t count, const char *one, const c
     return count == 1 ? one : several;
 }
 
-/* The ending of a regular noun. */
+/* Returns the plural ending of a regular noun: "s", or "" for a count of 1. */
 static inline const char *plural(uint64_t count)
 {
     return plural_choose(count, "", "s");

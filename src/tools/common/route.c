@@ -49,7 +49,8 @@ static bool is_doubtful(const struct route *route, const struct node_addresses *
     if (is_inner_only && route->side == SIDE_OUTSIDE) return true;
     if (!route_is_loopback(address.host)) return false;
     if (!route->is_local) return true;
-    /* Inside a container, a published loopback port is doubtful: it is on the host's loopback. */
+    /* From inside a container, a published loopback port probably does not lead to the node,
+     * because that port is on the host's loopback interface. */
     return route->side == SIDE_INSIDE && inner.host[0] != 0 && address.port != inner.port;
 }
 

@@ -5,7 +5,9 @@
 #include "resp/read.h"
 
 #define ROUTE_HOST_MAX 256
-#define ROUTE_TRY_MS   2000 /* for an address while others are left: enough for one lost SYN */
+/* The timeout for connecting to one address while others are left to try. It allows for one lost
+ * SYN. */
+#define ROUTE_TRY_MS 2000
 
 enum address_kind {
     ADDRESS_LISTED,   /* the IP address and port that clients are told */
@@ -48,9 +50,10 @@ struct route route_from_entry(const struct node_addresses *addresses, struct nod
 size_t route_steps(const struct route *route, const struct node_addresses *addresses,
                    struct route_step steps[ADDRESS_KIND_COUNT]);
 
-/* A node's inner address in a reply to CLUSTER ADDRESSES, which may be NULL or an error. The host
- * is borrowed from the reply, and empty if that does not name one. The search begins at `place`:
- * the reply has the order of CLUSTER NODES. */
+/* Finds, in a reply to CLUSTER ADDRESSES, the address at which the other nodes reach the node `id`.
+ * The reply may be NULL or an error. The host is borrowed from the reply, and empty if the reply
+ * names none. The search begins at index `place`, since the reply has the order of CLUSTER
+ * NODES. */
 struct node_address route_find_inner(const struct resp_value *reply, const char *id, size_t place);
 
 #endif

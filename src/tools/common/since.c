@@ -4,7 +4,8 @@
 #define MINUTE_MS ((time_ms)60000)
 #define HOUR_MS   (60 * MINUTE_MS)
 #define DAY_MS    (24 * HOUR_MS)
-#define AGE_MAX   999999999 /* of any unit: so many days fit into 63 bits of ms */
+/* The largest age in any unit: even this many days fit into 63 bits of milliseconds. */
+#define AGE_MAX 999999999
 
 struct time_reader {
     struct bytes left;

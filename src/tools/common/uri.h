@@ -17,7 +17,7 @@ struct uri {
 /* Returns NULL or a static error message, which never quotes the text because that may hold a
  * password. The caller calls uri_fini in either case. */
 const char *uri_read(struct uri *uri, struct bytes text);
-/* Moves one of the owned parts into an option, if the URI has it. */
+/* Moves an owned string of the URI from `*part` to `*option`, if the URI has that part. */
 void uri_take(char **part, char **option);
 void uri_fini(struct uri *uri);
 

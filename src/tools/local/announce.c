@@ -66,7 +66,8 @@ static bool names_host(const struct mapping *mapping, const struct member *membe
     return strcmp(is_name ? member->hostname : member->host, mapping->host) == 0;
 }
 
-/* Does this node give the announced address of each node that could tell it? */
+/* Does this node's CLUSTER NODES show the announced address of each node that is able to reach
+ * it? */
 static bool gives_addresses(struct local *local, const struct local_node *node)
 {
     const struct local_state *state = &local->state;

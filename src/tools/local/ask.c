@@ -178,7 +178,8 @@ struct role_reply ask_role(struct local *local, const struct local_node *node)
                                     .offset = items[4].integer,
                                     .primary_port = items[2].integer };
         for (size_t i = 0; i < MIN(items[3].text.size, sizeof(role.link) - 1); i++) {
-            char c = items[3].text.data[i]; /* the link state is printed unescaped, also in JSON */
+            /* Keep only a-z, because the link state is printed unescaped, also in JSON. */
+            char c = items[3].text.data[i];
             role.link[i] = (char)(c >= 'a' && c <= 'z' ? c : '-');
         }
     }

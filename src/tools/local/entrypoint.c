@@ -1,8 +1,9 @@
-/* The entry point of the slim image. The other image's script calls it for the test cluster.
+/* The entry point of the slim container image. The entry script of the other image calls it to
+ * start the test cluster.
  *
- * Variables select the cluster too, because many CI systems pass a service no arguments. No name
- * ends as those do that Kubernetes and Docker's links set for a service called eir or eir-cluster,
- * such as EIR_CLUSTER_PORT. */
+ * Environment variables can select the test cluster too, because many CI systems pass no arguments
+ * to a service. Their names avoid the endings of the variables that Kubernetes and Docker's links
+ * set for a service called eir or eir-cluster, such as EIR_CLUSTER_PORT. */
 #include "tools/local/entrypoint.h"
 
 #include "base/memory.h"
@@ -21,7 +22,8 @@ static const char *variable(const char *name)
     return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
-/* YAML turns an unquoted yes into true. */
+/* Reads a yes/no environment variable. It accepts true and false too, because YAML turns an
+ * unquoted yes into true. */
 static bool read_switch(const char *name, bool *is_on)
 {
     struct bytes value = bytes_text(variable(name) != NULL ? variable(name) : "no");

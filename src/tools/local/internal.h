@@ -23,13 +23,14 @@ struct local {
     bool is_wrapped;               /* the tool was started by tools/cluster */
     char *directory;               /* owned; absolute */
     int lock;                      /* the descriptor of the directory's lock; -1: not held */
-    struct local_state state;      /* no nodes: there is no cluster */
-    struct cli_options client;     /* for connections to nodes; owns only its TLS setup */
-    bool has_open_line;            /* a step's progress is on the terminal */
-    bool has_lost_reader;          /* the reader of standard output has closed the pipe */
-    bool is_quiet;                 /* errors are not printed, because the caller has a fallback */
-    char denial[160];              /* the last NOAUTH or NOPERM of a node; empty: none */
-    int *reservations;             /* owned: descriptors that reserve ports against other runs */
+    /* The local cluster's state; it lists no nodes if there is no cluster. */
+    struct local_state state;
+    struct cli_options client; /* for connections to nodes; owns only its TLS setup */
+    bool has_open_line;        /* a step's progress is on the terminal */
+    bool has_lost_reader;      /* the reader of standard output has closed the pipe */
+    bool is_quiet;             /* errors are not printed, because the caller has a fallback */
+    char denial[160];          /* the last NOAUTH or NOPERM of a node; empty: none */
+    int *reservations;         /* owned: descriptors that reserve ports against other runs */
     size_t reservation_count;
 
     /* The remaining fields collect the result for --json. */
@@ -64,7 +65,7 @@ static inline bool local_is_present(const struct local_node *node)
 
 /* --- output.c. With --json, only local_write_result writes to standard output. --- */
 
-/* One line that says what is waited for, and then how long it took. */
+/* A line of progress output that says what the tool waits for, and then how long that took. */
 struct local_step {
     char text[120];
     time_ms start_ms;
@@ -104,7 +105,7 @@ bool store_check_unused(struct local *local, size_t first, size_t count, bool wi
 bool store_add_nodes(struct local *local, size_t count);
 /* Removes the directories of the nodes, which must have ended, and forgets the nodes. */
 bool store_remove_nodes(struct local *local);
-/* Removes what the state records, and the state. */
+/* Removes the directories that the local cluster's state file records, and then that file. */
 bool store_remove(struct local *local);
 /* Removes the cluster's directory, but only if it is empty. */
 void store_remove_directory(const struct local *local);
@@ -128,7 +129,8 @@ void ports_release(struct local *local);
 /* --- certificates.c --- */
 
 bool certificates_create(struct local *local);
-/* Adds the paths of the CA's certificate, the common certificate and its key, after these names. */
+/* Adds three options, whose names are given, with the paths of the CA's certificate, the common
+ * certificate and its key. */
 void certificates_add_options(const struct local *local, const char *ca, const char *certificate,
                               const char *key, struct word_list *words);
 /* Adds the TLS options that eir-cli and valkey-cli need to connect, if any. */
@@ -247,8 +249,8 @@ void settled_judge_node(struct local *local, const struct local_node *node,
  * wait_for_formation takes the lock, and succeeds also if no cluster appears. */
 bool wait_for_formation(struct local *local);
 bool wait_until_settled(struct local *local, const struct local_step *step);
-/* Waits until each node of the range is in sync, or needs others that are missing. Ends the step,
- * with a line that says whether all are in sync. */
+/* Waits until each node of the range is in sync, or cannot get in sync because other nodes are
+ * missing. Ends `step` with a line of output that says whether all are in sync. */
 bool wait_for_sync(struct local *local, const struct local_step *step, struct node_range range);
 
 /* --- isolate.c and verbs.c. These need the lock. --- */
@@ -262,9 +264,10 @@ bool verbs_launch(struct local *local, struct node_range range);
 
 /* --- The verbs --- */
 
-/* Makes a cluster of nodes that answer, if they do not do that themselves. */
+/* Forms a cluster from the started nodes, which must already answer, unless they form it by
+ * themselves. Waits until the cluster has settled. */
 bool form_cluster(struct local *local);
-/* Fails if clients would not be told the ports of these nodes. */
+/* Fails if the port of any node in this range has no published port to announce to clients. */
 bool announce_check_ports(struct local *local, size_t first, size_t count);
 /* Prints the JSON document of every verb but `status`. */
 void status_print_result(struct local *local, bool is_good);

@@ -84,7 +84,8 @@ bool isolation_heal(struct local *local)
         if (node->is_isolated) local_note_change(local, node);
         node->is_isolated = false;
     }
-    /* All nodes are told in any case: a test may have set debug-unreachable-ports itself. */
+    /* Send debug-unreachable-ports to all nodes even if none was isolated: a test may have set that
+     * option itself. */
     return isolation_tell_all(local) && store_save(local);
 }
 

@@ -25,7 +25,8 @@ enum host_kind mapping_host_kind(const char *host)
     struct in6_addr six;
     struct in_addr four;
     size_t size = strlen(host);
-    /* `docker port` prints the unspecified address, but no client can be sent there. */
+    /* Reject the unspecified addresses 0.0.0.0 and [::]. `docker port` prints them, but no client
+     * can be redirected there. */
     if (inet_pton(AF_INET, host, &four) == 1) return four.s_addr != 0 ? HOST_IPV4 : HOST_INVALID;
     if (inet_pton(AF_INET6, host, &six) == 1)
         return IN6_IS_ADDR_UNSPECIFIED(&six) ? HOST_INVALID : HOST_IPV6;

@@ -10,8 +10,9 @@ enum host_kind { HOST_INVALID, HOST_IPV4, HOST_IPV6, HOST_NAME };
 
 /* All zero: clients use the nodes' own addresses. */
 struct mapping {
-    char *host;        /* owned; an IPv6 address has no brackets */
-    uint16_t *ports;   /* owned: the published port, by inner port. NULL: the numbers stay */
+    char *host; /* owned; an IPv6 address has no brackets */
+    /* Owned: the published port, indexed by the node's own port. NULL: both are equal. */
+    uint16_t *ports;
     bool is_for_proxy; /* cluster clients use the proxy, and the nodes need not be published */
 };
 
@@ -21,7 +22,8 @@ enum host_kind mapping_host_kind(const char *host);
 char *mapping_read_host(struct mapping *mapping, const char *host);
 /* Reads an inner port and its published port, such as "7000=32771". */
 char *mapping_read_pair(struct mapping *mapping, struct bytes pair);
-/* The output of `docker port`, with lines like "7000/tcp -> 0.0.0.0:32771". Needs the host. */
+/* Reads the output of `docker port`, with lines like "7000/tcp -> 0.0.0.0:32771". The mapping's
+ * host must be set first. */
 char *mapping_read_listing(struct mapping *mapping, struct bytes text);
 /* Refuses two ports that are published as one. */
 char *mapping_check(const struct mapping *mapping);

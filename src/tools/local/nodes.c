@@ -65,7 +65,8 @@ size_t nodes_count_running(const struct local *local)
     return count;
 }
 
-/* Does the server know --check-config? Any other would take that option for a mistake. */
+/* Does the server program support --check-config? A server that does not would reject the option as
+ * an error. */
 static bool can_check(const char *server)
 {
     struct word_list argv = { 0 };
@@ -108,8 +109,8 @@ bool nodes_check_options(struct local *local, const struct local_state *plan)
     return !err;
 }
 
-/* A server takes its configuration file only as the first argument, and a wrapper script may put
- * other arguments there. */
+/* Whether the server program is a script. A script is given no configuration file: a server takes
+ * that file only as the first argument, and a wrapper script may put other arguments there. */
 static bool is_script(const char *program)
 {
     struct file *file = NULL;

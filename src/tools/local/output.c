@@ -10,7 +10,8 @@
 
 #define CLEAR_LINE "\r\x1b[K"
 
-/* A reader that has seen enough, as `head` has, is no reason to leave a cluster half started. */
+/* Flushes standard output. If the reader has closed the pipe, as `head` does, the tool goes on
+ * without output rather than leave a cluster half started. */
 static void flush(struct local *local)
 {
     if ((fflush(stdout) == 0 && !ferror(stdout)) || errno != EPIPE) return;

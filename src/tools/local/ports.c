@@ -9,12 +9,12 @@
 /* The kernel closes the listeners of an io_uring some time after its process has ended. */
 #define PORT_TIMEOUT_MS 2000
 
-/* `--port 0` gives out blocks, so that `add` finds room behind the nodes. With their bus ports they
- * lie below 32768, from where Linux takes the ports of outgoing connections: one of those could
- * take the port of a node that is down. Five blocks fill a hundred ports, and the next two hundred
- * are their proxy and sentinel ports. */
+/* `--port 0` allocates ports in blocks, so that `add` finds free ports after those of the existing
+ * nodes. The blocks and their bus ports lie below 32768, where Linux's ephemeral ports begin: an
+ * outgoing connection could otherwise take the port of a node that is down. Five blocks fill a
+ * hundred ports, and the next two hundred are their proxy and sentinel ports. */
 #define SEARCH_START    10000
-#define SEARCH_END      16000 /* the usual bus ports follow: 16379, and 17000 for `up` */
+#define SEARCH_END      16000 /* stays below the usual bus ports: 16379, and 17000 for `up` */
 #define BLOCK_SIZE      20
 #define BLOCKS_IN_A_ROW (LOCAL_PLAIN_OFFSET / BLOCK_SIZE)
 #define ROW_SIZE        (LOCAL_SENTINEL_OFFSET + LOCAL_PLAIN_OFFSET)
@@ -89,8 +89,8 @@ bool ports_choose(struct local *local, struct local_state *plan, size_t count)
                                      .plain_port = port + LOCAL_PLAIN_OFFSET,
                                      .has_proxy = plan->has_proxy,
                                      .is_standalone = plan->is_standalone };
-        /* A test that has just killed all its nodes wants their ports back. So the first round
-         * passes over ports that were in use a moment ago. */
+        /* The first pass of the search skips ports that were in use a moment ago, because a test
+         * that has just killed all its nodes wants their ports back. */
         if (reserve(local, port, block_count) &&
             find_taken(&tried, 0, block_count * BLOCK_SIZE, i < BLOCK_COUNT) == 0) {
             plan->port = port;

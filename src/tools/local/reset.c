@@ -73,7 +73,8 @@ static bool empty_all(struct local *local, const struct local_step *step)
     return nodes_count_running(local) == local->state.node_count;
 }
 
-/* Replaces the nodes by new ones as `up` made them, so without those of `add`. */
+/* Replaces all nodes by new ones, as the subcommand `up` first made them. Nodes that `add` has
+ * added are not made again. */
 static bool replace_all(struct local *local)
 {
     struct local_state *state = &local->state;
@@ -107,7 +108,8 @@ static bool check_login(struct local *local)
     return ask_check_access(local);
 }
 
-/* The lock is kept, so that no other run takes a node away meanwhile. */
+/* The reset holds the cluster's lock throughout, so that no other run of the tool takes a node away
+ * meanwhile. */
 bool local_reset(struct local *local)
 {
     struct local_step step = step_begin("Resetting the cluster");

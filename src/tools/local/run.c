@@ -49,7 +49,8 @@ static bool read_options(struct local *local)
     const struct cli_options *cli = local->cli;
     struct local_options *options = &local->options;
     local_options_init(options);
-    /* Options of eir-cli that mean the same here count also before --cluster. */
+    /* General options of eir-cli that mean the same for a local cluster may also be given before
+     * --cluster. */
     options->is_json = cli_options_wants_json(cli);
     options->has_tls = cli->tls.is_wanted;
     options->shards = cli->cluster.shards;

@@ -186,7 +186,8 @@ bool local_state_parse(struct bytes text, struct local_state *state)
 
 /* --- Writing --- */
 
-/* Unlike JSON for readers, this keeps bytes that are no UTF-8: see json_unescape. */
+/* Appends `text` with JSON escapes. Unlike the tools' JSON output, this preserves bytes that are
+ * invalid UTF-8, as \udc80 to \udcff: see json_unescape. */
 static void append_escaped(struct buffer *into, const char *text)
 {
     for (struct bytes rest = bytes_text(text); rest.size > 0;) {

@@ -8,7 +8,8 @@
 
 #define LOCAL_STATE_SIZE_MAX (16 * MIB)
 /* The offsets from a node's client port to its other ports. */
-#define LOCAL_PLAIN_OFFSET    100 /* to the default primary-port or proxy-port */
+/* From a node's client port to its default primary-port or proxy-port. */
+#define LOCAL_PLAIN_OFFSET    100
 #define LOCAL_SENTINEL_OFFSET 200
 #define LOCAL_BUS_OFFSET      10000
 #define LOCAL_PORT_MAX        (UINT16_MAX - LOCAL_BUS_OFFSET)
@@ -26,10 +27,10 @@ struct local_node {
 
 struct local_state {
     int64_t shards, replicas;
-    int64_t port;       /* of node 0; the others follow */
+    int64_t port;       /* node 0's client port; the other nodes have the next ports */
     int64_t http_port;  /* of node 0; the others follow. 0: none */
     int64_t plain_port; /* primary-port or proxy-port of node 0, if the nodes have one */
-    int64_t boot_id;    /* of the boot that the start times count from; 0: not known */
+    int64_t boot_id;    /* the boot that the processes' start times count from; 0: not known */
     char *server;       /* owned */
     char *first_node;   /* owned: the directory of node 0 when the file was written; may be NULL */
     enum local_form form;

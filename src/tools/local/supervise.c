@@ -63,8 +63,8 @@ static void watch_node(struct local *local, struct local_node *node, struct supe
     watch->ended_ms = has_started ? 0 : watch->restarted_ms;
 }
 
-/* Reads the state again. False if it is gone, unreadable or of another cluster: then the last one
- * stays, so that its nodes can still be ended. */
+/* Reads the local cluster's state again. Returns false if the state is gone, unreadable or of
+ * another cluster. The previous state is then kept, so that its nodes can still be ended. */
 static bool refresh(struct local *local, bool *has_failed)
 {
     struct local_state before = local->state;
@@ -93,7 +93,7 @@ bool local_supervise(struct local *local)
         store_unlock(local);
     }
     memory_free(watches);
-    /* The nodes must end even if another run keeps the lock. */
+    /* The nodes are stopped even if another process of this tool keeps the cluster's lock. */
     if (is_ours && store_try_lock(local, LOCK_MS) != ERR_NOT_FOUND)
         (void)refresh(local, &has_failed);
     size_t count = nodes_count_running(local);

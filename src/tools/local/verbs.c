@@ -10,7 +10,8 @@
 #define STOP_GRACE_MS   10000
 #define KILL_TIMEOUT_MS 10000
 
-/* A process stops only when it next gets the CPU, and `status` should already say so. */
+/* Waits until the paused nodes' processes have stopped. A process stops only when it next gets the
+ * CPU, and a `status` command that follows should show it as paused. */
 static void await_pause(struct node_range range)
 {
     time_ms deadline_ms = clock_now_ms() + KILL_TIMEOUT_MS;
@@ -19,8 +20,8 @@ static void await_pause(struct node_range range)
             process_wait(1000);
 }
 
-/* A process goes on only when it next gets the CPU. It has missed what other verbs have told the
- * nodes meanwhile. */
+/* Waits until a resumed node runs, which it does only when it next gets the CPU. Then sends it the
+ * settings that other subcommands gave the nodes while it was paused. */
 static bool catch_up(struct local *local, const struct local_node *node)
 {
     time_ms deadline_ms = clock_now_ms() + KILL_TIMEOUT_MS;

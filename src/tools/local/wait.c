@@ -7,12 +7,12 @@
 
 /* The time allowed from the start of a container until `up` has written cluster.json. */
 #define APPEARANCE_MS 5000
-/* A replica is counted as a successor within a few messages, unless an option forbids it to take
- * over; then no wait helps. */
+/* How long to wait until a primary counts a replica as its successor. That takes a few messages,
+ * unless an option forbids the replica to take over; then no wait helps. */
 #define SUCCESSOR_MS 3000
-/* While other nodes are missing, `start` waits this long for anything but a copy of the data: a
- * failover after silence takes 2 s, or with another server the node timeout of 5 s and an
- * election. */
+/* While other nodes are down, `start` waits this long for a node to get in sync; the time restarts
+ * while data are being copied. It covers a failover of a silent primary: 2 s, or with a server
+ * other than Eir the node timeout of 5 s and an election. */
 #define WITHOUT_OTHERS_MS 8000
 
 static bool is_being_made(const struct local_state *state)

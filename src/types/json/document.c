@@ -108,7 +108,7 @@ void json_document_edit(struct json_document **document, struct json_edits *edit
     struct json_document *old = *document;
     struct json_node *node = node_of(old);
     struct buffer buffer = { 0 };
-    struct bytes text = BYTES_EMPTY; /* of the document that replaces the old one */
+    struct bytes text = BYTES_EMPTY; /* the text of the document that replaces the old one */
     if (edits->next->offset == 0) {
         text = bytes_of(edits->texts + edits->next->text_start, edits->next->text_size);
         edits->next++;

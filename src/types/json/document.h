@@ -22,8 +22,9 @@ void json_document_destroy(struct json_document *document);
 /* Returns the size of the document's JSON text. */
 size_t json_document_size(const struct json_document *document);
 
-/* Compaction: moves the blocks of the next JSON_VACATE_BYTES of text from `offset` on, if they
- * should move, and returns how many did. Only a small document itself moves. */
+/* Memory compaction: of the blocks that hold JSON_VACATE_BYTES of text from `offset` on, moves
+ * those that should move, and returns their number. `*document` itself moves only if the document
+ * is small. */
 #define JSON_VACATE_BYTES (64 * KIB)
 size_t json_document_vacate(struct json_document **document, size_t offset);
 

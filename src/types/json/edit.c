@@ -71,8 +71,8 @@ void json_text_edit(struct bytes text, uint32_t start, struct json_edits *edits,
 
 /* ---- Nodes ---- */
 
-/* One pass over a node. Each step takes at least one edit, or one run's part of a removal, and
- * leaves a valid node behind. */
+/* The state of one pass that applies edits to a JSON node. Each step applies at least one edit, or
+ * the part of a removal that lies in one run, and leaves the node valid. */
 struct edit_pass {
     struct json_node *node;
     struct json_edits *edits;

@@ -1,13 +1,15 @@
-/* The effect of a plan as plain writes, each at one place that names and indexes lead to.
+/* The effect of a plan as simple writes, each with a path to a single place, made only of member
+ * names and array indexes.
  *
- * A replica gets these in place of a command that it might read otherwise than its primary. */
+ * A replica gets these writes in place of a command that it might interpret differently from its
+ * primary. */
 #ifndef EIR_TYPES_JSON_EFFECT_H
 #define EIR_TYPES_JSON_EFFECT_H
 
 #include "types/json/plan.h"
 
 struct json_write {
-    const char *command;   /* "json.set" */
+    const char *command;   /* the command's name, such as "json.set" */
     struct bytes words[3]; /* the arguments after the key, beginning with the path */
     uint32_t word_count;
 };

@@ -24,12 +24,12 @@
 enum json_side { LEFT, RIGHT };
 
 struct json_sums {
-    uint32_t size; /* the bytes of some runs, each with the comma or bracket behind it */
+    uint32_t size; /* the total bytes of the summed runs, each with the comma or bracket after it */
     uint32_t count;
 };
 
 struct json_run {
-    char *text;              /* owned; a block */
+    char *text;              /* owned; allocated as block.h describes */
     struct json_node *child; /* owned; or NULL */
     uint32_t text_size;
     uint16_t count; /* the number of JSON values in this run */
@@ -109,8 +109,8 @@ size_t json_node_memory(const struct json_node *node);
 void json_node_print(const struct json_node *node, size_t start, size_t size, struct buffer *into);
 size_t json_node_vacate(struct json_node *node, size_t start, size_t size);
 
-/* Cuts children into runs, which it inserts before the run `next`. The children end with the text,
- * or at a closing bracket. */
+/* Splits `children`, the text of JSON elements or members, into runs, and inserts them before the
+ * run `next`. It stops at the end of the text, or at a closing bracket. */
 void json_node_insert(struct json_node *node, uint32_t next, struct bytes children,
                       const struct hash_key *key);
 void json_node_remove(struct json_node *node, uint32_t id);
@@ -153,7 +153,7 @@ enum json_edit_kind {
 struct json_edit {
     uint32_t offset;
     uint32_t size;
-    uint32_t text_start; /* in the plan's texts */
+    uint32_t text_start; /* where the new text starts in the plan's `texts` */
     uint32_t text_size;
     enum json_edit_kind kind;
 };
@@ -171,7 +171,8 @@ void json_document_edit(struct json_document **document, struct json_edits *edit
 void json_text_edit(struct bytes text, uint32_t start, struct json_edits *edits,
                     struct buffer *into);
 void json_node_edit(struct json_node *node, uint32_t start, struct json_edits *edits);
-/* Takes the next edit if it appends to the string in a long block, and gives what it appends. */
+/* Consumes the next edit if it appends to the JSON string at `start`, and that string is longer
+ * than BLOCK_SIZE_MAX. Sets `more` to the bytes to append. */
 bool json_edits_take_append(struct json_edits *edits, uint32_t start, uint32_t text_size,
                             struct bytes *more);
 

@@ -414,7 +414,8 @@ static void join_steps(struct compiler *compiler, struct json_step *step, bool h
 {
     struct json_path *path = compiler->path;
     const struct json_step *last = (void *)(path->steps.data + path->steps.size - sizeof(*step));
-    /* In valkey-json, an index after a filter might select among the filter's matches. */
+    /* An index after a filter makes the path's meaning in valkey-json unclear: there it might
+     * select among the filter's matches. */
     if (last->kind == STEP_FILTER && step->kind == STEP_CHILDREN && !has_dot)
         path->is_unclear |= selector_at(compiler, step->selectors.first)->name.count == 0;
     if (step->kind != STEP_FILTER || last->kind != STEP_WILDCARD) return;

@@ -12,7 +12,7 @@
 #define JSON_PATH_DEPTH_MAX    200 /* parentheses and filters inside each other */
 #define JSON_PLAIN_STEPS_MAX   32 /* far from the 200 levels of recursion that valkey-json allows */
 
-/* Items that follow each other in one of a path's arrays. */
+/* A range of consecutive items in one of the arrays that hold a parsed JSON path. */
 struct json_range {
     uint32_t first;
     uint32_t count;
@@ -58,7 +58,7 @@ struct json_test {
     enum json_test_kind kind;
     uint32_t inner;
     uint32_t next;   /* the next test in a chain of `||` or `&&` */
-    unsigned orders; /* the results that pass: enum json_order */
+    unsigned orders; /* the comparison results that pass the test: enum json_order */
     /* The names and indexes after a filter's `@`; adjacent tests share an equal operand. */
     struct json_range operand;
     struct json_range root;     /* the names and indexes of a `$...` value to compare with */
@@ -85,7 +85,7 @@ struct json_path {
 
 enum json_syntax {
     JSON_SYNTAX_CURRENT,
-    JSON_SYNTAX_RELEASE_4, /* `[*].[?(...)]` is `[*][?(...)]` */
+    JSON_SYNTAX_RELEASE_4, /* as in release 0.4, which reads `[*].[?(...)]` as `[*][?(...)]` */
 };
 
 /* Compiles a JSON path. The caller must call json_path_fini even after a fault. */

@@ -22,7 +22,7 @@ struct json_plan {
     struct buffer texts;         /* the JSON texts that edits insert, each stored once */
     const struct bytes *refused; /* borrowed: the value at which json_plan_parse has failed */
     unsigned depth;              /* the deepest nesting that an edit makes */
-    size_t growth;               /* of the document, at most; known once the plan is checked */
+    size_t growth; /* the most bytes by which the document grows; known once the plan is checked */
     bool is_checked;
 };
 

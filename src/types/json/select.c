@@ -12,7 +12,8 @@
 #define WORK_BASE      ((int64_t)4 << 20)
 #define WORK_PER_BYTE  8
 #define BYTES_PER_WORK 32
-/* So many filter tests count as one unit of work, without finding and reading their operands. */
+/* The number of filter tests that count as one unit of work. Finding and reading their operands is
+ * not included. */
 #define TESTS_PER_WORK       4
 #define EQUAL_BYTES_PER_WORK 256
 #define ORDER_BYTES_PER_WORK 8 /* ordering decodes strings byte by byte */
@@ -251,7 +252,8 @@ static void read_operand(struct path_search *search, struct json_range selectors
     operand->work = before - search->work;
 }
 
-/* A string has one spelling, so equality needs no decoding and is many times quicker than order. */
+/* Compares two JSON strings for a filter. Strings are in canonical form, so testing equality needs
+ * no decoding and is many times quicker than ordering them. */
 static bool strings_pass(struct path_search *search, unsigned orders, const struct scalar *a,
                          const struct scalar *b)
 {

@@ -8,7 +8,8 @@
 #include "types/json/document.h"
 #include "types/json/path.h"
 
-/* A path may have this many more matches than a document of that size can have values. */
+/* The matches of a path are limited to this number plus the most values that could fit into the
+ * size of the searched document. */
 #define JSON_EXTRA_MATCHES_MAX (256 * KIB)
 /* The limit on the text of all matches together, and so on a reply. */
 #define JSON_SELECTED_SIZE_MAX (2 * JSON_SIZE_MAX)
