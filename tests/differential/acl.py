@@ -21,14 +21,15 @@ import eirtest  # noqa: E402
 import streams  # noqa: E402
 
 Words = list[Any]
-REQUESTS = 100  # of each user, and as many dry runs
+REQUESTS = 100  # requests for each user, and as many ACL DRYRUNs
 KEYS = ["k*", "k?", "k[1-3]", "*1", "z*", "s*", "[a-m]*", "[^k]*", "h*", "l*", "k1", "*[0-4]", "?*"]
 CHANNELS = ["a", "h*", "k*", "?", "k[1-3]", "*o*"]
 RARE = ["allkeys", "resetkeys", "allchannels", "resetchannels", "alldbs", "resetdbs", "nocommands",
         "+select|1", "+get|k1", "-module", "+module|list", "%R~*", "+GET", "db=0,0"]
 WHOLE = ["clearselectors", ">a", ">b", "<a", "nopass", "resetpass", "off", "on", "reset", ""]
 WRONG = ["foo", "+nosuch", "-@nosuch", "%X~a", "db=", "db=-1", "#00", "(+get", "-get|a", "(on)"]
-# Where the count of keys stands. If it is none, both refuse, but one for that and one for a key.
+# The index of each command's numkeys argument. If that is not a valid count, both servers refuse
+# the command, but one because of the count and the other because of a key.
 COUNT_AT = {**dict.fromkeys(b"zunion zinter zdiff zintercard sintercard lmpop zmpop".split(), 1),
             **dict.fromkeys(b"eval evalsha eval_ro evalsha_ro fcall fcall_ro blmpop bzmpop "
                             b"zunionstore zinterstore zdiffstore".split(), 2), b"msetex": 1}
@@ -73,11 +74,12 @@ def refusals(reply: Any) -> list[str]:
 def is_comparable(words: Words) -> bool:
     name = words[0].lower()
     if name == b"pfmerge" and len(words) == 2:
-        return False  # Valkey checks no key of it, and writes one
+        # Valkey checks no key of a PFMERGE without sources, yet writes the destination.
+        return False
     if name in (b"script", b"function") and words[1:2] == [b"kill"]:
-        return len(words) == 2  # ours takes FORCE
+        return len(words) == 2  # Eir also accepts FORCE after KILL
     if name == b"xreadgroup" and b"STREAMS" in words[:4]:
-        return False  # a syntax error there, and a key of somebody else's here
+        return False  # Valkey reports a syntax error; Eir sees a key that the user may not access
     if name == b"migrate":
         return b"KEYS" not in words or (words[3] == b"" and b"AUTH" not in b"".join(words[:6]))
     if len(words) > COUNT_AT.get(name, len(words)):
@@ -92,7 +94,9 @@ def requests_of(generator: streams.Generator) -> list[Words]:
         if not is_comparable(words):
             continue
         if name == "watch" or b"536870911" in words or b"4294967295" in words:
-            continue  # EXEC would depend on the data; half a gigabyte would be filled
+            # After WATCH, EXEC would depend on the data. The two offsets would fill half a
+            # gigabyte.
+            continue
         # In Eir, scripts cannot run cluster commands, whatever their permissions.
         scripted = words if name.startswith("cluster|") else ["EVAL", CALL, 0, *words]
         requests.append(chance.choices([

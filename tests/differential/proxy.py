@@ -28,18 +28,19 @@ from resp_client import ReplyError, key_slot
 PINNED, ORDINARY, SPLIT = "pinned", "ordinary", "split"
 OPTIONS = {PINNED: {"cluster_pinned_databases": "0-15"}, ORDINARY: {},
            SPLIT: {"proxy_split_databases": "0-15"}}
-PIPELINES = 1, 1, 3, 10, 30, 100  # their lengths
-BATCHES_PER_MOVE = 3  # at most; then the stream waits for the move
+PIPELINES = 1, 1, 3, 10, 30, 100  # the lengths of pipelines
+BATCHES_PER_MOVE = 3  # the most batches sent during a slot move; then the test waits for its end
 
 SPLIT_COMMANDS = {"mget", "mset", "del", "unlink", "exists", "touch"}
 CACHE_COMMANDS = sorted(SPLIT_COMMANDS | {"set", "setex", "psetex", "hset", "hmset", "expire",
                                           "pexpire", "persist", "get", "hgetall", "ttl"})
 WHOLE_DATABASE = {"keys", "scan", "dbsize", "randomkey", "flushdb", "info"}
 FUNCTION_CHANGES = {"function|load", "function|delete", "function|flush", "function|restore"}
-# They change the connection, or concern all nodes.
+# Commands that the proxy refuses in a transaction, because they change the connection or concern
+# all nodes.
 NOT_QUEUED = FUNCTION_CHANGES | {"select", "flushall", "readonly", "readwrite", "script|flush"}
 HOW_KEPT = {"dump", "object|encoding", "object|refcount"}
-SORT_REFUSAL = "denied in Cluster mode"  # of BY and GET
+SORT_REFUSAL = "denied in Cluster mode"  # in the error for SORT with BY or GET
 NO_COMMAND = [b"refused"]  # has no effect, and aborts a transaction as a refusal does
 
 
@@ -50,7 +51,7 @@ class Mover:
         self.nodes, self.random = cluster.primaries(), random.Random(seed)
         self.owners = {slot: cluster.primary_of(slot) for slot in sorted(slots)}
         self.unmoved = set(slots)
-        self.moves = []  # the slots of each
+        self.moves = []  # the list of slots of each move
         self.source = self.target = None
         self.age = 0
 
@@ -69,7 +70,7 @@ class Mover:
         if job["state"] == "success":
             self.owners.update(dict.fromkeys(self.moves[-1], self.target))
             self.unmoved.difference_update(self.moves[-1])
-        else:  # a flush cancels it
+        else:  # only a flush may cancel the migration
             assert "flush" in str((job, slot_moves.jobs(self.target)[:1])).lower(), job
         eirtest.wait_until(lambda: all(job["state"] in slot_moves.ENDS
                                        for job in slot_moves.jobs(self.target)))
@@ -98,9 +99,10 @@ class Comparison(differential.Comparison):
             slots = map(proxies.pinned_slot, range(self.databases))
         self.mover = Mover(cluster, set(slots), seed)
         self.database, self.queued = 0, None  # the requests since MULTI, by Eir's replies
-        self.watched, self.watched_at = set(), 0  # slots, and the move at the first WATCH
+        # The slots of the watched keys, and the index of the latest slot move at the first WATCH.
+        self.watched, self.watched_at = set(), 0
 
-    # The stream.
+    # Generating the stream of requests.
 
     def script(self):
         calls = [scripts.call(self.generator) for _ in range(3)]
@@ -119,13 +121,15 @@ class Comparison(differential.Comparison):
         if not generator.story and generator.random.random() < 0.02:
             generator.story = self.script() if self.kind == PINNED else self.cache_transaction()
         elif not generator.story and generator.random.random() < 0.03:
-            generator.story = [("keys", [b"KEYS", b"*"])]  # it sees all shards, during a move too
+            # KEYS must see all shards, even during a slot move.
+            generator.story = [("keys", [b"KEYS", b"*"])]
         return generator.next()
 
     # Refusals.
 
     def slots_of(self, words):
-        """None if the arguments are so wrong that the keys cannot be told."""
+        """Returns the slots of a command's keys, or None if its arguments are so wrong that the
+        keys cannot be found."""
         if self.kind == PINNED:
             return {proxies.pinned_slot(self.database)}
         keys = self.oracle.ask("COMMAND", "GETKEYS", *words)
@@ -245,7 +249,7 @@ class Comparison(differential.Comparison):
                         for side in (self.theirs, self.ours))
         for place in sorted(set(theirs) | set(ours)):
             one, other = theirs.get(place), ours.get(place)
-            if one and other and one[0] != "string":  # without the payload
+            if one and other and one[0] != "string":  # compare without the DUMP payload
                 one, other = (state[:3] + (None,) + state[4:] for state in (one, other))
             if not (one and other and contents.is_equal(one, other)):
                 self.note("state", [b"(STATE)", b"%d" % place[0], place[1]], one, other)

@@ -18,7 +18,7 @@ import eirtest
 import replies
 import streams
 
-# Their replies or effects depend on time, on chance or on a table's order.
+# Commands whose replies or effects depend on time, on chance or on a hash table's order.
 UNSTEADY = (replies.ANY_VALUE | replies.DRAWS | set(replies.TIMES) | set(replies.SCANS)
             | {"dump", "spop", "object|encoding", "object|refcount", "sort", "sort_ro", "xpending",
                "xinfo|stream", "xinfo|consumers"})
@@ -113,15 +113,17 @@ class Listener:
     def until_mark(self, is_filtered: bool) -> list[list[bytes]]:
         heard = [neutral(words)
                  for words in iter(self.client.read, MARK) if words[0].lower() != b"ping"]
-        # What set_repl leaves for replicas may be one command: we keep the transaction around it.
+        # After set_repl, a script may replicate only one command. Eir keeps MULTI and EXEC around
+        # that command, so the comparison ignores them.
         inside = [words for words in heard if words not in ([b"MULTI"], [b"EXEC"])]
         is_single = sum(words[0] not in (b"SELECT", b"FUNCTION") for words in inside) == 1
         return inside if is_single and is_filtered else heard
 
 
 def adds_to_groups(ours: list[list[bytes]], theirs: list[list[bytes]], sent: str) -> bool:
-    """Whether ours is Valkey's stream with what only Eir replicates: new consumers, and entries
-    that XREADGROUP delivers again. Those may need a MULTI or SELECT of their own."""
+    """Whether Eir's replication stream equals Valkey's plus what only Eir replicates: new
+    consumers, and entries that XREADGROUP delivers again. These additions may need a MULTI or
+    SELECT of their own."""
     framing = b"MULTI", b"EXEC", b"SELECT"
     missing, added = [words for words in theirs if words[0] not in framing], []
     for words in ours:
@@ -137,7 +139,8 @@ def adds_to_groups(ours: list[list[bytes]], theirs: list[list[bytes]], sent: str
 def compare(servers: Any, arguments: argparse.Namespace) -> int:
     comparison = differential.Comparison(servers[0].port, servers[1].port, arguments.seed,
                                          arguments.protocol, is_member=bool(arguments.member))
-    for server in servers:  # keys end when a script meets them, at the same place in both streams
+    # Keys expire only when a script accesses them, at the same place in both replication streams.
+    for server in servers:
         server.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
     listeners = [Listener(server) for server in servers]
     records = 0

@@ -14,7 +14,7 @@ static uint64_t no_ticks(void)
     return 0;
 }
 
-/* Only its command table is used, so one engine serves all inputs. */
+/* Only the engine's command table is used, so one engine serves all inputs. */
 static struct engine *the_engine(void)
 {
     static struct engine *engine;
@@ -46,7 +46,8 @@ static void check_saving(const struct acl_users *users, struct acl_terms terms)
     struct buffer text = { 0 }, errors = { 0 };
     struct acl_users again = { 0 };
     acl_users_print(users, &text);
-    terms.opens_channels = !terms.opens_channels; /* a saved file does not depend on it */
+    /* The meaning of a saved ACL file must not depend on acl-pubsub-default. */
+    terms.opens_channels = !terms.opens_channels;
     ensure(acl_users_read(&again, &terms, "saved", buffer_bytes(&text), &errors));
     ensure(acl_users_count(&again) == acl_users_count(users));
     const struct acl_user **sorted = acl_users_sorted(users);
@@ -64,7 +65,7 @@ static void check_file(struct bytes text, struct acl_terms terms)
     struct acl_words redis_rules = { 0 };
     terms.redis_rules = &redis_rules;
     bool is_read = acl_users_read(&users, &terms, "file", text, &errors);
-    terms.redis_rules = NULL; /* a saved file has none */
+    terms.redis_rules = NULL; /* a file that Eir saves has no rules that only Redis knows */
     for (size_t i = 0; i < redis_rules.text.size; i++) ensure(redis_rules.text.data[i] > ' ');
     acl_words_fini(&redis_rules);
     ensure(is_read == (errors.size == 0));

@@ -14,7 +14,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct buffer text = { 0 };
     aof_manifest_print(&first, &text);
     enum err err = aof_manifest_parse(buffer_bytes(&text), &second, why);
-    ensure(err ? strstr(why, "too long") != NULL : second.count == first.count); /* by escapes */
+    /* The printed manifest may fail to parse only because escapes have made it too long. */
+    ensure(err ? strstr(why, "too long") != NULL : second.count == first.count);
     const struct aof_part *again = NULL;
     for (const struct aof_part *part = NULL; !err && (part = aof_manifest_next(&first, part));) {
         again = aof_manifest_next(&second, again);

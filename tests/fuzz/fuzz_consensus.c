@@ -65,7 +65,8 @@ static void check_message(struct consensus *core, struct bytes input, time_ms no
     buffer_fini(&bytes);
 }
 
-/* A store, and then messages for its core; each part has two bytes of length in front. */
+/* Reads the input as a store, followed by messages for a consensus core with that store. Each part
+ * has two bytes of length in front. */
 static void check_core(struct bytes input)
 {
     struct cursor cursor = { .left = input };

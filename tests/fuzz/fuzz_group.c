@@ -10,7 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 struct group {
     struct metadata *metadata;     /* owned */
-    struct consensus_value *value; /* owned; the same, encoded */
+    struct consensus_value *value; /* owned; `metadata` in encoded form */
 };
 
 static struct consensus_value *value_of(uint64_t version, struct bytes data)

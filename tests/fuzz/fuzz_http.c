@@ -7,7 +7,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void expect_inside(struct bytes slice, const uint8_t *data, size_t size)
 {
-    static const struct bytes root = { .data = "/", .size = 1 }; /* of a target without a path */
+    /* The path of a request target that has none. It does not point into the input. */
+    static const struct bytes root = { .data = "/", .size = 1 };
     if (slice.size == 0 || bytes_equal(slice, root)) return;
     ensure((const uint8_t *)slice.data >= data);
     ensure((const uint8_t *)slice.data + slice.size <= data + size);

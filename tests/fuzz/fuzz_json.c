@@ -91,7 +91,7 @@ static void rebuild(struct world *world, const char *name)
 struct pair {
     struct world *primary, *replica;
     struct session *stream;
-    struct buffer texts; /* of the primary's documents */
+    struct buffer texts; /* the JSON text of the primary's documents */
 };
 
 static void replay(struct pair *pair, struct bytes command)

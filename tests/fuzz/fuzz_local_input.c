@@ -58,7 +58,8 @@ static void read_mapping(struct bytes text)
     (void)bytes_next_part(&text, '\n', &host);
     char *name = bytes_copy_text(host), *fault = mapping_read_host(&mapping, name);
     if (fault == NULL) {
-        ensure(strpbrk(mapping.host, " ,\"\r\n") == NULL); /* it goes into a certificate's names */
+        /* The host goes into a certificate's list of names, so it must contain no separator. */
+        ensure(strpbrk(mapping.host, " ,\"\r\n") == NULL);
         memory_free(mapping_read_pair(&mapping, text));
         fault = mapping_read_listing(&mapping, text);
     }

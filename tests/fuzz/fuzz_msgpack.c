@@ -10,7 +10,7 @@ static const char check[] =
     "local packed = cmsgpack.pack(unpack(values, 1, 20))\n"
     /* A table that is nested too deeply is packed as nil, even where it is a key. */
     "if select(2, pcall(cmsgpack.unpack, packed)) == 'table index is nil' then return end\n"
-    "packed = cmsgpack.pack(cmsgpack.unpack(packed))\n" /* without the nils in tables */
+    "packed = cmsgpack.pack(cmsgpack.unpack(packed))\n" /* this round trip drops nils in tables */
     "local again = cmsgpack.pack(cmsgpack.unpack(packed))\n"
     "if #again ~= #packed then error(string.format('%q became %q', packed, again)) end\n";
 

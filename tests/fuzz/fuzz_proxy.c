@@ -29,7 +29,8 @@ static void check_message(struct bytes input)
     ensure(message.state.slot < SLOT_COUNT && message.state.waited_ms >= 0);
 }
 
-/* A plan for two slots: MGET alone, or a transaction with each way to merge. */
+/* Splits a request over two slots: a single MGET, or a transaction that uses each way to merge
+ * replies. */
 static void draft_plan(struct request_draft *draft, enum merge merge)
 {
     static const struct command_route by_key = { .key_step = 1, .merge = MERGE_BY_KEY },
@@ -146,8 +147,9 @@ static const char *const requests[] = {
     "UNKNOWN",
 };
 
-/* For the values from 216 on, which would repeat `requests` a fifth time. Only the second node has
- * proxy-announce, so transactions and scripts cross between a node with it and one without. */
+/* The requests for input bytes from 216 on, which would otherwise repeat `requests` a fifth time.
+ * Only the second node has proxy-announce, so transactions and scripts cross between a node with
+ * that option and one without. */
 static const char *const cluster_requests[] = {
     "CLUSTER SLOTS",
     "CLUSTER SHARDS",
@@ -222,7 +224,8 @@ static void start_world(void)
     open_client(0, 0, CONNECTION_PROXIED);
     buffer_append_text(&world.clients[0]->inbox, "SET a 1\r\nSET b 1\r\n");
     pass(40, 10);
-    for (int side = 0; side < 2; side++) /* or the scripts would test little */
+    /* Each node must have got one key through the proxy, or the fuzzed steps would test little. */
+    for (int side = 0; side < 2; side++)
         ensure(keyspace_count(world.shells[side].node->keyspace, 0) == 1);
     ensure(world.shells[1].node->config->standalone.proxy_announce.port != 0);
     close_clients();
@@ -239,7 +242,7 @@ enum step {
     BREAK,
     TURN,
     WAIT,
-    /* At an end of a hop: */
+    /* The steps below act at one end of a hop, the proxy's connection to a primary. */
     HOP_REQUEST,
     HOP_MESSAGE,
     HOP_REPLY,
@@ -352,7 +355,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     close_clients();
     /* Subscription links outlive their subscribers for a second or two. */
     for (int left = 100; left > 0 && is_anything_left(); left--) {
-        /* A client that has gone stays for its replies, which a damaged hop may never bring. */
+        /* After any damage, close the hops: the proxy keeps a disconnected client until its replies
+         * arrive, and a damaged hop may never bring them. */
         for (struct end *end = world.ends; end < world.ends + ENDS_MAX; end++)
             end->is_closing |= end->is_hop && has_damaged;
         pass(1, 200);

@@ -23,7 +23,7 @@ static void check(struct bytes message)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     check(bytes_of(data, size));
-    /* The input as a body too, or few mutations would get past the header's length. */
+    /* Also try the input behind a valid header, whose length field few mutations would match. */
     for (uint64_t type = 0xc575; type <= 0xc576; type++) {
         struct buffer message = { 0 };
         buffer_append_text(&message, "RCmb");

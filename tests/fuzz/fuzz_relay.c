@@ -73,7 +73,7 @@ static void start_world(void)
     pass(200, 50);
     open_client(0, 1, CONNECTION_RELAYED);
     pass(20, 10);
-    ensure(served > 0); /* or the scripts would test little */
+    ensure(served > 0); /* without a working relay, the fuzzer's inputs would test little */
     close_clients();
 }
 
@@ -81,7 +81,7 @@ static void start_world(void)
 
 enum step { OPEN, SEND, SEND_HELLO, END, BREAK, INJECT, FLIP, BREAK_HOP, TURN, WAIT, STEP_COUNT };
 
-/* Returns how many of the bytes that follow the step it has used. */
+/* Runs one step of the fuzzer's script. Returns how many bytes of `rest` it has used. */
 static size_t run_step(enum step step, uint8_t value, struct bytes rest)
 {
     struct end *client = world.clients[value % CLIENTS], *hop = find_hop(value % CLIENTS);

@@ -42,6 +42,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct scripted *world = scripted_world();
     world->session->writer.protocol = 2 + data[0] % 2;
     ASK(world, BYTES("EVAL"), bytes_text(script), BYTES("0"), bytes_of(data, size));
-    ensure(scripts_look(world->scripts).script_count == 1); /* it does compile */
+    ensure(scripts_look(world->scripts).script_count == 1); /* the script has compiled */
     return 0;
 }

@@ -41,7 +41,7 @@ static void update(struct sentinel *sentinel, unsigned bits)
     monitor_update(&sentinel->monitor, view, sentinel->now_ms);
 }
 
-/* False: it is closed. */
+/* Runs the client's requests and checks its limits. Returns false if the client is to be closed. */
 static bool run(struct sentinel *sentinel, struct sentinel_client *client)
 {
     enum client_state state;

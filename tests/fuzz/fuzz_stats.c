@@ -22,7 +22,8 @@ static void check(struct bytes message)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     check(bytes_of(data, size));
-    /* The input as a body too, or few mutations would get past the header's length. */
+    /* Also try the input as the body behind a valid header. Otherwise few mutations would get past
+     * the check of the header's length field. */
     struct buffer message = { 0 };
     buffer_append_text(&message, "RCmb");
     put_number(&message, 16 + size, 4);

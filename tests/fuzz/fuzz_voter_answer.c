@@ -1,5 +1,6 @@
 /* Fuzzes the body of a voter's answer about a tenure. Only a replica whose primary is absent reads
- * that, so the input goes to one in a toy cluster. Whatever it says, nobody serves at once. */
+ * these answers, so the input goes to such a replica in a toy cluster. No input may make a node
+ * serve at once. */
 #include "cluster/consensus/group_messages.h"
 #include "unit/cluster/toy_group.h"
 
@@ -45,7 +46,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (const struct toy_wire *wire = toy->wires; wire < toy->wires + toy->wire_count; wire++) {
         if (wire->from != VOTER || wire->to != ASKER || !wire->is_up) continue;
         event.link = wire->in;
-        break; /* a later one carries only heartbeats */
+        break; /* a later link between these nodes carries only heartbeats */
     }
     ensure(event.link != 0);
     toy_step(toy, ASKER, event);

@@ -17,7 +17,8 @@ struct scripted {
     struct buffer reply;
 };
 
-/* Advances a second per call, so that a library which loops reaches its deadline at once. */
+/* A clock that advances a second per call, so that a function library which loops reaches its
+ * deadline at once. */
 static uint64_t fast_ticks(void)
 {
     static uint64_t ticks;

@@ -14,16 +14,17 @@
 #define CLIENTS    4
 #define ENDS_MAX   256
 
-/* The harness defines it. It is called after each turn. */
+/* The file that includes this header defines check_node, which is called after each turn. */
 static void check_node(const struct node *node);
 
 /* A node's end of a connection. */
 struct end {
     int side;                 /* which node */
     connection_number number; /* 0: free */
-    struct end *peer;         /* NULL: the script's, or closed */
+    struct end *peer;         /* the other end; NULL if the fuzzer plays it, or it is closed */
     struct buffer inbox;
-    struct lease_grant *grant; /* owned; the thread for heartbeats has this end. NULL: the loop */
+    /* Owned; set if the heartbeat thread serves this end, NULL if the event loop does. */
+    struct lease_grant *grant;
     bool is_hop, is_connecting, is_held, is_ending, is_closing;
 };
 
@@ -222,7 +223,7 @@ static inline struct end *find_hop(unsigned skipped)
     return NULL;
 }
 
-/* A leak checker cannot follow the keyspace's tagged pointers. */
+/* Frees the nodes at exit, because a leak checker cannot follow the keyspace's tagged pointers. */
 static void stop_nodes(void)
 {
     for (int side = 0; side < 2; side++) {

@@ -29,7 +29,7 @@ class Hooks(unittest.TestCase):
 
 
 class DeepMarks(unittest.TestCase):
-    MARK = "first-record-and-aof-lost"  # it stands in the product's code
+    MARK = "first-record-and-aof-lost"  # a coverage mark in the product's code
     SCRIPT = "--script lost-first-record"
 
     def test_no_shipped_program_contains_a_mark(self):

@@ -9,7 +9,7 @@ EIR_OPTIONS = ("cluster-seeds", "cluster-shards", "cluster-replicas-per-shard", 
 
 
 def primaries_and_replicas(nodes):
-    """Pairs of servers, as their own words say it now."""
+    """Returns (primary, replica) pairs, by the roles that the servers themselves report now."""
     pairs = []
     for primary in nodes:
         if info(primary)["role"] != "master":

@@ -168,8 +168,8 @@ def now_ms(client: Client) -> int:
 
 
 def write(client: Client, forms: list[str], draw: random.Random, count: int) -> list[str]:
-    """Sends so many commands, and returns those that did not fail. Their short expiries have
-    passed by then."""
+    """Sends `count` random commands, and returns those that did not fail. It returns only after
+    their short expiries have passed."""
     commands = [expand(draw.choice(forms), draw) for _ in range(count)]
     if draw.random() < 0.3:
         commands = [["MULTI"], *commands[:5], ["EXEC"], *commands[5:]]

@@ -86,9 +86,11 @@ class Alone(aof_files.TestCase):
 
 class Rolling(mixed_stories.InPlace):
     def change(self, nodes, node, kind):
-        """Saves only for the first release, which has no AOF."""
+        """Restarts the node with another program. Saves a snapshot only when changing from or to
+        the first release, which has no AOF."""
         if kind_of(node) == RELEASED:
-            wait_until(lambda: int(time.time()) > self.stopped.get(node, 0))  # times are seconds
+            # Wait for the next second, because the files record their times in seconds.
+            wait_until(lambda: int(time.time()) > self.stopped.get(node, 0))
         else:
             aof_files.wait_rewritten(node)
         if RELEASED in (kind, kind_of(node)):
@@ -98,7 +100,9 @@ class Rolling(mixed_stories.InPlace):
         node.program = program_of(kind)
         try:
             node.start()
-        except AssertionError:  # it went through another stream: only the operator knows
+        # The data went through another replication stream, so only the operator knows which file to
+        # load.
+        except AssertionError:
             aof_files.choose(node, "snapshot")
             node.start()
         self.assertGreater(node.call("DBSIZE"), 100)

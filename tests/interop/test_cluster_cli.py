@@ -51,7 +51,8 @@ class Looking:
         ours = run(eirtest.eir_cli(), *words, answers=answers)
         out = ours.out
         if checked_at is not None and self.kinds[checked_at % len(self.kinds)] == EIR:
-            out = re.sub(r"(?<=on average\.\n).*\n", "", out, count=1)  # what the cluster survives
+            # Removes Eir's extra line about the failures that the cluster survives.
+            out = re.sub(r"(?<=on average\.\n).*\n", "", out, count=1)
         self.assertEqual(masked(out, self.nodes), masked(theirs.out, self.nodes), words)
         err = re.sub(r"(?<=sub command\n)Usage: eir-cli --cluster .*\n", "", ours.err)
         self.assertEqual((err, ours.status), theirs[1:], words)
@@ -59,7 +60,7 @@ class Looking:
 
     def test_reports(self):
         self.assertIn("200 keys in 3 primaries", self.same("info", self.place).out)
-        self.same("info", self.nodes[4].address)  # a replica knows as much
+        self.same("info", self.nodes[4].address)  # a replica gives the same report as a primary
         self.same("check", self.place, checked_at=0)
         self.same("check", "127.0.0.1", self.nodes[1].port, "--cluster-search-multiple-owners",
                   checked_at=1)
@@ -160,7 +161,7 @@ class Plans(eirtest.TestCase):
 
 
 class Changing:
-    """The life of a cluster, twice."""
+    """Takes two clusters through the same changes, one with valkey-cli and one with eir-cli."""
     kinds = None
 
     def setUp(self):
@@ -170,12 +171,14 @@ class Changing:
 
     @staticmethod
     def lines(text, nodes):
-        """valkey-cli begins the line after a slot with a mark of progress, and may wait longer."""
+        """Returns the sorted lines of the output, without progress marks. valkey-cli prints a #
+        after each moved slot, and may wait longer and so print more dots."""
         text = re.sub(r"(?m)^#(?=Moving|$)", "", masked(text, nodes))
         return sorted(line for line in text.split("\n") if line.strip("."))
 
     def both(self, *words):
-        """Arguments may be functions of the nodes. Returns the output of eir-cli."""
+        """Runs valkey-cli and eir-cli, each on its own cluster, and compares the results. Arguments
+        may be functions of the nodes. Returns the output of eir-cli."""
         runs = [(nodes, Tool(program, *[word(nodes) if callable(word) else word for word in words]))
                 for program, nodes in self.clusters.items()]
         seen = []

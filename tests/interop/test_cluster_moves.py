@@ -129,7 +129,7 @@ class Resharding(TestCase):
             end.close()
 
     def test_nodes_reach_each_other_by_their_own_addresses(self):
-        """The name that a person types may mean another machine to them."""
+        """The host name that a person gives eir-cli may mean another machine to the nodes."""
         one, two, _ = self.create(bind=("127.0.0.1", "127.0.0.2"),
                                   commandlog_execution_slower_than=0)
         tag = tags_of([0])[0]
@@ -242,7 +242,8 @@ class Interruptions(TestCase):
 
     @staticmethod
     def keep_all(node):
-        """It will come back with what it had when it was killed."""
+        """Turns the AOF on, so that the node restarts with all the data that it had when it was
+        killed."""
         node.options["appendonly"] = "yes"
         # Under everysec, Valkey answers before it writes while a slow sync is under way.
         node.call("CONFIG", "SET", "appendfsync", "no", "appendonly", "yes")
@@ -263,7 +264,8 @@ class Interruptions(TestCase):
         self.assertIn("Case 1", self.finish())
 
     def test_the_target_comes_back_after_a_repair(self):
-        """The slot stays with its owner, and then gets back what was away."""
+        """The first repair leaves the slot with its owner. When the target is back, a second repair
+        returns the keys that had already moved."""
         target = self.kill_target()
         wait_same_view([self.nodes[2]], 3, dead=[row["id"] for row in
                                                  eirtest.cluster_nodes(self.nodes[2].client())
@@ -285,7 +287,7 @@ class Interruptions(TestCase):
 
 @eirtest.needs_peer
 class Repairs(TestCase):
-    """fix, for each way in which a slot can be in disorder."""
+    """Tests `--cluster fix` for each way in which a slot can be in disorder."""
 
     def setUp(self):
         super().setUp()
@@ -347,7 +349,8 @@ class Repairs(TestCase):
         self.assertIs(self.expect(keys), self.one)
 
     def test_slots_without_an_owner(self):
-        """One without keys, one whose keys are at one node, two whose keys are at two."""
+        """Four slots have no owner: one has no keys, one has keys on one node, and two have keys on
+        two nodes."""
         single, double, other = self.keys(6), self.keys(7), self.keys(0)
         for slot in (0, 7):
             hide(self.two, self.tags[slot] + "hidden", self.tags[slot] + "hidden")
@@ -365,7 +368,8 @@ class Repairs(TestCase):
         self.expect(other + [self.tags[0] + "hidden"])
 
     def test_a_slot_with_two_owners(self):
-        """It lasts only while the nodes do not hear each other."""
+        """A slot has two owners only while the nodes do not hear each other, so the test drops
+        their bus messages."""
         keys = self.keys(8)
         for node in self.nodes:
             node.call("CONFIG", "SET", "cluster-node-timeout", 60000)

@@ -42,7 +42,8 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
         self.expect_still_fails_over(cluster)
 
     def test_a_stray_meet_switches_three_open_shards_off(self):
-        """They fail over in classic mode too, and `--cluster add-node` sends such a MEET."""
+        """Leaving consensus mode is right here: three shards can fail over in classic mode too, and
+        `--cluster add-node` sends such a MEET."""
         cluster, guest = self.form(3, 1), self.start_node(VALKEY)
         guest.call("CLUSTER", "MEET", "127.0.0.1", cluster.nodes[0].port)
         voters.wait_classic(cluster)
@@ -58,7 +59,8 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
 
     def test_yes_does_not_count_on_a_downgraded_member(self):
         cluster = self.form(2, 2, cluster_consensus="yes")
-        self.expected_warnings = ["unknown packet type"]  # until its first PONG says what it is
+        # The downgraded node gets Eir's own packets until its first PONG shows that it is Valkey.
+        self.expected_warnings = ["unknown packet type"]
         older = cluster.replicas_of(cluster.primary_of(16000))[0]
         self.restart_as(older, VALKEY)
         cluster.nodes.remove(older)
@@ -73,8 +75,10 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
 
     def test_yes_replaces_a_primary_that_returns_downgraded(self):
         cluster = self.form(2, 2, cluster_consensus="yes")
-        self.expected_warnings = ["unknown packet type"]  # until its first PONG says what it is
-        self.expected_warnings.append("RDB transfer terminated")  # its FAIL ends a full sync
+        # The downgraded node is sent Eir's packets until its first PONG shows that it runs Valkey.
+        self.expected_warnings = ["unknown packet type"]
+        # A full sync is aborted when the downgraded primary is marked FAIL.
+        self.expected_warnings.append("RDB transfer terminated")
         older = cluster.primary_of(16000)
         successor = cluster.replicas_of(older)[0]
         successor.call("CONFIG", "SET", "cluster-replica-no-failover", "yes")

@@ -91,7 +91,7 @@ class Second(WithRelease):
     old = SECOND_RELEASE
 
 
-del WithOlder, WithRelease  # or unittest would run them without an older version
+del WithOlder, WithRelease  # or unittest would run these base classes without an older version
 
 if __name__ == "__main__":
     eirtest.main()

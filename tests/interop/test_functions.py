@@ -73,7 +73,8 @@ class Functions(eirtest.TestCase):
     def test_commands_are_described_alike(self):
         clients = self.start_server().client(protocol=3), self.start_peer().client(protocol=3)
         runners = ["eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro"]
-        others = [name for name in clients[1].call("COMMAND", "LIST")  # KILL has FORCE here
+        # Leaves out the KILL subcommands, which have a FORCE option in Eir.
+        others = [name for name in clients[1].call("COMMAND", "LIST")
                   if name.startswith((b"script|", b"function|")) and not name.endswith(b"kill")]
         questions = [(word, name) for name in runners + others for word in ("INFO", "DOCS")]
         questions += [(word, name, "x", count, "a", "b") for name in runners

@@ -10,7 +10,7 @@ ADVICE = "run FUNCTION FLUSH on each primary and SAVE on each node"
 
 
 def wait_acknowledged(primary):
-    """Its replica has all up to now, while writes go on."""
+    """Waits until the primary's replica has every write made so far, while writes go on."""
     with primary.client(timeout=120) as client:
         key = eirtest.key_in_slot(min(eirtest.owned_slots(client)), "mark")
         wait_until(lambda: client.call("INCR", key))
@@ -38,7 +38,8 @@ class Upgrade(mixed_stories.InPlace):
         wait_until(lambda: ADVICE in new.log() and "release without functions" in new.log())
 
         syncs = info(new, "stats")["sync_full"]
-        new.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2)  # the former id, too
+        # Changes the replication id twice, so that the former id is replaced too.
+        new.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2)
         new.call("CLIENT", "KILL", "TYPE", "replica")
         wait_until(lambda: info(new, "stats")["sync_full"] != syncs)
         wait_acknowledged(new)

@@ -55,7 +55,7 @@ class Older:
                       ("EVAL", "return server.call('JSON.SET', 'd', '$', 1)", 0)):
             self.assertIn(REFUSED, str(ask(ours, *words)))
 
-        # It is away for a moment, and would continue by a partial sync.
+        # The older replica is disconnected for a moment, and would continue by a partial sync.
         ours.call("SET", "k", "old")
         eirtest.wait_replicated(ours)
         older.call("CONFIG", "SET", "primaryauth", "wrong")
@@ -65,7 +65,8 @@ class Older:
         wait_until(lambda: "cannot hold JSON" in ours.log() and "has JSON" in older.log(), 20)
         self.assertFalse(is_linked(older))
 
-        # It would skip the JSON.SET in the backlog, and the RENAME would then leave its string.
+        # The older replica needs a full sync. In a partial sync it would skip the JSON.SET in the
+        # backlog, and the RENAME would then not replace its string `k`.
         ours.call("RENAME", "d", "k")
         ours.call("COPY", "k", "d")
         ours.call("DEL", "k", "d")
@@ -83,7 +84,7 @@ class Older:
         self.assertEqual((middle.call("DBSIZE"), older.call("DBSIZE")), (2, 0))
 
     def join(self, cluster, primary):
-        """A new node of the older program, as a replica of that one."""
+        """Starts a node of the older program, makes it a replica of `primary`, and returns it."""
         older = self.start_older(**{name: value for name, value in cluster.options.items()
                                     if name in ("cluster_enabled", "cluster_node_timeout")})
         primary.call("CLUSTER", "MEET", "127.0.0.1", older.port)
@@ -161,7 +162,8 @@ class Valkey(Older, eirtest.TestCase):
         self.follow(older, ours)
         ours.call("CONFIG", "SET", "json.peers-have-module", "yes")
         ours.call("JSON.SET", "d", "$", 1)
-        wait_until(lambda: "jSoN.set" in older.log(), 20)  # this one has not, and logs the command
+        # This server lacks the module after all, and logs the unknown command.
+        wait_until(lambda: "jSoN.set" in older.log(), 20)
         ours.call("CONFIG", "SET", "json.peers-have-module", "no")
         wait_until(lambda: not is_linked(older), 20)
 
@@ -176,7 +178,7 @@ class ThirdRelease(Older, eirtest.TestCase):
 
 @eirtest.needs_release(4)
 class FourthRelease(eirtest.TestCase):
-    """It has documents, but fewer paths, and reads some of them otherwise."""
+    """Release 0.4 has JSON documents, but supports fewer paths, and interprets some differently."""
 
     def check_replica(self, primary_program, replica_program):
         primary = self.start_server(program=primary_program, repl_diskless_sync_delay=0)

@@ -11,7 +11,8 @@ import voters  # noqa: E402
 @eirtest.needs_release(3)
 class Priority(voters.VotersCase):
     def fail_over(self, cluster, primary):
-        """Prefers the highest id, which would come last. Returns the winner, and all by id."""
+        """Gives the best priority to the replica with the highest id, which would otherwise rank
+        last, and kills the primary. Returns the winner, and all replicas sorted by id."""
         replicas = sorted((node for node in cluster.nodes if node is not primary),
                           key=lambda node: node.id)
         for priority, replica in enumerate(reversed(replicas)):

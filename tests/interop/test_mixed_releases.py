@@ -13,7 +13,8 @@ from slot_moves import Appender, move, reshard
 class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
     """What holds for every release; a subclass names one."""
     old = None
-    has_consensus = False  # and it proves the password on the bus
+    # Whether the old release has consensus mode, and proves the password on the bus.
+    has_consensus = False
 
     def test_released_voters_elect_a_replica_of_today(self):
         self.kill_and_return([self.old, self.old, self.old], EIR)
@@ -62,7 +63,8 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
         self.there_and_back(cluster.nodes, [self.old])
 
     def test_nodes_of_both_form_a_cluster_with_a_password(self):
-        """A release that cannot prove it is admitted only as a seed."""
+        """A node of a release that cannot prove the password on the bus is admitted only if it is a
+        seed."""
         cluster = eirtest.Cluster(shards=2, replicas=1, primaryauth="sesame",
                                   programs=[program_of(EIR), program_of(self.old)])
         self._servers += cluster.nodes
@@ -90,7 +92,8 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
 
 
 def older(*own_cases):
-    """In CI an older release has rolling upgrades, a failover each way, and its own cases."""
+    """A decorator that limits an older release's tests in CI to rolling upgrades, a failover each
+    way, and `own_cases`."""
     return eirtest.soak_except("test_a_released_cluster_is_upgraded_node_by_node",
                                "test_a_cluster_with_a_password_is_upgraded_node_by_node",
                                "test_released_voters_elect_a_replica_of_today",
@@ -103,7 +106,7 @@ class First(WithRelease):
     old = RELEASED
 
     def test_a_zone_that_the_first_release_cannot_read_parts_nobody(self):
-        """It drops whole packets that have such a name in them."""
+        """The first release drops a whole bus packet if it cannot read the zone name in it."""
         cluster = self.start_cluster(shards=3, replicas=0,
                                      programs=[program_of(EIR), program_of(RELEASED)])
         named = next(node for node in cluster.nodes if kind_of(node) == EIR)
@@ -111,12 +114,12 @@ class First(WithRelease):
         name = named.id
 
         def heard():
-            """When `other` last had an answer of it, in milliseconds."""
+            """When `other` last got a PONG from `named`, in milliseconds."""
             lines = other.client().text("CLUSTER", "NODES").splitlines()
             return int(next(line for line in lines if line.startswith(name)).split()[5])
         for zone in ("rack 1", "Z\u00fcrich-1"):
             named.call("CONFIG", "SET", "availability-zone", zone)
-            for _ in range(2):  # the first may have been on its way
+            for _ in range(2):  # wait for two PONGs: the first may have been sent before the change
                 before = heard()
                 eirtest.wait_until(lambda: heard() > before, 20)
         cluster.wait_ok()
@@ -124,7 +127,7 @@ class First(WithRelease):
 
 class WithAtomicMoves(WithRelease):
     def test_slots_move_there_and_back_under_writes(self):
-        """Each end has a replica of the other version."""
+        """The source and the target each have a replica that runs the other version."""
         kinds = [EIR, self.old, EIR, self.old, EIR, self.old]
         cluster = self.start_cluster(form="commands", repl_diskless_sync_delay=0,
                                      programs=[program_of(kind) for kind in kinds])
@@ -175,7 +178,8 @@ class WithConsensus(WithAtomicMoves):
         self.roll_with_a_crash(shards=3, replicas=1)
 
     def replace_the_only(self, kind, others):
-        """In consensus mode, where one shard can fail over."""
+        """Kills a primary of version `kind`, whose replicas run `others`. This needs consensus
+        mode, where a single shard can fail over."""
         cluster = self.start_cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
                                      programs=list(map(program_of, (kind, others, others))))
         only = cluster.nodes[0]

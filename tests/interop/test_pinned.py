@@ -50,7 +50,8 @@ class Older:
         self.assertIn("cannot be migrated", str(error))
         self.assertEqual(pinned.keys(ours, 1), KEYS)
 
-        # Nor does it give us a part of a database as if that were the whole.
+        # The older server must not migrate a part of a pinned database to our node as if it were
+        # the whole database.
         key = eirtest.key_in_slot(0)
         self.assertEqual(ask(older, 1, ("SET", key, 1)), ["OK"])
         slot_moves.begin(older, ours, 0, 0)

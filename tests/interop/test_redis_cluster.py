@@ -8,7 +8,8 @@ from eirtest import ReplyError, wait_until
 
 QUICK = {"repl_diskless_sync_delay": 0, "cluster_enabled": "yes", "cluster_node_timeout": 30000}
 GROUP_COUNT = 60
-ONLY_IN_REDIS = ("DELEX", "BITOP", "ZUNIONSTORE", "XNACK")  # in the forms below
+# Commands that this test uses in forms which only Redis has.
+ONLY_IN_REDIS = ("DELEX", "BITOP", "ZUNIONSTORE", "XNACK")
 
 
 def writes_of(tag, number):
@@ -128,7 +129,7 @@ class Replacement(eirtest.TestCase):
                                   repl_diskless_sync_delay=0)
 
     def add_replicas(self, primaries, **options):
-        """One for each entry, which may repeat."""
+        """Starts one replica for each entry of `primaries`, which may list a node repeatedly."""
         nodes = [self.start_server(**QUICK, **options) for _ in primaries]
         for node, primary in zip(nodes, primaries):
             node.call("CLUSTER", "MEET", "127.0.0.1", primary.port)
@@ -142,7 +143,8 @@ class Replacement(eirtest.TestCase):
                    what="%s follows %s" % (replica.name, primary.name))
 
     def fail_over(self, heir, nodes):
-        """Voters must know whose replica it is. A slow machine may need a second attempt."""
+        """Promotes `heir` by CLUSTER FAILOVER, once the voters know whose replica it is. A slow
+        machine may need a second attempt."""
         heir_id = heir.id
         wait_until(lambda: all(known(node).get(heir_id, {"primary": "-"})["primary"] != "-"
                                for node in nodes), 30, "all know %s" % heir.name)
@@ -260,7 +262,7 @@ class Replacement(eirtest.TestCase):
 
     @unittest.skipIf(eirtest.redis() and eirtest.redis_version() < (8, 0), "needs Redis 8")
     def test_redis_does_not_take_an_announced_address_for_its_secret(self):
-        """It takes one that sorts before its own, as this one always does."""
+        """Redis adopts a secret that sorts before its own, as the address 0.0.0.0 always would."""
         redis, = self.start_redis_cluster(1, 0).nodes
         secret = redis.call("DEBUG", "INTERNAL_SECRET")
         node, = self.add_replicas([redis], cluster_announce_client_ipv4="0.0.0.0")

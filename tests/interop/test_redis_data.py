@@ -27,7 +27,8 @@ class WaysIn(eirtest.TestCase):
         self.assertFalse(lines[:10], f"seed {seed}: {len(lines)} differences")
 
     def assert_copy(self, redis, eir, seed):
-        """Also after Eir has written the data in its own format, and read it again."""
+        """Asserts that Eir has the same data as Redis, also after Eir has written them in its own
+        format and read them again."""
         wanted = redis_data.state_of(redis)
         self.assert_same(wanted, redis_data.state_of(eir), seed)
         eir.call("DEBUG", "RELOAD")

@@ -16,7 +16,7 @@ GROUPS = ["g", "g", "h", "i"]
 OPTIONS = {"save": "", "stream_node_max_entries": 5, "stream_node_max_bytes": 160,
            "repl_diskless_sync_delay": 0}
 FIRST_ID = 10 ** 13  # in the future, so that no clock chooses ids
-NEVER_IDLE = 10 ** 9  # milliseconds; only released entries are older
+NEVER_IDLE = 10 ** 9  # a minimum idle time in ms that only released entries reach
 
 
 class Writes:
@@ -74,8 +74,8 @@ class Writes:
         operator = self.pick([], ["="], ["~"])
         limit = self.sometimes("LIMIT", self.pick(0, 3, 8), share=0.5) if operator == ["~"] else []
         if operator == ["~"] and mode and mode[0].upper() == "ACKED":
-            # Only with MAXLEN and LIMIT can the primary's result be known, and there a replica of
-            # Redis does not reach it.
+            # The primary's result of an approximate ACKED trim can be known only with MAXLEN and
+            # LIMIT. In that very case a Redis replica ends with a different result.
             if self.lossy:
                 limit = limit if is_by_id else []
             else:
@@ -175,7 +175,8 @@ def group_state(group, lists):
 
 
 def state(client, key, lists):
-    """All but consumers' times, the lag and nodes; `lists` says which consumers count."""
+    """Returns a stream's state, without consumers' times, the groups' lag and the counts of radix
+    tree nodes. `lists` says which consumers are included."""
     info = client.call("XINFO", "STREAM", key, "FULL", "COUNT", 0)
     return {"groups": [group_state(group, lists) for group in info[b"groups"]],
             **{name: info[name.encode()] for name in (
@@ -259,7 +260,8 @@ class RandomStreams(eirtest.TestCase):
             self.run_rounds(writes, redis, 0, lambda sent: None, rounds=10)
             redis.call("BGREWRITEAOF")
             eirtest.wait_until(lambda: b"aof_rewrite_in_progress:0" in redis.call("INFO"))
-            writes.has_idempotency = False  # Redis may add a duplicate when it loads it
+            # Redis may add a duplicate entry when it loads an idempotent XADD from its AOF.
+            writes.has_idempotency = False
             self.run_rounds(writes, redis, 0, lambda sent: None, rounds=3)
             redis.stop()
             ours = self.new_server(propagation_error_behavior="panic", **options)

@@ -41,7 +41,8 @@ def fail_over(redis, heir):
 
 
 def write_as_redis(redis, key):
-    """Every version of Redis replicates its own payload, which Valkey refuses."""
+    """Makes a write that Valkey cannot apply: every version of Redis replicates RESTORE with its
+    own payload format, which Valkey refuses."""
     redis.call("RPUSH", "template", key)
     redis.call("RESTORE", key, 0, redis.call("DUMP", "template"))
     redis.call("DEL", "template")
@@ -70,7 +71,8 @@ class Takeover(eirtest.TestCase):
         sibling = self.start_replica(redis, appendonly="yes")
         chained = self.start_replica(heir, appendonly="yes")
         redis.call("HSET", "hash", "field", "value")
-        redis.call("HEXPIRE", "hash", 1000, "FIELDS", 1, "field")  # no snapshot of Eir would do
+        # With a field's expiry in the data, Redis could not load a snapshot of Eir.
+        redis.call("HEXPIRE", "hash", 1000, "FIELDS", 1, "field")
         write_as_redis(redis, "a")
         wait_synced(sibling, redis)
         fail_over(redis, heir)
@@ -79,7 +81,8 @@ class Takeover(eirtest.TestCase):
         for replica in redis, sibling, chained:
             wait_synced(replica, heir)
             self.assertEqual(replica.call("GET", "b"), b"1")
-        self.assertEqual(info(heir, "sync_full"), "1")  # the first of `chained`
+        # The only full sync is the initial sync of `chained`.
+        self.assertEqual(info(heir, "sync_full"), "1")
         self.assertEqual(info(heir, "redis_version"), "7.2.4")
         for server in heir, sibling, chained:
             self.assert_valkey_loads(server, [b"a", b"b", b"hash"])
@@ -116,11 +119,12 @@ class Takeover(eirtest.TestCase):
         older = self.start_replica(redis, program, rdb_version_check="relaxed")
         redis.call("SET", "a", 1)
         wait_synced(older, redis)
-        # As if it had skipped that write.
+        # Delete the key on the older replica, as if that replica had skipped the SET.
         older.call("CONFIG", "SET", "replica-read-only", "no")
         older.call("DEL", "a")
         heir = self.start_replica(redis, **options)
-        redis.call("CLIENT", "PAUSE", 600000, "WRITE")  # no more PINGs
+        # Redis then sends its replicas no more PINGs.
+        redis.call("CLIENT", "PAUSE", 600000, "WRITE")
         wait_synced(heir, redis)
         wait_synced(older, redis)
         redis.kill()
@@ -155,7 +159,9 @@ class Takeover(eirtest.TestCase):
         self.assertEqual(info(valkey, "unexpected_error_replies"), "0")
 
     def test_redis_is_told_why_it_gets_no_full_sync(self):
-        is_known = eirtest.redis_version() >= (8, 0)  # by its handshake, so it gets no file
+        # Eir recognizes Redis 8 and later by the handshake, and so sends it no snapshot from a
+        # file.
+        is_known = eirtest.redis_version() >= (8, 0)
         server = self.start_server(repl_diskless_sync="no" if is_known else "yes", **QUICK)
         server.call("HSETEX", "hash", "EX", 1000, "FIELDS", 1, "field", "value")
         redis = self.start_redis(replicaof=("127.0.0.1", server.port))

@@ -57,7 +57,8 @@ class Following(eirtest.TestCase):
 class RandomWrites(Following):
     def check(self, forms, **options):
         if eirtest.redis_version() == (8, 0):
-            # It replicates this as HSET, so that its own replicas lose the field's expiry too.
+            # Redis 8.0 replicates HINCRBYFLOAT as HSET, so that its own replicas lose the field's
+            # expiry too.
             forms = [form for form in forms if not form.startswith("HINCRBYFLOAT")]
         primary = self.start_primary(appendonly="yes")
         expected = self.compare_rounds(primary, [self.follow(primary, **options)], forms)

@@ -7,7 +7,8 @@ import sentinels
 from eirtest import Client, wait_until
 from sentinels import NAME, Subscriber, record_of
 
-# Equal byte for byte, after ports and ids are replaced. A list is sent on one connection.
+# Requests to which Eir and Valkey's Sentinel must reply with the same bytes, after ports and ids
+# are replaced. Requests separated by commas are sent on one connection.
 REQUESTS = """PING; PING hello; PING a b; ECHO x; HELLO 4; HELLO x; HELLO 3 NONSENSE; AUTH; AUTH x
 AUTH default x; AUTH nobody x; AUTH a b c; ROLE; INFO sentinel; INFO replication; INFO nonsense
 CLIENT SETNAME app, CLIENT GETNAME; CLIENT GETNAME; CLIENT SETINFO LIB-NAME x; CLIENT CAPA redirect
@@ -26,7 +27,7 @@ RECORDS = ["MASTER mymaster", "PRIMARY mymaster", "MASTERS", "PRIMARIES", "REPLI
            "SLAVES mymaster", "SENTINELS mymaster"]
 # Times, counters and settings: only their being numbers is compared.
 NUMBERS = re.compile("link-|last-|.*-time|.*-milliseconds|info-refresh|.*epoch|.*-offset")
-# What clients act on. Valkey also tells the steps of its own election.
+# The Sentinel events that clients act on. Valkey also publishes the steps of its own election.
 CHANNELS = {"+sdown", "+odown", "+switch-master", "+slave"}
 
 

@@ -9,7 +9,7 @@ import eirtest  # noqa: E402
 
 
 def shipped():
-    """Path of that file among what tools/get-peer has unpacked, or None."""
+    """The path of the valkey.conf that tools/get-peer has unpacked with Valkey, or None."""
     program = eirtest.peer("valkey-server")
     path = program and os.path.join(os.path.dirname(program), "..", "root/etc/valkey/valkey.conf")
     return path if path and os.path.exists(path) else None

@@ -221,7 +221,7 @@ class Offline(WayIn):
         for node in shard.nodes:
             node.options["cluster-replicas-per-shard"] = 2
         ids = {}
-        for node in shard.nodes:  # each alone, to get its id
+        for node in shard.nodes:  # start each node alone, to get its id
             ids[node] = node.start().call("CLUSTER", "MYID")
             node.stop()
         first, second, spare, chosen = sorted(shard.nodes, key=ids.get)
@@ -409,7 +409,7 @@ class Online(WayIn):
             for voter in voters:
                 voter.signal(signal.SIGSTOP)
             operator.send("CLUSTER", "SOURCE", "127.0.0.1", old.port)
-            for _ in range(5):  # turns in which it is proposed
+            for _ in range(5):  # give the primary some turns in which to propose the source
                 client.call("PING")
             client.call("SET", "mine", 1)
             for voter in voters:

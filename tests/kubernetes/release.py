@@ -79,7 +79,8 @@ class Namespace:
                      "pod-security.kubernetes.io/enforce=restricted")
 
     def delete(self) -> None:
-        # A namespace that finds pods waits for half their grace period, however soon they end.
+        # Delete the pods first: deleting a namespace that has pods waits for half their grace
+        # period, however soon they end.
         self.kubectl("delete", "cronjobs,jobs,statefulsets", "--all")
         self.kubectl("delete", "pods", "--all")
         self.kubectl("delete", "namespace", self.name, "--ignore-not-found")
@@ -195,5 +196,6 @@ class Release:
         return next(filter(None, map(self.node_obstacle, pods)), "")
 
     def settle(self) -> None:
-        # Well below the ten minutes after which the cluster itself would remove dead nodes.
+        # The timeout is well below the ten minutes after which the cluster itself would remove dead
+        # nodes.
         wait_for(self.obstacle, 180)

@@ -58,7 +58,7 @@ class Site:
         self.release.deploy("install", {})
         self.release.settle()
         self.writer = Writer(self.release.login)
-        self.first_key = 0  # those before it were lost by right
+        self.first_key = 0  # keys before this number were lost legitimately
         self.writer.start()
         self.await_writes()
 
@@ -75,7 +75,8 @@ class Site:
             "password": "\n".join(passwords), "cluster-secret": "\n".join(cluster_secrets)})
 
     def set_certificate(self, name: str) -> bytes:
-        """Returns it, as a client would receive it."""
+        """Issues a certificate and stores it in the TLS Secret. Returns the certificate in DER
+        form, as a client would receive it."""
         domain = f"{self.namespace.name}.svc.cluster.local"
         hosts = tuple(pattern % (release, domain) for release in ("eir", "eir-copy")
                       for pattern in ("%s.%s", "*.%s-nodes.%s"))
@@ -160,7 +161,8 @@ def mistyped_option(site: Site) -> None:
             return bool(client.info("replication")["role"] == "slave")
     release.deploy("upgrade", {"config.timeot": 5, "checks.config": "false"}, wait=False)
     wait_for(lambda: "" if any(item.get("restartCount") for item in containers()) else "none fails")
-    replica = next(filter(is_replica, release.wanted_pods()))  # so not a last copy, which waits
+    # Choose a replica, because a pod with the last copy of the data waits before it stops.
+    replica = next(filter(is_replica, release.wanted_pods()))
     kubectl("delete", "pod", replica)
     wait_for(lambda: "" if sum(not item.get("ready") for item in containers()) == 1
              and replica in release.pods() else replica + " is not back", 90)
@@ -253,7 +255,8 @@ def proxy(site: Site) -> None:
                 replies = client.pipeline([
                     ("MGET", "key:0", "key:1"), ("SELECT", 7), ("RPUSH", "waiting", count),
                     ("LMOVE", "waiting", "active", "LEFT", "RIGHT"), ("LLEN", "active")])
-        except (OSError, ReplyError) as error:  # or wait_for would try again
+        # wait_for would retry on these errors, so raise a Failure instead.
+        except (OSError, ReplyError) as error:
             raise Failure(f"a connection has failed: {error!r}") from error
         require(replies == [[b"0", b"1"], "OK", 1, b"%d" % count, count], f"it got {replies}")
         return site.release.obstacle()
@@ -310,7 +313,8 @@ def fixed_values(site: Site) -> None:
 
 
 def take_backup(site: Site) -> range:
-    """Returns the keys that it must have."""
+    """Has the CronJob take a backup. Returns the numbers of the keys that the backup must
+    contain."""
     site.namespace.apply("PersistentVolumeClaim", "backups", spec={
         "accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}})
     saved = range(site.writer.acknowledged)
@@ -471,7 +475,8 @@ def main() -> int:
         if not found:
             parser.error("there is no step " + word)
         names += found
-    # It deletes namespaces, so it never uses the caller's own kubeconfig.
+    # This script deletes namespaces, so it reruns itself through `node run`, and never uses the
+    # caller's own kubeconfig.
     if not arguments.inside:
         node = os.path.join(HERE, "node")
         os.execv(node, [node, "run", sys.executable, __file__, "--inside", *arguments.steps])

@@ -28,7 +28,7 @@ def take(node: eirtest.Server, target: str, *words: object) -> dict[str, Any]:
 
 
 def read_directory(path: str) -> dict[str, bytes]:
-    """All files below it, by their relative paths."""
+    """Returns the contents of all files below `path`, by their relative paths."""
     found = {}
     for folder, _, names in os.walk(path):
         for name in names:

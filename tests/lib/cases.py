@@ -30,8 +30,8 @@ CRASH = re.compile(r"BUG REPORT START|ensure failed|(?:ERROR|WARNING): \w+Saniti
 
 
 def from_depth(depth, *exceptions):
-    """Marks a case or class that runs only from this depth on, but for the named cases of the
-    class, which may be inherited."""
+    """Marks a case or class that runs only if EIR_DEPTH is at least `depth`. `exceptions` names
+    cases of the class, possibly inherited, to which the mark does not apply."""
     def decorate(decorated):
         assert all(hasattr(decorated, name) for name in exceptions)
         decorated.eir_depths = (*getattr(decorated, "eir_depths", ()),
@@ -127,7 +127,7 @@ class Result(unittest.TextTestResult):
         if case in self.late and self.problem_count() > self.problems_before:
             self.late.remove(case)
         elif case in self.late:
-            self.testsRun -= 1  # its repetition counts
+            self.testsRun -= 1  # the case will be repeated, and is counted then
         super().stopTest(case)
 
     def is_late(self, case, error):

@@ -51,7 +51,8 @@ class TestCase(eirtest.TestCase):
         return eir("-p", server.port, *args, **options)
 
     def same(self, server, *args, mask=lambda text: text, before=lambda: None, **options):
-        """The result of eir-cli. `mask` hides what may differ; `before` runs before each client."""
+        """Checks that eir-cli and valkey-cli give the same result, and returns that of eir-cli.
+        `mask` hides what may differ; `before` runs before each client."""
         done = []
         for program in (eirtest.eir_cli(), eirtest.peer("valkey-cli")):
             if program:
@@ -69,7 +70,8 @@ class Prompt:
         program = program or eirtest.eir_cli()
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
-            signal.signal(signal.SIGINT, signal.SIG_DFL)  # what runs in the background ignores it
+            # Restores SIGINT, which is ignored if the tests run as a background job.
+            signal.signal(signal.SIGINT, signal.SIG_DFL)
             os.execve(program, [program, *map(str, args)],
                       {**os.environ, "HOME": home, "TERM": terminal, "LC_ALL": "C.UTF-8",
                        **(env or {})})

@@ -26,7 +26,7 @@ class Tool:
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         stderr=subprocess.PIPE, env=environment)
         self.text = {self.process.stdout: "", self.process.stderr: ""}
-        self.answered = 0  # so much of the output
+        self.answered = 0  # the length of the output whose questions have been answered
         if not self.answers:
             self.process.stdin.close()
 
@@ -69,7 +69,8 @@ def run(program, *words, **options):
 
 
 def masked(text, nodes):
-    """With <0>, <1>, ... for the ids and <port 0>, ... for the ports of these nodes."""
+    """Returns the text with the ids of these nodes replaced by <0>, <1>, ..., and their ports by
+    <port 0>, <port 1>, ..."""
     for index, node in enumerate(nodes):
         if node.is_running():
             name = node.id

@@ -3,7 +3,8 @@ import eirtest
 from eirtest import ReplyError, wait_until
 
 LOOP = "while true do end"
-# A script sees only statistics change, so it waits until a client has sent CLIENT GETNAME.
+# Lua code that loops until a client has sent CLIENT GETNAME. It watches the command statistics,
+# because a running script sees nothing else change.
 GATE = "while not redis.call('info', 'commandstats'):find('getname') do end "
 TWO_WRITES = f"redis.call('set', KEYS[1], 'one') {GATE} return redis.call('set', KEYS[2], 'two')"
 KEYS = ("{k}first", "{k}second")

@@ -11,7 +11,8 @@ SLOTS = 1000
 
 def kill_and_restart(cluster: Cluster, victim: Server, chance: random.Random) -> None:
     victim.kill()
-    time.sleep(chance.uniform(0, 0.4))  # it returns before its replica has taken over, or after
+    # The victim may restart before or after its replica has taken over.
+    time.sleep(chance.uniform(0, 0.4))
     victim.start()
     wait_until(lambda: all(job["state"] in ENDS for node in cluster.nodes for job in jobs(node)))
     cluster.wait_ok()

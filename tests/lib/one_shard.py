@@ -41,7 +41,8 @@ class Shard(eirtest.Cluster):
         return self.primary_of(0)
 
     def wait_ok(self, seconds=40.0):
-        """Also: every running node has its role, and the primary accepts writes."""
+        """Waits until the cluster is ok, every running node has its role, and the primary accepts
+        writes."""
         def is_ready():
             primaries = self.primaries()
             holders = [node for node in self.running() if "cluster-voter-only" not in node.options]

@@ -18,8 +18,8 @@ from hosts import namespaces
 KEY = eirtest.key_in_slot(0)
 _own_network: Optional[namespaces.Namespace] = None
 
-# Each prints a dot for an acknowledged write. A library without a timeout would wait for an
-# unreachable host as long as TCP does.
+# Each writer program prints a dot for an acknowledged write. The programs set a timeout, or the
+# library would wait for an unreachable host as long as TCP does.
 PYTHON_WRITER = """
 import sys, time, redis.cluster
 nodes = lambda: [redis.cluster.ClusterNode(word.split(":")[0], int(word.split(":")[1]))
@@ -47,7 +47,8 @@ client.on('error', () => {});
 
 
 def enter_own_network() -> bool:
-    """False where that is not allowed, or the tools are missing."""
+    """Moves this process into a new network namespace. Returns False if that is not allowed, or if
+    nft or ip is missing."""
     global _own_network
     if not shutil.which("nft") or not shutil.which("ip"):
         return False
@@ -107,7 +108,7 @@ def has_short_lease(node: Any) -> bool:
 def other_voters(cluster: Any, primary: Any) -> list[Any]:
     with primary.client() as client:
         reply = client.ask("CLUSTER", "CONSENSUS")
-    if isinstance(reply, eirtest.ReplyError):  # an earlier release
+    if isinstance(reply, eirtest.ReplyError):  # an earlier release lacks this command
         return [node for node in cluster.primaries() if node is not primary]
     ports = [voter[voter.index(b"port") + 1] for voter in reply[reply.index(b"voters") + 1]]
     return [node for node in cluster.nodes if node.port in ports and node is not primary]
@@ -218,9 +219,10 @@ def hiccup_once(cluster: Any, seconds: float) -> float:
 
 @contextlib.contextmanager
 def without_power(node: eirtest.Server) -> Iterator[None]:
-    """No packet tells the other nodes. Clients at 127.0.0.1 lose their connections, as they do
-    behind a balancer that checks its nodes."""
-    # Or the kernel would keep the dead node's sockets, and send their FIN when the cable is back.
+    """Simulates a power cut of the node: no packet tells the other nodes that it has died. Clients
+    at 127.0.0.1 lose their connections, as they do behind a balancer that checks its nodes."""
+    # Limit the retries of orphaned sockets, or the kernel would keep the dead node's sockets, and
+    # send their FIN when the network is back.
     with open("/proc/sys/net/ipv4/tcp_orphan_retries", "w", encoding="ascii") as setting:
         setting.write("1")
     with cut(node):

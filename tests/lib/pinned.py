@@ -26,7 +26,8 @@ def fill(node: Server, db: int) -> None:
 
 
 def keys(node: Server, db: int) -> list[bytes]:
-    """All that a primary or a replica has there, once it answers."""
+    """Returns all keys in database `db` of a primary or a replica, waiting until the node serves
+    it."""
     def read() -> list[Any] | None:
         replies = ask(node, db, ("READONLY",), ("KEYS", "*"))
         return None if isinstance(replies[1], eirtest.ReplyError) else replies

@@ -25,7 +25,8 @@ def plan(node: Server) -> Plan:
 
 
 def wait_plan(node: Server, seconds: float = 30, **fields: Any) -> Plan:
-    """Waits for a plan with these fields; a function stands for each value that it accepts."""
+    """Waits for a plan with these fields. An expected value may be a predicate, which the field
+    must satisfy."""
     seen: list[Plan] = [{}]
 
     def look() -> bool:
@@ -43,7 +44,7 @@ def order(node: Server, *words: Any) -> None:
 
 
 def slots_by_node(cluster: Cluster) -> dict[Server, set[int]]:
-    """Of the running nodes that have slots, by their own word."""
+    """Maps each running node that has slots to those slots, as the node itself reports them."""
     owned = {node: eirtest.owned_slots(node.client()) for node in cluster.running()}
     return {node: slots for node, slots in owned.items() if slots}
 

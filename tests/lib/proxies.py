@@ -13,7 +13,7 @@ from eirtest import Client, Cluster, Server, wait_until
 ORDINARY, SPLIT, PINNED = 0, 1, 2
 OPTIONS = {"cluster_databases": 2, "proxy_split_databases": SPLIT,
            "cluster_pinned_databases": "2-15"}
-# Instead, for clients that select no database. Database 0 is then in slot 0.
+# Alternative options, for clients that select no database: database 0 is pinned, to slot 0.
 ONLY_PINNED = {"proxy_split_databases": "", "cluster_pinned_databases": 0}
 CLOSED = object()
 
@@ -59,7 +59,7 @@ def move_slot(cluster: Cluster, slot: int, last: int | None = None) -> Server:
 
 
 def wait_blocked(node: Server, count: int = 1) -> None:
-    """So many commands are blocked at this node's own port or on its hops."""
+    """Waits until `count` commands are blocked at this node's own port or on its hops."""
     wait_until(lambda: int(node.client().info("clients")["blocked_clients"]) == count,
                what="%d clients are blocked at %s" % (count, node.name))
 
@@ -116,7 +116,8 @@ def add_ports(cluster: Cluster) -> Cluster:
 
 
 def start_cluster(shards: int, size: int, **options: Any) -> Cluster:
-    """For the cases of one class, which cleans it up."""
+    """Starts a cluster with proxy ports for all cases of one test class. The class must clean it
+    up."""
     cluster = add_ports(Cluster(shards=shards, replicas=size - 1, node_timeout_ms=15000,
                                 repl_diskless_sync_delay=0, **{**OPTIONS, **options})).start()
     wait_until(lambda: all(map(voters.is_on, cluster.nodes)), 20, "consensus mode is on")

@@ -105,7 +105,8 @@ def bitmap(slots):
 
 
 def restore_in_steps(client, path, slots):
-    """What the tool does up to the end of its only part, as run 7."""
+    """Sends the LOADBACKUP commands that eir-cli sends for a backup with one part, up to the end of
+    that part. The restore has the run number 7."""
     client.call("LOADBACKUP", "CLOSE", 7, bitmap(slots))
     client.call("LOADBACKUP", "PART", 0, bitmap(slots))
     with open(path, "rb") as file:

@@ -18,7 +18,8 @@ def library_names(server: Any) -> list[bytes]:
 
 
 def outcome(reply: Any) -> str:
-    """"runs", the code of a refusal, or that of a call inside the script, with a star."""
+    """Returns "runs" if the script succeeded, and otherwise the error code. A star follows the code
+    if the error came from a call inside the script."""
     if not isinstance(reply, eirtest.ReplyError):
         return "runs"
     return reply.code + ("*" if " script: on " in str(reply) else "")

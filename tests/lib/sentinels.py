@@ -52,7 +52,8 @@ def flags(node, kind):
 
 
 def named_port(node):
-    """None if the node sends its clients on to the next one, which nil would not."""
+    """Returns the primary's port according to this node's Sentinel port. None if the node makes
+    clients ask the next Sentinel, which a nil reply would not do."""
     try:
         address = ask(node, "GET-MASTER-ADDR-BY-NAME", name_at(node))
     except ConnectionError:
@@ -103,7 +104,8 @@ class Subscriber:
             return self.events
 
     def wait(self, channel, beginning="", seconds=30):
-        """The message of the first such event."""
+        """Waits for the first event on `channel` whose message starts with `beginning`, and returns
+        that message."""
         def find():
             return next((message for name, message in self.read()
                          if name == channel and message.startswith(beginning)), None)

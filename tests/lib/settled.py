@@ -23,14 +23,16 @@ class Report:
         self.node, self.name = node, node.name
         with node.client() as client:
             self.info = client.cluster_info()
-            self.expect("cluster_state", "ok")  # early, because most looks end here
+            self.expect("cluster_state", "ok")  # checked first, since most polls fail here
             self.replication = client.info("replication")
             lines = client.text("CLUSTER", "NODES").splitlines()
             self.migrations = client.ask("CLUSTER", "GETSLOTMIGRATIONS")
         self.members = {}
         for line in lines:
             name, _, flags, primary, _, _, epoch, link, *slots = line.split()
-            slots = [word for word in slots if word[0] != "["]  # only its owner shows an open one
+            # Drops the entries for migrating and importing slots, which each node shows only for
+            # itself.
+            slots = [word for word in slots if word[0] != "["]
             if "myself" in flags:
                 self.id = name
             self.members[name] = Member(set(flags.split(",")) - {"myself"}, primary,
@@ -67,7 +69,8 @@ def check_agreement(reports):
             if not is_right:
                 raise NotYet("%s shows %s as %s, and %s as %s" % (
                     report.name, names.get(name, name), member, reports[0].name, first))
-    # Valkey gives up an election that a higher epoch overtakes, as after the end of consensus mode.
+    # The current epochs must agree too: Valkey gives up an election that a higher epoch overtakes,
+    # as after the end of consensus mode.
     check_same(reports, "cluster_current_epoch")
 
 
@@ -104,8 +107,8 @@ def draining_count(node):
 
 
 def check_voters(reports):
-    """The largest odd number of the nodes that are not drained votes, with spares in the
-    minority. If only two run, a third voter may be away."""
+    """Checks that the voters are the largest possible odd number of the undrained nodes, with
+    spares in the minority. If only two nodes run, a third voter may be away."""
     check_same(reports, "eir_consensus", "off")
     reports[0].expect("eir_consensus", "on", "off")
     if reports[0].info.get("eir_consensus") != "on":
@@ -120,7 +123,8 @@ def check_voters(reports):
     needed = sum(bool(report.me.slots or report.me.primary != "-" or report.is_witness)
                  for report in reports)
     fewest = min((len(reports) - 1) | 1, 2 * needed - 1, VOTERS_MAX)
-    if int(reports[0].info["eir_voters"]) < fewest:  # only then, because it asks every member
+    # Call draining_count only if needed, because it asks every member.
+    if int(reports[0].info["eir_voters"]) < fewest:
         fewest = min(fewest, (len(reports) - draining_count(reports[0].node) - 1) | 1)
     for report in reports:
         report.expect("eir_voters", *range(fewest, len(reports) + 1, 2))
@@ -147,4 +151,4 @@ def wait_settled(nodes, seconds=40.0):
         check_voters(reports)
         check_plans(reports)
         return True
-    wait_until(has_settled, seconds, "the cluster settles", pause=0.2)  # a look is costly
+    wait_until(has_settled, seconds, "the cluster settles", pause=0.2)  # polling is costly

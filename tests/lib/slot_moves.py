@@ -67,7 +67,8 @@ def read_types(node: Server, slot: int, db: int = 0) -> list[Any]:
         if client.pipeline([("READONLY",), ("SELECT", db),
                             ("CLUSTER", "COUNTKEYSINSLOT", slot)])[2] == 0:
             return []
-        ends = round(client.call("EXPIRETIME", tag + "text"), -3)  # MIGRATE sends the TTL
+        # Round the expiry time, which shifts a little because MIGRATE sends a relative TTL.
+        ends = round(client.call("EXPIRETIME", tag + "text"), -3)
         return [ends] + [client.call(word, tag + name, *rest) for word, name, *rest in [
             ("GET", "text"), ("GET", "number"), ("LRANGE", "list", 0, -1),
             ("SCARD", "set"), ("ZRANGE", "zset", 0, 9, "WITHSCORES"), ("ZCARD", "zset"),

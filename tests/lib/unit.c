@@ -16,8 +16,8 @@
 
 struct unit_file {
     const char *path; /* as the compiler got it */
-    int (*run)(void); /* its own main, */
-    TCase *cases;     /* or what it has registered */
+    int (*run)(void); /* the test file's own main function, if it has one */
+    TCase *cases;     /* the cases that the file has registered, if it has no main */
     bool has_cases;
     bool expects_signal;
 };
@@ -66,7 +66,8 @@ const char *unit_argument(size_t index)
 
 static int run_file(const struct unit_file *file)
 {
-    /* With both, either the main or the cases would be passed over in silence. */
+    /* A test file has either a main function or cases. If it had both, one of them would be skipped
+     * silently. */
     ensure((file->run != NULL) != file->has_cases);
     if (file->run != NULL) return file->run();
 

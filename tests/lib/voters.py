@@ -46,7 +46,8 @@ def wait_voters(cluster, count):
 
 
 def wait_all_vote(cluster):
-    """Only the voters, for a cluster that a test keeps from settling."""
+    """Waits until all running nodes vote. It checks nothing else, so it suits a cluster that a test
+    keeps from settling."""
     def do_all_vote():
         reports = list(map(settled.Report, cluster.running()))
         settled.check_voters(reports)
@@ -112,7 +113,7 @@ def stopped(*nodes):
 
 
 def kill_all(cluster):
-    with stopped(*cluster.nodes):  # so that none outlives another
+    with stopped(*cluster.nodes):  # pause all nodes first, so that none sees another die
         for node in cluster.nodes:
             node.kill()
 

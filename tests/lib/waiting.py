@@ -5,9 +5,9 @@ import time
 import resp_client
 from resp_client import ReplyError
 
-# Deadlines are written down as a quiet machine could need at the very most; one with two cores,
-# sanitizers and other tests beside us gets so many times as long. They only decide how late a test
-# fails, so that only a test which claims a time itself says patience=1.
+# The factor for all deadlines. Tests state the most time that a quiet machine could need; this
+# factor allows for a machine with two cores, sanitizers and other tests running. Deadlines only
+# decide how late a test fails, so only a test that asserts a time itself passes patience=1.
 PATIENCE = 4
 
 
@@ -46,7 +46,7 @@ def wait_until(condition, seconds=15.0, what=None, patience=PATIENCE, pause=0.01
 
 
 def pace(seconds=0.003):
-    """Between the requests of a client that writes in the background. Without a pause each takes a
-    whole core, as it does under `tools/test --soak` and in measurements."""
+    """Pauses between the requests of a client that writes in the background, which would otherwise
+    take a whole core. There is no pause under `tools/test --soak` and in measurements."""
     if os.environ.get("EIR_DEPTH", "soak") != "soak":
         time.sleep(seconds)

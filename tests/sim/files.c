@@ -27,7 +27,8 @@ void files_add_facts(const struct sim *sim, const struct sim_node *node,
                      struct cluster_facts *facts)
 {
     if (sim->options.files == SIM_FILES_CURRENT) return;
-    facts->lost_lineage = false; /* only its record tells a server that */
+    /* A real server learns that it has lost its data only from its record in nodes.conf. */
+    facts->lost_lineage = false;
     facts->lacks_aof = !node->options.has_aof || node->data.lost_lineage;
     bool has_written = node->sync.synced_us != 0 && node->data.offset != node->synced_data.offset;
     if (!node->options.has_aof && has_written) facts->unsaved_since = node->synced_data.offset + 1;
@@ -51,7 +52,8 @@ void files_process_died(struct sim *sim, struct sim_node *node, bool has_lost_po
 {
     if (!are_modelled(sim)) return;
     if (sim->options.sync_copies > 0) check_copy_died(node);
-    /* A machine is often stopped in order to reboot it. */
+    /* A clean stop changes the boot id too, because a node is often stopped in order to reboot its
+     * machine. */
     if (node->options.boot_id != 0 && (has_lost_power || node->sync.has_stopped_cleanly))
         node->options.boot_id++;
     struct sim_data *data = &node->data;

@@ -9,9 +9,9 @@
 
 #include <stdio.h>
 
-#define RETIME_APART_MS 600 /* at most */
+#define RETIME_APART_MS 600 /* the longest time between two changes of the timeouts */
 
-/* These bound a time, or judge by who had been heard within one. */
+/* Invariants that set a time limit, or depend on which nodes were heard within a time limit. */
 static const char *const timely_invariants[] = {
     "failover-in-time", "service-in-time", "no-false-failure", "best-replica-wins", "reads-go-on",
 };
@@ -71,7 +71,7 @@ void late_on_retime(struct sim *sim)
     shorten(sim, &timeouts.node_ms, 8);
     shorten(sim, &timeouts.silence_ms, 8);
     shorten(sim, &timeouts.manual_ms, 2);
-    /* The option is shared, or set at one node. */
+    /* Change the timeouts either on all nodes, as a shared option would, or on a single node. */
     uint32_t only = prng_chance(&sim->prng, 1, 2) ? NOBODY : any_member(sim);
     if (sim->options.is_verbose)
         printf("[%8lld ms] timeouts of %d: node %lld, silence %lld, manual %lld\n",

@@ -8,7 +8,7 @@
 
 #define HANG_MS 3600000 /* longer than any outage */
 
-/* Classic mode takes the first three. */
+/* The cluster shapes to draw from. Classic mode uses only the first three. */
 static const struct {
     unsigned primaries, replicas, witnesses;
 } shapes[] = {
@@ -16,12 +16,14 @@ static const struct {
     { 1, 1, 0 }, { 1, 1, 1 }, { 1, 4, 0 }, { 2, 1, 0 }, { 2, 2, 0 }, { 3, 1, 1 },
 };
 
-/* Only a long node timeout tells the rows that wait for it from those that do not. */
+/* Only a long node timeout distinguishes the rows of the table of recovery that wait for this
+ * timeout from those that do not. */
 static const struct {
     time_ms node_ms, silence_ms;
 } timeouts[] = { { 2000, 0 }, { 3000, 2000 }, { 5000, 1000 }, { 15000, 2000 } };
 
-/* They end before the outage, and leave other roles, epochs and voters than a new cluster has. */
+/* Draws faults that end before the outage, so that roles, epochs and voters differ from those of a
+ * new cluster. */
 static void draw_earlier_faults(struct history *history, struct prng *prng)
 {
     static const enum fault_kind kinds[] = { FAULT_ISOLATE, FAULT_PARTITION, FAULT_FREEZE,
@@ -95,7 +97,9 @@ static void start(struct sim *sim, struct sim_node *node, enum sim_restart how)
         node->loaded_us =
             sim->now_us + prng_between(&sim->prng, 1, 2 * sim->options.node_timeout_ms) * MS;
     sim_restart(sim, node->index, how);
-    node->data.was_emptied = false; /* waits-for-data knows when it may serve */
+    /* Turns off the check for syncs from an emptied primary: in an outage, the invariant
+     * waits-for-data judges when the node may serve. */
+    node->data.was_emptied = false;
 }
 
 static void order(struct sim *sim, unsigned who, enum cluster_order_type type)

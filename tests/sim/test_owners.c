@@ -26,7 +26,8 @@ START_TEST(a_replica_that_missed_its_primarys_last_epoch_learns_it_and_wins)
 {
     struct sim *sim = healthy_world((struct sim_options){
         .primaries = 3, .replicas = 1, .seed = (uint64_t)_i, .node_timeout_ms = 5000 });
-    sim_cut(sim, PRIMARY(0), REPLICA(0, 0)); /* from now on its packets reach only the voters */
+    /* From now on the primary's packets reach only the voters. */
+    sim_cut(sim, PRIMARY(0), REPLICA(0, 0));
     struct cluster_order bump = { .type = ORDER_BUMP_EPOCH };
     ck_assert(sim_order(sim, PRIMARY(0), &bump, NULL));
     sim_run(sim, 20);
@@ -82,7 +83,8 @@ START_TEST(a_winner_whose_save_takes_long_writes_nothing_that_a_later_one_discar
     sim_set_disk(sim, first, false, 0); /* only one save was slow */
     sim_set_disk(sim, second, false, 500);
     uint64_t before = sim_offset(sim, first);
-    sim_run(sim, 400); /* the first is back; the second's save is still pending */
+    /* The first winner finishes its save; the second winner's is still pending. */
+    sim_run(sim, 400);
     uint64_t written = sim_offset(sim, first) - before;
     sim_set_disk(sim, second, false, 0);
     wait_for(sim, sim_is_healthy, 10000, second);

@@ -50,9 +50,9 @@ START_TEST(a_fresh_node_that_has_moved_meets_those_who_formed_without_it)
     struct sim *sim = sim_create(&(struct sim_options){
         .primaries = 3, .replicas = 1, .spares = 1, .by_formation = true, .seed = (uint64_t)_i });
     const unsigned fresh = 6;
-    sim_node(sim, fresh)->listens = false; /* no other node completes a handshake with it */
+    sim_node(sim, fresh)->listens = false; /* no other node completes a handshake with `fresh` */
     wait_for(sim, sim_is_healthy, 20000, PRIMARY(0));
-    sim_run(sim, 2000); /* it saves the nodes that it has met */
+    sim_run(sim, 2000); /* the fresh node saves the nodes that it has met */
     sim_crash(sim, fresh);
     sim_run(sim, 5000);
     ck_assert_int_lt(cluster_peer_find(sim_core(sim, 0), &sim_node(sim, fresh)->id), 0);
@@ -114,11 +114,13 @@ START_TEST(a_waiting_replica_does_not_stand_against_the_successor_that_its_prima
     sim_run(sim, 400);
     sim_freeze(sim, PRIMARY(0), 10000);
     expect_within(sim, election_of(sim, worse) != ELECTION_IDLE, 5000);
-    for (unsigned i = 1; i < sim_node_count(sim); i++) /* only the former primary can tell it */
+    /* Cuts links, so that only the former primary can tell `worse` of the new primary. */
+    for (unsigned i = 1; i < sim_node_count(sim); i++)
         if (i != sim_index(sim, worse)) sim_cut(sim, i, worse);
     expect_within(sim, election_of(sim, worse) == ELECTION_WAITING, 1000);
     expect_within(sim, sim_is_primary(sim, better), 1000);
-    sim_set_offset(sim, PRIMARY(0), 1); /* as a sibling it must not rank first */
+    /* Lower the former primary's offset, so that it does not rank first among the replicas. */
+    sim_set_offset(sim, PRIMARY(0), 1);
     thaw(sim, PRIMARY(0));
     sim_run(sim, 200);
     expect_reached("rank-changes-with-primary");
@@ -156,8 +158,9 @@ START_TEST(a_candidate_that_hears_its_primary_again_does_not_call_it_failed)
 }
 END_TEST
 
-/* It still takes its sibling for failed when that one wins, and stands before it has told whom it
- * follows. The failure of their former primary must not count for that. */
+/* A replica still considers its sibling failed when the sibling wins the election. It then asks for
+ * votes before it has announced that the sibling is its new primary. The failure of their former
+ * primary must not earn it those votes. */
 START_TEST(a_replica_gets_no_votes_against_a_new_primary_that_only_it_takes_for_failed)
 {
     struct sim *sim = healthy_world(3, 2, 1);
@@ -166,7 +169,7 @@ START_TEST(a_replica_gets_no_votes_against_a_new_primary_that_only_it_takes_for_
     sim_cut(sim, other, winner);
     sim_run(sim, 6000);
     sim_cut(sim, winner, other);
-    sim_cut(sim, other, PRIMARY(1)); /* so it cannot win itself */
+    sim_cut(sim, other, PRIMARY(1)); /* so that `other` cannot win the election */
     sim_crash(sim, PRIMARY(0));
     expect_within(sim, sim_may_write(sim, winner), 6000);
     expect_throughout(sim, sim_may_write(sim, winner), 2000);
@@ -175,7 +178,8 @@ START_TEST(a_replica_gets_no_votes_against_a_new_primary_that_only_it_takes_for_
 }
 END_TEST
 
-/* Both wait for a quorum, and see it return in the same moment. Each in turn has less. */
+/* Both replicas wait for a quorum, and see it return at the same moment. The runs differ in which
+ * replica has less data. */
 START_TEST(replicas_that_were_blocked_stand_by_rank_again)
 {
     struct sim *sim = healthy_world(3, 2, 1);
@@ -221,7 +225,8 @@ static bool all_have_answered(struct sim *sim, sim_who who)
 START_TEST(a_node_that_returns_from_a_power_loss_hears_all_others_at_once)
 {
     bool was_reached = false;
-    for (int seed = 1; seed <= 40; seed++) { /* the order of two resets decides */
+    /* Tries many seeds, because the situation depends on the order of two connection resets. */
+    for (int seed = 1; seed <= 40; seed++) {
         struct sim *sim = healthy_world(3, 3, seed);
         sim_power_off(sim, PRIMARY(0));
         sim_run(sim, 20);
@@ -234,7 +239,7 @@ START_TEST(a_node_that_returns_from_a_power_loss_hears_all_others_at_once)
 }
 END_TEST
 
-/* At its former address nothing answers, so no link there is ever reset. */
+/* Nothing answers at the primary's former address, so no link to that address is ever reset. */
 START_TEST(a_primary_that_returns_on_another_machine_is_not_taken_for_a_duplicate)
 {
     struct sim *sim = healthy_world(3, 0, _i);
@@ -263,7 +268,8 @@ START_TEST(a_primary_counts_as_replaced_although_another_shard_has_no_successor)
 }
 END_TEST
 
-/* Only a history excuses what follows from a FORGET, so the script is a history. */
+/* This scenario runs through history_run, because only there do the checks excuse the consequences
+ * of CLUSTER FORGET. */
 START_TEST(a_forgotten_replica_may_sync_from_a_primary_that_came_back_empty)
 {
     struct history history = {

@@ -73,14 +73,16 @@ def prose(page: str) -> str:
 
 
 def first_cells(page: str, heading: str) -> list[str]:
-    """What stands in backticks in the first column of the tables that call it `heading`."""
+    """Returns the texts in backticks from the first column of each table whose first column is
+    titled `heading`."""
     tables = re.findall(r"(?m)^\| %s \|.*\n((?:\|.*\n)+)" % heading, page)
     cells = [row.split("|")[1] for table in tables for row in table.splitlines()]
     return re.findall(r"`([^`]+)`", " ".join(cells))
 
 
 def is_listed(tree: Tree, page: str) -> bool:
-    """The README lists every page; the design page lists the internals for it."""
+    """Whether the page is linked from the README. For a page on internals, a link from the design
+    page is enough."""
     if f"({page})" in tree.texts["README.md"]:
         return True
     return f"({page.removeprefix('docs/internals/')})" in tree.texts.get(DESIGN, "")
@@ -113,7 +115,8 @@ def check_citations(tree: Tree) -> Iterator[str]:
 
 
 def check_errors(tree: Tree) -> Iterator[str]:
-    """The reference has what the table has, so no reason may bypass it, and no row be unused."""
+    """Checks that every CLUSTERDOWN reason is in the error table, and that every row is used,
+    because the reference manual lists exactly what that table has."""
     used: set[str] = set()
     for path, text in tree.texts.items():
         if not (path.startswith("src/") and path.endswith((".c", ".h"))):

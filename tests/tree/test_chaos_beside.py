@@ -59,7 +59,8 @@ def gone(role, kind=POWER, start=20):
 
 class Judged(unittest.TestCase):
     def expect(self, case, price):
-        """Words of the price, or None for a violation."""
+        """Checks the judgement of a case. `price` is part of the name of the documented trade-off
+        that must explain the finding, or None if a violation is expected."""
         prices = [finding.price for finding in judge(case)]
         if price is None:
             self.assertIn(None, prices)

@@ -39,7 +39,8 @@ class Case(unittest.TestCase):
 
 
 class ThroughTheProxy(Case):
-    """The nodes are those that the clients have reached, and any may stand for any primary."""
+    """With the proxy, a history names the nodes that the clients connected to, and any of them may
+    have forwarded to any primary."""
     ONE, OTHER = dict(node=0, epoch=NO_EPOCH), dict(node=1, epoch=NO_EPOCH)
 
     def test_writes_through_several_nodes_are_not_two_writers(self):
@@ -179,7 +180,8 @@ class Successors(Case):
 
 
 class TwoWriters(Case):
-    """No audit follows, and each write has a key of its own: only the order tells."""
+    """Tests the detection of two primaries that write to one slot. No audit follows, and each write
+    has a key of its own, so only the order of the writes can reveal them."""
 
     def writes(self, *places, **fields):
         for value, at in enumerate(places, 1):

@@ -120,8 +120,9 @@ def has_order(is_list, operations, state=()):
 
 
 def random_history(chance, is_list, count, fault_chance):
-    """From a server that sometimes goes back to an earlier state, or runs a command at a time
-    outside its interval. Times are whole numbers, so that many are equal."""
+    """Returns a random history of a server that sometimes goes back to an earlier state, or runs a
+    command outside the interval from request to reply. Times are whole numbers, so that many are
+    equal."""
     states, operations = [()], []
     for now in range(count):
         if chance.random() < fault_chance:

@@ -141,8 +141,8 @@ class Runs(unittest.TestCase):
             "", epoll, threads % 3, epoll + threads % 3, threads % 2)])
 
     def test_what_computes_has_the_lowest_priority_in_our_session(self):
-        # At that priority, Python can take minutes to start on a busy machine. A program that runs
-        # out of time would be repeated at the usual priority.
+        # Use sh, because at the lowest priority Python can take minutes to start on a busy machine.
+        # A program that runs out of time would be repeated at the usual priority.
         self.add_program("", timeout=3600)
         self.rows[0]["cmd"] = ["sh", "-c", "read -r stat < /proc/$$/stat; echo $stat > notes"]
         self.expect(passed=1)

@@ -20,7 +20,7 @@ BATCH = 200
 class Auditor:
     def __init__(self, workload: Workload) -> None:
         self.workload, self.cluster, self.history = workload, workload.cluster, workload.history
-        # No client touches these: they are written once, and again if they were lost.
+        # No client touches these keys: they are written once, and again if they were lost.
         self.older_keys = ["older:%d" % number for number in range(SPREAD_KEYS)]
         self.older_keys += ["%s:%d" % (key_in_slot(slot, "older"), number)
                             for slot in workload.slots for number in range(KEYS_PER_SLOT)]
@@ -82,8 +82,9 @@ class Auditor:
             for replica in shard.replicas:
                 if replica_offset(replica, shard.primary) < offset:
                     raise NotYet("%s does not catch up with %s" % (replica, shard.primary))
-            # After a cut, TCP's backoff may hold up one direction for much longer than the other.
-            # The voters take a replica for up to date only when its primary has heard so.
+            # Also wait until the primary has the replicas' acknowledgements: only then do the
+            # voters consider a replica up to date. After a partition, TCP's backoff may hold up one
+            # direction for much longer than the other.
             if sum(acked >= offset for acked in acknowledged_offsets(info)) < len(shard.replicas):
                 raise NotYet("%s lacks the acknowledgement of a replica" % shard.primary)
         self.cluster.retry(check_caught_up)

@@ -58,7 +58,8 @@ class Key:
                 yield time, values
 
     def replicated_and_lost(self) -> dict[int, float]:
-        """Values that one audit found on every node of the shard, and when one missed them."""
+        """Returns the values that an audit found on every node of the shard and a later audit
+        missed, each with the time of the first audit that missed it."""
         safe: set[int] = set()
         lost: dict[int, float] = {}
         for time, copies in self.audits:
@@ -183,9 +184,10 @@ def is_superseded(operation: Read | Write, write: Write) -> bool:
 
 
 def has_to_show(read: Read, write: Write) -> bool:
-    """For a write that was acknowledged before the read, and has survived."""
+    """Whether the read must show the write, which was acknowledged before the read and has
+    survived."""
     if read.epoch == NO_EPOCH:
-        return write.is_confirmed  # every possible successor had it
+        return write.is_confirmed  # every possible successor had a confirmed write
     return (read.node, read.epoch) == (write.node, write.epoch) or is_superseded(read, write)
 
 
@@ -206,7 +208,8 @@ def stale_reads(key: Key) -> Found:
 
 
 def superseded_writes(key: Key) -> Iterator[tuple[Write, Write]]:
-    """Lost writes, each with an earlier one of a successor, going by the epochs."""
+    """Yields each lost write together with an earlier, surviving write at a successor of its node.
+    The epochs say which node is a successor."""
     surviving = key.surviving()
     for _, late in key.lost():
         first = next((write for write in surviving if is_superseded(late, write)), None)
@@ -215,13 +218,14 @@ def superseded_writes(key: Key) -> Iterator[tuple[Write, Write]]:
 
 
 def interrupted_writes(writes: list[Write]) -> Iterator[tuple[Write, Write]]:
-    """Writes of one slot, each with one that another node acknowledged between it and the previous
-    write of its own node and epoch. This holds whichever keys they went to, whichever survived, and
-    whichever epoch is higher: a node that regains a slot does so with a new epoch."""
+    """Yields pairs (write, other) of one slot, where another node acknowledged `other` between
+    `write` and the previous write of the same node and epoch. It does not matter which keys they
+    went to, which survived, or which epoch is higher: a node that regains a slot does so with a new
+    epoch."""
     writes = sorted((write for write in writes if write.outcome == ACKNOWLEDGED
                      and not write.is_asking and write.epoch != NO_EPOCH),
                     key=lambda write: write.end)
-    previous: dict[tuple[int, int], int] = {}  # by node and epoch: an index
+    previous: dict[tuple[int, int], int] = {}  # by node and epoch: the index of the previous write
     for at, write in enumerate(writes):
         before = previous.get((write.node, write.epoch), at)
         previous[write.node, write.epoch] = at
@@ -249,8 +253,8 @@ def diverged_replicas(key: Key) -> Found:
 
 
 def slot_outages(writes: list[Write]) -> Iterator[Outage]:
-    """From the first attempt after an acknowledgement to the next acknowledgement. Time in which
-    no client tried does not count."""
+    """Yields a slot's outages. Each lasts from the first write attempt after an acknowledgement to
+    the next acknowledgement. Time in which no client tried does not count."""
     acknowledged_at, first_attempt = float("-inf"), float("inf")
     for write in sorted(writes, key=lambda write: write.end):
         first_attempt = min(first_attempt, max(write.start, acknowledged_at))
@@ -315,7 +319,8 @@ def needs_node_timeout(sample: Sample, tag: str) -> bool:
 
 
 def shards_without_service(history: History) -> Found:
-    """Each change of the nodes that are up or of the cuts is a new fault, with time of its own."""
+    """Finds shards that accepted no write for too long. Each change in the running nodes or in the
+    network partitions counts as a new fault, and restarts the time allowed."""
     for tag, writes in writes_by_tag(history).items():
         for outage in slot_outages(writes):
             if outage.end - outage.start <= history.outage_max:
@@ -343,7 +348,8 @@ def nonlinearizable(history: History) -> Iterator[Anomaly]:
 
 class Kind(NamedTuple):
     name: str
-    # With neither function it is an incident that the run records, or `nonlinearizable` finds it.
+    # A kind with neither `find` nor `find_in_history` is an incident that the run records, or is
+    # found by `nonlinearizable`.
     find: Callable[[Key], Found] | None = None
     find_in_history: Callable[[History], Found] | None = None
     is_violation: bool = True

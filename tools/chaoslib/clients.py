@@ -69,7 +69,8 @@ class Workload:
         self.slots = [(2 * index + 1) * SLOT_COUNT // (2 * count) for index in range(count)]
         self.pause_seconds = count * len(cluster.nodes) / rate
         self.key_seconds = 2 * WRITES_PER_KEY * count / rate
-        self.pinned_pause_seconds = 2 * len(cluster.nodes) / rate  # they add half of the rate
+        # With this pause, all PinnedWriter clients together add half of `rate`.
+        self.pinned_pause_seconds = 2 * len(cluster.nodes) / rate
         self.pinned: dict[Node, int] = {}  # the slot for each pinned writer
         self.values = itertools.count(1)
         self.is_over = threading.Event()
@@ -289,4 +290,4 @@ class PinnedWriter(LaneClient):
             self.write(self.home, self.workload.key(slot), is_asking=False)
 
     def confirm(self, node: Node) -> bool:
-        return False  # WAIT would idle just when the node is cut off
+        return False  # no WAIT: it would block this writer just when the node is cut off

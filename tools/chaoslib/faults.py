@@ -53,7 +53,8 @@ class Scene:
         return [node.index for node in self.cluster.nodes if node not in nodes]
 
     def hold(self) -> None:
-        """Waits out a fault: below all timeouts, past Eir's 2 s, or past all of them."""
+        """Lets a fault last for a random time: shorter than all timeouts, longer than Eir's
+        heartbeat timeout of 2 s, or longer than all timeouts."""
         spans = [(0.0, 1.0), (2.0, 6.0), (self.node_timeout + 2, self.node_timeout * 1.5 + 3)]
         seconds = self.random.uniform(*self.random.choices(spans, (3, 5, 2))[0])
         self.tell("wait %.1f s" % seconds)
@@ -166,7 +167,7 @@ def bridged(scene: Scene, node: Node) -> ContextManager[None]:
     mates = [other.index for other in scene.shard_of(node).nodes if other is not node]
     free = [index for index in scene.others(node) if index not in mates]
     scene.random.shuffle(free)
-    if not free:  # one shard: one of its nodes is the bridge
+    if not free:  # with a single shard, one of its own nodes reaches both sides
         mates.remove(scene.random.choice(mates))
     first, second = sorted(scene.random.randrange(max(len(free), 1)) for _ in range(2))
     side = sorted([node.index, *free[:first]])
@@ -224,7 +225,8 @@ def lose_leader(scene: Scene) -> None:
 
 
 def kill_primaries(scene: Scene) -> None:
-    """Where they are most of the voters, the replicas take over only when they have restarted."""
+    """Kills all primaries. If they are most of the voters, the replicas take over only after the
+    primaries have restarted."""
     with contextlib.ExitStack() as stack:
         for shard in scene.shards:
             stack.enter_context(killed(scene, shard.primary))
@@ -244,7 +246,7 @@ def cascade(scene: Scene) -> None:
         for node in scene.random.sample(nodes, min(len(nodes) - 1, CASCADE_NODES_MAX)):
             kinds: list[Disturbance] = [paused, isolated]
             kinds += [] if node in keepers else [killed, killed, stopped]
-            scene.observer.unfit.add(node)  # it misses writes, and maybe a failover
+            scene.observer.unfit.add(node)  # the node will miss writes, and maybe a failover
             stack.enter_context(scene.random.choice(kinds)(scene, node))
             time.sleep(scene.random.uniform(1.5, 3.5) * scene.silence_timeout)
         scene.hold()
@@ -386,14 +388,16 @@ def reshard(scene: Scene) -> None:
     scene.cluster.retry(lambda: move(batches=1))
     scene.moment()
     with contextlib.ExitStack() as stack:
-        if ends[0].replicas and scene.random.random() < 0.5:  # it meets keys in flight
+        # Sometimes cause a failover while the slot's keys are being moved.
+        if ends[0].replicas and scene.random.random() < 0.5:
             stack.enter_context(failed_over(scene, scene.random.choice(ends).primary))
         scene.cluster.retry(lambda: move(batches=-1))
 
 
 def reshape(scene: Scene, *words: object) -> None:
-    """Gives the planner an order, shortly before or during a fault. That hits one node, which may
-    be a spare: the nodes of a shard are not known in advance, and one must keep the data."""
+    """Gives the planner an order, shortly before or during a fault. The fault hits only one node,
+    which may be a spare: the nodes of a shard are not known in advance, and one of them must keep
+    the data."""
     cluster = scene.cluster
     scene.observer.expect_any_move()
     victim = scene.random.choice([scene.victim(), scene.random.choice(cluster.nodes),
@@ -444,7 +448,7 @@ class Fault(NamedTuple):
     inject: Callable[[Scene], None]
     shards_min: int = 1
     replicas_min: int = 0
-    command: str = "cluster"  # that every server must have
+    command: str = "cluster"  # a command that every server must support for this fault
     nodes_min: int = 2
     needs_consensus: bool = False
     needs_spares: bool = False

@@ -11,7 +11,7 @@ from typing import NamedTuple, TextIO
 Values = tuple[int, ...]
 
 ACKNOWLEDGED = "acknowledged"
-REFUSED = "refused"  # by an error that says that the command was not executed
+REFUSED = "refused"  # an error reply said that the command was not executed
 UNKNOWN = "unknown"  # no reply, or no confirmation: it may be executed at any later time, or never
 
 NO_EPOCH = -1  # on proxy-port: `node` is the one that the client reached, not the primary
@@ -30,7 +30,8 @@ class Write(NamedTuple):
     is_asking: bool = False  # sent after ASK, to a node that does not own the slot yet
     route: str = ""  # of a stand-alone client: "relayed", "sentinel", or the kind of its database
     error: str = ""  # the first word of an error reply
-    pipeline: int = 0  # the first value of several that were sent at once, in rising order
+    # The first value of this write's pipeline, whose values were sent at once in rising order.
+    pipeline: int = 0
 
 
 class Read(NamedTuple):
@@ -64,7 +65,8 @@ class Sample(NamedTuple):
     voters: tuple[int, ...]  # -1: a voter whose files were deleted
     up: tuple[int, ...]  # the nodes that are neither ended, ending nor paused
     cut: tuple[tuple[int, int], ...]  # pairs that lose packets, in either direction, on any port
-    # By hash tag: for each shard that it depends on, the nodes that could serve that shard.
+    # By hash tag: for each shard that the tag's keys depend on, the nodes that could serve that
+    # shard.
     fit: dict[str, list[tuple[int, ...]]]
 
 
@@ -86,9 +88,10 @@ class Incident(NamedTuple):
 @dataclasses.dataclass
 class History:
     """The history of one cluster. Threads only append to these lists."""
-    outage_max: float = float("inf")  # for which a shard that has to serve may accept no write
-    node_timeout: float = 0.0  # what some partial cuts add to that
-    copies: int = 0  # that confirm a write; if any, the history has to be linearizable
+    # The longest time for which a shard that has to serve may accept no write.
+    outage_max: float = float("inf")
+    node_timeout: float = 0.0  # added to outage_max during some partial network cuts
+    copies: int = 0  # how many copies confirm a write; if not 0, the history must be linearizable
     writes: list[Write] = dataclasses.field(default_factory=list)
     reads: list[Read] = dataclasses.field(default_factory=list)
     register_writes: list[Write] = dataclasses.field(default_factory=list)

@@ -80,8 +80,9 @@ def check_register(writes: list[Write], reads: list[Read]) -> Iterator[Violation
     operations: list[Operation] = [*(one for one in writes if one.outcome != REFUSED), *reads]
     first_end: dict[Values, float] = {(): -math.inf}  # the key is absent at first
     last_started: dict[Values, Operation] = {}
-    # Of the values with an operation that has ended, the two on which one started last: a read
-    # needs the last that is not its own.
+    # Among the values that have a finished operation, `latest` keeps the two whose last operation
+    # started most recently. Two are needed, because a read is compared with the latest value other
+    # than its own.
     latest: dict[Values, Operation] = {}
     for is_end, index in in_time(operations):
         operation = operations[index]
@@ -124,14 +125,15 @@ def fill_gaps(position_of: dict[int, int], writes: list[Write]) -> float:
 
 
 def rank_of(operation: Operation, position_of: dict[int, int]) -> int:
-    """Its place in the only possible order: a read of n values follows the nth write."""
+    """The operation's place in the only possible order: a read of n values follows the nth
+    write."""
     if isinstance(operation, Read):
         return 2 * len(operation.values) + 1
     return 2 * position_of.get(operation.value, operation.position)
 
 
 def out_of_order(operations: list[Operation], position_of: dict[int, int]) -> Iterator[Violation]:
-    furthest: Operation | None = None  # of those that have ended
+    furthest: Operation | None = None  # the highest-ranked operation that has ended
     for is_end, index in in_time(operations):
         operation = operations[index]
         is_behind = furthest and rank_of(operation, position_of) < rank_of(furthest, position_of)

@@ -52,7 +52,8 @@ def need_programs() -> None:
 
 
 class Network:
-    """Create it before any thread: threads start in the namespace of their creator."""
+    """The nodes' network namespaces and their router. Create the network before any thread, because
+    threads start in the namespace of their creator."""
 
     def __init__(self, count: int) -> None:
         assert count <= NODES_MAX

@@ -17,7 +17,8 @@ from .network import Network, address_of
 PORT, BUS_PORT = 6379, 16379
 PROXY_PORT = 6381
 PRIMARY_PORT, SENTINEL_PORT = 6380, 26379  # in standalone client mode
-CLUSTER_VIEW = "CLIENT", "CAPA", "cluster-view"  # without which that mode hides the cluster
+# Without this command, standalone client mode hides the cluster.
+CLUSTER_VIEW = "CLIENT", "CAPA", "cluster-view"
 REPLY_SECONDS = 5.0
 STOP_SECONDS = 60.0
 
@@ -58,7 +59,7 @@ class Node:
         self.directory = os.path.join(space.directory, "%s-%d" % (name, index))
         self.log_path = self.directory + ".log"
         self.process: subprocess.Popen[bytes] | None = None  # None: ended on purpose
-        self.is_halted = False  # paused, or on its way to the end
+        self.is_halted = False  # the process is paused, or is being ended
         self.crashes: list[str] = []  # not yet recorded in the history
 
     def __str__(self) -> str:
@@ -112,7 +113,7 @@ class Node:
             self.process.send_signal(number)
 
     def kill(self) -> None:
-        """Includes its child processes, such as one that writes a snapshot."""
+        """Kills the server and its child processes, such as one that writes a snapshot."""
         if self.has_crashed() or self.process is None:
             return
         os.killpg(self.process.pid, signal.SIGKILL)

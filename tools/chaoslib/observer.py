@@ -20,9 +20,10 @@ class Observer:
         self.network = self.nodes[0].network
         self.index_of: dict[str, int] = {}  # by node id
         self.holders: dict[int, list[Shard]] = {}  # by slot: its shard, or both ends of its move
-        self.needed: list[Shard] = []  # for any slot: all, under cluster-require-full-coverage
+        # The shards that every slot depends on: all, under cluster-require-full-coverage.
+        self.needed: list[Shard] = []
         self.unfit: set[Node] = set()
-        self.group: Group | None = None  # the newest that any node has shown
+        self.group: Group | None = None  # the newest group that any node has shown
 
     def reset(self, shards: list[Shard]) -> None:
         """After an audit: the cluster is healthy, and every replica is fit."""
@@ -41,7 +42,8 @@ class Observer:
         self.workload.pinned.update({node: slot for node in (*source.nodes, *target.nodes)})
 
     def expect_any_move(self) -> None:
-        """The planner chooses who holds what, so no node is known to be bound to serve."""
+        """Stops expecting any particular node to serve a slot, because the planner chooses which
+        nodes hold which slots."""
         self.holders = {}
 
     def refresh_group(self) -> None:

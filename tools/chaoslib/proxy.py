@@ -11,7 +11,8 @@ from .clients import BY_SYNC, REFUSALS, TIMEOUT_SECONDS, LaneClient, Request, Wo
 from .history import ACKNOWLEDGED, NO_EPOCH, REFUSED, UNKNOWN, Incident, Write
 from .nodes import NOT_NOW, PROXY_PORT, Node
 
-# A crash is bridged within this time and silence is not, so clients see delays and MASTERDOWN.
+# The failover after a crash ends within this time, but that of a silent primary does not. So
+# clients see both delays and MASTERDOWN.
 PROXY_TIMEOUT_MS = 1000
 OPERATIONS_PER_CONNECTION = 20  # on average
 PIPELINE_MAX = 4
@@ -93,7 +94,8 @@ class ProxiedClient(LaneClient):
         if not self.connections:
             try:
                 self.connect()
-            except NOT_NOW:  # an attempt, for the time without service
+            # Record a failed connect as a refused write, so that it counts as time without service.
+            except NOT_NOW:
                 workload.history.writes.append(Write(key, next(workload.values), self.owner.index,
                                                      start, workload.now(), REFUSED))
                 return
@@ -104,7 +106,8 @@ class ProxiedClient(LaneClient):
             operation(self.owner, key, False)
 
     def exchange(self, commands: list[Request]) -> list[Any]:
-        """A reply or an exception for each. The replies before a close count."""
+        """Sends the commands as a pipeline, and returns a reply or an exception for each. Replies
+        that arrive before the connection closes are kept."""
         replies: list[Any] = []
         try:
             connection = self.connections[self.owner]
@@ -143,5 +146,6 @@ class ProxiedClient(LaneClient):
                 route=self.route, error=code, pipeline=values[0]))
 
     def confirm(self, node: Node) -> bool:
-        """The planner changes the number of replicas, and only the primary could tell it."""
+        """Confirms no write while a shape is declared: the planner then changes the number of
+        replicas, and only the primary could tell that number."""
         return not self.workload.cluster.is_declared and super().confirm(node)

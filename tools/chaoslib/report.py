@@ -10,7 +10,8 @@ FINDINGS_SHOWN = 20
 
 
 def episode_at(history: History, time: float) -> Episode | None:
-    """None between two faults, and in the last audit, whose findings may be of any age."""
+    """Returns the episode of the fault that was under way at `time`. Returns None between two
+    faults, and during the last audit, whose findings may be of any age."""
     return next((one for one in history.episodes if one.start <= time <= one.end), None)
 
 

@@ -21,7 +21,7 @@ from .proxy import ProxyWorkload, options_of
 from .standalone import StandaloneWorkload
 from .topology import Cluster, NoRecovery, Shard, shards_max_of
 
-CALM_SECONDS = 1.0  # of writes before each fault
+CALM_SECONDS = 1.0  # how long clients write undisturbed before each fault
 OUTAGE_SILENCES = 3  # a failover takes little more than one silence timeout
 
 
@@ -32,16 +32,16 @@ class Settings(NamedTuple):
     spares: int
     options: list[str]  # NAME=VALUE
     by_seeds: bool
-    faults: list[Fault]  # empty: all that fit
+    faults: list[Fault]  # empty: all faults that suit the cluster
     seed: int
     seconds: float
-    rounds: int | None  # of all faults; replaces `seconds`
+    rounds: int | None  # how many times to run all the faults; replaces `seconds`
     rate: float
     recovery_seconds: float
     outage_seconds: float | None  # None: by the silence timeout
     is_standalone: bool = False  # the client mode
-    copies: int = 0  # if any, the history has to be linearizable
-    confirmation: str | None = None  # of its writes
+    copies: int = 0  # nodes that confirm each write; if not 0, the history has to be linearizable
+    confirmation: str | None = None  # how writes are confirmed: BY_SYNC, BY_WAIT or BY_NOTHING
     is_proxied: bool = False  # clients come through proxy-port
 
     @property
@@ -238,7 +238,7 @@ class Run:
             self.tell("#%d %s: %s" % (number, fault.name, text))
         try:
             timeouts = cluster.retry(lambda: timeouts_of(self.nodes[0]))
-            if len(shards) < fault.shards_min:  # there are spares for that
+            if len(shards) < fault.shards_min:  # scale out; there are enough spares
                 tell("first scale to %d shards" % fault.shards_min)
                 cluster.shard_count = fault.shards_min
                 observer.expect_any_move()

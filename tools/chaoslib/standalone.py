@@ -24,7 +24,7 @@ def transaction_of(command: Request) -> list[Request]:
 
 
 class StandaloneWorkload(Workload):
-    slots_per_shard = 3  # one for each route; the last is that of the pinned writers
+    slots_per_shard = 3  # one for each route; the last is for the writers that stay at one node
 
     def record(self, kind: str, text: str) -> None:
         self.history.incidents.append(Incident(kind, self.now(), text))
@@ -61,8 +61,8 @@ class StandaloneWorkload(Workload):
 
 
 class PinnedTransactions(PinnedWriter):
-    """It has the cluster's view, so its connection outlives a change of role: only refusals keep it
-    from writing to a primary that was replaced."""
+    """A writer that sends CLIENT CAPA cluster-view, so its connection outlives a change of the
+    node's role. Only refusals keep it from writing to a primary that was replaced."""
     workload: StandaloneWorkload
 
     def request(self, node: Node, is_asking: bool, *words: object) -> tuple[Any, int]:
@@ -101,7 +101,7 @@ class RoutedClient(LaneClient):
             entry = self.random.choice([self.home, *workload.cluster.nodes])
             try:
                 self.connect(entry)
-            except NOT_NOW:  # an attempt, for the time without service
+            except NOT_NOW:  # record a refused write, so that this counts as time without service
                 workload.history.writes.append(
                     Write(key, next(workload.values), entry.index, start, workload.now(), REFUSED))
                 return
@@ -121,7 +121,8 @@ class RoutedClient(LaneClient):
         return reply, self.epoch
 
     def meet_replica(self, node: Node) -> None:
-        """By the time a client connects, a Sentinel's answer may be out of date."""
+        """Called when the client has reached a replica. By default that is no error: a Sentinel's
+        answer may be out of date by the time the client connects."""
 
 
 class RelayedClient(RoutedClient):

@@ -56,7 +56,7 @@ def fields_of(reply: list[Any]) -> dict[bytes, Any]:
 
 
 def shards_max_of(shards: int, replicas: int, spares: int) -> int:
-    """Scaling leaves one spare, so that any node can be drained."""
+    """Returns the most shards to scale to. One spare is left, so that any node can be drained."""
     return shards + max(spares - 1, 0) // (1 + replicas)
 
 
@@ -104,7 +104,8 @@ def replica_offset(replica: Node, primary: Node) -> int:
 
 
 def acknowledged_offsets(info: dict[str, str]) -> list[int]:
-    """Of each replica, from its primary's INFO replication."""
+    """Returns the offset that each replica has acknowledged, from its primary's INFO
+    replication."""
     lines = (info["slave%d" % number] for number in range(int(info["connected_slaves"])))
     return [int(dict(field.split("=", 1) for field in line.split(","))["offset"]) for line in lines]
 

@@ -21,9 +21,10 @@ from .sizes import Sizes
 
 FAULTS = {"crash": signal.SIGKILL, "silence": signal.SIGSTOP}
 SHORT_TIMEOUT_MS = 2000  # Eir's default for cluster-silence-timeout
-GIVE_UP_S = 60  # the node timeout, and a second election if the first one fails
-CLUSTERS_MAX = 5  # at a time
-APART_S = 0.4  # between their faults, so that one election is over before the next
+GIVE_UP_S = 60  # allows for the node timeout, and for a second election if the first fails
+CLUSTERS_MAX = 5  # how many clusters run at the same time
+# The time between the faults of two clusters, so that one election is over before the next.
+APART_S = 0.4
 
 
 class Shard(NamedTuple):
@@ -57,7 +58,7 @@ def time_failover(shard: Shard, fault: str) -> float:
 
 
 def a_primary(side: str, cluster: Cluster) -> Server:
-    """One that has a replica, and is not the consensus leader."""
+    """Returns a primary that has a replica, and is not the consensus leader."""
     while True:
         leader = voters.leader_of(cluster) if side == EIR else None
         for node in cluster.primaries():
@@ -67,7 +68,7 @@ def a_primary(side: str, cluster: Cluster) -> Server:
 
 
 def the_leader(side: str, cluster: Cluster) -> Server:
-    """It becomes a primary first, if it is none."""
+    """Returns the leader, after promoting it if it is not a primary."""
     assert side == EIR
     leader: Server
     while not voters.is_primary(leader := voters.leader_of(cluster)):

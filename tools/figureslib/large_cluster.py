@@ -19,7 +19,7 @@ AGREEMENT_S_MAX = 60
 
 
 def _wait_each(cluster: Cluster, check: Callable[[Cluster, Server], None], seconds: float) -> None:
-    """`check` raises NotYet."""
+    """Waits until `check` passes for each running node. Until then it raises NotYet."""
     end = time.monotonic() + seconds
     for node in cluster.running():
         def passes() -> bool:
@@ -83,7 +83,8 @@ def large_cluster(side: str, sizes: Sizes) -> Figures:
         yield Figure("large-formation", side, [_form(side, cluster)])
 
         _wait_each(cluster, _knows_roles, AGREEMENT_S_MAX)
-        time.sleep(sizes.idle_s / 3)  # what formation has left to do is not idleness
+        # Lets formation finish, so that its work is not measured as idle load.
+        time.sleep(sizes.idle_s / 3)
         idle = _cpu_percent(cluster.nodes, sizes.idle_s)
         yield Figure("large-idle", side, idle)
 

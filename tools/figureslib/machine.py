@@ -14,7 +14,7 @@ import eirtest
 from . import ROOT
 from .servers import EIR, VALKEY, output_of, program
 
-FETCHED_PEER = "~/.cache/eir/peer/bin"  # by tools/test
+FETCHED_PEER = "~/.cache/eir/peer/bin"  # where tools/test puts the Valkey programs that it fetches
 
 
 class Unusable(Exception):
@@ -42,7 +42,8 @@ def find_programs() -> None:
 
 
 def optimization() -> str | None:
-    """The level of the server's build, if it still lies in Meson's directory."""
+    """Returns the server's optimization level, or None if the program is not in Meson's build
+    directory."""
     path = pathlib.Path(program(EIR)).parent.parent / "meson-info" / "intro-buildoptions.json"
     if not path.exists():
         return None

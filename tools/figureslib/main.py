@@ -111,14 +111,14 @@ def _line(figure: Figure) -> str:
 
 
 def measure(results: Results, measurement: Measurement) -> None:
-    """Adds its figures to the results, and its failure if it fails."""
+    """Runs a measurement, and adds its figures to the results, and its failure if it fails."""
     def take(figure: Figure) -> None:
         results["figures"].setdefault(figure.name, {})[figure.side] = [
             value if isinstance(value, int) else float("%.4g" % value) for value in figure.samples]
         say(_line(figure))
 
     sizes = Sizes(**results["sizes"])
-    # Room for a machine half as fast, and for an election that has to be repeated.
+    # The time limit allows for a machine half as fast, and for an election that has to be repeated.
     seconds_max = (2 * measurement.seconds + 60) * max(1, sizes.rounds / FULL.slow_rounds - 1)
     start = time.monotonic()
     results["failures"].pop(measurement.name, None)

@@ -28,7 +28,8 @@ def _longest_write(source: Server, keys: list[str], is_over: threading.Event) ->
 
 
 def _move(nodes: Cluster, source: Server, target: Server, keys: list[str]) -> tuple[float, float]:
-    """Seconds until the source says `success`, and those of the longest write."""
+    """Migrates the slots. Returns the seconds until the source reports `success`, and the seconds
+    that the slowest write took."""
     nodes.wait_ok()
     is_over = threading.Event()
     with ThreadPoolExecutor() as pool:

@@ -27,7 +27,8 @@ def _number(value: float) -> str:
 
 
 def _scaled(*steps: tuple[float, str]) -> Unit:
-    """Takes the first step that the value reaches, or else the last."""
+    """Returns a formatter that uses the first unit in `steps` whose size the value reaches, or else
+    the last unit."""
     def unit(value: float) -> str:
         size, name = next((step for step in steps if value >= step[0] * 0.9995), steps[-1])
         return "%s %s" % (_number(value / size), name)
@@ -53,7 +54,7 @@ class Row(NamedTuple):
 
 
 class Section(NamedTuple):
-    title: str  # empty: it continues the section before
+    title: str  # empty: this section continues the previous section
     text: str
     rows: list[Row]
 
@@ -94,7 +95,8 @@ def _names(names: list[str]) -> str:
 
 
 def render(results: Results, method: str, sections: list[Section]) -> str:
-    # A size that is newer than the results has no figure there either.
+    # FULL supplies the sizes that were added after the results were recorded. The results have no
+    # figure measured with those sizes.
     fields = {**FULL._asdict(), **results["sizes"], **results["run"]}
     parts = ["# Figures"]
     if results["is_quick"]:

@@ -60,7 +60,8 @@ def _primary(side: str, has_aof: bool, has_replica: bool) -> Iterator[Server]:
 def _round(node: Server, load: Load, sizes: Sizes) -> tuple[float, float]:
     """The rate, and the 99th percentile in seconds."""
     tool = eirtest.eir_benchmark() if load.pipeline > 1 else eirtest.peer("valkey-benchmark")
-    # Each round takes about as long: a pipeline multiplies the rate, and one client divides it.
+    # Scale the number of requests so that all rounds take about equally long: pipelining raises the
+    # rate, and a single client lowers it.
     count = sizes.rate_requests * min(load.pipeline, 32) // (3 if load.clients == 1 else 1)
     said = output_of(tool, "-p", node.port, "-t", load.command, "-c", load.clients,
                      "-P", load.pipeline, "-n", count, *DATA, "--csv")

@@ -24,7 +24,7 @@ TICK_S = 15
 class Measurement(NamedTuple):
     name: str
     measure: Callable[[Sizes], Figures]
-    seconds: int  # at full size, on two quiet cores
+    seconds: int  # the measurement's duration at full size, on two idle CPU cores
 
 
 class Failure(Exception):

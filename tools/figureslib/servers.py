@@ -12,7 +12,8 @@ from eirtest import Cluster, Server
 from .sizes import FULL
 
 EIR, VALKEY = SIDES = ("eir", "valkey")
-# Valkey waits five seconds for more replicas before a full sync, which would only be measured.
+# By default Valkey waits five seconds for more replicas before a full sync. That delay is turned
+# off, since it would only inflate the measured times.
 OPTIONS = {"loglevel": "notice", "repl_diskless_sync_delay": 0}
 
 

@@ -4,10 +4,10 @@ from typing import NamedTuple
 
 class Sizes(NamedTuple):
     rounds: int = 5
-    slow_rounds: int = 3  # of what takes seconds each time
+    slow_rounds: int = 3  # for measurements that take seconds in each round
     cpu_rounds: int = 11
     sweep_rows: str = ""  # as for eir-benchmark -t; empty for all
-    rate_rounds: int = 21  # short ones: the speed of a virtual machine changes within seconds
+    rate_rounds: int = 21  # many short rounds, as a virtual machine's speed changes within seconds
     rate_requests: int = 4000  # of one round
     keys: int = 1_000_000
     snapshot_keys: int = 4_000_000
@@ -16,7 +16,8 @@ class Sizes(NamedTuple):
     large_value_mb: int = 100
     nodes: int = 100
     node_timeout_ms: int = 15000  # the default of both servers
-    idle_s: int = 15  # Valkey pings each peer twice in a node timeout
+    # How long idle CPU use is measured; Valkey pings each peer twice in a node timeout.
+    idle_s: int = 15
 
 
 FULL = Sizes()

@@ -40,11 +40,11 @@ def _read_while_saving(node: Server, keys: int) -> Any:
     with _writers(node, keys, "-c 10 --rps 10000"), ThreadPoolExecutor() as pool:
         readers = pool.submit(benchmark, *_target(node, keys), "-t", "get", "-c", 20,
                               "--rps", 20000, "--duration", WINDOW_S)
-        time.sleep(0.1)  # until they have connected
+        time.sleep(0.1)  # let the readers connect
         while not readers.done():
             if not _is_saving(node):
                 node.call("BGSAVE")
-            time.sleep(0.25)  # more looks would set the p99.9 themselves
+            time.sleep(0.25)  # more frequent polls would themselves determine the p99.9 latency
     with node.client() as client:
         client.ask("BGSAVE", "CANCEL")
     eirtest.wait_until(lambda: not _is_saving(node))
@@ -74,7 +74,8 @@ def bgsave(sizes: Sizes) -> Figures:
         with server(side) as node:
             benchmark(*_target(node, keys), "-t", "set", "--sequential", "-c", 4, "-P", 250,
                       "-n", keys)
-            # First, because a cancelled save may keep memory that this one would then not need.
+            # The complete save is measured first, because a cancelled save may keep memory that a
+            # later save would then not have to allocate.
             seconds, growth = _save_under_writes(node, keys)
             yield Figure("bgsave-time", side, [seconds])
             yield Figure("bgsave-memory", side, [growth])

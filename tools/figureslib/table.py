@@ -27,7 +27,7 @@ MEASUREMENTS = [
     Measurement("stops", stops.stops, 10),
     Measurement("synchronous", synchronous.speed, 25),
     Measurement("moves", migration.moves, 15),
-    # Last come those that leave the disk or the kernel busy for a while.
+    # The measurements that leave the disk or the kernel busy for a while come last.
     Measurement("large-valkey", partial(large_cluster.large_cluster, VALKEY), 85),
     Measurement("large-eir", partial(large_cluster.large_cluster, EIR), 60),
     Measurement("bgsave", snapshots.bgsave, 40),

@@ -15,8 +15,8 @@ CONSTANT = re.compile(r"INT\(-?\d+\)|REAL\(\d+, \d\)")
 
 
 class Row(NamedTuple):
-    fields: list[str]  # several if the row is used for several; none: only a metric
-    metrics: list[str]  # likewise
+    fields: list[str]  # the INFO fields that the row is used for; empty if it is only a metric
+    metrics: list[str]  # several if the row is used for several metrics; none: only an INFO field
     type: str
     labels: list[str]
     sentence: str
@@ -31,7 +31,8 @@ def metric_names(expression: str) -> list[str]:
 
 
 def sentence_of(expression: str, code: str) -> str:
-    """A literal, or the name of a macro."""
+    """Returns the text of `expression`, which is a C string literal or the name of a macro in
+    `code`."""
     macro = re.search(r"#define %s (.*)" % re.escape(expression), code)
     return text(macro[1] if macro else expression)
 
@@ -62,7 +63,8 @@ def parse_row(row: list[str], code: str) -> Row:
 
 
 def label_names(argument: str, count: str, before: str) -> list[str]:
-    """Of the labels that info_label() is given: a compound literal, or a variable of `before`."""
+    """Returns the names of the labels passed to info_label(). `argument` is a compound literal, or
+    a variable that is defined in the code `before`."""
     if argument == "NULL":
         return []
     if "{" not in argument:
@@ -101,7 +103,8 @@ class Walk:
             elif word != name:
                 outer = self.labels
                 yield from self.rows(path, word)
-                if not step["call"]:  # a callback, whose labels are for its own rows
+                # The function is a callback, so the labels that it sets apply only to its own rows.
+                if not step["call"]:
                     self.labels = outer
 
     def added(self, function: str, arguments: list[str], filled: list[Row],
@@ -121,7 +124,8 @@ class Walk:
 
 
 def rows_by_section(sources: Sources) -> dict[str, list[Row]]:
-    """By the title of INFO's section. Those that only /metrics has come last, under "Others"."""
+    """Returns the rows of INFO by the title of their section. Rows that only /metrics has come
+    last, under "Others"."""
     walk = Walk(sources)
     table = re.findall(r'\{ "\w+", "([\w ]+)", [\w |]+, (\w+) \}', sources["src/admin/info.c"])
     found = {title: list(walk.rows("", function)) for title, function in table}

@@ -97,7 +97,7 @@ def syntax(args: str) -> str:
 
 
 def command_rows(sources: Sources) -> Iterator[tuple[str, dict[str, str]]]:
-    """Those with `is_ours` or `more`, by their full name."""
+    """Yields the full name and the row of each command that sets `is_ours` or `more`."""
     for code in sources.values():
         if "struct command " not in code or not re.search(r"\.is_ours = |\.more = ", code):
             continue
@@ -195,7 +195,8 @@ def errors_page(sources: Sources) -> str:
 
 
 def all_pages(sources: Sources, options: str) -> dict[str, str]:
-    """By their path from the root. `options` is what print-options says."""
+    """Returns the reference pages, by their path from the repository's root. `options` is the
+    output of print-options."""
     pages = {"options": OPTIONS + options, "commands": commands_page(sources),
              "info": info_page(sources), "metrics": metrics_page(sources),
              "events": events_page(sources), "errors": errors_page(sources)}

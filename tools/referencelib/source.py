@@ -60,13 +60,14 @@ def members(row: list[str]) -> dict[str, str]:
 
 
 def named_rows(code: str) -> Iterator[tuple[int, dict[str, str]]]:
-    """The initializers that begin with `.name`, and where they do."""
+    """Yields the offset and the members of each initializer that begins with `.name`."""
     for match in re.finditer(r'\{\s*\.name = "', code):
         yield match.start(), members(items(code, match.start()))
 
 
 def sections(table: str, macro: str) -> Iterator[tuple[str, str, list[list[str]]]]:
-    """The heading, introduction and rows that each comment at the margin of a .def file begins."""
+    """Yields the heading, introduction and rows of each section of a .def file. A comment at the
+    left margin begins a section."""
     parts = re.split(r"(?ms)^/\*(.*?)\*/", table)
     for comment, code in zip(parts[1::2], map(without_comments, parts[2::2])):
         heading, _, introduction = comment.partition("\n *\n")

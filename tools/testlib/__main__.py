@@ -62,7 +62,8 @@ def plan(known: list[Test], options: argparse.Namespace) -> list[Test]:
 
     tests = at_depth(options.depth)
     if options.depth == "all" and catalog.is_sanitized(options.build):
-        # There the long runs of simulators and fuzzers are five times slower, on the same code.
+        # Under sanitizers, simulators and fuzzers keep their usual depth: their long runs would be
+        # five times slower, and cover the same code.
         tests = ([test for test in tests if test.waits]
                  + [test for test in at_depth("usual") if not test.waits])
     if not tests:
@@ -103,7 +104,8 @@ def main() -> int:
     with open(path, "w", encoding="utf-8") as log:
         run = schedule.Schedule(options.build, log, options.jobs)
         for number in signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGPIPE:
-            if (number, signal.getsignal(number)) != (signal.SIGHUP, signal.SIG_IGN):  # nohup
+            # Under nohup, SIGHUP stays ignored.
+            if (number, signal.getsignal(number)) != (signal.SIGHUP, signal.SIG_IGN):
                 signal.signal(number, lambda *_: run.interrupt.set())
         try:
             run.run(durations.longest_first(tests, durations.read()))

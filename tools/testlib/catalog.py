@@ -21,18 +21,18 @@ class Test:
     suites: tuple[str, ...]
     command: tuple[str, ...]
     environment: dict[str, str]
-    seconds_max: float  # of each case, if it has cases
+    seconds_max: float  # the time limit; it applies to each case, if the test has cases
     sources: tuple[str, ...] = ()  # absolute
     targets: tuple[str, ...] = ()  # for ninja
-    has_cases: bool = False  # it runs them by tests/lib/cases.py
-    cases: tuple[str, ...] = ()  # patterns; none: all of the depth
+    has_cases: bool = False  # the test has cases, which it runs by tests/lib/cases.py
+    cases: tuple[str, ...] = ()  # patterns of cases to run; empty: all at the chosen test depth
     part: int = 0
     parts: int = 1
     variant: str = ""
 
     @property
     def waits(self) -> bool:
-        """It runs in real time, so it must get the processor when it wants it."""
+        """Whether the test runs in real time, and so must get the processor without delay."""
         return self.suites[0] in PROCESS_SUITES or "waits" in self.suites
 
     @property
@@ -86,8 +86,8 @@ def importers(tests: list[Test], path: str) -> list[Test]:
 
 
 def about(tests: list[Test], path: str) -> list[Test]:
-    """For a place in src/: the tests that have one of its directories in their names. Those of the
-    layers that the simulators run come with the simulators."""
+    """Returns the tests for a path in src/: those whose names contain one of the path's
+    directories. For a layer that the simulators run, the simulators are included."""
     words = os.path.relpath(path if os.path.isdir(path) else os.path.dirname(path),
                             os.path.join(ROOT, "src")).split("/")
     if words == ["."]:
@@ -116,7 +116,8 @@ def matching(tests: list[Test], word: str) -> list[Test]:
 
 def choose(tests: list[Test], words: list[str], depth: str,
            left_out: Sequence[str] = ()) -> list[Test]:
-    """A word that fits only tests of a greater depth gets those."""
+    """Returns the tests that the words select at this depth. A word that matches only tests of a
+    greater depth selects those tests anyway."""
     def within_depth(found: list[Test]) -> list[Test]:
         return [test for test in found if not LEFT_OUT[depth].intersection(test.suites)]
 

@@ -19,7 +19,8 @@ from .catalog import Test
 
 LOWEST_PRIORITY = ("chrt", "--idle", "0")
 DIES_WITH_US = ("setpriv", "--pdeathsig", "KILL")
-# A file's cases have limits of their own. This many of them end a file that does not react.
+# Each case of a test file has its own time limit. A file that hangs is ended after this many times
+# that limit.
 LIMITS_OF_A_FILE = 4
 GRACE_SECONDS = 5
 SANITIZER_OPTIONS = {"ASAN": "", "TSAN": "", "UBSAN": "halt_on_error=1:print_stacktrace=1"}
@@ -36,7 +37,7 @@ class Outcome:
     output: str
     seconds: float
     cpu_seconds: float
-    report: dict[str, Any]  # of tests/lib/cases.py
+    report: dict[str, Any]  # the report that tests/lib/cases.py has written
 
     @property
     def only_ran_out_of_time(self) -> bool:
@@ -50,7 +51,8 @@ def read(path: str) -> str:
 
 def environment_of(test: Test, build: str, directory: str, defers: bool) -> dict[str, str]:
     environment = {**os.environ, **test.environment, "TMPDIR": directory,
-                   # Check's own limits count the time in which a test yields to others.
+                   # Disable the timeouts of the Check library: they include the time in which a
+                   # test yields to others.
                    "CK_TIMEOUT_MULTIPLIER": "0"}
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
     environment.setdefault("PYTHONPYCACHEPREFIX", os.path.join(build, "pycache"))
@@ -72,7 +74,7 @@ def signal_group(process: subprocess.Popen[bytes], number: int) -> None:
 
 def supervise(process: subprocess.Popen[bytes], must_end: Callable[[], bool]) -> tuple[bool, float]:
     """Whether the process has ended by itself, and the processor time of it and its children."""
-    # It is reaped last: until then nobody else can get the number of its group.
+    # The process is reaped last: until then no other process can get the id of its process group.
     watcher = threading.Thread(target=os.waitid,
                                args=(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT))
     watcher.start()

@@ -27,13 +27,15 @@ class Schedule:
         self.build, self.log, self.waiting_max = build, log, waiting_max
         self.interrupt = threading.Event()
         self.lock = threading.Lock()  # for all that follows
-        self.alone: list[tuple[Test, bool]] = []  # with: it is a repetition
+        # Tests to run alone, each with whether that run is a repetition.
+        self.alone: list[tuple[Test, bool]] = []
         self.measured: durations.Durations = collections.defaultdict(float)
         self.done_count = self.total_count = 0
         self.waiting_ended: float | None = None
 
     def unhindered_seconds(self) -> float:
-        """The clock of what computes. It stands still while other tests may take the processor."""
+        """The clock for CPU-bound tests. It stands still while real-time tests may take the
+        processor."""
         return 0 if self.waiting_ended is None else time.monotonic() - self.waiting_ended
 
     def execute(self, test: Test, is_alone: bool = False) -> process.Outcome:
@@ -44,7 +46,8 @@ class Schedule:
                            interrupt=self.interrupt)
 
     def note(self, test: Test, outcome: process.Outcome, is_repetition: bool = False) -> None:
-        # What computes is judged by its processor time: the rest of its time belongs to others.
+        # A CPU-bound test is measured by its processor time, because the rest of its elapsed time
+        # is due to other processes.
         seconds = outcome.seconds if test.waits else outcome.cpu_seconds
         if not test.cases and not is_repetition:
             self.measured[durations.key_of(test)] += seconds
@@ -97,7 +100,7 @@ class Schedule:
             self.run_queue(tests, CORES)
 
     def run(self, tests: list[Test]) -> None:
-        """Starts them in the given order."""
+        """Starts the tests in the given order."""
         self.total_count = len(tests)
         waiting = [test for test in tests if test.waits]
         if not self.build_for(waiting, is_alone=True):

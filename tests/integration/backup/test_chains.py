@@ -33,7 +33,8 @@ class Chain(threading.Thread):
         eirtest.wait_until(lambda: self.count >= wanted, what="the chain grows")
 
     def values_in(self, content):
-        """Strings as short as these are never compressed."""
+        """Finds this chain's numbers in the raw bytes of a backup. That works because such short
+        strings are never compressed."""
         return sorted(map(int, re.findall(rb"<%d:(\d+)>" % self.number, content)))
 
 

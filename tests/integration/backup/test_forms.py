@@ -18,7 +18,8 @@ from restores import content, fill, piped
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "backup")
 VALUES = {b"key:%d" % number: b"value %d" % number for number in range(60)}
-# The peak of a process includes that of its parent, so the tool gets a small one.
+# Runs a tool and prints its peak memory. A process's peak includes that of its parent, so this
+# script serves as a small parent.
 MEASURE = ("import os, sys; child = os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ); "
            "print(os.wait4(child, 0)[2].ru_maxrss)")
 
@@ -58,7 +59,8 @@ class TestCase(eirtest.TestCase):
         self.target.call("FLUSHALL")
 
     def assert_restores(self, path):
-        """By its name, and a file also from a pipe."""
+        """Checks that the backup can be restored from its path and, if it is a file, from a
+        pipe."""
         eir("verify", path)
         eir("restore", self.target.address, path)
         self.assert_has_values()
@@ -116,7 +118,8 @@ class Archives(TestCase):
                 self.assert_refused(why, self.make(line))
 
     def test_the_checksum_of_each_compression_is_checked(self):
-        """The snapshot has no checksum of its own, and compressors store noise as it is."""
+        """Only the compression's checksum can reveal the flipped bit: the snapshot has no checksum
+        of its own, and compressors store random bytes unchanged."""
         noise = random.Random(1).randbytes(20000)
         source = self.start_server(rdbchecksum="no")
         source.call("SET", "key", noise)

@@ -112,7 +112,8 @@ class Replacing(eirtest.TestCase):
 
 
 class WithoutAnId(eirtest.TestCase):
-    """The earlier backups are of this cluster, with other ids in the place of some nodes."""
+    """Replacing backups of a cluster that has no id. The earlier backups are taken from the same
+    cluster, and the ids of some nodes in them are then changed."""
 
     def setUp(self):
         super().setUp()

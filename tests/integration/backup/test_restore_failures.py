@@ -125,7 +125,8 @@ class BadOptions(eirtest.TestCase):
 
 class StalledUpload(eirtest.TestCase):
     def stall(self, node, *words):
-        """A backup that has begun its first snapshot, of which the pipe takes no more."""
+        """Starts a backup into a pipe, and stops reading during its first snapshot. Returns the
+        process and the bytes read."""
         tool = self.enterContext(subprocess.Popen(backups.command(node, "-", *words), bufsize=0,
                                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         self.addCleanup(tool.kill)

@@ -81,7 +81,7 @@ class EveryEncoding(MemoryCase):
     """Either all keys come back, or eviction explains the rest, or nothing was changed."""
 
     def fill(self, node, kind, chance):
-        """About 2 MB, with an expiry on some of the keys."""
+        """Fills the node with about 2 MB of keys of this kind, some with an expiry."""
         node.call("CONFIG", "SET", "maxmemory", 0)
         node.call("FLUSHALL")
         with node.client() as client:
@@ -124,7 +124,9 @@ class EveryEncoding(MemoryCase):
         needed = used(source)
         for percent in chance.randrange(50, 100), 100:
             policy = chance.choice(POLICIES)
-            if chance.random() < 0.5:  # as after a loss, when its live keys show nothing
+            # Flush as after a data loss, when the node's live keys say nothing about the backup's
+            # size.
+            if chance.random() < 0.5:
                 source.call("FLUSHALL")
                 source.call("SET", "live", "key")
             source.call("CONFIG", "SET", "maxmemory-policy", policy,
@@ -132,7 +134,8 @@ class EveryEncoding(MemoryCase):
             self.assertTrue(self.check_restore(source, path, expected), (percent, policy))
             if policy == "noeviction" or percent < 60:
                 self.assertEqual(source.call("DBSIZE"), len(expected))
-        # Without its small encodings, another node needs up to ten times as much.
+        # Restore at another node. Without the compact encodings it needs up to ten times as much
+        # memory.
         other.call("FLUSHALL")
         other.call("SET", "live", "key")
         is_compact = chance.random() < 0.3
@@ -211,7 +214,8 @@ class Full(MemoryCase):
         name = node.client().cluster_info()["eir_cluster_id"]
         node.client().pipeline([("SET", index, "x" * 1000, "PXAT", FAR_MS)
                                 for index in range(3000)])
-        node.call("CONFIG", "SET", "maxmemory", used(node) + 100000)  # for the connections
+        # The margin leaves memory for the tool's connections.
+        node.call("CONFIG", "SET", "maxmemory", used(node) + 100000)
         self.assertIn("would need", restore(node, path, "--cluster-flush", name)["error"])
         self.assertEqual(node.call("DBSIZE"), 3000)
 
@@ -335,7 +339,8 @@ class Full(MemoryCase):
 
 class Tool(MemoryCase):
     def peak_bytes(self, source, target):
-        """Of the program alone: getrusage would count the process that it was forked from."""
+        """Returns the peak memory of eir-cli during a restore. Reads /proc, because getrusage would
+        also count the process that the tool was forked from."""
         words = [eirtest.eir_cli(), "--cluster", "restore", target.address,
                  snapshot_of(source, self.folder), "--cluster-flush", target.address]
         options = os.environ.get("ASAN_OPTIONS", "") + ":quarantine_size_mb=0"

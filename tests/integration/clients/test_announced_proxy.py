@@ -11,7 +11,7 @@ from eirtest import key_in_slot, wait_until
 from forwarder import Forwarder
 from resp_client import key_slot
 
-SLOT = key_slot("{b}")  # of all channels, and in the first shard
+SLOT = key_slot("{b}")  # the slot of all channels; the first shard owns it
 
 
 class Libraries(proxies.ProxyCase):
@@ -32,7 +32,8 @@ class Libraries(proxies.ProxyCase):
                 driver.wait(lambda: len(driver.said[word]) >= goal, "it %s 20 more" % word)
 
     def scan_all(self):
-        """At the same time, or each would have more keys to scan than the one before."""
+        """Lets all drivers scan at the same time. Otherwise each would have more keys to scan than
+        the one before."""
         for driver in self.drivers:
             driver.begin_scan()
         return [driver.end_scan() for driver in self.drivers]
@@ -51,7 +52,8 @@ class Libraries(proxies.ProxyCase):
         self.assertEqual(heard, sorted(set(heard)), driver.name)
 
     def expect_only_the_announced_address(self):
-        """The nodes' own ports are within the drivers' reach, so a leak would not stop them."""
+        """Checks that the drivers have used only the announced address. They can reach the nodes'
+        own ports too, so a leaked address would not make them fail."""
         written = set().union(*(driver.keys() for driver in self.drivers))
         said = b"".join(map(bytes, self.forwarder.said)).decode()
         self.assertEqual(written - set(said.split("\r\n")), set())
@@ -70,7 +72,8 @@ class Libraries(proxies.ProxyCase):
             self.assertEqual(driver.keys(end=end) - found, set(), driver.name)
             self.expect_stored(driver.keys())
             self.expect_messages(driver)
-            # A delay is all that they may see, and GLIDE waits only 250 ms.
+            # The clients may see only delays. GLIDE's timeouts are allowed, because it waits only
+            # 250 ms.
             self.assertEqual([error for error in driver.said["failed"]
                               if (driver.name, error) != ("glide", "TimeoutError: timed out")], [])
 

@@ -19,9 +19,9 @@ ROUNDS = 10
 
 
 def kill_primary(cluster, read_replies=lambda: None):
-    """Requests are on their way, but the replica has every write that ran, and the client its
-    reply: counts stay exact. A client that meets the closed connection first drops the replies
-    that it has not read, and sends those writes again."""
+    """Kills the primary while requests are in flight, but only once the replica has every write
+    that ran and the client has read its reply, so that counts stay exact. A client that notices the
+    closed connection first drops its unread replies, and sends those writes again."""
     primary = cluster.primary_of(SLOT)
     primary.call("CLIENT", "PAUSE", 600000, "WRITE")
     eirtest.wait_replicated(primary)

@@ -15,7 +15,7 @@ from clients.frameworks import Driver, RoundRobin, wait_for
 from eirtest import wait_until
 
 LIBRARIES = ("celery", "redis-py", "sidekiq", "bullmq", "ioredis", "node-redis")
-# Its worker waits for BRPOP without any timeout, so only the end of its connection wakes it.
+# Celery's worker waits for BRPOP without any timeout, so only the end of its connection wakes it.
 WAITS_FOR_FROZEN_PRIMARY = "celery"
 
 
@@ -29,7 +29,7 @@ def own_ports(_=None):
 
 class Frameworks(one_shard.TestCase):
     def settle(self):
-        """The primary and its replicas, once these have all that it has acknowledged."""
+        """Returns the primary and its replicas, once the replicas have every acknowledged write."""
         self.shard.wait_ok()
         voters.wait_voters(self.shard, 3)
         primary = self.shard.primary()
@@ -40,7 +40,8 @@ class Frameworks(one_shard.TestCase):
 
     def wait_working(self, when, drivers=None):
         began = time.monotonic()
-        counts = {driver: len(driver.sent) + 1 for driver in self.drivers}  # one may be on its way
+        # Add 1 for a job that may be on its way.
+        counts = {driver: len(driver.sent) + 1 for driver in self.drivers}
         wait_for(drivers or self.drivers, lambda driver: driver.works_since(counts[driver]),
                  "all work " + when)
         print("All work %s: %.1f s" % (when, time.monotonic() - began))
@@ -101,7 +102,8 @@ class Frameworks(one_shard.TestCase):
         released = {}
 
         def has_run_all(driver):
-            if time.monotonic() > released.get(driver, 0) + 2:  # a release may meet an error
+            # Repeat the order to release the held jobs, because it may fail.
+            if time.monotonic() > released.get(driver, 0) + 2:
                 released[driver] = time.monotonic()
                 driver.release()
             return self.replicated[driver] <= driver.done
@@ -125,7 +127,8 @@ class Frameworks(one_shard.TestCase):
         primary, replicas = self.settle()
         self.start_drivers([name for name in missing if not missing[name]], primary, replicas)
         self.wait_working("once loaded")
-        # Loading may starve the primary into a failover, and a balancer leaves out only this node.
+        # Loading the frameworks may starve the primary of CPU and cause a failover. Promote it
+        # again then, because it is the only node that the load balancer leaves out.
         if self.settle()[0] is not primary:
             voters.promote(self.shard, primary)
 

@@ -14,11 +14,12 @@ from clients import frameworks
 from clients.frameworks import Driver, RoundRobin
 from eirtest import OutOfTime
 
-# All are in the second of three shards.
+# The database of each job framework. All these databases are in the second of three shards.
 QUEUES = {"sidekiq": 6, "plain-celery": 14, "rq": 9, "bullmq": 5}
 PROXY_TIMEOUT_SECONDS = 5  # the default
 
-MISSING = next(filter(None, map(frameworks.why_missing, QUEUES)), None)  # while there is a network
+# This check may need npm's registry, so it runs before the test enters its own network namespace.
+MISSING = next(filter(None, map(frameworks.why_missing, QUEUES)), None)
 HAS_CABLES = outages.enter_own_network()
 needs_cables = unittest.skipUnless(HAS_CABLES, "no namespaces or nftables here")
 
@@ -39,7 +40,8 @@ class Outages(proxies.ProxyCase):
         self.assertIsNot(first, self.primary)
 
     def start_idle_workers(self, port):
-        """They have run some jobs, and others wait for them in the primary."""
+        """Starts the queue workers, and returns when they have run some jobs and are idle. Other
+        jobs stay queued for them in the primary."""
         self.drivers = []
         for name, database in QUEUES.items():
             self.drivers.append(Driver(name, "address", "defaults", database, [port]))
@@ -52,7 +54,8 @@ class Outages(proxies.ProxyCase):
             driver.resume()
 
     def let_pass(self, seconds):
-        """This time is part of the fault. More of it, on a busy machine, does no harm."""
+        """Lets the outage last for `seconds`. The wait is part of the fault, and it does no harm if
+        a busy machine makes it longer."""
         end = time.monotonic() + seconds
         frameworks.wait_for(self.drivers, lambda _: time.monotonic() > end, "the outage is over")
 

@@ -50,7 +50,8 @@ class Applications(proxies.ProxyCase):
         # RQ's worker quits if it loses any server in the middle of a job.
         rq, = (driver for driver in self.drivers if driver.library == "rq")
         frameworks.pause_until_idle([rq], self.owners()["rq"])
-        # Workers take jobs in order, so they are then done with the jobs before these counts.
+        # Workers take jobs in order, so after this wait they have finished all jobs before the
+        # counts in `first`.
         first = frameworks.wait_working([driver for driver in self.drivers if driver is not rq],
                                         "before the crash")
         first[rq] = len(rq.sent)

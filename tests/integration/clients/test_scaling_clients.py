@@ -19,7 +19,7 @@ def keys_of(name):
 
 
 class PythonCounter(threading.Thread):
-    """As counting_client.js."""
+    """A redis-py client that increments keys and checks each reply, as counting_client.js does."""
 
     def __init__(self, port):
         super().__init__(daemon=True)

@@ -72,7 +72,8 @@ class Libraries(sentinels.TestCase):
             wait_until(lambda: node.call("CONFIG", "GET", "cluster-sync-default")[1] == b"yes")
         self.expect_no_failure()
 
-        # No node can tell, which is not to be taken for a missing key.
+        # When no node can name the primary, the library must report a failure, and not a missing
+        # key.
         for node in first, primary:
             node.kill()
         wait_until(lambda: sentinels.named_port(other) is None)

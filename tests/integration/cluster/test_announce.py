@@ -42,7 +42,7 @@ class Announce(eirtest.TestCase):
         node.start()
         expect("127.0.0.1:3@" + usual.split("@")[1])
 
-        # Alone, it can know the address only from its nodes.conf.
+        # Started alone, `other` can know the announced address only from its nodes.conf.
         other.stop()
         for each in cluster.running():
             each.kill()

@@ -16,7 +16,7 @@ class Reasons(PagesCase):
                                      cluster_seeds="127.0.0.1:%d" % seed_port, **shape)
 
     def expect_reason(self, node, status, reason):
-        """The log, the error and /ready all give it."""
+        """Waits until the log, the CLUSTERDOWN error and /ready all give this reason."""
         wait_until(lambda: reason in node.log(), 20, "%s logs: %s" % (node.name, reason))
         with node.client() as client:
             wait_until(lambda: reason in str(client.ask("GET", "a")), 20, reason)
@@ -148,7 +148,8 @@ class Views(eirtest.TestCase):
                 return True
             return False
 
-        # With equal epochs, the save of the collision could leave nothing for a background save.
+        # Give the nodes different epochs. An epoch collision would save nodes.conf, and could leave
+        # nothing for the background save.
         other.call("CLUSTER", "SET-CONFIG-EPOCH", 1)
         node.call("CLUSTER", "SET-CONFIG-EPOCH", 2)
         wait_until(fill_disk)

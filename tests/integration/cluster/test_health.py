@@ -84,7 +84,7 @@ class Health(VotersCase):
         self.assertIn("%s. %s" % (problem["reason"], remedy), checked.out)
         self.assertEqual(status(other)["health"]["remedy"], remedy)
         self.assertIn("[ERR]", checked.out.splitlines()[-1])
-        # All that is only a report.
+        # The problem is only reported: the other node still accepts writes and is ready.
         self.assertEqual(other.call("SET", KEYS[8000], "v"), "OK")
         wait_until(lambda: ask(other.pages, "/ready")[0] == 200)
 
@@ -256,7 +256,7 @@ class Health(VotersCase):
         gone.kill()
         shutil.rmtree(gone.folder)
         os.mkdir(gone.folder)
-        gone.options["cluster-seeds"] = [primary.address]  # it may itself be the only seed
+        gone.options["cluster-seeds"] = [primary.address]  # its only seed so far may be itself
         gone.start()
         self.wait_all(cluster.nodes, None, "ok")
 

@@ -9,7 +9,7 @@ import outages
 from clients.node_libraries import modules
 from eirtest import wait_until
 
-MODULES = modules()  # while there is a network
+MODULES = modules()  # fetch the modules before the test leaves the host's network
 needs_cables = unittest.skipUnless(outages.enter_own_network(), "no namespaces or nftables here")
 
 
@@ -17,7 +17,8 @@ class Silence(eirtest.TestCase):
     @needs_cables
     def test_a_primary_that_is_cut_off_or_stopped_is_replaced_and_follows(self):
         with outages.wired_cluster() as cluster, outages.writers(cluster, MODULES) as wait:
-            for node in cluster.nodes:  # so that it cannot be what brings the successor
+            # Raises the node timeout, so that it cannot be what causes the failover.
+            for node in cluster.nodes:
                 node.call("CONFIG", "SET", "cluster-node-timeout", 600000)
             for fault in outages.cut, outages.stopped:
                 old = cluster.primary_of(0)

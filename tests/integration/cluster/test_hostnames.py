@@ -63,7 +63,7 @@ class Names(Place):
 
     @needs_root
     def test_every_address_of_a_seed_is_tried(self):
-        """Nobody listens on the first forty."""
+        """Nobody listens on the seed's first forty addresses."""
         first = self.place_with_hosts(bind="127.0.0.77")
         options = {"cluster_enabled": "yes", "cluster_shards": 2, "cluster_replicas_per_shard": 0,
                    "cluster_seeds": "nodes.example:%d" % first.port}

@@ -61,7 +61,8 @@ class Identity(eirtest.TestCase):
         for node in cluster.nodes:
             self.assertNotIn(":%d@" % copy.port, node.client().text("CLUSTER", "NODES"))
 
-        # Once the first has ended, a start of the copy is a restart elsewhere.
+        # Once the original node has ended, a start of its copy counts as a restart at another
+        # address.
         first.stop()
         copy.restart()
         cluster.nodes[cluster.nodes.index(first)] = copy

@@ -80,7 +80,7 @@ class Lookups(Place):
         wait_until(lambda: node.call("SET", "k", "v"), 20)
 
     def test_the_client_tells_an_unknown_name_from_a_failure(self):
-        """The chart's hooks go by these words."""
+        """The Helm chart's hooks depend on the text of these errors of eir-cli."""
         folder = self.place(1).folder
         unknown, failed = "Name or service not known", "Temporary failure in name resolution"
         for code, words in ((NXDOMAIN, unknown), (NODATA, unknown), (SERVFAIL, failed),

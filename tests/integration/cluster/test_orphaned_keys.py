@@ -8,7 +8,7 @@ from eirtest import key_slot, wait_until
 
 class Slots(eirtest.TestCase):
     def move(self, slot, source, target):
-        """An empty slot, by hand."""
+        """Moves an empty slot with CLUSTER SETSLOT."""
         names = source.call("CLUSTER", "MYID"), target.call("CLUSTER", "MYID")
         self.assertEqual(target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", names[0]), "OK")
         self.assertEqual(source.call("CLUSTER", "SETSLOT", slot, "MIGRATING", names[1]), "OK")

@@ -57,7 +57,7 @@ class Files(eirtest.TestCase):
                     node.options["cluster-databases"] = 3
                     self.expect_refusal(node, "", "written while it was pinned")
                     node.options["cluster-databases"] = 2
-                    pinned.restart(node, "0,2,7")  # an empty one and a new one
+                    pinned.restart(node, "0,2,7")  # also pins an empty and a new database
                     self.assertEqual((pinned.keys(node, 1), pinned.keys(node, 2)), ([b"b"], KEYS))
 
     def test_the_owner_of_all_slots_may_change_it_and_its_files_follow(self):
@@ -157,7 +157,8 @@ class Replicas(one_shard.TestCase):
         pinned.fill(primary, 0)
         pinned.restart(misfit, "")
         cluster.wait_ok()
-        with voters.stopped(misfit):  # it keeps running, and has a position
+        # The replica is only suspended, so it keeps its replication position.
+        with voters.stopped(misfit):
             primary.call("CLIENT", "KILL", "TYPE", "replica")
             pinned.fill(primary, 1)
         pinned.wait_log(primary, "is refused: database 1 has keys")
@@ -206,7 +207,7 @@ class Replicas(one_shard.TestCase):
         cluster = self.start_cluster(shards=2, replicas=0, form="commands", cluster_databases=2,
                                      **{OPTION: "1"})
         low, high = cluster.nodes
-        pinned.restart(high, "")  # it has the slot of database 1, and `low` has that of b
+        pinned.restart(high, "")  # `high` owns the slot of database 1, and `low` that of key b
         pinned.wait_log(low, "Another shard differs")
         wait_until(lambda: all(map(cluster.node_is_ok, cluster.nodes)), 20)
         for request in ("GET", "b"), ("SET", "b", 1), ("EVAL", "return 1", 1, "b"):
@@ -247,7 +248,7 @@ class Replicas(one_shard.TestCase):
         primary, replica = cluster.nodes
         pinned.fill(primary, 1)
         eirtest.wait_replicated(primary)
-        pinned.restart(replica, "1")  # its shard has all slots, so it starts
+        pinned.restart(replica, "1")  # the replica may start, because its shard has all slots
         pinned.wait_log(primary, "is refused: database 1 has keys")
         pinned.restart(primary, "1")
         cluster.wait_ok()

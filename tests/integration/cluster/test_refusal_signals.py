@@ -120,13 +120,15 @@ class RefusalSignals(PagesCase):
         open_pages(primary)
         awaited = "Restart check: waiting for replica %s" % replica_id
         wait_until(lambda: awaited in primary.log())
-        self.wait_page(primary, "/ready", 200, "recover")  # or the replica is never started
+        # The waiting primary must report ready, or an orchestrator would never start the replica.
+        self.wait_page(primary, "/ready", 200, "recover")
         self.assertIn("eir_serves", firing_alerts(primary.pages))
         self.assertNotIn("Cluster state changed: ok", primary.log().split("Restart check")[-1])
         self.assertEqual(primary.log().count(awaited), 1)
         primary.call("CLUSTER", "SERVE-EMPTY")
         self.assertEqual(wait_until(lambda: primary.call("GET", KEY)), b"v")
-        self.assertNotIn(REFUSES, primary.log())  # its first lease is no lapse
+        # The wait for the primary's first lease must not be logged as a lost lease.
+        self.assertNotIn(REFUSES, primary.log())
 
 
 if __name__ == "__main__":

@@ -69,7 +69,7 @@ class FastPaths(eirtest.TestCase):
             self.assertEqual(server.call("ZSCORE", "part", "zero"), score)
 
     def test_zdiff_of_many_small_keys_does_not_search_each_for_each_member(self):
-        """That would be two billion lookups."""
+        """Searching every key for every member would take two billion lookups."""
         client = self.enterContext(self.start_server().client())
         client.call("ZADD", "all", *(word for n in range(100000) for word in (n, n)))
         client.call("EVAL", "for n = 1, 20000 do server.call('SADD', n, n) end", 0)

@@ -15,17 +15,19 @@ from mock_primary import MockPrimary
 from resp_client import Client, ReplyError, encode
 
 DATA = pathlib.Path(__file__).resolve().parents[2] / "data" / "json"
-JSON_ID = bytes.fromhex("8145e25238df912c")  # and the encoding
+# The module type id, without its last byte: the encoding.
+JSON_ID = bytes.fromhex("8145e25238df912c")
 TOO_COSTLY = "LIMIT JSON path needs too much time or memory"
 ROWS = [{"id": number, "name": "row %d" % number} for number in range(3000)]
 
 # Cases that the recording marks as faults of valkey-json, in which Eir answers otherwise.
 DIFFERENT = {
-    "parse-041", "parse-048", "parse-049",  # bad or too deep, and refused
-    "number-007", "number-021", "number-022", "number-023",  # 3 is an integer, whatever made it
+    "parse-041", "parse-048", "parse-049",  # Eir refuses invalid or too deeply nested JSON
+    # JSON.TYPE calls a number such as 3 an integer, whichever operation produced it.
+    "number-007", "number-021", "number-022", "number-023",
     "number-024", "number-028", "number-035", "number-036",  # the reply is the stored number
     "number-031", "array-028", "set-059",  # a write that fails changes nothing
-    "path-019", "path-113", "filter-062",  # malformed, and refused
+    "path-019", "path-113", "filter-062",  # Eir refuses these malformed paths
     "filter-037",  # a filter may look deeper than one member
     "filter-029",  # matches come in the order of the document
     "get-021", "key-018",
@@ -335,7 +337,7 @@ class Files(eirtest.TestCase):
 
 
 class WritesOfRedis(eirtest.TestCase):
-    """JSON.ARRTRIM 0 -1 keeps all elements there, and none here."""
+    """JSON.ARRTRIM 0 -1 keeps all elements in Redis, and none in Eir."""
     TRIM = encode("JSON.ARRTRIM", "d", "$", 0, -1)
 
     def follow(self, **options):

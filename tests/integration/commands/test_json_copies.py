@@ -75,7 +75,8 @@ class OwnWrites(eirtest.TestCase):
                          ['jSoN.set d $[0]["b"] 3'])
 
     def check_mset(self, stored, triples, options=MODULE):
-        """It sends a few times its own size and its documents at most, and all copies agree."""
+        """Checks that a JSON.MSET replicates at most a few times the size of the command and its
+        documents, and that all copies of the documents agree."""
         primary, replica = self.start_pair(**options)
         client = primary.client()
         for key, document in stored.items():

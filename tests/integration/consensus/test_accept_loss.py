@@ -22,7 +22,8 @@ def restart_all(cluster, value):
 
 
 def wait_noted(cluster):
-    """The metadata name the option in its value, in what most agree on, and in each note."""
+    """Waits until each node's metadata file names the option everywhere: in the shared settings, in
+    what most members' files agree on, and in each member's note."""
     for node in cluster.nodes:
         path = pathlib.Path(voters.metadata_path(node))
         wait_until(lambda: path.read_bytes().count(OPTION.encode()) >= 2 + len(cluster.nodes))

@@ -129,7 +129,7 @@ class Orders(eirtest.TestCase):
             wait_until(lambda: b"eir-wait=deferred_reply" in primary.call("CLIENT", "LIST"))
             self.assertEqual(primary.call("CLIENT", "KILL", "ID", client_id), 1)
         wait_until(lambda: primary.call("CLUSTER", "BUMPEPOCH"))
-        primary.client().ask("CLUSTER", "ADDSLOTS", 5)  # whether or not it was deleted
+        primary.client().ask("CLUSTER", "ADDSLOTS", 5)  # DELSLOTS may or may not have run
         wait_consensus(cluster.nodes)
         self.assertEqual(len(slots_of(primary)), 16384)
 
@@ -167,7 +167,7 @@ class Orders(eirtest.TestCase):
         replica = next(node for node in cluster.nodes[1:] if node is not primary)
         (other,) = set(cluster.nodes) - {primary, replica}
         with outages.stopped(primary), outages.stopped(other):
-            replica.kill()  # unseen, so it is not marked FAIL
+            replica.kill()  # the stopped nodes miss the crash, and do not mark the replica FAIL
             for name in os.listdir(replica.folder):
                 os.remove(os.path.join(replica.folder, name))
             replica.start()

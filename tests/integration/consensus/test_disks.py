@@ -63,7 +63,8 @@ class FullDisk(PlannerCase):
         cluster = self.new_cluster(1, 3).start()
         voters.wait_voters(cluster, 3)
         obstacles = [path for node in cluster.nodes for path in fill_disk(node)]
-        voters.write_everywhere(cluster, "before")  # the first keys are recorded at once
+        # A node's first keys make it save nodes.conf at once.
+        voters.write_everywhere(cluster, "before")
         for node in cluster.nodes:
             wait_until(lambda: "Can't save nodes.conf" in node.log())
             self.assertEqual(voters.info(node)["eir_cluster_save_status"], "err")
@@ -98,7 +99,8 @@ class FullDisk(PlannerCase):
                     wait_until(lambda: voters.info(node)["eir_losses_survived"] == count)
             wait_survived("1")
             obstacles = fill_disk(cluster.replicas_of(cluster.primary_of(0))[0])
-            voters.write_everywhere(cluster, "first")  # the first keys are recorded at once
+            # A node's first keys make it save nodes.conf at once.
+            voters.write_everywhere(cluster, "first")
             wait_survived("0")
             for path in obstacles:
                 path.rmdir()
@@ -164,7 +166,8 @@ class FullDisk(PlannerCase):
 
     def test_nodes_without_inodes_fail_over_on_command(self):
         cluster, disks = self.on_small_disks()
-        for attempt, manner in enumerate([(), ("FORCE",)]):  # the first must refill the reserve
+        # The first failover must refill the disk reserve, which the second needs.
+        for attempt, manner in enumerate([(), ("FORCE",)]):
             for disk in disks:
                 with self.assertRaises(OSError):
                     for number in range(64):
@@ -178,7 +181,8 @@ class FullDisk(PlannerCase):
         self.assertEqual(cluster.running(), cluster.nodes)
 
     def test_a_primary_without_descriptors_outlives_a_planned_failover(self):
-        cluster = self.new_cluster(1, 3).start()  # without keys, which are a reason to stay too
+        # No keys, since keys would be another reason for the primary not to exit.
+        cluster = self.new_cluster(1, 3).start()
         voters.wait_voters(cluster, 3)
         primary = cluster.primary_of(0)
         eirtest.wait_replicated(primary, 2)

@@ -13,7 +13,7 @@ STOPPED, FAILED = "4", "5"  # enum tenure_state
 
 
 def saved_state(voter, primary_id):
-    """None while the primary runs."""
+    """The state of the primary's tenure in the voter's nodes.conf; None while the primary runs."""
     text = pathlib.Path(voter.folder, "nodes.conf").read_text()
     found = re.search(r" eir-tenures \S*%s:\d+:(\d)" % primary_id, text)
     return found and found[1]
@@ -34,7 +34,8 @@ def signal_twice(node):
 
 class StopOrFailure(voters.VotersCase):
     def expect_saved(self, state, *ends, pauses_voters=False):
-        """The primary is ended in each of these ways, and nobody replaces it."""
+        """Ends the primary by each function in `ends`, and checks that both other voters save
+        `state` for it. No replica replaces the primary."""
         cluster = self.form(1, 3, appendonly="yes", cluster_replica_no_failover="yes",
                             shutdown_timeout=0)
 

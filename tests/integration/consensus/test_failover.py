@@ -110,7 +110,8 @@ class SoleVoter(voters.VotersCase):
         self.assertEqual(voters.info(primary)["eir_lease_left_ms"], "-1")
         primary.call("SET", voters.KEY, "alone")
 
-        # The replicas cannot know what it wrote meanwhile, so they wait although they are two.
+        # The replicas cannot know what the primary wrote while it was alone, so they wait for it,
+        # although they are two of three nodes.
         primary.kill()
         for node in first, second:
             node.start()

@@ -82,7 +82,7 @@ class AllRestart(voters.VotersCase):
         leaving, staying = (node for node in cluster.nodes if node is not primary)
         leaving.stop()
         self.assertEqual(increment_at([primary]), 2)
-        staying.stop()  # the set cannot spare it
+        staying.stop()  # the in-sync set cannot spare this replica
         primary.kill()
         cluster.start()
         self.assertEqual(increment(cluster), 3)

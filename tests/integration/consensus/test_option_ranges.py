@@ -24,7 +24,8 @@ LISTS = {"min": {"save": "1 0", "client-output-buffer-limit": "replica 0 0 0"},
                  "latency-tracking-info-percentiles": "0"},
          "max": {"save": "%d 0" % INT64_MAX, "latency-tracking-info-percentiles": "100",
                  "client-output-buffer-limit": "normal 0 1 {0} replica 0 1 {0}".format(INT64_MAX)}}
-# An end of these asks for another cluster than the test's, or slows a node on purpose.
+# Options that are tested alone: their lowest or highest value needs a different cluster from the
+# test's, or slows a node on purpose.
 ALONE = {"cluster-shards", "cluster-replicas-per-shard", "cluster-sync-copies", "maxclients",
          "databases", "cluster-databases", "key-load-delay", "rdb-key-save-delay",
          "watchdog-period"}
@@ -57,7 +58,8 @@ def table():
 
 
 def is_port(name):
-    """Such a port is not the test's: it may neither listen there, nor have a node connect."""
+    """Whether the option is a port. The test does not own the ports at the ends of the range, so it
+    may neither listen there nor have a node connect."""
     return name.split("-")[-1] == "port"
 
 
@@ -152,7 +154,9 @@ class RangesCase(voters.VotersCase):
         self.assertEqual(options(cluster.nodes[0], values),
                          options(self.start_server(**values), values))
         self.fail_over(cluster)
-        for node in cluster.nodes:  # what was derived from an end must fit the usual value too
+        # Restore the options: state derived from an extreme value must also work with the usual
+        # value.
+        for node in cluster.nodes:
             node.call("CONFIG", "SET", *pairs(before))
         work(self.wait_primary(cluster))
 
@@ -163,7 +167,8 @@ class RangesCase(voters.VotersCase):
         with judge.client() as client:
             names = [name for name in values
                      if client.ask("CONFIG", "SET", "cluster-share", name) == "OK"]
-        # A node keeps a value that leaves the list. The cluster's own stay for the restart.
+        # A node keeps an option's value when the option leaves cluster-share. The cluster-* options
+        # are shared last, so that they are still in that list at the restart.
         names.sort(key=lambda name: name.startswith("cluster-"), reverse=True)
         for first in reversed(range(0, len(names), SHARED_NAMES_MAX)):
             batch = {name: values[name] for name in names[first:first + SHARED_NAMES_MAX]}
@@ -174,7 +179,7 @@ class RangesCase(voters.VotersCase):
                       lambda: all(options(node, wanted) == wanted for node in cluster.nodes),
                       "all nodes have the values")
         self.fail_over(cluster)
-        # No value may keep the cluster from changing it again.
+        # No value of a shared option may keep the cluster from changing its options again.
         self.commit(cluster, "cluster-share", "maxmemory-policy")
         return names
 
@@ -209,7 +214,8 @@ class Together(RangesCase):
 
 
 class Classic(RangesCase):
-    """Its elections have arithmetic of their own, such as the age of a replica's data."""
+    """Extreme option values in classic mode, whose elections do their own arithmetic with them, for
+    example for the age of a replica's data."""
 
     def at(self, end):
         cluster = self.new_cluster(3, 2, cluster_consensus="no").start()

@@ -11,7 +11,8 @@ class Planned(voters.VotersCase):
         self.assertEqual(writer.lost(cluster), {})
 
     def test_each_node_in_turn_becomes_the_primary(self):
-        for size in 2, 3:  # of two, the primary is the sole voter, and the vote moves with it
+        # With two nodes the primary is the sole voter, so the vote moves to each new primary.
+        for size in 2, 3:
             with self.subTest(size=size):
                 cluster = self.form(1, size)
                 first = cluster.primary_of(0)

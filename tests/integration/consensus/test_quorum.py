@@ -10,7 +10,7 @@ from web import pages
 class NoQuorum(voters.VotersCase):
     def keep_only(self, cluster, survivor):
         others = [node for node in cluster.nodes if node is not survivor]
-        with voters.stopped(*others):  # so that neither outlives the other
+        with voters.stopped(*others):  # pause both nodes first, so that neither outlives the other
             for node in others:
                 node.kill()
         return others

@@ -35,7 +35,7 @@ class WithQuorum(RecoverCase):
         replica.kill()
         primary.call("SET", voters.KEY, "only here")
         lose_power(cluster, primary)
-        wait_bound(replica)  # which the tool cuts short
+        wait_bound(replica)  # the replica begins a bounded wait, which the tool will cut short
 
         def plan():
             document = json.loads(recover(entry, "--cluster-simulate", "--json").out)

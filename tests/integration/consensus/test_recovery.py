@@ -18,7 +18,8 @@ def health(node):
 
 
 def wait_awaiting(node):
-    """The milliseconds for which its shard will still wait for a node; None without a bound."""
+    """Waits until the node's shard awaits an absent node. Returns the milliseconds left of the
+    shard's wait, or None if it has no bound."""
     def awaiting():
         copy = health(node)["copy"]
         return copy.get("wait") == b"awaits-node" and copy
@@ -26,7 +27,8 @@ def wait_awaiting(node):
 
 
 def wait_bound(node):
-    """The same, once the voters have answered that the wait may end."""
+    """Returns `wait-ms` of the shard's wait for an absent node, once the voters have answered that
+    the wait may end."""
     return wait_until(lambda: health(node)["copy"].get("wait-ms"), 20, "the wait has a bound")
 
 
@@ -46,7 +48,7 @@ def shard_of(cluster):
 
 
 def fall_behind(primary, *replicas):
-    """They stay connected to the bus, and get no further write."""
+    """Makes the replicas miss all further writes, while they stay connected to the bus."""
     for replica in replicas:
         replica.call("CONFIG", "SET", "primaryuser", "nobody", "primaryauth", "wrong")
         replica.call("CLIENT", "KILL", "TYPE", "primary")
@@ -55,7 +57,8 @@ def fall_behind(primary, *replicas):
 
 
 def wait_offset_named(primary):
-    """Heartbeats name the offset of two seconds ago."""
+    """Waits until the primary's heartbeats carry its present offset. They carry the offset of two
+    seconds ago."""
     began = int(primary.client().info()["uptime_in_seconds"])
     wait_until(lambda: int(primary.client().info()["uptime_in_seconds"]) > began + 3)
 
@@ -136,7 +139,8 @@ class Bounds(NamesCase):
 
 
 def wait_keys_recorded(primary):
-    """nodes.conf says a moment after the first key that there are data to miss."""
+    """Waits until nodes.conf records that the node has keys, so that a restart can notice their
+    loss. This happens a moment after the first key is written."""
     conf = pathlib.Path(primary.folder, "nodes.conf")
     wait_until(lambda: re.search(r" eir-lineage \w+:\d+:1", conf.read_text()))
 
@@ -154,7 +158,8 @@ class Volumes(NamesCase):
         self.assertEqual(voters.read_everywhere(cluster), {None})
 
     def expect_missed(self, **options):
-        """A node that has started empty writes files of its own, which must not end the wait."""
+        """Checks that a shard whose data files are gone waits for them. A node that has started
+        empty writes files of its own, which must not end that wait."""
         cluster = self.form_named(1, 3, **options)
         primary = cluster.primary_of(0)
         wait_keys_recorded(primary)

@@ -25,7 +25,7 @@ def accepts_loss(node):
 
 
 def wait_known_loss(nodes):
-    """The first of these nodes that says so."""
+    """Waits until one of these nodes reports a known loss, and returns the first that does."""
     return wait_until(lambda: next((node for node in nodes if LOST in readiness(node)[1]), None),
                       30, "a node knows of the loss")
 
@@ -74,9 +74,12 @@ class KnownLoss(NamesCase):
         cluster = self.form_named(3, 2, save="3600 1")
         shard = shard_of(cluster, 0)
         for node in shard:
-            node.options["cluster-accept-loss"] = "yes"  # the files of a minority do not count
+            # This must have no effect: a value in the configuration of only a minority of members
+            # does not count.
+            node.options["cluster-accept-loss"] = "yes"
         restart_without_disks(shard)
-        # A node takes its verdict back for a moment when another joins, which might have the data.
+        # A node briefly stops reporting the data as lost when another node joins, which might have
+        # them.
         wait_until(lambda: all(sees_replicas(node, shard) for node in shard), 30, "both join")
         node = wait_known_loss(shard)
         self.assertIn("CLUSTERDOWN " + LOST, str(node.client().ask("SET", voters.KEY, "early")))

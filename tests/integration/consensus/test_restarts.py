@@ -40,7 +40,7 @@ class Restarts(voters.VotersCase):
         self.assertEqual([node.id for node in cluster.nodes], ids)
 
     def test_a_primary_that_returns_empty_before_it_is_missed_wipes_nobody(self):
-        for size in 2, 3:  # of two, it is the sole voter
+        for size in 2, 3:  # with two nodes, the primary is the sole voter
             with self.subTest(size=size):
                 cluster = self.form(1, size)
                 old = cluster.primary_of(0)
@@ -69,7 +69,8 @@ class LaggingReplica(voters.VotersCase):
                     client.call("SET", key, "last")
                     client.send("SHUTDOWN", "SAVE", "NOW")
                     wait_until(lambda: not old.is_running())
-                # Neither the refused connections nor the silence timeout (2 s) may promote it.
+                # Neither the refused connections nor the heartbeat timeout (2 s) may get the
+                # lagging replica promoted.
                 until = time.monotonic() + 3
                 wait_until(lambda: voters.is_primary(replica) or time.monotonic() > until)
                 self.assertFalse(voters.is_primary(replica))
@@ -120,7 +121,8 @@ class Survival(voters.VotersCase):
 
 class Leaving(voters.VotersCase):
     def new_patient_cluster(self):
-        """In which no voter loses its vote by silence while the test runs."""
+        """Forms a cluster with timeouts so long that no silent voter loses its vote while the test
+        runs."""
         return self.form(1, 3, node_timeout_ms=600000, cluster_silence_timeout=300000)
 
     def test_a_voter_whose_address_a_new_node_has_taken_loses_its_vote_at_once(self):
@@ -160,7 +162,8 @@ class MetadataFile(voters.VotersCase):
         voters.kill_all(cluster)
         remove(old)
         old.start()
-        wait_until(lambda: int(old.client().info()["uptime_in_seconds"]) > 3)  # the restart check
+        # Wait until the restart check has had time to end.
+        wait_until(lambda: int(old.client().info()["uptime_in_seconds"]) > 3)
         self.assertIn("CLUSTERDOWN", str(old.client().ask("SET", voters.KEY, "alone")))
         for node in set(cluster.nodes) - {old}:
             node.start()

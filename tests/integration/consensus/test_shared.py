@@ -93,7 +93,7 @@ class Users(SharedCase):
         self.assertEqual(second.call("ACL", "DELROLE", "reader", "none"), 1)
         self.wait_everywhere(cluster, lambda node: node.call("ACL", "ROLES"), [])
 
-        # A file that does not name the default user leaves it its roles.
+        # The default user keeps its roles if the ACL file does not name that user.
         first.call("ACL", "SETROLE", "kept")
         first.call("ACL", "SETROLE", "dropped")
         first.call("ACL", "SETUSER", "default", "role=kept")
@@ -111,7 +111,7 @@ class Users(SharedCase):
         down.start()
         self.wait_everywhere(cluster, lambda node: admits(node, "app", "first"), False)
 
-        # Its file has the old users, and it cannot reach the cluster yet.
+        # Start a new node whose file has the old users, while it cannot reach the cluster yet.
         late = self.new_server(**cluster.options)
         with voters.stopped(*cluster.nodes):
             late.start(wait=False)
@@ -149,7 +149,7 @@ class Users(SharedCase):
             for number in range(10):
                 self.assertIn(b"(~%d:%d " % (node.port, number), line)
 
-        # Clients send these to every node.
+        # Clients send ACL changes to every node, so removing a password again must succeed.
         cluster.nodes[0].call("ACL", "SETUSER", "app", ">gone")
         for node in cluster.nodes:
             self.assertEqual(node.call("ACL", "SETUSER", "app", "<gone"), "OK")

@@ -93,7 +93,8 @@ class Settings(voters.VotersCase):
         with node.client() as client:
             wait_until(lambda: client.ask(*lowering) == "OK", 40)
         voters.wait_voters(cluster, 3)
-        # Once the files have changed another setting, they have had their chance with these.
+        # Change another setting through the members' files. Once that has taken effect, the files
+        # have also had their chance to undo the command's cluster-sync-* values.
         for other in cluster.nodes[0], cluster.nodes[2]:
             other.options["cluster-accept-loss"] = "yes"
             other.restart()

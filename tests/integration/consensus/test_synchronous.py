@@ -103,7 +103,8 @@ class Replies(Case):
         eirtest.wait_replicated(primary, 2)
         other.call("SET", "large", "x" * 2**20)
         self.assertEqual(pipeline.call("STRLEN", "large"), 2**20)
-        replica.signal(signal.SIGSTOP)  # a paused one would answer barriers until a write comes
+        # Use SIGSTOP: under CLIENT PAUSE the replica would answer barriers until a write comes.
+        replica.signal(signal.SIGSTOP)
         pipeline.send_bytes(encode("GET", "large") * 20)
         wait_until(lambda: "eir-wait=barrier" in other.text("CLIENT", "LIST"))
         wait_withheld(primary, 4)
@@ -218,7 +219,8 @@ class Members(Case):
         self.assertEqual(client.call("INCR", "n"), 2)
         second.start()
         wait_copies(primary, 3)
-        with eirtest.Writer(self.cluster) as writer:  # it gives up at NOREPLICAS and UNCONFIRMED
+        # The writer gives up if it gets NOREPLICAS or UNCONFIRMED.
+        with eirtest.Writer(self.cluster) as writer:
             writer.wait_progress(50)
             voters.promote(self.cluster, first)
             writer.wait_progress(50)

@@ -18,7 +18,7 @@ class Floor(voters.VotersCase):
         primary = cluster.primary_of(0)
         away, current = cluster.replicas_of(primary)
         away.stop()
-        # That is logged after six seconds, by when a voter could long have been replaced.
+        # This warning comes after six seconds, which is ample time to replace a voter.
         wait_until(lambda: "does not survive the loss of another voter" in primary.log(), 20)
         primary.kill()
         away.start()

@@ -18,7 +18,8 @@ def add_unheard_slot(node):
 
 class DeposedTarget(eirtest.TestCase):
     def test_keys_that_it_dropped_before_it_followed_come_back_with_the_sync(self):
-        """It may hear the two in either order, and in one iteration of its loop or in two."""
+        """The deposed target may hear its successor and the source in either order, and in one
+        iteration of its event loop or in two."""
         cluster = self.start_cluster(form="commands", appendonly="yes", repl_diskless_sync_delay=0)
         source = cluster.nodes[0]
         for count in range(1, 13):

@@ -156,7 +156,8 @@ class KeptConnection(eirtest.TestCase):
         return far
 
     def serve(self, greeting, answer=b"+OK\r\n"):
-        """Answers one MIGRATE on a new connection; returns that and the RESTORE."""
+        """Answers one MIGRATE on a new connection; returns the connection and the RESTORE
+        request."""
         far = self.accept()
         self.assertEqual(far.recv(1000), b"".join(encode(*request) for request in greeting))
         far.sendall(b"+OK\r\n" * len(greeting))

@@ -84,7 +84,8 @@ class LongStrings(Moves):
         move(self.source, self.target, 0, 9)
         after = [int(node.client().info("memory")["used_memory_peak"]) for node in nodes]
         self.assertLess(after[0] - before[0], size // 2)
-        self.assertLess(after[1] - before[1], size * 1.9)  # its buffer grows by a half
+        # The target's buffer grows by half of its size at a time.
+        self.assertLess(after[1] - before[1], size * 1.9)
         self.assertEqual(self.target.call("DEBUG", "DIGEST-VALUE", KEY, KEY + "short"), digest)
         self.assertEqual(self.target.call("PEXPIRETIME", KEY), 9000000000000)
 
@@ -208,7 +209,8 @@ class Unseen(Moves):
                 ("EXPIRE", key, 9999)])
 
         def look(node):
-            """Without the shape of the tree, which depends on how it was trimmed."""
+            """Returns XINFO and the expiry of each stream, without the radix tree's counts, which
+            depend on how the stream was trimmed."""
             with node.client() as reader:
                 reader.call("READONLY")
                 infos = [reader.call("XINFO", "STREAM", key, "FULL", "COUNT", 0) for key in keys]
@@ -273,7 +275,8 @@ class PlannedFailover(Moves):
             writer.send("SET", key_in_slot(2), 1)
             return self.source.client().info("clients")["blocked_clients"] == "2"
         wait_until(writers_wait)
-        # The target is slower than the second for which a failover waits for other replies.
+        # MIGRATE's target delays its reply beyond the one second for which a failover waits for
+        # other replies.
         wait_until(lambda: int(self.source.client().info("clients")["eir_wait_quiesce"]
                                .rpartition("ms=")[2]) > 1100)
         far.sendall(b"+OK\r\n")
@@ -410,7 +413,8 @@ class Ends(Moves):
         self.target.call("DEBUG", "SLOTMIGRATION", "PREVENT-FAILOVER", 1)
         begin(self.source, self.target, 0, 9)
         wait_state(self.source, "failover-paused")
-        self.target.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", 12)  # answers to its ballot
+        # The target drops the answers to its ballot.
+        self.target.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", 12)
         self.target.call("DEBUG", "SLOTMIGRATION", "PREVENT-FAILOVER", 0)
         wait_state(self.source, "failover-granted")
         self.source.kill()
@@ -438,7 +442,8 @@ class Ends(Moves):
         self.target.call("BGREWRITEAOF")
         wait_until(lambda: self.target.client().info()["aof_rewrite_in_progress"] == "0")
         self.target.kill()
-        # nodes.conf may be older than the news of the source's slots: they seem to be nobody's.
+        # Simulate a nodes.conf that was saved before the target learned of the source's slots, so
+        # that those slots seem to have no owner.
         conf = pathlib.Path(self.target.folder, "nodes.conf")
         conf.write_text(conf.read_text().replace(" 0-8191", ""))
         self.target.start()

@@ -11,7 +11,8 @@ MAKER = os.path.join(eirtest.ROOT, "packaging", "completion", "completion.py")
 REFERENCE = os.path.join(eirtest.ROOT, "valkey.conf")
 FILES = ["(files)"]
 
-# Each gets the script and the words of the line, and prints what is offered.
+# Each of these shell programs takes the completion script and the words of a command line, and
+# prints the completions that are offered.
 BASH = """source "$1"; shift; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); files=yes
 compopt() { files=; }
 "_${1//-/_}"

@@ -50,7 +50,7 @@ class Compose(eirtest.TestCase):
         return done.returncode == 0
 
     def start_all(self):
-        """{name: server} of a cluster that serves, by the word of its health checks."""
+        """Starts all services, waits until their health checks pass, and returns {name: server}."""
         ports = {name: eirtest.free_port() for name in self.services}
         nodes = {name: self.place(service, ports, ports[name])
                  for name, service in self.services.items()}

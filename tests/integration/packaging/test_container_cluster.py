@@ -19,8 +19,9 @@ from hosts.environments import may_unshare
 from hosts.namespaces import Namespace
 from resp_client import ClusterClient
 
-USER = "daemon"  # in the image it is valkey
-# Tells its process id on the host, and waits for its network.
+USER = "daemon"  # stands in for the image's user, valkey
+# The container's start script. It prints its process id on the host, and waits until its network is
+# set up.
 CONTAINER = """read -r pid _ < /proc/self/stat
 mount -t proc proc /proc
 echo "$pid"
@@ -33,7 +34,7 @@ exec docker-entrypoint.sh "$@"
 class Container(unittest.TestCase):
     def setUp(self):
         self.host = containers.become_host(self)
-        # Not below a directory that other users cannot enter.
+        # The test's files must not lie below a directory that other users cannot enter.
         place = tempfile.mkdtemp(prefix="eirtest-")
         self.addCleanup(shutil.rmtree, place)
         os.chmod(place, 0o755)

@@ -103,7 +103,8 @@ def steps_of(block):
 
 
 def shows(expected, output):
-    """Empty lines and the kind of line end do not count."""
+    """Whether the output matches the expected text. Empty lines and the kind of line end do not
+    count."""
     pattern = "".join(r"(?:.*\n)*" if line == "..." else
                       ".*".join(map(re.escape, line.split("..."))) + r"\n"
                       for line in expected.splitlines())
@@ -228,7 +229,8 @@ def add_test(path):
         if blocks_of(read(path)):
             run_page(read(path))
 
-    # With its directory: some pages of the internals have the file name of a guide.
+    # The test's name includes the page's directory, because some pages of the internals have the
+    # file name of a guide.
     name = os.path.relpath(path, eirtest.ROOT).removeprefix("docs/").removesuffix(".md")
     name = name.replace("/", "_").lower()
     assert not hasattr(Pages, "test_" + name), name
@@ -241,7 +243,7 @@ for found in [os.path.join(eirtest.ROOT, "README.md"),
 
 
 class Runner(unittest.TestCase):
-    """A page cannot pass by accident."""
+    """Tests the runner of the documentation's examples, so that no page can pass by accident."""
 
     def test_code_that_would_escape_is_refused(self):
         for page in ("Text\n\n    apt install eir\n", "```\napt install eir\n```\n",

@@ -11,13 +11,14 @@ import eirtest
 SCRIPT = os.path.join(eirtest.ROOT, "packaging", "container", "docker-entrypoint.sh")
 TELLS = '#!/bin/sh\necho "${0##*/}"\nfor word in "$@"; do echo "<$word>"; done\n' \
         'id -u >&2\numask >&2\n'
-USER = "daemon"  # is everywhere, with a group of that name; in the image it is valkey
+# Every system has this user, and a group of that name. In the image the user is valkey.
+USER = "daemon"
 is_root = unittest.skipUnless(os.getuid() == 0, "only root can become somebody else")
 
 
 class EntryPoint(unittest.TestCase):
     def setUp(self):
-        # Not below a directory that other users cannot enter.
+        # The test's directory must not lie below one that other users cannot enter.
         self.place = tempfile.mkdtemp(prefix="eirtest-")
         self.addCleanup(shutil.rmtree, self.place)
         os.chmod(self.place, 0o755)
@@ -27,7 +28,8 @@ class EntryPoint(unittest.TestCase):
             os.mkdir(folder)
         for name in ("valkey-server", "redis-server", "other"):
             self.write(self.programs, name, TELLS)
-        # Its two facts about the image are other ones here.
+        # Copy the entry point script, with the test's user and configuration directory in place of
+        # the image's.
         with open(SCRIPT, encoding="utf-8") as file:
             text = file.read()
         for before, after in (("user=valkey\n", "user=%s\n" % USER),
@@ -44,7 +46,8 @@ class EntryPoint(unittest.TestCase):
         return path
 
     def start(self, *words, before=(), mask=0o022, **variables):
-        """(what it became with its arguments, the user's number, the mask, warnings)"""
+        """Runs the entry point script. Returns the program that it executed with its arguments, the
+        user id, the umask, and the warnings."""
         path = self.programs + ":" + os.environ["PATH"]
         done = subprocess.run([*before, self.script, *words], cwd=self.data, text=True, timeout=20,
                               capture_output=True, check=False, umask=mask,

@@ -277,7 +277,8 @@ class Start(eirtest.TestCase):
 
 
 class Hook(unittest.TestCase):
-    """files/scale.sh, with a cluster's replies in place of eir-cli. It wants eir-0 and eir-1."""
+    """Tests files/scale.sh, with a cluster's replies mocked in place of eir-cli. The script is told
+    to keep the pods eir-0 and eir-1."""
 
     MOCK = "alias eir-cli=:\n" + (CHART / "files" / "cli.sh").read_text() + """
         fail() { echo "$*"; exit 1; }

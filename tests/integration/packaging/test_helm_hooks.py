@@ -72,7 +72,8 @@ class Hooks(JobsCase):
             self.assertTrue(waiting.stdout.read().endswith("sleep 5\n"))
         self.assertEqual(self.state(nodes[partner])["connected_slaves"], "1")
 
-        # The rollout replaces this one first, and waits for it.
+        # The check passes while this node is down, because the rollout replaces its pod first, and
+        # waits for it.
         wait_until(lambda: self.state(nodes[0]).get("master_link_status") == "up")
         self.stop(nodes[partner])
         self.hook("check", objects)
@@ -142,7 +143,8 @@ class Hooks(JobsCase):
                         in client.call("CLUSTER", "SLOTS") if primary[1] == node.port)
             eirtest.wait_until(
                 lambda: client.call("LOADBACKUP", "CLOSE", 1, slots.to_bytes(2048, "little")) == 0)
-        # Only the leader says so. The Job asks the first pod, so the leader gets that name.
+        # Only the leader reports shape_state:changing. The Job asks the first pod, so the leader
+        # gets that pod's name.
         leader = eirtest.wait_until(lambda: next((
             node for node in nodes
             if b"shape_state:changing" in node.client(password="a").call("CLUSTER", "INFO")), None))

@@ -32,7 +32,8 @@ def containers_of(pod):
 
 
 def find_rclone():
-    """One that can serve S3. Debian's, which cannot, may come first."""
+    """Returns an rclone in PATH that can serve S3, or None. Debian's build cannot, and may come
+    first in PATH."""
     for folder in os.get_exec_path():
         path = shutil.which("rclone", path=folder)
         if path and b" s3 " in subprocess.check_output([path, "serve", "--help"]):
@@ -175,7 +176,8 @@ class Jobs(JobsCase):
         return "http://127.0.0.1:%d" % listener.getsockname()[1]
 
     def run_container(self, container, volumes, secret):
-        """Its paths lead into a directory that has only its own mounts."""
+        """Runs a container's command, with its paths redirected into a directory that has only that
+        container's mounts."""
         root = tempfile.mkdtemp(dir=self.mounts)
         for mount in container["volumeMounts"]:
             path = pathlib.Path(root + mount["mountPath"])
@@ -264,7 +266,8 @@ class Jobs(JobsCase):
         self.assertIn("restored before", self.restore(name, shape=shape, **{SECRET: "wrong"}))
         self.assertEqual([self.call(node, "DBSIZE") for node in nodes], [0, 0, 0])
 
-        # While a shard is closed, the open marks of the others do not pass for a whole restore.
+        # While one shard is closed to clients, the restore must not count as complete, although the
+        # restore marks of the other shards say open.
         slots = sum((1 << last + 1) - (1 << first)
                     for first, last, primary in self.call(nodes[0], "CLUSTER", "SLOTS")
                     if primary[1] == nodes[0].port).to_bytes(2048, "little")
@@ -345,7 +348,8 @@ class Jobs(JobsCase):
         self.assertTrue(self.has_cut)
         self.call(node, "FLUSHALL")
         cut = re.search(r"Uploading (\S+)", output)[1]
-        # The server removes what it has got, a moment after it has seen the cut.
+        # The storage server removes the partial upload a moment after it has seen the connection
+        # break.
         wait_until(lambda: os.listdir(self.stored) == [earlier])
         self.restore(cut, "download")
         self.restore(earlier)

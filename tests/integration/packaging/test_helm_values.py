@@ -124,7 +124,8 @@ class UsualValues(unittest.TestCase):
         self.assertEqual(pods["StatefulSet/eir"]["spec"]["containers"][0]["image"], "eir:20260101")
 
     def refusal_of(self, text):
-        """For values as they stand in a file, which JSON could not spell."""
+        """Returns Helm's error output for values given as YAML text, which allows spellings that
+        JSON lacks."""
         done = subprocess.run(["helm", "template", "eir", CHART, "--values", "-"], input="\n".join(
             [yaml.safe_dump(REQUIRED), text]), capture_output=True, text=True, check=False)
         return done.stderr

@@ -29,7 +29,7 @@ class Image(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.folder = cls.enterClassContext(tempfile.TemporaryDirectory())
-        # Before the test leaves the network.
+        # Look for the client libraries now, while the test still has network access.
         cls.missing = list(filter(None, map(announced.why_missing, LIBRARIES)))
         cls.archive, cls.borrowed = os.environ.get("EIR_IMAGE"), []
         if cls.archive:
@@ -97,7 +97,8 @@ class Image(unittest.TestCase):
             nodes = self.container.local(*cure)["nodes"]
             self.expect_writes_to_every_shard(clients)
         self.assertEqual([node["client_port"] for node in nodes], list(published.values()))
-        # Inside, only the inner ports can be reached, and outside only the published ones.
+        # Inside the container only the inner ports can be reached, and outside it only the
+        # published ports.
         self.container.execute("eir-cli", "--cluster", "check", "127.0.0.1:7000")
         cli.eir("--cluster", "check", "127.0.0.1:%d" % published[7000], status=0)
         with ClusterClient([published[7000]]) as client:

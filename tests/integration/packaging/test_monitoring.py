@@ -105,8 +105,9 @@ class RealNodes(PagesCase):
         wait_until(lambda: self.prometheus.query(query), 60, query)
 
     def expect_alerts(self, *wanted):
-        """Exactly these have their condition met: the test cannot wait until they fire. The rules'
-        own queries are asked, or one that has not been evaluated yet would pass as quiet."""
+        """Waits until exactly the `wanted` alerts have their condition met; waiting until they fire
+        would take too long. It runs the rules' queries itself, because a rule that Prometheus has
+        not evaluated yet would look inactive."""
         def are_active():
             active = {"%s %s" % (rule["alert"], row["metric"].get("namespace", "single"))
                       for rule in RULES for row in self.prometheus.query(rule["expr"])}

@@ -108,7 +108,8 @@ class Release(unittest.TestCase):
 
 @unittest.skipUnless(may_unshare(), "skipped: needs root")
 class Install(unittest.TestCase):
-    """In a root directory that borrows this machine's programs, read-only, from /host."""
+    """Tests the installation in a root directory that borrows this machine's programs, read-only,
+    from /host."""
 
     def setUp(self):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))

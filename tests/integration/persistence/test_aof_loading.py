@@ -56,7 +56,8 @@ class Loading(aof_files.TestCase):
         self.assertEqual(self.server.call("LLEN", "l"), 90000)
 
     def test_a_long_string_is_loaded_without_a_copy(self):
-        value = os.urandom(6 << 20).hex()[48:]  # the rest of its command needs another page
+        # The value is just short of 12 MiB, so the rest of its command needs another memory page.
+        value = os.urandom(6 << 20).hex()[48:]
         self.write_log("SET before 1", "SET k %s PXAT 9000000000000" % value, "SET after 2")
         self.server.start()
         memory = self.server.client().info("memory")
@@ -255,7 +256,8 @@ class Damage(aof_files.TestCase):
 
 class Snapshots(aof_files.TestCase):
     def test_switching_on_starts_the_aof_from_the_snapshot(self):
-        self.put("dump.rdb", snapshot(4000000000, k="old"))  # of a machine whose clock is ahead
+        # The snapshot comes from a machine whose clock is ahead.
+        self.put("dump.rdb", snapshot(4000000000, k="old"))
         self.write_log("SET new 1")
         self.loads_to(k="old", new="1")
         os.remove(self.path("dump.rdb"))

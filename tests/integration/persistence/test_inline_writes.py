@@ -59,7 +59,8 @@ class InlineWrites(eirtest.TestCase):
         self.disk.take(1000)
         self.addCleanup(self.disk.take, 0)
         writer.call("SET", "key", "unsynced")
-        self.assertEqual(writer.call("WAITAOF", 1, 0, 1), [0, 0])  # it has begun a sync
+        # WAITAOF times out, but has made the server begin a sync.
+        self.assertEqual(writer.call("WAITAOF", 1, 0, 1), [0, 0])
         self.hang_a_write(writer)
         self.assertEqual(reader.call("GET", "other"), b"value")
 

@@ -50,7 +50,8 @@ class Samples(eirtest.TestCase):
         self.assertEqual(node.call("KEYS", "*"), [eirtest.key_in_slot(9000).encode()])
 
     def test_a_redo_file_brings_back_the_writes_that_were_truncated(self):
-        """Its server had a failed sync, and was killed just after the truncation."""
+        """The server that wrote the sample files had a failed sync, and was killed just after it
+        had truncated its AOF."""
         server = self.new_server(appendonly="yes")
         self.copy_into(server, os.path.join(SAMPLES, "redo"))
         self.assertEqual(server.start().call("LRANGE", "list", 0, -1), [b"synced", b"truncated"])
@@ -94,7 +95,8 @@ class Samples(eirtest.TestCase):
                               for key in server.start().call("KEYS", "*")}, json.load(file))
 
     def test_the_files_of_a_replica_of_redis_tell_whose_history_they_hold(self):
-        """Valkey may have skipped the BITOP DIFF that made `c`, and Redis has not."""
+        """A Valkey replica needs a full sync, because it may have skipped the BITOP DIFF that made
+        key `c`. A Redis replica has not skipped it, and may continue."""
         for appendonly in ("no", "yes"):
             server = self.new_server(appendonly=appendonly, repl_diskless_sync_delay=0)
             self.copy_into(server, os.path.join(SAMPLES, "marks", "redis"))
@@ -127,7 +129,7 @@ class Samples(eirtest.TestCase):
         self.assertIn(" eir-rescue 2000000", path.read_text("utf-8"))
 
     def test_the_source_is_read_from_the_metadata(self):
-        """It is a replica, so it does not connect there."""
+        """The node is a replica, so it does not connect to the source."""
         node, _ = self.start_alone("source", cluster_client_mode="standalone")
         eirtest.wait_until(lambda: "eir_source" in node.client().info("replication"))
         info = node.client().info("replication")
@@ -183,14 +185,16 @@ class Samples(eirtest.TestCase):
         with open(os.path.join(last.folder, "nodes.conf"), encoding="utf-8") as file:
             former_id = next(line for line in file if "myself" in line).split()[0]
 
-        # Alone, so that only its own file can have told it.
+        # Start the first node alone, so that the shared settings can only come from its own
+        # metadata file.
         first.start()
         self.assertEqual(first.client().ask("AUTH", "app", "secret"), "OK")
         for name, value in (("cluster-share", b"functions maxmemory-samples users"),
                             ("maxmemory-samples", b"9"), ("cluster-accept-loss", b"yes")):
             self.assertEqual(first.call("CONFIG", "GET", name)[1], value)
         for node in cluster.nodes[1:]:
-            node.options["cluster-share"] = "users functions maxmemory-samples"  # as before
+            # The option has the value with which the sample files were written.
+            node.options["cluster-share"] = "users functions maxmemory-samples"
             node.start()
         voters.wait_voters(cluster, 3)
         self.assertEqual([identity_of(node) for node in cluster.nodes], stored)
@@ -207,7 +211,7 @@ class Samples(eirtest.TestCase):
         eirtest.wait_until(lambda: former_id not in first.call("CLUSTER", "NODES").decode(), 30)
 
     def test_a_shard_with_an_in_sync_set_recovers_without_consent(self):
-        """That takes the set from the metadata, and eir-durable from nodes.conf."""
+        """The recovery needs the in-sync set from the metadata, and eir-durable from nodes.conf."""
         cluster = eirtest.Cluster(shards=1, replicas=2, appendonly="yes", appendfsync="always",
                                   repl_diskless_sync_delay=0)
         self._servers += cluster.nodes
@@ -235,7 +239,8 @@ class Samples(eirtest.TestCase):
 
 class FailedPrimary(eirtest.TestCase):
     def open_sample(self, **options):
-        """Its primary and its replicas, not started yet, at ports that this test holds."""
+        """Returns the primary and the replicas of the sample "failed", not started yet, at ports
+        that this test holds."""
         folder = pathlib.Path(SAMPLES, "failed")
         nodes, places = [], {}
         for name in "primary", "replica-0", "replica-1":
@@ -262,7 +267,7 @@ class FailedPrimary(eirtest.TestCase):
         for node in replicas:
             node.start()
         wait_bounded(True)
-        for node in replicas:  # the limit of the age falls from 21 s to 3 s
+        for node in replicas:  # lower the maximum age of a replica's data from 21 s to 3 s
             node.call("CONFIG", "SET", "cluster-replica-validity-factor", 1)
         wait_bounded(False)
 

@@ -114,7 +114,7 @@ class Bounds(proxies.ProxyCase):
         sender.start()
         proxies.wait_blocked(primary)
         wait_until(lambda: counter(entry, "requests") == 1024)
-        self.assertLess(used() - before, 8 << 20)  # of 26 MB
+        self.assertLess(used() - before, 8 << 20)  # the client sends 26 MB
         primary.call("CLIENT", "UNPAUSE")
         sender.join()
         self.assertTrue(client.read_until_closed() == b"+OK\r\n" * (count + 1))

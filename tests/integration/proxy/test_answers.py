@@ -38,7 +38,8 @@ class Wait(proxies.ProxyCase):
         for _ in range(3):
             voters.promote(cluster, cluster.replicas_of(cluster.primary_of(SLOT))[0])
             self.settle(cluster)
-            clients[0].call("BLPOP", "nothing", 1)  # the nodes have told each other
+            # Waits a second, so that the nodes have told each other of the failover.
+            clients[0].call("BLPOP", "nothing", 1)
         for client in clients:
             self.assertEqual(client.pipeline([("INCR", "k"), ("WAIT", 1, 0)])[1], 1)
 

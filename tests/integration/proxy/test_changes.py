@@ -100,7 +100,8 @@ class Lost(Case):
         self.form_shards(cluster_sync_copies=2)
         idle, waiter, subscriber = connect(self.entry), connect(self.entry), self.subscribe()
         idle.pipeline([("SET", KEY, "v"), ("WAIT", 1, 0)])
-        waiter.pipeline([("SET", KEYS[1], "v"), ("WAIT", 2, 1)])  # that covers nothing
+        # This WAIT times out, so the write stays unconfirmed.
+        waiter.pipeline([("SET", KEYS[1], "v"), ("WAIT", 2, 1)])
         reader, writer, synchronous = self.in_flight(
             [("GET", KEY)] * 2, [("PING",), ("GET", KEY), ("APPEND", KEY, "w")],
             [("CLIENT", "SYNC", "ON"), ("APPEND", KEY, "s"), ("PING",)])
@@ -153,7 +154,8 @@ class Lost(Case):
         entry, *others = self.form(3, 1, proxy_timeout=100, hz=1).nodes
         with voters.stopped(*others):
             wait_until(lambda: proxies.ask_anew(entry, "PING") is proxies.CLOSED)
-        wait_until(lambda: voters.info(entry)["eir_consensus_leader"])  # known only with a quorum
+        # A node knows the leader only while it has a quorum.
+        wait_until(lambda: voters.info(entry)["eir_consensus_leader"])
         self.assertEqual(connect(entry).ask("PING"), "PONG")
 
 

@@ -87,7 +87,7 @@ class Away(Case):
         wait_until(lambda: ask_anew(self.entry, "INCR", "k", database=PINNED) == 1)
 
     def test_ping_fails_while_the_pinned_database_is_not_served(self):
-        """Its primary is down, or refuses it because another shard is."""
+        """The database's primary is down, or refuses requests because another shard is down."""
         self.form_shards(1, proxy_timeout=1000)
         self.primary.call("CONFIG", "SET", "cluster-require-full-coverage", "yes")
         for absent in self.cluster.primary_of(8000), self.primary:
@@ -146,7 +146,8 @@ class Away(Case):
             self.assertEqual(subscriber.read()[2], b"set")
 
     def test_a_burst_reaches_all_idle_workers(self):
-        """Each is pinged first. If an answer waited for the next timer, most would time out."""
+        """Each worker's hop is pinged before it gets a job. If each answer waited for the next
+        timer, most workers would time out."""
         self.form_shards(1)
         workers = [connect(self.entry, PINNED) for _ in range(600)]
         for worker in workers:
@@ -169,7 +170,8 @@ class Away(Case):
             with voters.stopped(self.entry):
                 for worker in workers:
                     worker.close()
-                producer.call("BLPOP", "nothing", 0.3)  # the node was not heard just now
+                # Lets time pass, so that the primary has not just heard from the paused node.
+                producer.call("BLPOP", "nothing", 0.3)
                 producer.call("LPUSH", "jobs", *range(5))
                 producer.call("BLPOP", "nothing", late_seconds)
             wait_until(lambda: self.primary.client().info("clients")["blocked_clients"] == "0")
@@ -202,7 +204,8 @@ class Away(Case):
         subscriber, elsewhere = self.subscribe(), connect(self.primary)
         elsewhere.call("SUBSCRIBE", "news")
         self.primary.call("CLUSTER", "FORGET", self.entry.id)
-        self.assertEqual(elsewhere.read_until_closed(), b"")  # it may lack that node's last message
+        # This subscriber may have missed the forgotten node's last message.
+        self.assertEqual(elsewhere.read_until_closed(), b"")
         self.entry.call("CLUSTER", "RESET", "SOFT")
         self.assertEqual(subscriber.read_until_closed(), b"")
 
@@ -292,7 +295,8 @@ class Cut(Case):
         with outages.cut(self.entry):
             self.entry.kill()
             producer = connect(self.primary, PINNED)
-            producer.call("BLPOP", "nothing", 0.5)  # the loss is no longer news
+            # Wait until the dead node no longer counts as recently heard.
+            producer.call("BLPOP", "nothing", 0.5)
             producer.call("LPUSH", "jobs", "first")
             self.assertEqual(workers[1].read(), [b"jobs", b"first"])
             producer.call("LPUSH", "jobs", "second", "third")
@@ -300,7 +304,8 @@ class Cut(Case):
             self.assertEqual(producer.call("LLEN", "jobs"), 1)
 
     def test_a_hop_that_its_node_has_given_up_takes_no_job(self):
-        """The reset does not arrive, and the node answers on the bus all the time."""
+        """The hop's TCP reset never reaches the primary, and the entry node answers on the bus all
+        the time."""
         self.form_shards(1, wired=True, proxy_timeout=500, node_timeout_ms=NEVER_MS)
         workers = [connect(self.entry, PINNED) for _ in range(4)]
         for worker, queue in zip(workers, ["during", "after"] * 2):
@@ -325,7 +330,8 @@ class Cut(Case):
         wait_blocked(self.primary, 3)
         producer = connect(self.primary, PINNED)
         with outages.without_power(self.entry):
-            producer.call("BLPOP", "nothing", 3)  # the kernel has given up the node's sockets
+            # Wait until the kernel has given up the dead node's sockets.
+            producer.call("BLPOP", "nothing", 3)
             producer.call("LPUSH", "jobs", 1, 2, 3)
         self.entry.start()
         wait_until(lambda: self.primary.client().info("clients")["blocked_clients"] == "0")
@@ -354,7 +360,8 @@ class Cut(Case):
 
     def test_a_node_that_is_cut_off_lets_its_clients_go(self):
         self.form_shards(2, wired=True, proxy_timeout=500, node_timeout_ms=NEVER_MS)
-        # A voter would notice by its heartbeats.
+        # Choose a node that is no voter, because a voter would notice by its heartbeats that it is
+        # cut off.
         ids = str(self.primary.client(protocol=3).call("CLUSTER", "CONSENSUS")[b"voters"])
         entry = next(node for node in self.cluster.nodes if node.id not in ids)
         client = connect(entry)

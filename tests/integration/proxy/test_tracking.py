@@ -12,7 +12,8 @@ from proxies import ORDINARY, PINNED, SPLIT, connect
 
 SPREAD = [key_in_slot(slot).encode() for slot in (0, 8000, 16000)]
 ALL = [b"invalidate", None]
-# It reads until its cache has a value that another client has written through another node.
+# This program reads a key until its client-side cache has the value that another client has written
+# through another node.
 NODE_REDIS = """
 const { createClient } = require('redis');
 (async () => {
@@ -52,7 +53,8 @@ class Tracking(eirtest.TestCase):
             client.pipeline([("APPEND", key, 1) for key in keys])
 
     def pushes_of(self, client):
-        """Each hop brings its invalidations before its next reply."""
+        """Returns and clears the client's push messages. It first sends a request on each hop,
+        because a hop delivers its invalidations before its next reply."""
         client.pipeline([("DEL", b"{%s}other" % key[key.index(b"{") + 1:key.index(b"}")])
                          for key in SPREAD])
         pushes, client.pushes = client.pushes, []

@@ -115,7 +115,8 @@ class NewerPrimary(eirtest.TestCase):
             wait_until(lambda: b"FACK" in self.primary.read())
 
     def restart(self):
-        """No connection of the former process is left in the queue."""
+        """Restarts the replica. The mock primary gets a new listener, so that no connection of the
+        former process is left in its accept queue."""
         self.replica.stop()
         self.primary.listener.close()
         self.primary.listener = socket.create_server(self.primary.address)

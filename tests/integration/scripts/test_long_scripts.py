@@ -17,7 +17,8 @@ DIGEST = hashlib.sha1(TWO_WRITES.encode()).hexdigest()
 
 
 def begin_behind(server, *words):
-    """The script begins in the turn of this request, whose work would start at its end."""
+    """Sends a request and a long script together. So the script begins in the same turn, before the
+    work that the request would start at the end of that turn."""
     caller = server.client()
     caller.send_bytes(encode(*words) + encode("EVAL", TWO_WRITES, 2, *KEYS))
     wait_running(server, 1)
@@ -26,7 +27,8 @@ def begin_behind(server, *words):
 
 class Case(pages.PagesCase):
     def new_server(self, **options):
-        """Without BUSY, unless a test asks for it: no outcome depends on the machine's speed."""
+        """Turns BUSY errors off unless a test asks for them, so that no outcome depends on the
+        machine's speed."""
         return super().new_server(**{"busy_reply_threshold": 0, "repl_diskless_sync_delay": 0,
                                      **options})
 
@@ -292,7 +294,8 @@ class BetweenTwoWrites(Case):
     def test_a_reader_on_a_replica_sees_neither_stream_nor_sync(self):
         primary, replica = self.start_pair()
         caller = begin(replica, "EVAL", GATE + "return redis.call('get', 'before')", 0)
-        primary.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2)  # the former id, too
+        # Twice, so that the former replication id changes too.
+        primary.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2)
         primary.call("CLIENT", "KILL", "TYPE", "replica")
         primary.call("SET", "before", "new")
         wait_until(lambda: "state=online" in info(primary, "replication").get("slave0", ""))

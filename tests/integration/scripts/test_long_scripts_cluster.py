@@ -159,7 +159,8 @@ class Roles(Case):
 
     def test_sigterm_hands_over_without_the_script(self):
         primary, replica = self.start_shard(save=(3600, 1), shutdown_timeout=1)
-        # The stopping process must not get the successor's data, or the next would have them too.
+        # Forbid syncs: if the stopping primary got its successor's data, it would still have them
+        # after its restart.
         replica.call("ACL", "SETUSER", "default", "-psync", "-sync")
         with between_writes(primary):
             self.assertEqual(primary.stop(), 0)
@@ -208,7 +209,8 @@ class Roles(Case):
         self.assertEqual(written(target), BOTH)
 
     def test_one_slot_that_is_taken_away(self):
-        primary, replica = self.start_shard(cluster_consensus="no")  # else it would be refused
+        # Consensus mode would refuse to take the slot away.
+        primary, replica = self.start_shard(cluster_consensus="no")
         taker = self.cluster.primary_of(16383)
         caller = between_writes(primary)
         taker.call("CLUSTER", "BUMPEPOCH")

@@ -11,7 +11,8 @@ with open(os.path.join(eirtest.ROOT, "tests/data/scripting/cases.json"), encodin
 END = b"$7\r\nthe end\r\n"
 NOT_LOCAL = ("-ERR Attempted to access a non local key in a cluster node"
              " script: on @user_script:1.\r\n")
-# Cases that a node of a cluster must answer otherwise, and what is in its reply.
+# Cases that a cluster node must answer differently from a stand-alone server, each with text that
+# the reply must contain.
 IN_CLUSTER = {
     **dict.fromkeys(["call-063", "call-064", "call-105", "call-106", "call-107", "call-108",
                      "call-109", "call-131", "keys-013"], NOT_LOCAL),

@@ -49,7 +49,8 @@ class Rows(eirtest.TestCase):
             self.change("~* &* +@all -%s %s (~* &*)" % (rule, ways))
             shortest = (name.split("|") + ["1"] * 9)[:arities[name]]
             requests = self.requests(name) + [shortest]
-            if name in ("migrate", "replicaof", "slaveof"):  # should it run, it finds only itself
+            # Name the server's own address, so that a command which wrongly runs reaches no other.
+            if name in ("migrate", "replicaof", "slaveof"):
                 requests = [[name, "127.0.0.1", self.server.port, *words[3:]] for words in requests]
             self.admin.call("CONFIG", "RESETSTAT")
             replies = self.user.pipeline(requests)
@@ -70,7 +71,8 @@ class Rows(eirtest.TestCase):
         return keys, self.admin.pipeline([(ask, key) for key in keys for ask in ("DUMP", "TTL")])
 
     def aim_at_guarded_keys(self, rules, spared=()):
-        """Data commands with guarded keys, those with an @, in any place. What they answered."""
+        """Sends data commands with guarded keys, whose names begin with @, in random argument
+        positions, and checks that those keys stay unchanged. Returns the replies."""
         self.change("+@all " + rules)
         before, heard = self.state(), []
         for name in sorted(set(self.generator.data_names) - set(spared)):

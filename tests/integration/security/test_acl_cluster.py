@@ -20,7 +20,7 @@ logging.getLogger("redis").addHandler(logging.NullHandler())
 PERMISSIONS = {
     "app": "~app:* +incr +info +command +cluster|slots +cluster|info",
     "_replication": "-@all +psync +replconf +ping",
-    # Those that the operator gives itself.
+    # The permissions that the Kubernetes operator gives its own user.
     "_operator": "+@connection +info +config|set +acl|load +acl|getuser +acl|users " + " ".join(
         "+cluster|" + word for word in "myid myshardid info nodes meet addslotsrange replicate "
         "forget failover getslotmigrations migrateslots set-config-epoch".split()),
@@ -171,7 +171,8 @@ class Servers(Case):
         self.assertEqual(target.client().pipeline([("SELECT", 1), ("GET", "app:1")])[1], b"v")
 
     def move_slot(self, source, target):
-        """Slot 0: how the job ended, as the source tells it."""
+        """Migrates slot 0. Returns the job's final state and message, as the source reports
+        them."""
         def jobs():
             return [dict(zip(job[::2], job[1::2]))
                     for job in operator.call("CLUSTER", "GETSLOTMIGRATIONS")]

@@ -45,7 +45,8 @@ def has_given_up(node):
 
 
 class WaysIn:
-    """Every way at once, each by a node of its own; then none of them has anything."""
+    """Tries every way into the cluster at once, each with a node of its own, and then checks that
+    none of those nodes has got any data."""
 
     def form(self):
         """A cluster that has changed its credential, with private data of every kind."""
@@ -104,7 +105,7 @@ class WaysIn:
         members = {node.id for node in self.cluster.nodes}
         self.try_every_way(credential)
         callers = [node for node, _ in self.strangers[:4]]
-        for node in callers:  # it has tried again, or has given up
+        for node in callers:  # wait until each caller has tried again, or has given up
             wait_until(lambda node=node: self.primary.call("PUBLISH", "news", SECRET_VALUE) == 0
                        and (pings_sent(node) >= 2 or has_given_up(node)))
             node.client().ask("CLUSTER", "SCALE", "SHARDS", 2, "REPLICAS", 0)
@@ -143,7 +144,8 @@ class WaysInWithSecret(WaysIn, eirtest.TestCase):
 
     def give(self, node, credential):
         node.options.update({"cluster-secret": credential, "cluster-secret-required": "yes"})
-        if node in self._servers[:3]:  # a stranger that shares would wait for the users
+        # Only members get cluster-share, since a stranger with it would wait for the shared users.
+        if node in self._servers[:3]:
             node.require("of-clients").options["cluster-share"] = ("users", "functions")
 
     def change_credential(self):
@@ -179,7 +181,7 @@ class Members(eirtest.TestCase):
         eirtest.wait_replicated(self.primary, 2)
 
     def expect_whole(self):
-        """Over new links."""
+        """Closes the bus links, and checks that the cluster works over new links."""
         for node in self.cluster.nodes:
             for other in self.cluster.nodes:
                 if other is not node:

@@ -34,7 +34,7 @@ class Members(eirtest.TestCase):
             require(node, PASSWORD)
 
     def expect_replication(self, primary):
-        """Over a new connection."""
+        """Checks that a write reaches the replica over a new connection."""
         primary.call("CLIENT", "KILL", "TYPE", "replica")
         primary.call("INCR", key_in_slot(100))
         self.assertEqual(primary.call("WAIT", 1, 25000), 1)

@@ -57,7 +57,8 @@ def serial_shown(server):
 
 class Clients(EncryptedCase):
     def identities(self):
-        """The right one; none; a foreign, an expired, a future one; one that is not for clients."""
+        """Returns client certificates: valid, none, from another CA, expired, not yet valid, and
+        not meant for clients."""
         ours = self.authority
         return (ours.identity, (), self.new_authority("other").identity,
                 ours.issue("old", -100, -10), ours.issue("early", 1000, 2000),

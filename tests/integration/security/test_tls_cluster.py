@@ -70,13 +70,14 @@ class Clusters(ClusterCase):
             subprocess.run([*tool, "reshard", first, "--cluster-from", ends[0], "--cluster-to",
                             ends[1], "--cluster-slots", "2", "--cluster-yes", "--cluster-pipeline",
                             "10"], check=True)
-        self.fail_over(cluster)  # to Valkey,
-        self.fail_over(cluster)  # and back
+        self.fail_over(cluster)  # fail over to Valkey,
+        self.fail_over(cluster)  # and back to Eir
         self.assertEqual(eirtest.read_slots(cluster, keys), before)
 
     def test_the_tls_port_is_known_from_the_first_answer_on(self):
         one, other = (self.start_encrypted(cluster_enabled="yes") for _ in range(2))
-        one.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", 0)  # a PING would tell it, too
+        # Drop PINGs, because a PING would tell this node the TLS port too.
+        one.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", 0)
         other.call("CLUSTER", "ADDSLOTS", 0)
         one.call("CLUSTER", "MEET", "127.0.0.1", other.port)
         self.assertEqual(wait_until(lambda: one.call("CLUSTER", "SLOTS"))[0][2][1], other.port)
@@ -143,7 +144,9 @@ class Clusters(ClusterCase):
         counters, before = self.begin_counting(cluster), epochs(cluster)
         clients = [node.client() for node in cluster.nodes]
         short = self.authority.issue("short", ends=int(os.environ.get("EIR_CERTIFICATE_LIFE", 6)))
-        for client in clients:  # in turn, a busy machine would reach the last after its expiry
+        # Send to all nodes before reading a reply. Done one by one, a busy machine would reach the
+        # last node after the certificate has expired.
+        for client in clients:
             client.send("CONFIG", "SET", "tls-cert-file", short[0], "tls-key-file", short[1])
         self.assertEqual({client.read() for client in clients}, {"OK"})
         wait_until(lambda: all("has expired" in node.log() for node in cluster.nodes), 60)
@@ -267,7 +270,8 @@ def has_links_to(client, ports):
 
 
 def wait_for_refusal(node):
-    """Libraries differ on whether a certificate's last second counts."""
+    """Sends PING for up to 5 s, until the expired certificate raises an error. TLS libraries differ
+    on whether a certificate is valid in its last second."""
     deadline = time.monotonic() + 5
     while time.monotonic() < deadline:
         node.call("PING")

@@ -6,12 +6,12 @@ import signal
 import eirtest
 from eirtest import wait_until
 
-FRAME = r"\(%s(\.[\w.]+)?\+0x"  # the optimizer appends to names
+FRAME = r"\(%s(\.[\w.]+)?\+0x"  # a stack frame; the optimizer may add a suffix to the name
 
 
 class Crashes(eirtest.TestCase):
     def crash(self, server, number):
-        """What the log says since, of a server that has to die of this signal."""
+        """Expects the server to die of the signal `number`, and returns its log."""
         server.may_crash = True
         self.assertEqual(server.process.wait(60), -number, server.log())
         return server.log()

@@ -19,7 +19,9 @@ from web.pages import ask
 
 LIMIT, RESERVED = 160, 32
 FLOOD = LIMIT + 20
-NONE_LEFT = 4  # the standard three, and the spare of the log file
+# A descriptor limit that leaves none free: stdin, stdout, stderr and the log file's spare
+# descriptor.
+NONE_LEFT = 4
 DISK_DEADLINE_SECONDS = 10
 
 
@@ -65,7 +67,7 @@ def wait_rewritten(client):
 
 class Floods(EncryptedCase):
     def start(self, **options):
-        """The limit is the lowest that its maxclients allows."""
+        """Starts a server with the lowest limit of file descriptors that its maxclients allows."""
         server = self.start_server(
             maxclients=LIMIT - RESERVED, appendonly="yes", tls_port=free_port(),
             http_port=free_port(), **self.authority.options(), **options)
@@ -230,10 +232,12 @@ class Renegotiation(EncryptedCase):
                  "-tls1_2", "-cert", certificate, "-key", key],
                 stdin=subprocess.PIPE, stdout=file, stderr=file, bufsize=0))
         self.addCleanup(client.kill)
-        for count in range(1, 6):  # by the last, an I/O thread has the connection
+        for count in range(1, 6):  # by the last PING, an I/O thread has the connection
             client.stdin.write(b"PING\n")
             wait_until(lambda count=count: output.read_bytes().count(b"+PONG") == count)
-        server.call("PING")  # the end of the last send is over, which would carry the refusal
+        # Let the server finish its last send, whose completion would otherwise carry the refusal of
+        # the renegotiation.
+        server.call("PING")
         client.stdin.write(b"R\n")
         wait_until(lambda: b"no renegotiation" in output.read_bytes(), 5)
 
@@ -259,7 +263,7 @@ class Shortages(EncryptedCase):
         self.written = []
 
     def write(self, node):
-        """Through proxy-port, until it is acknowledged."""
+        """Writes a new key through proxy-port, and retries until the write is acknowledged."""
         value = b"%d" % len(self.written)
         with proxies.connect(node) as client:
             wait_until(lambda: client.call("SET", value, value))

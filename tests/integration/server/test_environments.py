@@ -86,7 +86,8 @@ class Filters(Place):
 class Machines(Place):
     @needs_root
     def test_without_ip6_the_usual_addresses_are_no_mistake(self):
-        """In a network of its own, which is reached by the unix socket alone."""
+        """The server runs in its own network namespace, where only its unix socket can be
+        reached."""
         script = """
             ip link set lo up
             echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6

@@ -12,9 +12,11 @@ from hosts.environments import Place
 from hosts.syscall_filters import OWN_UNIT, SANDBOX, needs_filters, write_unit
 
 STRANGER = 1234
-# Root without capabilities is to the files of others what the service's user is to root's.
+# Runs a program as root without capabilities. Its access to other users' files is then as limited
+# as the service user's access to root's files.
 UNPRIVILEGED = "setpriv --inh-caps=-all --bounding-set=-all --groups=%d" % STRANGER
-NO_LEAK_CHECK = {"ASAN_OPTIONS": "detect_leaks=0"}  # it traces itself, which the filters forbid
+# The leak checker traces its own process, which the system call filters forbid.
+NO_LEAK_CHECK = {"ASAN_OPTIONS": "detect_leaks=0"}
 
 
 def may_give_away():
@@ -103,7 +105,8 @@ class Locks(Place):
             self.assertIn("make sure that no other server uses these files", server.log())
 
     def test_only_a_snapshot_in_the_making_is_locked_and_not_by_a_shared_lock(self):
-        """SMB enforces locks: against the holder's writes if shared, else against readers."""
+        """SMB enforces file locks: a shared lock blocks its holder's writes, and an exclusive lock
+        blocks readers."""
         server = self.start_server(appendonly="yes")
         server.call("SET", "k", "v")
         server.begin_endless_save()

@@ -23,7 +23,7 @@ class Stops(eirtest.TestCase):
         wait_until(lambda: server.log().count(text) >= times, 20, text)
 
     def block_save(self, server):
-        """Nothing can be renamed over a directory."""
+        """Makes saves fail by creating a directory dump.rdb: no file can be renamed over it."""
         os.mkdir(os.path.join(server.folder, "dump.rdb"))
 
     def allow_save(self, server):
@@ -151,7 +151,7 @@ class Clusters(Stops):
         replica.signal(signal.SIGSTOP)
         self.addCleanup(replica.signal, signal.SIGCONT)
         failover = "Planned failover because this node is shutting down"
-        for text in (failover, WAITING):  # in both of its phases
+        for text in (failover, WAITING):  # abort the shutdown in each of its two phases
             primary.call("SET", key, "before")
             primary.signal(signal.SIGTERM)
             self.said(primary, text)

@@ -125,7 +125,8 @@ class Ends(eirtest.TestCase):
                 one.connect(path)
                 one.sendall(encode("CLIENT", "REPLY", "OFF"))
                 if i % 2:
-                    server.call("PING")  # by now it is moving, or has moved
+                    # By now the connection `one` is moving to an I/O thread, or has moved.
+                    server.call("PING")
                 one.sendall(encode("INCR", "count"))
         wait_until(lambda: server.call("GET", "count") == b"200")
 
@@ -149,7 +150,8 @@ class Ends(eirtest.TestCase):
             clients = [on_thread(server) for _ in range(30)]
             for client in clients[:10]:
                 client.close()
-            # The kills meet connections that are on their way back.
+            # CLIENT KILL hits connections that are moving from an I/O thread back to the main
+            # thread.
             admin.pipeline([("CONFIG", "SET", "io-threads", 1), ("CLIENT", "KILL", "MAXAGE", 0)])
             admin.call("CLIENT", "KILL", "TYPE", "normal")
             wait_until(lambda: count() < before)
@@ -203,7 +205,8 @@ class Replicas(eirtest.TestCase):
         primary = self.start_server(repl_diskless_sync_delay=0, **ALWAYS)
         self.start_server(replicaof=("127.0.0.1", primary.port))
         eirtest.wait_replicated(primary)
-        # The connection that asks moves only after its first request.
+        # The connection that sends INFO does not count as active: it moves to an I/O thread only
+        # after its first request.
         wait_until(lambda: field(primary, "io_threaded_reads_processed") > 0
                    and field(primary, "io_threads_active") == 0)
 
@@ -228,7 +231,7 @@ class Options(eirtest.TestCase):
         self.addCleanup(load.kill)
         wait_until(lambda: field(server, "io_threaded_writes_processed") > 0, 30)
         self.assertIsNone(load.poll())
-        load.send_signal(signal.SIGSTOP)  # its connections stay open
+        load.send_signal(signal.SIGSTOP)  # the load stops, but its connections stay open
         wait_until(lambda: field(server, "io_threads_active") == 0, 30)
         self.assertGreater(field(server, "connected_clients"), 16)
 

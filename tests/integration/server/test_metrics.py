@@ -21,7 +21,7 @@ EXPORTER = shutil.which("prometheus-redis-exporter")
 
 
 def names_of(part):
-    """What a part of the list asks for: (name, its labels)."""
+    """Yields (name, labels) for each metric in the section `part` of tests/data/metrics.txt."""
     with open(DATA, encoding="utf-8") as file:
         text = re.sub(r"#.*", "", file.read())
     body = re.search(r"\[%s\]([^\[]*)" % part, text).group(1)
@@ -153,11 +153,12 @@ class Metrics(MetricsCase):
         self.check_format(text)
 
     def check_format(self, text):
-        """As Prometheus reads it, where that is installed."""
+        """Checks that Prometheus can parse the metrics text, if promtool is installed."""
         if PROMTOOL:
             done = subprocess.run([PROMTOOL, "check", "metrics"], input=text.encode(),
                                   capture_output=True, timeout=60, check=False)
-            # 3: it would like other names, which are not ours. 1: it cannot read the page.
+            # promtool exits with 3 if it dislikes metric names, which we did not choose, and with 1
+            # if it cannot parse the page.
             self.assertIn(done.returncode, (0, 3), done.stderr)
 
     def test_time_that_writes_stand_alone(self):
@@ -172,7 +173,7 @@ class Metrics(MetricsCase):
 
     def test_slow_turns_are_counted_by_their_cause(self):
         server = self.start_with_pages()
-        # Long enough to be the longest part of its turn on a busy machine too.
+        # Each sleep is long enough to be the longest part of its turn, even on a busy machine.
         server.call("DEBUG", "SLEEP", 0.2)
         server.call("DEBUG", "SLEEP", 0.2)
         server.call("PING")  # a turn is counted at its end, after its replies and its page
@@ -203,7 +204,8 @@ class Metrics(MetricsCase):
             self.compare(theirs, self.metrics(server))
 
     def compare(self, theirs, ours):
-        """Names, types and labels; of values those that two looks do not change."""
+        """Compares the names, types and labels of two pages of metrics, and those values that do
+        not change between two scrapes."""
         own = re.compile("redis_(exporter_|target_|last_key_groups|db_keys_cached)")
         steady = re.compile("redis_(db_keys|up|config_|errors_total|keyspace_|connected_slaves|"
                             "rdb_last|aof_|memory_max|master_link|slave_info|cluster_enabled)")
@@ -211,7 +213,9 @@ class Metrics(MetricsCase):
             if not own.match(name):
                 self.assertEqual(ours.types.get(name), kind, name)
         for name, samples in theirs.samples.items():
-            if own.match(name) or name == "redis_instance_info":  # of Valkey it has no redis_mode
+            # The exporter's redis_instance_info has no redis_mode for a Valkey server, so it is
+            # skipped too.
+            if own.match(name) or name == "redis_instance_info":
                 continue
             for labels, value in samples:
                 same = [mine for pairs, mine in ours.samples[name] if pairs == labels]

@@ -39,12 +39,13 @@ def restart_without_files(node):
 
 class Probes(PagesCase):
     def silence(self, server):
-        """What /metrics says when the loop does not answer in time; None: it did."""
+        """Returns the status and text of /metrics if the event loop does not answer in time, and
+        otherwise None."""
         wait = {"X-Prometheus-Scrape-Timeout-Seconds": "1"}
         status, text = ask(server.pages, "/metrics", headers=wait)
         return (status, text) if "\nredis_up 0\n" in text else None
 
-    @eirtest.quiet  # it has four seconds to ask
+    @eirtest.quiet  # the test must send its probes within the four seconds of DEBUG SLEEP
     def test_a_long_command_holds_up_no_probe(self):
         server = self.start_with_pages()
         with server.client(timeout=60) as client:
@@ -91,9 +92,10 @@ class Probes(PagesCase):
         server = self.start_with_pages()
         with socket.create_connection(("127.0.0.1", server.pages), timeout=30) as connection:
             connection.sendall(b"GET /live HT")
-            self.assertEqual(ask(server.pages, "/live")[0], 200)  # so the first was accepted
+            # An answer on a second connection shows that the first connection was accepted.
+            self.assertEqual(ask(server.pages, "/live")[0], 200)
             server.signal(signal.SIGSTOP)
-            time.sleep(5.5)  # longer than a client may take
+            time.sleep(5.5)  # longer than an HTTP client may take to send its request
             server.signal(signal.SIGCONT)
             self.assertEqual(ask(server.pages, "/live")[0], 200)
             connection.sendall(b"TP/1.0\r\n\r\n")
@@ -110,7 +112,8 @@ class Probes(PagesCase):
         self.assertEqual(ask(primary.pages, "/live")[0], 200)
         replica.signal(signal.SIGCONT)
         self.assertEqual(primary.stop(), 0)
-        # It has all the data, and its primary may not be there for a reason.
+        # The replica is ready: it has all the data, and its primary may have been stopped on
+        # purpose.
         self.wait_page(replica, "/ready", 200)
 
     def test_a_replica_that_is_refused_says_why(self):
@@ -132,19 +135,22 @@ class Probes(PagesCase):
         wait_until(lambda: first.client().cluster_info()["cluster_state"] == "ok", 30)
         wait_until(lambda: all(node["link"] == "connected"
                                for node in eirtest.cluster_nodes(first.client())))
-        self.assertEqual(ask(first.pages, "/metrics")[0], 200)  # it looks at its state, too
+        # This request also makes the node check its state.
+        self.assertEqual(ask(first.pages, "/metrics")[0], 200)
         self.assertEqual(ask(first.pages, "/ready")[0], 200)
         for node in others:
             node.kill()
         self.wait_page(first, "/ready", 503, "cluster")
-        # After an outage of all the first one must be ready, or the next is never started.
+        # After an outage of all nodes, the first node to start must be ready, or an orchestrator
+        # never starts the next.
         first.kill()
         first.start(wait=False)
         self.wait_page(first, "/ready", 200)
         self.assertEqual(first.client().cluster_info()["cluster_state"], "fail")
 
     def expect_ready_with_data(self, node):
-        """The supervisor may ask at any moment; what it does then may cost the only other copy."""
+        """Checks that the node has its primary's data as soon as it reports ready. A supervisor may
+        probe at any moment, and its next step may destroy the only other copy."""
         if not node.is_running():
             node.start(wait=False)
         wait_until(lambda: ask(node.pages, "/ready")[0] == 200, 60, "%s is ready" % node.name)
@@ -164,7 +170,8 @@ class Probes(PagesCase):
         return nodes
 
     def expect_not_ready_after_a_look_round(self, node):
-        """For three seconds no node says that it waits for others; this one must not after them."""
+        """Checks that the node stays not ready beyond its first three seconds. Before then, no node
+        reports ready on the grounds that it waits for other nodes."""
         def has_looked_round():
             uptime = int(node.client().info()["uptime_in_seconds"])
             self.assertEqual(ask(node.pages, "/ready")[0], 503, "after %d s" % uptime)
@@ -190,7 +197,8 @@ class Probes(PagesCase):
         eirtest.wait_replicated(node)
         node.kill()  # its replica takes over
         self.assertIn("db0", self.expect_ready_with_data(node))
-        # Back without its files before anybody has seen it die: its place still looks taken.
+        # The node returns without its files before any peer has seen it die, so its place in the
+        # shard still looks taken.
         others = [other for other in nodes if other is not node]
         for other in others:
             other.signal(signal.SIGSTOP)
@@ -201,13 +209,14 @@ class Probes(PagesCase):
         # Now the cluster knows a node that is gone for good, which is nothing to wait for.
         node.kill()
         self.expect_ready_with_data(node)
-        # After an outage of all, each is started when the one before it is ready.
+        # Kill all nodes, and then start each one only when the one before it is ready.
         for node in nodes:
             node.kill()
         for node in nodes:
             node.start(wait=False)
             self.wait_page(node, "/ready", 200)
-        # A primary that had recorded its key waits for the replica that is gone: it might have it.
+        # A primary that had recorded that it held the key waits for the replica that is gone, which
+        # might have the key. SERVE-EMPTY ends that wait.
         for node in nodes:
             if "data are missing" in node.log():
                 node.client().ask("CLUSTER", "SERVE-EMPTY")
@@ -262,7 +271,7 @@ class Ports(PagesCase):
             refused = client.ask("CONFIG", "SET", "http-port", server.port)
             self.assertIn("Unable to listen on this port", str(refused))
             self.assertEqual(ask(server.pages, "/live")[0], 200)
-            # Also while a child runs, which has inherited the sockets.
+            # The port also closes and opens again while BGSAVE runs.
             client.call("SET", "k", "v")
             client.call("CONFIG", "SET", "rdb-key-save-delay", 3000000)
             client.call("BGSAVE")

@@ -158,7 +158,7 @@ class Content(PagesCase):
                          ("replica", "up", replica.options["availability-zone"]))
         self.assertEqual(found["stats"]["maxmemory_bytes"], 1 << 30)
 
-        # Long before the node timeout.
+        # The status must show a frozen replica long before the node timeout.
         replica.signal(signal.SIGSTOP)
         self.addCleanup(replica.signal, signal.SIGCONT)
         wait_until(lambda: entry(viewer, replica)["state"] != "up", 30)

@@ -124,7 +124,7 @@ class Memory(PlannerCase):
         self.expect_shape(cluster, 1, 0)
         (primary,) = [node for node in cluster.nodes if node.call("DBSIZE") > 0]
         (spare,) = [node for node in cluster.nodes if node is not primary]
-        # To balance memory, the leader always has a recent load of the spare.
+        # Because it balances memory, the leader always has a recent load report from the spare.
         self.limit(spare, 100_000)
         order(primary, "DRAIN")
         wait_plan(asked, state="waiting", reason=lambda text: "memory" in text)

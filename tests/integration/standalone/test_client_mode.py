@@ -62,7 +62,8 @@ class ClientMode(one_shard.TestCase):
         self.assertEqual(str(client.ask("SET", "a", 1)), redirect)
 
     def check_messages(self, primary, replica):
-        """They follow the replication stream: down to replicas, once, and never up."""
+        """Checks that published messages follow the replication stream: each reaches a replica
+        once, and none goes from a replica to its primary."""
         above, below = primary.application(), replica.application()
         for listener in above, below:
             listener.call("SUBSCRIBE", "news")

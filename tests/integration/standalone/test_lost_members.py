@@ -28,7 +28,8 @@ class Case(one_shard.TestCase):
 @needs_cables
 class Relays(Case):
     def start_workers(self):
-        """Those of the member that will be lost are first in line."""
+        """Starts clients that block in BRPOP. The clients of the member that will be lost are first
+        in line."""
         self.workers = []
         for node in [self.lost] * 3 + [self.other] * 3:
             self.workers.append(Client(node.options["primary-port"]))
@@ -183,7 +184,8 @@ class Listeners(Case):
             self.expect_closed_when_cut_off(cluster.primary_of(0), outages.KEY)
 
     def test_short_gaps_in_the_lease_close_none(self):
-        """From the first gap to the last, more time passes than one may take."""
+        """The time from the first gap in the lease to the last is longer than a single gap may last
+        before listening clients are closed."""
         self.start(cluster_node_timeout=60000)
         listeners = self.listen(self.primary, "k")
         subscriber, cache = listeners[0], listeners[-1]

@@ -76,7 +76,7 @@ class Relaying(RelayCase):
         wait_until(lambda: field(self.primary, "pubsub_clients") == 0)
         wait_until(lambda: field(self.replica, "eir_relay_clients") == 0)
 
-        # A pool: all connect before the first one is answered.
+        # As in a connection pool, all clients connect before the first one is answered.
         pool = [door(self.replica) for _ in range(300)]
         for client in pool:
             client.send("INCR", "pool")
@@ -91,7 +91,7 @@ class Relaying(RelayCase):
         self.assertEqual(door(self.replica).call("GET", "a"), b"2")
         self.replica.call("SCRIPT", "KILL")
 
-        # It receives a full sync.
+        # The relaying node receives a full sync.
         self.primary.call("DEBUG", "POPULATE", 2000)
         self.primary.call("CONFIG", "SET", "rdb-key-save-delay", 100000)
         self.primary.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2
@@ -107,7 +107,9 @@ class Relaying(RelayCase):
             admin = node.client()
             admin.call("CONFIG", "SET", "maxclients", 40)
             pool, lines = [], []
-            for _ in range(40):  # in turn: all at once could leave no room for any second one
+            # Connects one client at a time. All at once could use up maxclients before any of them
+            # has its second connection, to the primary.
+            for _ in range(40):
                 pool.append(door(self.replica))
                 pool[-1].socket.sendall(b"PING\r\n")
                 lines.append(pool[-1].socket.recv(100))
@@ -134,7 +136,8 @@ class Relaying(RelayCase):
 
         # A client that has closed its side, and does not read.
         reader = door(self.replica)
-        reader.call("PING")  # from now on it may take its time to close
+        # Once the client is relayed, closing its side late no longer counts as giving up.
+        reader.call("PING")
         reader.send_bytes(encode("GET", "big") * 64)
         reader.socket.shutdown(socket.SHUT_WR)
         wait_stalled("eir_relay_reply_bytes")
@@ -190,14 +193,15 @@ class SlowReader(threading.Thread):
             self.hurries.wait(0.25)
 
     def finish(self):
-        """How many bytes it has not got."""
+        """Reads the rest at full speed, and returns how many expected bytes never arrived."""
         self.hurries.set()
         self.join(60)
         return 8 * (len("$%d\r\n\r\n" % MIB) + MIB) + len("+OK\r\n") - self.size
 
 
 def is_established(client):
-    """At the server's end, which a client cannot see without reading."""
+    """Whether the server's end of the connection is still established, which a client cannot see
+    without reading."""
     ends = [":%04X" % client.port, ":%04X" % client.socket.getsockname()[1]]
     with open("/proc/net/tcp", encoding="ascii") as table:
         return any([row[1][-5:], row[2][-5:]] == ends and row[3] == "01"
@@ -230,7 +234,7 @@ class Stalls(RelayCase):
         paused = self.stall(gets, **login)
         slow.append(SlowReader(door(self.replica, **login)))
         killed = self.stall(gets, **login)
-        # Replies to these need no login.
+        # A client needs no login to pile up replies: each of these requests gets an error.
         stranger = self.stall(b"GET a\r\n" * 60000)
         quitter = self.stall(encode("GET", "big") + encode("QUIT"), **login)
         seen = []
@@ -325,7 +329,7 @@ class Failovers(RelayCase):
         client = door(self.replica)
         client.send("SET", "abandoned", 1)
         wait_until(lambda: field(self.replica, "eir_relay_waiting_clients") == 1)
-        time.sleep(0.2)  # longer than a half-close takes
+        time.sleep(0.2)  # wait, so that the relay does not take the close for a half-close
         client.close()
         wait_until(lambda: field(self.replica, "eir_relay_waiting_clients") == 0)
         self.assertEqual(field(self.replica, "eir_relay_failures"), 0)
@@ -497,7 +501,8 @@ class Encryption(RelayCase):
         once = door(self.replica)
         once.call("PING")
         once.send("ECHO", "last words")
-        socket.socket.shutdown(once.socket, socket.SHUT_WR)  # that of TLS would end reading too
+        # Shut down the plain socket, because the TLS socket's shutdown would end reading too.
+        socket.socket.shutdown(once.socket, socket.SHUT_WR)
         self.assertEqual(once.read_until_closed(), b"$10\r\nlast words\r\n")
         blocked = door(self.other)
         blocked.send("BLPOP", "jobs", 0)
@@ -524,7 +529,8 @@ class Hosts(eirtest.TestCase):
         here, there = primary.machine, replica.machine
 
         self.assertEqual(here.cli("127.0.0.1", 6380, "PING"), "PONG\n")
-        # In the last two the client is on a member's host, which lets it replicate at `port`.
+        # In the last two of `ways`, the client is on a member's host, from where it may replicate
+        # at the ordinary `port`.
         ways = [(outside, here.address), (outside, there.address), (there, "127.0.0.1"),
                 (there, here.address), (here, there.address)]
         for machine, host in ways:

@@ -14,7 +14,8 @@ needs_cables = unittest.skipUnless(outages.enter_own_network(), "no namespaces o
 
 
 def refuses(node):
-    """Nothing else sends on a client that asks only the first Sentinel that accepts it."""
+    """Whether the node refuses connections to its Sentinel port. A client may ask only the first
+    Sentinel that accepts it, and then only a refused connection makes it try the next."""
     try:
         connect(node).close()
     except ConnectionRefusedError:
@@ -43,7 +44,8 @@ class Doubts(sentinels.TestCase):
         wait_until(lambda: refuses(removed), 30, "the removed node refuses connections")
         self.assertEqual(pooled.read_until_closed(), b"")
         wait_named([primary, other], primary)
-        # It is not told of its removal, and would name the former primary for ever.
+        # The removed node is not told of its removal. If it accepted connections, it would name the
+        # former primary for ever.
         other.call("CLUSTER", "FAILOVER")
         wait_named([primary, other], other)
         self.assertTrue(refuses(removed))
@@ -135,7 +137,8 @@ class Doubts(sentinels.TestCase):
         primary.call("SET", "k", "v")
         eirtest.wait_replicated(primary, 2)
         wait_until(lambda: switched.application().ask("GET", "k").code == "MOVED")
-        # The message that tells its offset also tells that it is in sync.
+        # Wait for the replicas' offsets: the message that reports a replica's offset also says that
+        # the replica is in sync.
         offset = int(primary.client().info("replication")["master_repl_offset"])
         wait_until(lambda: all(int(sentinels.record_of(record)["slave-repl-offset"]) >= offset
                                for record in ask(primary, "REPLICAS", NAME)))

@@ -23,7 +23,8 @@ def count_until_refused(client, counts):
 
 
 def fail_over_twice(node):
-    """Both replies, or None while the node has not heard that a replica could take over."""
+    """Sends SENTINEL FAILOVER twice. Returns both replies, or None while the node has not heard
+    that a replica could take over."""
     with connect(node) as client:
         replies = client.pipeline([("SENTINEL", "FAILOVER", NAME)] * 2)
     return replies if replies[0] == "OK" else None
@@ -146,7 +147,7 @@ class Failover(sentinels.TestCase):
             wait_until(lambda: str(ask(old, "CKQUORUM", NAME)).startswith("OK 3")
                        and outages.has_short_lease(old))
             with connect(old, protocol=3) as client:
-                client.send("SUBSCRIBE", "+nothing")  # so that it stays connected
+                client.send("SUBSCRIBE", "+nothing")  # so that the client stays connected
                 client.read_push()
                 with fault(old):
                     wait_until(lambda: named_port(others[0]) not in (None, old.port), 30)

@@ -56,7 +56,8 @@ class Source(one_shard.TestCase):
         self.assertEqual(cut.call("CLIENT", "KILL", "TYPE", "primary"), 1)
         wait_until(lambda: follows(restarted, self.primary) and follows(cut, self.primary), 20)
         self.expect_everywhere(b"first")
-        # The copy has the mark of the source's data, so it may load the next source over them.
+        # The restarted replica's data are marked as coming from the source, so as the primary it
+        # may load the next source over them.
         restarted.call("CLUSTER", "FAILOVER")
         wait_until(lambda: self.shard.primaries() == [restarted])
         self.source = self.start_server(repl_diskless_sync_delay=0)

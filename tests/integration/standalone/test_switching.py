@@ -55,7 +55,8 @@ class Switching(one_shard.TestCase):
         voters.promote(shard, replicas[0])
         self.assertIn("has cluster-client-mode cluster", replicas[0].log())
 
-        # A member in the other mode cannot have a second shard made.
+        # A member that is still in cluster client mode orders a second shard, but the primary in
+        # standalone client mode refuses.
         spare = self.new_member(**{**shard.options, "cluster_replicas_per_shard": 0}).start()
         planner.order(old, "SCALE", "SHARDS", 2, "REPLICAS", 0)
         wait_until(lambda: ONE_SHARD in replicas[0].log(), 30, "the primary refuses the move")
@@ -123,7 +124,8 @@ class Switching(one_shard.TestCase):
         node = self.start_shard(replicas=0, appendonly="yes", cluster_databases=2).nodes[0]
 
         def refusal_as(mode):
-            """The node then runs in its former mode again."""
+            """Returns the log of a refused start in `mode`, and restarts the node in its former
+            mode."""
             former = node.options["cluster-client-mode"]
             node.stop()
             node.options["cluster-client-mode"] = mode

@@ -108,7 +108,7 @@ class Tools(one_shard.TestCase):
             self.assertFalse(restores.is_closed(node))
             self.assertEqual(node.client().info("keyspace"), {})
 
-        # The other way: two shards into one.
+        # Restore a backup of two shards into a cluster of one shard.
         backups.take(sharded.nodes[0], backup + "2")
         primary.call("FLUSHALL")
         cluster_cli.eir("restore", primary.address, backup + "2")

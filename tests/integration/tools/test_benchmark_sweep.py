@@ -7,7 +7,7 @@ import eirtest
 
 
 def sweep(*args):
-    """A sweep of one request a row."""
+    """Runs the benchmark's sweep with one request for each row."""
     return subprocess.run([eirtest.eir_benchmark(), "--server", eirtest.eir_server(), "--scenario",
                            "sweep", "-n", "1", "--rounds", "1", *args],
                           capture_output=True, text=True, timeout=300, check=False)

@@ -61,7 +61,7 @@ class Chaos(unittest.TestCase):
 
     @eirtest.long
     def test_a_round_of_all_faults_finds_no_violation(self):
-        """Two runs side by side take half of them each."""
+        """Two runs side by side take half of the faults each."""
         listed = self.finish(self.start("--help"))[1].partition("\nfaults:\n")[2]
         names = [line.split()[0] for line in listed.splitlines()]
         self.assertIn("cut-partial", names)
@@ -126,7 +126,8 @@ class Chaos(unittest.TestCase):
     @eirtest.long
     @eirtest.needs_peer
     def test_a_power_loss_is_no_worse_than_for_sentinel_or_valkey_cluster(self):
-        """In round 2 all hosts lose the end of their AOFs. Of the six, one returns empty."""
+        """In round 2 all hosts lose the end of their AOFs. In the cluster of six hosts, one returns
+        empty."""
         runs = [self.start("--beside", eirtest.peer("valkey-server"), "--cli", eirtest.eir_cli(),
                            *shape, "--seed", "1", "--only", "2", "--node-timeout", "2", "--json")
                 for shape in (["--shards", "1", "--replicas", "2"], [])]

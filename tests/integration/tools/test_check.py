@@ -27,7 +27,7 @@ def run(program, file, *options, **more):
 
 
 def string(text):
-    """As a snapshot holds it."""
+    """Encodes a string as a snapshot holds it."""
     return bytes([64 | len(text) >> 8, len(text) & 255]) + text
 
 
@@ -141,7 +141,8 @@ class Check(Files):
 @eirtest.needs_peer
 class Beside(Files):
     def both(self, path, *options):
-        """What each says; None for the peer when it crashes or never ends."""
+        """Returns the status and output of eir-check and of valkey-check-rdb for the file. The
+        second result is None if valkey-check-rdb times out."""
         ours = run(eirtest.eir_check(), path, *options)
         self.assertIn(ours[0], (0, 1), ours)
         try:
@@ -177,7 +178,8 @@ class Beside(Files):
         for size in [*range(12), *(chance.randrange(len(content)) for _ in range(60)),
                      *range(len(content) - 12, len(content))]:
             ours, theirs = self.both(self.write(content[:size]))
-            # Of a stream it says more, by lines of its source, and ends at once.
+            # For a truncated stream, valkey-check-rdb prints more, with line numbers of its source,
+            # and exits at once.
             if "stream" not in theirs[1]:
                 self.assertEqual(ours, theirs, size)
 

@@ -68,7 +68,8 @@ class AtomicMoves(eirtest.TestCase):
             for node in self.cluster.nodes:
                 node.call("ACL", "SETUSER", "default", "+@all", "-cluster|" + denied)
             if denied == "countkeysinslot":
-                self.assertGreater(self.target.call("DBSIZE"), 0)  # or nothing is counted
+                # The tool sends no COUNTKEYSINSLOT to an empty target.
+                self.assertGreater(self.target.call("DBSIZE"), 0)
             self.assertNotIn("NOPERM", eir(*self.words(1)))
             self.assertEqual(self.target.call("GET", key_in_slot(slot)), b"v")
         self.assertEqual(self.source.client().info("commandstats")["cmdstat_migrate"][:8],

@@ -28,8 +28,8 @@ def fill(server):
 
 
 def settled(text):
-    """Without what depends on the order of a hash table: which key was the biggest so far, and in
-    which order types are listed."""
+    """Returns the output's lines without what depends on the order of a hash table: which key was
+    the biggest so far, and in which order types are listed."""
     return sorted(line for line in text.split(b"\n") if not line.startswith(b"["))
 
 
@@ -123,7 +123,8 @@ class Walks(cli.TestCase):
             client.pipeline([("SET", "key:%d" % number, "v") for number in range(20000)])
         for mode in ("--bigkeys", "--hotkeys"):
             with self.subTest(mode=mode):
-                # So many keys are far more than a hundred steps, and behind those is a pause.
+                # The tool pauses (-i) after a hundred SCAN steps. These keys need far more steps,
+                # so the scan cannot end before the signal.
                 walk = subprocess.Popen([eirtest.eir_cli(), "-p", str(server.port), mode, "-i",
                                          "600"], stdout=subprocess.PIPE)
                 eirtest.wait_until(lambda: b"found so far" in walk.stdout.readline())

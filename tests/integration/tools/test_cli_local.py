@@ -200,7 +200,8 @@ class Foreground(Local):
         self.assertTrue(any("Node 0 (port %d) restarted" % self.port in line
                             for line in process.stdout))
         pids = self.column("pid")
-        self.assertIsNone(pids[1])  # it has been down for longer than node 0 was
+        # Node 1 is not restarted, although it has been down for longer than node 0 was.
+        self.assertIsNone(pids[1])
         self.assertNotIn(pids[0], (first, None))
         self.local("pause", "2")
         process.terminate()

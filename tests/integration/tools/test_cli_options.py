@@ -47,7 +47,7 @@ SAME = [
     ["--intrinsic-latency", "1", "--scan"],
 ]
 
-# The same with something on standard input.
+# Pairs of arguments and standard input for which both clients must print the same.
 SAME_WITH_INPUT = [
     (["-x", "SET", "a"], b"from\ninput\n"), (["-x", "SET", "a"], b""), (["-x"], b"PING"),
     (["-x", "-r", "2", "RPUSH", "q"], b"x"), (["-X", "TAG", "SET", "a", "TAG"], b"x\n"),
@@ -64,7 +64,7 @@ SAME_WITH_INPUT = [
 
 
 def sorted_lines(text):
-    """Keys come in the order of a hash table."""
+    """Sorts the output's lines, because keys come in the order of a hash table."""
     return sorted(text.split(b"\n"))
 
 
@@ -198,7 +198,7 @@ class Replies(cli.TestCase):
     def test_a_debugger_leads_through_a_script(self):
         for server in self.servers():
             if isinstance(server.client().ask("SCRIPT", "DEBUG", "YES"), eirtest.ReplyError):
-                continue  # a server without a debugger
+                continue  # this server has no Lua debugger
             with tempfile.NamedTemporaryFile("w", suffix=".lua") as script:
                 script.write("local sum = 1 + 1\nreturn sum")
                 script.flush()

@@ -120,7 +120,7 @@ class Typing(PromptCase):
         for server in self.servers():
             for line in HINTED:
                 with self.subTest(server=server.name, line=line):
-                    # It ends some hints with a space.
+                    # valkey-cli ends some hints with a space.
                     self.same(server, "--test_hint", line, mask=bytes.rstrip)
         self.assertEqual(self.ours(server, "--test_hint", "append k ").out, b"value\n")
 

@@ -134,7 +134,8 @@ class PublishedPorts(Containers):
         machine.run("sh", "-c", "ip link add a type veth peer name b; ip link set b up;"
                     "ip address add 10.77.0.1/24 dev a; ip link set a up;"
                     "ip neighbour add 10.77.0.9 lladdr 02:00:00:00:00:09 dev a")
-        # The first node announces nothing, so the tool cannot tell that it is inside.
+        # The first node announces no address, so the tool cannot tell that it runs inside the
+        # container.
         nodes = [self.start_in(machine, cluster_announce_client_ipv4=address)
                  for address in ("", "10.77.0.9", "10.77.0.9")]
         self.create(inside, nodes)

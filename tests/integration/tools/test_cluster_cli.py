@@ -258,7 +258,7 @@ class Truth(TestCase):
 
 class Creating(TestCase):
     def refuse(self, *words, **options):
-        """No node has been changed."""
+        """Expects --cluster create to fail without changing any node. Returns its output."""
         out = eir("create", *words, status=1, **options)
         self.assertEqual([known_nodes(node) for node in self.nodes], [1] * len(self.nodes))
         self.assertEqual([owned_slots(node.client()) for node in self.nodes],
@@ -312,7 +312,8 @@ class Creating(TestCase):
         for answers in (["no"], ["YES"], [""], []):
             self.assertIn("Can I set the above configuration", eir("create", *places,
                                                                    answers=answers))
-            self.refuse(*places[:2], answers=answers)  # two primaries are a question of their own
+            # With two primaries the tool asks another question.
+            self.refuse(*places[:2], answers=answers)
         self.assertEqual([known_nodes(node) for node in self.nodes], [1, 1, 1])
         eir("create", *places, answers=["yes"])
         eirtest.wait_settled(self.nodes)
@@ -413,7 +414,7 @@ class DeadNodes(TestCase):
                           answers=["yes"], status=1))
 
     def test_a_node_that_hangs_up_in_the_middle(self):
-        """While it waits for the question, a member dies: the answer comes too late."""
+        """A node dies while eir-cli waits for confirmation, so the "yes" comes too late."""
         nodes = self.start_nodes(3)
         tool = Tool(eirtest.eir_cli(), "create", *(node.address for node in nodes), answers=["yes"])
         answers, tool.answers = tool.answers, []

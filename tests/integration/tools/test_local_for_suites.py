@@ -330,7 +330,8 @@ class Isolation(Local):
         self.assertTrue(self.local("start", 0)["in_sync"])
 
     def test_the_nodes_of_one_start_give_up_on_an_isolated_primary_together(self):
-        """If each of the five waited for itself, they would outlast the timeout."""
+        """If `start` waited for each of the five other nodes separately, it would exceed the
+        timeout."""
         self.up()
         self.local("isolate", "primary:0")
         self.local("kill", "all")

@@ -26,7 +26,8 @@ class TestCase(eirtest.TestCase):
         return folder
 
     def assert_holds(self, cluster, expected):
-        """Without waiting: the copies must be complete when the tool has ended."""
+        """Checks that the primaries and their replicas hold `expected`. Does not wait: the copies
+        must be complete when the tool has ended."""
         primaries = cluster.primaries()
         self.assertEqual(content(primaries), expected)
         for primary in primaries:

@@ -192,7 +192,7 @@ bool interpreter_check(struct interpreter *interpreter, const char *code,
 {
     lua_State *lua = interpreter->lua;
     size_t used_max = interpreter->used_max;
-    interpreter->used_max = 0; /* for what the check itself needs */
+    interpreter->used_max = 0; /* no memory limit while the check's code and arguments are loaded */
     lua_settop(lua, 0);
     push_chunk(lua, code);
     for (size_t i = 0; i < count; ++i) lua_pushlstring(lua, arguments[i].data, arguments[i].size);

@@ -11,11 +11,12 @@ struct interpreter {
     size_t used, used_max; /* bytes; 0: no limit */
     size_t failures;       /* allocations that were refused */
     uint64_t steps;        /* counted by script_steps */
-    uint64_t steps_max;    /* then it raises "too many steps"; 0: never */
+    uint64_t steps_max;    /* beyond this, a script fails with "too many steps"; 0: no limit */
     struct script_random random;
 };
 
-/* It has Lua's stock libraries too. The replaced functions of `string` are in the table `stock`. */
+/* Creates an interpreter that has Lua's stock libraries as well as Eir's. The originals of the
+ * `string` functions that Eir replaces are in the table `stock`. */
 struct interpreter *interpreter_create(void);
 /* Fails unless all memory was freed. */
 void interpreter_destroy(struct interpreter *interpreter);

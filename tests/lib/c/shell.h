@@ -22,7 +22,7 @@ struct shell {
     connection_number clients[SHELL_CLIENTS];
     struct buffer heard[SHELL_CLIENTS];
     struct list stalled;    /* background syncs that are held back */
-    bool are_syncs_stalled; /* while this is set */
+    bool are_syncs_stalled; /* background syncs are held back while this is set */
     bool is_in_turn;
     bool has_exited;
     /* Optional. Sees each effect first, and returns true if the shell is not to perform it. */

@@ -74,11 +74,12 @@ class Driver(frameworks.Program):
         print("scan", file=self.process.stdin, flush=True)
 
     def end_scan(self):
-        """The keys that it has found, and the first number that is written after it."""
+        """Waits for the driver's scan to end. Returns the keys found, and the number of the first
+        write after the scan."""
         self.wait(lambda: self.said["scanned"], "the scan has ended")
         return set(self.said["found"]), self.numbers("scanned")[0]
 
     def keys(self, first=0, end=math.inf):
-        """Those of the acknowledged writes with a number in this range."""
+        """Returns the keys of the acknowledged writes whose number is in range(first, end)."""
         return {"%s:%d" % (self.name, number) for number in self.numbers("wrote")
                 if first <= number < end}

@@ -20,7 +20,7 @@ class TestCase(eirtest.TestCase):
         self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
     def write_example(self, language, name):
-        """Only the port differs from the page."""
+        """Writes the example from docs/clients.md to a file, changing only the port."""
         text, = re.findall(r"(?ms)^```%s\n(.*?)^```$" % language, PAGE)
         self.assertEqual(text.count("7000"), 1)
         path = self.folder / name
@@ -28,7 +28,8 @@ class TestCase(eirtest.TestCase):
         return str(path)
 
     def expect_greeting(self, command):
-        """Also while the key's primary hangs, and has not been replaced yet."""
+        """Checks that the command prints "hello", also while the key's primary hangs and has not
+        been replaced yet."""
         self.assertEqual(subprocess.check_output(command, text=True, timeout=60), "hello\n")
         self.owner.signal(signal.SIGSTOP)
         self.addCleanup(self.owner.signal, signal.SIGCONT)

@@ -27,7 +27,8 @@ class Counter(threading.Thread):
     def run(self):
         connection = self.client.socket
         try:
-            connection.sendall(self.requests * 2)  # one is under way while the other is answered
+            # Sends two pipelines, so that one is under way while the other is answered.
+            connection.sendall(self.requests * 2)
             lines, rest = 0, b""
             while True:
                 part = connection.recv(1 << 16)
@@ -54,7 +55,7 @@ class Counter(threading.Thread):
         try:
             self.client.socket.shutdown(socket.SHUT_RDWR)
         except OSError:
-            pass  # its server ended first
+            pass  # the server has ended first
         self.join()
         self.client.close()
 

@@ -36,7 +36,7 @@ COMMANDS = {"celery": [PYTHON, "with_celery.py"], "redis-py": [PYTHON, "with_red
 
 
 def why_missing(name):
-    """None if the driver can run."""
+    """Returns why the framework's driver cannot run here, or None if it can."""
     if name in OF_NODE:
         return None if modules(PACKAGES) else "npm, or its registry, is missing"
     return None if UNPACKED else "EIR_FRAMEWORKS is not set"
@@ -56,8 +56,9 @@ def environment_of(name):
 
 
 class RoundRobin(Forwarder):
-    """A load balancer without health checks: a frozen node gets its turn. It only passes over a
-    node that refuses the connection. Celery needs several in a row, and would never get them."""
+    """A load balancer without health checks: a frozen node gets its turn. It skips only a node that
+    refuses the connection, because Celery needs several successful connections in a row, and would
+    otherwise never get them."""
 
     def __init__(self, ports):
         self.ports, self.turn = ports, 0
@@ -95,7 +96,7 @@ class Program:
 
 
 class Driver(Program):
-    """It ends by itself when its input does."""
+    """A process that runs jobs with one framework. It exits when its standard input ends."""
 
     def __init__(self, name, route, settings, database, ports, pause_seconds=0.25):
         self.library, self.settings, self.database = name, settings, database
@@ -121,7 +122,8 @@ class Driver(Program):
                 self.done.add(int(number))
 
     def works_since(self, count):
-        """Whether it has sent jobs of both kinds after the first `count`, and has run one."""
+        """Whether, after its first `count` jobs, the driver has sent both an immediate and a
+        delayed job, and has run one of the new jobs."""
         jobs = self.sent[count:]
         return not self.done.isdisjoint(jobs) and any(number % 2 == 0 for number in jobs)
 
@@ -133,7 +135,8 @@ class Driver(Program):
         self.order("resume")
 
     def order(self, word):
-        with contextlib.suppress(BrokenPipeError):  # wait_for says that it has ended, and why
+        # wait_for reports the driver's exit and its cause.
+        with contextlib.suppress(BrokenPipeError):
             os.write(self.process.stdin.fileno(), word.encode() + b"\n")
 
     def waiting_live_jobs(self):
@@ -157,9 +160,11 @@ def wait_for(drivers, condition, what, seconds=30):
 
 
 def wait_working(drivers, when):
-    """Each runs a job that it sends from now on. Returns how many it had sent before."""
+    """Waits until each driver has run a job that it sends from now on. Returns how many jobs each
+    had sent before."""
     began = time.monotonic()
-    counts = {driver: len(driver.sent) + 1 for driver in drivers}  # one may be on its way
+    # The count is one higher, because a job may be on its way.
+    counts = {driver: len(driver.sent) + 1 for driver in drivers}
     wait_for(drivers, lambda driver: driver.works_since(counts[driver]), "all work " + when, 60)
     print("All work %s: %.1f s" % (when, time.monotonic() - began))
     return counts
@@ -187,7 +192,7 @@ def check_jobs_run_once(jobs):
     released = {}
 
     def has_run_all(driver):
-        if time.monotonic() > released.get(driver, 0) + 2:  # a release may meet an error
+        if time.monotonic() > released.get(driver, 0) + 2:  # repeat, since releasing may fail
             released[driver] = time.monotonic()
             driver.release()
         return jobs[driver] <= driver.done

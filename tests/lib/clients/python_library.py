@@ -11,7 +11,8 @@ except ImportError:
     redis = None
 
 
-logging.getLogger("redis").addHandler(logging.NullHandler())  # it reports each lost connection
+# Silence redis-py's logger, which reports each lost connection.
+logging.getLogger("redis").addHandler(logging.NullHandler())
 
 
 class LibraryWriter(threading.Thread):

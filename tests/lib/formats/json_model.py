@@ -15,7 +15,8 @@ def text(value: Any) -> bytes:
 
 
 def value_of(rng: random.Random, size: int) -> Any:
-    """About `size` values; the larger ones are too large for one block."""
+    """Returns a random JSON value made of about `size` values. Large results do not fit in one
+    block of a document's storage."""
     if size <= 1:
         return rng.choice((None, True, False, rng.randrange(-5, 9), rng.randrange(9), 2.5, [], {},
                            "", "],\\\"{", "x" * rng.choice((3, 30, 30, 30, 300, 1500))))
@@ -92,7 +93,7 @@ class Document:
         return "indexes", bounds[:rng.choice((1, 1, 2))]
 
     def select(self) -> tuple[str, list[Place]]:
-        """A path, and its distinct matches."""
+        """Returns a random JSON path, and its distinct matches."""
         path, places = "$", [(self.box, 0)]
         while places:
             parent, key = self.rng.choice(places)
@@ -107,7 +108,7 @@ class Document:
         return path, places
 
     def command(self) -> tuple[list[Any], Any]:
-        """Runs a random one here; returns its words without the key, and its reply."""
+        """Runs a random command on the model; returns its words without the key, and its reply."""
         rng = self.rng
         path, places = self.select()
         new = value_of(rng, rng.choice((1, 1, 1, 4, 300)) if len(places) < 4 else 1)
@@ -141,7 +142,9 @@ class Document:
             parent, key = places[0]
             names = list(parent[key]) if isinstance(parent[key], dict) else []
             new.update({name: self.rng.choice((None, {"a": 1, "b": None})) for name in names[::3]})
-        if path.endswith('"]') and ".." not in path:  # it would also add the name where it lacks
+        # Skip a path that ends in a name and may match several parents: the write would also add
+        # that name to objects that lack it.
+        if path.endswith('"]') and ".." not in path:
             last = path.rindex('["')
             if any(mark in path[:last] for mark in "*:,"):
                 return ["JSON.TYPE", "$"], ["object"]

@@ -70,7 +70,7 @@ def differences(ours: dict[bytes, Any], theirs: dict[bytes, Any]) -> list[bytes]
 
 
 def commands_in(path: str) -> Iterator[list[bytes]]:
-    """Of an AOF."""
+    """Yields the commands in an AOF file."""
     with open(path, "rb") as file:
         for line in file:
             if line.startswith(b"*"):

@@ -13,7 +13,8 @@ import streams  # noqa: E402
 DATABASES = (0, 1, 15)
 KINDS = ("string", "list", "set", "zset", "hash", "stream", "hll", "geo")
 FUTURE_MS = 4_000_000_000_000  # the year 2096: nothing expires while it is compared
-# Around the limits of the compact encodings, and of a stream's or a list's node.
+# Collection sizes around the limits of the compact encodings, and of one node of a stream or a
+# list.
 SIZES = (1, 1, 2, 3, 5, 20, 100, 101, 128, 129, 513, 700)
 MODES = ("KEEPREF", "DELREF", "ACKED")
 
@@ -65,7 +66,7 @@ class Writer:
         return FUTURE_MS + self.random.getrandbits(self.random.choice((1, 6, 14, 33, 45)))
 
     def integer(self) -> bytes:
-        """At or near the limit of some width."""
+        """Returns a random integer at or near the limit of one of the integer widths."""
         limit = self.random.choice((1, -1)) << self.random.choice((0, 7, 12, 15, 23, 31, 62))
         return b"%d" % (limit + self.random.choice((0, -1, self.random.randrange(1000))))
 
@@ -87,7 +88,7 @@ class Writer:
         return [make() for _ in range(self.random.choice(SIZES))]
 
     def some(self, items: list[Any]) -> list[Any]:
-        """One, half or all."""
+        """Returns a random sample of the items: one, half or all of them."""
         count = self.random.choice((1, (len(items) + 1) // 2, len(items)))
         return self.random.sample(items, count) if items else []
 
@@ -125,7 +126,8 @@ class Writer:
             return
         self.client.pipeline([("HPEXPIREAT", key, self.time(), "FIELDS", 1, field)
                               for field in self.some(fields)])
-        if self.random.random() < 0.3:  # may leave an encoding for expiry without any
+        # HPERSIST may leave a hash that is encoded for field expiry, but has no field that expires.
+        if self.random.random() < 0.3:
             fields = self.some(fields)
             self.client.call("HPERSIST", key, "FIELDS", len(fields), *fields)
 
@@ -151,7 +153,8 @@ class Writer:
         for value in self.elements()[:250]:
             ms += self.random.choice((0, 0, 1, 1000, 1 << 40))
             fields = ["f", value] if self.random.random() < 0.7 else [self.short(), 1, value, ""]
-            # No duplicates: Redis may add one again when it loads its AOF, and is no model then.
+            # Use a random idempotency id, to avoid duplicates. Redis may add a duplicate entry when
+            # it loads its AOF, and could then not serve as the reference.
             start = ["IDMP", "producer", self.random.random(), "*"] if has_producers \
                 else [f"{ms}-*"]
             requests.append(("XADD", key, *start, *fields))
@@ -159,7 +162,8 @@ class Writer:
             assert isinstance(reply, bytes), reply
 
     def read_as_group(self, key: bytes, group: str) -> None:
-        self.client.ask("XGROUP", "CREATE", key, group, self.random.choice("000$"))  # or BUSYGROUP
+        # BUSYGROUP is ignored: the group may exist already.
+        self.client.ask("XGROUP", "CREATE", key, group, self.random.choice("000$"))
         self.client.call("XGROUP", "CREATECONSUMER", key, group, "idle")
         for consumer in self.some(["ann", "bob", b"\0\xff"]):
             self.client.call("XREADGROUP", "GROUP", group, consumer, "COUNT",
@@ -185,7 +189,8 @@ def fields_of(words: list[Any]) -> dict[bytes, Any]:
 
 def group_of(words: list[Any], has_times: bool) -> dict[bytes, Any]:
     group = fields_of(words)
-    # These two are computed from the rest. Redis knows the lag in more cases than Valkey and Eir.
+    # Ignores lag and nacked-count, which are computed from the other fields. Redis knows the lag in
+    # more cases than Valkey and Eir.
     del group[b"lag"]
     group.pop(b"nacked-count", None)
     consumers = [fields_of(consumer) for consumer in group[b"consumers"]]
@@ -224,8 +229,9 @@ def parts_of(client: Any, key: bytes, has_times: bool) -> State:
 
 
 def state_of(server: Any, has_times: bool = True) -> State:
-    """{(database, key, part...): value}, and the libraries. Without `has_times`, not when consumers
-    were last seen: commands do not carry that."""
+    """Returns the server's data as {(database, key, part...): value}, with its function libraries.
+    Without `has_times`, it omits when stream consumers were last seen: commands do not carry those
+    times."""
     state: State = {}
     with server.client() as client:
         for library in client.call("FUNCTION", "LIST", "WITHCODE"):

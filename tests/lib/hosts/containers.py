@@ -77,7 +77,7 @@ def unpack(archive, root):
 class Container:
     """An image under crun, with a read-only root. `borrowed` are directories of the host."""
 
-    # As Docker's, less those that the images do not use.
+    # Docker's default capabilities, without those that the images do not use.
     CAPABILITIES = ["CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"]
 
     def __init__(self, case, archive, borrowed=()):
@@ -116,7 +116,7 @@ class Container:
                 {"type": "network", "path": self.network.path}]}}
 
     def start(self, *words, **variables):
-        """Returns once a command can be run in it."""
+        """Starts the container, and returns once a command can be run in it."""
         self.config = self.describe(words, variables)
         with open(self.bundle + "/config.json", "w", encoding="utf-8") as file:
             json.dump(self.config, file)

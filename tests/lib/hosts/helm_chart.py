@@ -132,7 +132,7 @@ def environment_of(pod):
 
 
 def moved(text, folder):
-    """The text with the paths of a pod's mounts in the folder."""
+    """Returns `text` with `folder` put before each path of a pod's mounts."""
     return re.sub(r"(?<![^ \"=])/(data|etc|run|secrets|backup|transfer)\b", folder + r"\g<0>", text)
 
 
@@ -190,7 +190,8 @@ class JobsCase(eirtest.TestCase):
                               os.environ["PATH"]])}
 
     def hook(self, name, objects, status=0, **environment):
-        """Its output."""
+        """Runs the command of the chart's job `name`, checks its exit status, and returns its
+        output."""
         pod = pods_of(objects)[("CronJob" if name == "backup" else "Job") + "/eir-" + name]
         config = pod["metadata"]["annotations"].get("eir/config", "")
         write_files(self.mounts, {"etc/eir-pod/eir.conf": moved(config, self.mounts)})

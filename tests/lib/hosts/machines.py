@@ -38,7 +38,7 @@ class Machine:
 
 
 def connect_machines(case, count):
-    """`count` machines, and one that belongs to none of them."""
+    """Connects `count` simulated machines and one outside machine. Returns (outside, machines)."""
     outside = Machine(case, OUTSIDE)
     outside.network.ip("link add br0 up type bridge", "address add %s/24 dev br0" % OUTSIDE)
     machines = [Machine(case, "10.77.0.%d" % (index + 1)) for index in range(count)]

@@ -26,7 +26,8 @@ class Unavailable(NamespaceError):
 
 
 def _in_new_thread(function: Callable[[], Result]) -> Result:
-    """The caller stays in its namespace, to which it may lack the privilege to return."""
+    """Runs `function` in a new thread. So the calling thread stays in its namespace, to which it
+    might lack the privilege to return."""
     with ThreadPoolExecutor(1) as thread:
         return thread.submit(function).result()
 

@@ -61,7 +61,7 @@ def allow_only(lines):
         try:
             filter_.add_rule(seccomp.ALLOW, name)
         except (RuntimeError, ValueError):
-            pass  # of another architecture, or newer than this library
+            pass  # the system call is of another architecture, or newer than libseccomp
     filter_.load()
 
 
@@ -80,7 +80,7 @@ def enter_unit(path):
             refuse(name, "EPERM", seccomp.Arg(2, seccomp.MASKED_EQ, 4, 4))
         refuse("mmap", "EPERM", seccomp.Arg(2, seccomp.MASKED_EQ, 6, 6))
     if "RestrictAddressFamilies=" in text:
-        refuse("socket", "EAFNOSUPPORT", seccomp.Arg(0, seccomp.GT, 10))  # behind AF_INET6
+        refuse("socket", "EAFNOSUPPORT", seccomp.Arg(0, seccomp.GT, 10))  # families above AF_INET6
     allow_only(re.findall(r"^SystemCallFilter=(.*)$", text, re.M))
 
 

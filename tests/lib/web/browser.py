@@ -89,7 +89,7 @@ class Browser:
         return outcome["result"].get("value")
 
     def texts(self, selector: str) -> list[str]:
-        """Of the visible elements that match, with single spaces."""
+        """Returns the text of each visible element that matches, with whitespace collapsed."""
         found = self.evaluate("[...document.querySelectorAll(%s)].filter(e => e.checkVisibility())"
                               ".map(e => e.innerText)" % json.dumps(selector))
         return [" ".join(text.split()) for text in found]

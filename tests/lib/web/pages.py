@@ -7,7 +7,7 @@ import re
 import eirtest
 from eirtest import wait_until
 
-# Without it, a page counts as overdue after two seconds, which a loaded machine may take.
+# Without this header, a page counts as overdue after two seconds, which a loaded machine may take.
 PATIENT = {"X-Prometheus-Scrape-Timeout-Seconds": "50"}
 
 

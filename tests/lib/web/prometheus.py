@@ -36,7 +36,7 @@ class Prometheus:
         eirtest.wait_until(lambda: ask(self.port, "/-/ready")[0] == 200, 30, "Prometheus is ready")
 
     def get(self, path: str, **parameters: str) -> Any:
-        """The data that its API answers with."""
+        """Queries Prometheus's HTTP API, and returns the `data` of the answer."""
         query = urllib.parse.urlencode(parameters)
         status, answer = ask(self.port, "/api/v1/%s?%s" % (path, query))
         assert status == 200, (parameters, answer)

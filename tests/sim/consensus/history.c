@@ -116,7 +116,8 @@ static void hand_over(struct world *world)
 
 static void lose_store(struct world *world)
 {
-    if (!prng_chance(&world->prng, 1, 3)) return; /* or few groups would survive to be healed */
+    /* Lose stores rarely, or few groups would survive to be healed. */
+    if (!prng_chance(&world->prng, 1, 3)) return;
     unsigned index = draw_node(world);
     struct buffer *disk = &world->nodes[index].disk;
     world_crash(world, index);
@@ -180,8 +181,9 @@ static bool has_majority_left(const struct world *world, const struct voter_conf
     return left >= voter_config_majority(config);
 }
 
-/* Lost stores may end a group for good: if they were a majority of voters that may have to decide,
- * or the only ones to hold a value that one of two voters had committed alone. */
+/* Whether the group can still commit. It may be stuck for good if the lost stores were a majority
+ * of voters that may have to decide, or the only stores with a value that one of two voters had
+ * committed alone. */
 static bool can_progress(const struct world *world)
 {
     const struct proposal *committed = world_proposal(world, world->newest_committed);
@@ -204,7 +206,8 @@ static bool can_progress(const struct world *world)
     return known.term > 0;
 }
 
-/* What gossip and failure detection do all the time. */
+/* Runs one round of what gossip and failure detection do all the time: nodes pass values on, and
+ * update their suspicions. */
 static void run_round(struct world *world)
 {
     for (unsigned i = 0; i < world->node_count; i++) world_relay(world, i, draw_node(world));

@@ -15,7 +15,8 @@ struct history_result {
     enum invariant violated;
     char violation[200];
     uint64_t commits, terms, digest;
-    bool has_lost_majority; /* for good, with its stores: no progress was expected */
+    /* A majority of the voters is lost for good, with their stores, so no progress was expected. */
+    bool has_lost_majority;
 };
 
 struct history_result history_run(const struct history_plan *plan);

@@ -27,7 +27,8 @@ static struct consensus_view view_of(unsigned index)
     return consensus_view(world->nodes[index].core);
 }
 
-/* The verdict on these voters, a bit for each node. If it is allowed, they are proposed. */
+/* Proposes these voters, given as a bit for each node, if that change is allowed. Returns the
+ * verdict on the change. */
 static enum proposal_verdict propose_voters(unsigned leader, unsigned voters)
 {
     struct voter_config config = { .silence_ms = SILENCE_MS, .lease_ms = SILENCE_MS };
@@ -86,7 +87,8 @@ START_TEST(a_leader_whose_disk_hangs_is_replaced)
 }
 END_TEST
 
-/* The world draws the length of each save. Slow storage is steadier, which is the harder case. */
+/* Runs with saves of about `save_ms` on the slow nodes. The simulator normally draws widely varying
+ * save times. Slow storage is steadier, which is the harder case. */
 static void run_with_slow_disks(unsigned slow_nodes, time_ms save_ms, time_ms for_ms)
 {
     time_ms ends_ms[NODES_MAX] = { 0 };
@@ -180,7 +182,8 @@ START_TEST(a_store_that_was_restored_from_a_copy_stops_its_node)
     world_start(world, 1);
     world_run(world, 10);
     ck_assert(view_of(1).has_stopped);
-    ck_assert_int_eq(world->violated, INVARIANT_NO_FALSE_ALARM); /* here it is a true one */
+    /* The checker reports a false alarm, but here the node is right to stop. */
+    ck_assert_int_eq(world->violated, INVARIANT_NO_FALSE_ALARM);
     world->violated = INVARIANT_NONE;
 }
 END_TEST

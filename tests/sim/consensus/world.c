@@ -128,7 +128,7 @@ static void begin_save(struct world *world, struct world_node *node, struct byte
     node->saved_ms = world->now_ms + prng_between(&world->prng, 1, node->save_takes_ms);
 }
 
-/* Takes the effects. */
+/* Performs the effects, and takes ownership of them. */
 static void perform(struct world *world, unsigned index, struct consensus_effects *effects)
 {
     struct world_node *node = &world->nodes[index];
@@ -145,7 +145,8 @@ static void perform(struct world *world, unsigned index, struct consensus_effect
         case CONSENSUS_COMMITTED: check_commit(world, index, effect->value); break;
         case CONSENSUS_STORE_IS_STALE:
         case CONSENSUS_FORKED:
-            /* The planted loss of a store is what this alarm is for; it must not hide the bug. */
+            /* The core rightly stops after the planted loss of a store. Do not report that as a
+             * false alarm, which would hide the planted bug. */
             if (!world->keeps_lost_identity)
                 world_violate(world, INVARIANT_NO_FALSE_ALARM, "n%u has stopped", index);
             break;
@@ -162,7 +163,8 @@ static void step(struct world *world, unsigned index, struct consensus_event eve
     event.now_ms = world->now_ms;
     consensus_step(world->nodes[index].core, &event, &effects);
     perform(world, index, &effects);
-    /* Sometimes late, so that a leader can also fail before its first proposal. */
+    /* A due proposal is sometimes delayed, so that a leader can also fail before its first
+     * proposal. */
     bool is_prompt = !prng_chance(&world->prng, world->loss_percent, 50);
     if (is_prompt && consensus_view(world->nodes[index].core).must_propose)
         world_propose(world, index);
@@ -191,7 +193,7 @@ void world_detect_failures(struct world *world, unsigned index)
              .type = CONSENSUS_SUSPECTS, .suspects = suspects, .suspect_count = count });
 }
 
-/* Any change at all: it is the core's task to refuse those that are unsafe. */
+/* Draws any change of the voters, safe or not: it is the core's task to refuse unsafe changes. */
 static struct voter_config draw_config(struct world *world, struct voter_config config)
 {
     int64_t changes = prng_chance(&world->prng, 1, 2) ? 1 : prng_between(&world->prng, 2, 5);

@@ -13,22 +13,23 @@ enum invariant {
     INVARIANT_NONE,
     INVARIANT_ONE_CHAIN, /* of any two committed values, one was made from the other */
     INVARIANT_ONE_LEADER_A_TERM,
-    INVARIANT_SAVED_BEFORE_SHOWN, /* terms, votes and acceptances */
-    INVARIANT_NO_FALSE_ALARM,     /* no core stops while the protocol's assumptions hold */
-    INVARIANT_PROGRESS,           /* after healing, new values commit and reach every node */
-    INVARIANT_QUIET,              /* and then nothing is sent or saved */
+    /* Terms, votes and acceptances are saved before others see them. */
+    INVARIANT_SAVED_BEFORE_SHOWN,
+    INVARIANT_NO_FALSE_ALARM, /* no core stops while the protocol's assumptions hold */
+    INVARIANT_PROGRESS,       /* after healing, new values commit and reach every node */
+    INVARIANT_QUIET,          /* once the healed cluster is at rest, nothing is sent or saved */
     INVARIANT_COUNT
 };
 
 struct world_node {
     struct consensus *core;         /* NULL: down */
-    struct voter_identity identity; /* as its nodes.conf names it */
+    struct voter_identity identity; /* as the node's nodes.conf records it */
     struct buffer disk;             /* the store's file */
     struct buffer saving;           /* what the save under way writes */
-    time_ms saved_ms;               /* when that ends; TIME_NEVER: none is under way */
-    time_ms save_takes_ms;          /* at most */
-    unsigned unreachable;           /* a bit for each node that its messages do not reach */
-    unsigned slandered;             /* a bit for each node that it suspects without cause */
+    time_ms saved_ms;               /* when the current save ends; TIME_NEVER: there is none */
+    time_ms save_takes_ms;          /* the longest time that a save takes */
+    unsigned unreachable;           /* a bit for each node that this node's messages do not reach */
+    unsigned slandered;             /* a bit for each node that this node suspects without cause */
 };
 
 struct packet {
@@ -39,7 +40,8 @@ struct packet {
 
 /* Every value that was ever proposed. Its data are its index here. */
 struct proposal {
-    size_t parent; /* the first one is its own */
+    /* The index of the proposal that this was made from; the first is its own parent. */
+    size_t parent;
     struct stamp stamp;
     struct voter_config config;
 };
@@ -53,10 +55,12 @@ struct world {
 
     struct world_node nodes[NODES_MAX];
     unsigned node_count;
-    struct buffer packets;   /* of struct packet */
-    unsigned loss_percent;   /* of messages; the same share is repeated, and of saves fails */
+    struct buffer packets; /* of struct packet */
+    /* The share of messages that are lost, of messages that are repeated, and of saves that
+     * fail. */
+    unsigned loss_percent;
     time_ms delay_ms;        /* of a message, at most */
-    unsigned change_percent; /* of proposals that try to change the voters */
+    unsigned change_percent; /* the percentage of proposals that try to change the voters */
 
     struct buffer proposals; /* of struct proposal */
     struct buffer leaders;   /* of struct voter_identity, by term */
@@ -77,7 +81,7 @@ void world_violate(struct world *world, enum invariant invariant, const char *fo
 const struct proposal *world_proposal(const struct world *world, size_t index);
 size_t world_proposal_count(const struct world *world);
 
-/* Ends early at a violation. */
+/* Runs the simulation for this long, or until an invariant is violated. */
 void world_run(struct world *world, time_ms for_ms);
 void world_crash(struct world *world, unsigned index);
 void world_start(struct world *world, unsigned index);

@@ -131,9 +131,9 @@ static void audit_missing(struct deep *deep, unsigned number)
     case WRITE_REFUSED:
     case WRITE_GONE: break;
     case WRITE_ACKNOWLEDGED:
-        if (may_be_lost(ledger, write))
-            ledger->counts.lost_unconfirmed++;
-        else if (write->holders == 0) /* it went with its slot, and all copies there restarted */
+        if (may_be_lost(ledger, write)) ledger->counts.lost_unconfirmed++;
+        /* Its slot moved, and all copies in the new shard restarted. */
+        else if (write->holders == 0)
             ledger->counts.lost_in_restarts++;
         else
             report_loss(deep, number, "acknowledged write of a primary that did not fail");
@@ -176,14 +176,15 @@ static void audit_writes(struct deep *deep)
  * them. */
 static void close_period(struct deep *deep)
 {
-    const time_ms slow_disk_ms = 2500; /* job_later, node.c */
+    const time_ms slow_disk_ms = 2500; /* above the longest delay of job_later in node.c */
     struct ledger *ledger = deep->ledger;
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
         write->holders = write->found;
         write->given_up = 0;
         write->is_moved = false;
-        /* Its reply may still wait for the AOF, and a kill may take it until then. */
+        /* A recent unanswered write keeps its state: its reply may still wait for the AOF, and
+         * until then a kill may lose the write. */
         bool is_unwritten = write->state == WRITE_SENT && deep->options.has_aof &&
                             deep->now_ms - write->sent_ms < slow_disk_ms;
         if (write->found != 0 && is_unwritten) continue;

@@ -16,8 +16,8 @@ enum step { STEP_NONE, STEP_HOLD, STEP_RELEASE, STEP_READ };
 struct shard {
     uint64_t wire; /* 0: this node is not asked */
     struct resp_reader *reader;
-    time_ms send_ms; /* of the current step; TIME_NEVER: it is sent */
-    bool is_done;    /* with the current step */
+    time_ms send_ms; /* when to send the current step; TIME_NEVER: already sent */
+    bool is_done;    /* this shard has finished the backup's current step */
     int64_t key_count;
     struct buffer file;
 };
@@ -35,7 +35,7 @@ struct backup_tool {
     struct shard shards[DEEP_NODES_MAX];
     uint8_t named_by[SLOT_COUNT]; /* the node's number + 1 */
     unsigned named_count;
-    struct buffer gaps; /* since the last audit */
+    struct buffer gaps; /* writes that cuts were found to lack since the last audit */
 };
 
 void backup_tool_create(struct deep *deep)
@@ -77,7 +77,7 @@ struct check {
     struct deep *deep;
     unsigned who;
     int64_t key_count;
-    bool *has; /* by the number of a write */
+    bool *has; /* whether the cut has each write, indexed by the write's number */
 };
 
 static void see_record(void *context, const struct snapshot_sighting *sighting)
@@ -235,7 +235,7 @@ static bool take_hold(struct backup_tool *tool, unsigned who, const struct resp_
     return true;
 }
 
-/* False: the attempt is over. */
+/* Handles a node's reply to the backup tool. Returns false if this attempt at a backup is over. */
 static bool take_reply(struct deep *deep, unsigned who, const struct resp_value *reply)
 {
     struct backup_tool *tool = deep->backup_tool;

@@ -8,14 +8,14 @@
 
 #include "internal.h"
 
-/* Its number among the clients. */
+/* The backup tool's number among the simulated clients. */
 #define DEEP_BACKUP_TOOL DEEP_CLIENTS
 
 void backup_tool_create(struct deep *deep);
-void backup_tool_destroy(struct deep *deep); /* also if there is none */
+void backup_tool_destroy(struct deep *deep); /* safe even if the tool was never created */
 void backup_tool_turn(struct deep *deep);
 void backup_tool_received(struct deep *deep, const struct deep_event *event);
-/* After ledger_audit. */
+/* Call backup_tool_audit after ledger_audit. */
 void backup_tool_audit(struct deep *deep);
 
 #endif

@@ -1,5 +1,6 @@
-/* Times a restarted primary's wait for the absent nodes of its shard. Only rows 5 and 6 can lose a
- * confirmed write, and only without an eligible replica, which would have it. */
+/* Times a restarted primary's wait for the absent nodes of its shard. In this wait, only rows 5 and
+ * 6 of the table of recovery (docs/internals/elections.md) can lose a confirmed write, and only
+ * without an eligible replica, which would have that write. */
 #include "bounds.h"
 
 #include "cluster/recovery_view.h"

@@ -1,4 +1,5 @@
-/* What the table of recovery lets a restarted primary give up, in any episode. */
+/* Tracks which data a restarted primary may give up, under any fault, according to the table of
+ * recovery (docs/internals/elections.md). */
 #ifndef EIR_TESTS_DEEP_BOUNDS_H
 #define EIR_TESTS_DEEP_BOUNDS_H
 

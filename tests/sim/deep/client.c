@@ -34,21 +34,23 @@ enum phase { IDLE, CONNECTING, ASKED };
 struct client {
     unsigned number;
     uint64_t wires[DEEP_NODES_MAX]; /* 0: none */
-    unsigned routes[GROUP_COUNT];   /* the node that it believes owns each group */
+    /* For each group of keys, the node that the client takes for its owner. */
+    unsigned routes[GROUP_COUNT];
     struct buffer input;
 
     /* The current request. */
     enum phase phase;
     enum request_type type;
     unsigned key, target;
-    bool is_asking;       /* it follows an ASK */
+    bool is_asking;       /* the request follows an ASK redirect */
     unsigned ask_target;  /* where the next request must go, or DEEP_NOBODY */
-    unsigned ask_count;   /* ASK redirects among its replies so far */
+    unsigned ask_count;   /* ASK redirects among the request's replies so far */
     unsigned write;       /* the number of its first write */
     unsigned replies_due; /* up to and including the command's own */
-    bool waits;           /* the reply of WAIT follows those */
-    node_set shard;       /* of the target, when it was sent */
-    uint64_t epoch;       /* likewise its config epoch; 0: it was down */
+    bool waits;           /* the reply to WAIT follows the command's reply */
+    node_set shard;       /* the nodes of the target's shard when the request was sent */
+    /* The target's config epoch when the request was sent; 0: the target was down. */
+    uint64_t epoch;
     time_ms since_ms;
 };
 
@@ -184,7 +186,8 @@ static void send_request(struct deep *deep, struct client *client, struct wire *
         client->replies_due++;
     }
     if (client->is_asking) buffer_append_text(&text, "ASKING\r\n");
-    if (deep->options.hides_cluster && writes == 0) { /* or a replica would serve older data */
+    /* Ask for redirects, or a replica would serve older data. */
+    if (deep->options.hides_cluster && writes == 0) {
         buffer_append_text(&text, "CLIENT CAPA redirect\r\n");
         client->replies_due++;
     }

@@ -18,7 +18,7 @@ unsigned clients_focused(const struct deep *deep);
  * milliseconds. */
 void clients_hurry(struct deep *deep, time_ms duration_ms);
 bool clients_are_paused(const struct deep *deep);
-/* The group of a client's next request, and the time until its next turn. */
+/* These draw the group of keys for a client's next request, and the time until its next turn. */
 unsigned clients_draw_group(struct deep *deep);
 time_ms clients_draw_pause(struct deep *deep);
 

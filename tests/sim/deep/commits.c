@@ -15,7 +15,7 @@ struct commit {
     struct consensus_value *value; /* owned */
 };
 
-/* Who has a group of keys. */
+/* The shard and the primary that own a group of keys. */
 struct holding {
     uint64_t first_epoch; /* the config epoch with which this primary got the group; 0: unknown */
     struct node_id shard;
@@ -31,7 +31,7 @@ struct commits {
         struct consensus_value *accepted; /* owned */
     } seen[DEEP_NODES_MAX];               /* what each node had after its last iteration */
 
-    /* Of the newest commit. */
+    /* These fields describe the newest commit. */
     struct commit newest; /* borrowed from `all` */
     uint64_t highest_epoch;
     unsigned leader;
@@ -98,7 +98,8 @@ static bool has_majority(const struct deep *deep, const struct consensus_value *
            voter_config_majority(&value->config);
 }
 
-/* A proposal cannot be withdrawn, so its voters may be the ones that count. */
+/* Whether too few voters still have their stores to form a majority. Accepted proposals are checked
+ * too: a proposal cannot be withdrawn, so its voters may be the ones that count. */
 bool commits_have_lost_majority(const struct deep *deep)
 {
     const struct commits *commits = deep->commits;
@@ -222,8 +223,9 @@ static void take_commit(struct deep *deep, unsigned who, struct consensus_value 
     situations_note_commit(deep);
 }
 
-/* A node leaves the group in the iteration in which it learns that its end is committed. The first
- * to do so has accepted that value before. */
+/* Records an accepted value as committed if it ends the group. A node leaves the group in the same
+ * iteration in which it learns of that commit, but the first node to leave has accepted the value
+ * before. */
 static void take_end(struct deep *deep, unsigned who, struct consensus_value *accepted)
 {
     struct metadata *metadata;

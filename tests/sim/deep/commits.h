@@ -14,8 +14,8 @@ void commits_note_lost_store(struct deep *deep, unsigned who);
 /* Called before an operator ends the group. */
 void commits_note_abandonment(struct deep *deep);
 
-/* Whether the newest commit has consensus on. The rest is about that commit, and is empty or zero
- * unless it has. */
+/* Whether consensus is on in the newest commit. The functions below describe that commit, and
+ * return empty or zero results if consensus is off. */
 bool commits_are_on(const struct deep *deep);
 uint64_t commits_version(const struct deep *deep);
 uint64_t commits_highest_epoch(const struct deep *deep);
@@ -26,7 +26,8 @@ node_set commits_shard(const struct deep *deep, unsigned group);
 unsigned commits_primary(const struct deep *deep, unsigned group); /* or DEEP_NOBODY */
 /* Whether the voters are a majority without these nodes. */
 bool commits_survive(const struct deep *deep, node_set away);
-/* Lost stores leave no majority of the voters of the newest value, or of one that a node holds. */
+/* Whether lost stores leave no majority among the voters of the newest consensus value, or of any
+ * value that a node holds. */
 bool commits_have_lost_majority(const struct deep *deep);
 
 #endif

@@ -20,7 +20,8 @@ struct run {
 struct copies {
     struct buffer runs; /* struct run */
     uint32_t observed[DEEP_NODES_MAX];
-    uint32_t lost_until[DEEP_NODES_MAX]; /* the files of its processes up to this one are gone */
+    /* By node: the files of its processes up to this incarnation are gone. */
+    uint32_t lost_until[DEEP_NODES_MAX];
     struct {
         unsigned count;
         struct run members[IN_SYNC_MAX];
@@ -115,7 +116,8 @@ void copies_observe(struct deep *deep, unsigned who)
     buffer_append(&deep->copies->runs, bytes_of(&run, sizeof(run)));
 }
 
-/* A recovery waits only for the nodes of the set. What others alone hold may be lost. */
+/* A recovery waits only for the nodes of the in-sync set. Writes that only other nodes hold may be
+ * lost. */
 static void note_recovery(struct deep *deep, unsigned group, struct run winner)
 {
     node_set members = 0;

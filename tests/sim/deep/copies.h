@@ -8,7 +8,7 @@
 #include "internal.h"
 
 void copies_init(struct deep *deep);
-void copies_fini(struct deep *deep); /* also if there are none */
+void copies_fini(struct deep *deep); /* also safe without copies_init */
 
 /* Called after each iteration of a node, before its commits are looked at. */
 void copies_observe(struct deep *deep, unsigned who);
@@ -17,10 +17,12 @@ void copies_take_commit(struct deep *deep, const struct metadata *metadata);
 void copies_note_end(struct deep *deep);
 /* Called after a node that is down has lost its data files. */
 void copies_note_lost_disk(struct deep *deep, unsigned who);
-/* A violation unless every living member has the last bytes that replies have shown. */
+/* Reports a violation unless every living member of the in-sync set has the last bytes that replies
+ * have shown of this group's keys. */
 void copies_check(struct deep *deep, unsigned group);
 
-/* The nodes whose present process is in the set of the shard that owns this group. */
+/* The nodes whose present process is in the in-sync set of the shard that owns this group of
+ * keys. */
 node_set copies_living(const struct deep *deep, unsigned group);
 /* Whether this primary's shard has enough nodes to run synchronous commands. */
 bool copies_are_enough(struct deep *deep, unsigned primary);

@@ -32,7 +32,7 @@ struct wire;
 enum deep_trace {
     TRACE_NOTHING,
     TRACE_NODES,   /* faults, the operator's commands, the logs of the nodes */
-    TRACE_CLIENTS, /* and every request of a client */
+    TRACE_CLIENTS, /* as TRACE_NODES, plus every request of a client */
 };
 
 struct deep_options {
@@ -55,7 +55,7 @@ struct deep_options {
     bool has_proxy;          /* proxy-port, and its clients. Odd nodes split database 0 */
     bool restores;           /* backups are restored, and the clients stay paused */
     bool reads_when_down;    /* cluster-allow-reads-when-down: reads may be stale */
-    bool has_sync_clients;   /* and the checker of their replies */
+    bool has_sync_clients;   /* synchronous clients run, and their replies are checked */
     unsigned sync_copies;    /* cluster-sync-copies */
     bool syncs_always;       /* appendfsync always */
     bool has_quick_disks;    /* no job takes longer than 20 ms, so that a script keeps its order */
@@ -71,14 +71,14 @@ struct deep_options {
 
 /* ---- the world (world.c) ---- */
 
-/* It has no nodes yet, and its clients are paused. */
+/* Creates a simulated world. It has no nodes yet, and its clients are paused. */
 struct deep *deep_create(const struct deep_options *options);
 void deep_destroy(struct deep *deep);
-/* These return early once there is a violation. */
+/* deep_run, deep_run_until and deep_await return early once an invariant is violated. */
 void deep_run(struct deep *deep, time_ms duration_ms);
 /* Runs until the condition holds; returns false on a timeout. */
 bool deep_run_until(struct deep *deep, bool (*holds)(struct deep *deep), time_ms duration_ms);
-/* The same for a condition on one node or slot. */
+/* Like deep_run_until, for a condition on one node or slot. */
 bool deep_await(struct deep *deep, bool (*holds)(struct deep *deep, unsigned which), unsigned which,
                 time_ms duration_ms);
 /* NULL: no invariant was violated. */
@@ -90,34 +90,35 @@ const char *deep_violation(const struct deep *deep);
 unsigned deep_add_node(struct deep *deep, const char *config);
 bool deep_is_up(const struct deep *deep, unsigned who);
 void deep_kill(struct deep *deep, unsigned who); /* kill -9: the host closes its sockets */
-/* The same, during its last iteration: that iteration's saves are on disk, but its packets are
- * lost. */
+/* Like deep_kill, but during the node's last iteration: that iteration's saves are on disk, but its
+ * packets are lost. */
 void deep_crash(struct deep *deep, unsigned who);
-void deep_power_off(struct deep *deep, unsigned who); /* and the disk loses what was not synced */
+/* Cuts the node's power: its process ends, and its disk loses what was not synced. */
+void deep_power_off(struct deep *deep, unsigned who);
 void deep_terminate(struct deep *deep, unsigned who); /* SIGTERM */
 void deep_start(struct deep *deep, unsigned who);
 void deep_start_later(struct deep *deep, unsigned who, time_ms in_ms);
 void deep_stop(struct deep *deep, unsigned who, time_ms duration_ms); /* SIGSTOP, SIGCONT */
-void deep_resume(struct deep *deep, unsigned who);                    /* before that time */
-/* One iteration takes this long. */
+void deep_resume(struct deep *deep, unsigned who);                    /* ends a deep_stop early */
+/* Makes one event loop iteration of the node take `duration_ms`. */
 void deep_slow(struct deep *deep, unsigned who, time_ms duration_ms);
-/* From now on their clocks run at so many percent of the true speed; 0: they stand still. */
+/* From now on, the clocks of `nodes` run at `percent` of the true speed; 0 stops them. */
 void deep_set_clocks(struct deep *deep, node_set nodes, unsigned percent);
 struct memory_disk *deep_disk(struct deep *deep, unsigned who);
-void deep_wipe_disk(struct deep *deep, unsigned who); /* of a node that is down */
+void deep_wipe_disk(struct deep *deep, unsigned who); /* the node must be down */
 
 /* The traffic that a cut from one node to another blocks. Clients always reach every node. */
 enum deep_cut {
     CUT_BUS = 1,     /* bytes in this direction on the cluster bus */
     CUT_DATA = 2,    /* bytes in this direction on the client port: replication, migration */
     CUT_DIALS = 4,   /* bus links that the first node opens or has opened, in both directions */
-    CUT_REJECTS = 8, /* with one of these: a connect fails as if nobody listened */
+    CUT_REJECTS = 8, /* added to another CUT_ flag: a connect fails as if nobody listened */
 };
 void deep_cut(struct deep *deep, node_set from, node_set to, unsigned what);
 /* Cuts these nodes from all others, whose connections to them are reset and refused. They
  * themselves notice nothing. */
 void deep_reject(struct deep *deep, node_set nodes, unsigned what);
-/* Ends the cuts of what these nodes send. */
+/* Ends the network cuts that block what these nodes send. */
 void deep_mend(struct deep *deep, node_set from);
 void deep_heal(struct deep *deep);
 

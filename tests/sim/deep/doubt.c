@@ -1,5 +1,5 @@
-/* Slot moves in consensus mode that go wrong in more ways at once than a trap can arrange. Each is
- * a history that one rule of the protocol exists for. */
+/* Slot moves in consensus mode with more faults at once than a trap (trap.h) can inject. Each
+ * scenario is the case for which one rule of the protocol exists. */
 #include "faults.h"
 
 #include "client.h"
@@ -15,10 +15,10 @@
 
 enum mishap {
     UNHARMED,
-    DEAF, /* on the bus, it can send but not receive */
-    MUTE, /* the reverse: what it sends arrives when it is healed */
+    DEAF, /* on the bus, the node can send but not receive */
+    MUTE, /* on the bus, the node can receive, but what it sends arrives only when it is healed */
     RESTARTS,
-    ABANDONS, /* mute, and then an operator ends the group at all nodes */
+    ABANDONS, /* like MUTE, and then an operator ends consensus mode at all nodes */
 };
 
 /* What happens when the target is about to request the move. Either end cancels after a second,
@@ -26,7 +26,7 @@ enum mishap {
 static const struct script {
     const char *name;
     enum mishap source, target;
-    time_ms target_ms; /* until the target is healed; the source is a second later */
+    time_ms target_ms; /* time until the target is healed; the source is healed a second later */
 } scripts[] = {
     { "the source misses the commit", DEAF, UNHARMED, 1000 },
     { "the target misses the commit", UNHARMED, DEAF, 2000 },
@@ -78,7 +78,7 @@ void fault_move_in_doubt(struct deep *deep, struct episode *episode)
     size_t drawn = prng_below(&deep->prng, COUNT_OF(scripts));
     struct doubt doubt = { &scripts[episode->point < COUNT_OF(scripts) ? episode->point : drawn],
                            episode->slot, episode->primary, fault_draw_target(deep, episode) };
-    /* That would end the synchronous class. */
+    /* Skips the script that abandons consensus mode, since that would end synchronous writes. */
     if (doubt.script->target == ABANDONS && deep->options.sync_copies > 0) return;
     /* A failover of the source would settle the request. */
     node_set replicas = look_replicas(deep, doubt.source);

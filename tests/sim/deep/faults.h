@@ -13,47 +13,50 @@
 
 struct episode {
     const struct fault *fault;
-    unsigned group, slot; /* the clients' focus */
-    unsigned primary;     /* its owner at the beginning */
+    unsigned group, slot; /* the group of keys that gets most requests, and its slot */
+    unsigned primary;     /* the owner of `slot` when the episode begins */
     /* For a slot move: which harm hits which node at which step. POINT_ANY: chosen at random. */
     unsigned point;
-    bool is_past_last_step;      /* set by the episode: the move ended before that step */
-    struct outage_counts outage; /* likewise */
+    /* Set by the episode: the move ended before the step that `point` names. */
+    bool is_past_last_step;
+    struct outage_counts outage; /* set by the episode */
 };
 
-/* What a kind requires of its history. */
+/* What a kind of fault requires of the simulated run in which it occurs. */
 enum fault_need {
     NEEDS_AOF = 1,
     NEEDS_TWO_REPLICAS = 2,
-    NEEDS_FOUR_SHARDS = 4,   /* in classic mode, where three must remain */
+    NEEDS_FOUR_SHARDS = 4,   /* applies in classic mode, where three shards must remain */
     NEEDS_SHORT_SILENCE = 8, /* a silence timeout far below the node timeout */
     NEEDS_TO_BE_ALONE = 16,  /* no other episode */
     NEEDS_TWO_SHARDS = 32,
     NEEDS_CONSENSUS = 64,
-    NEEDS_LONG_LEASE = 128,     /* and so many voters that two may be cut off */
-    NEEDS_NAMES = 512,          /* without --names it is drawn only if nothing else may be */
-    NEEDS_ITS_KEYS = 1 << 14,   /* it checks keys of its own, which a restore would flush */
-    NEEDS_SLOT_MOVES = 1 << 20, /* even with one shard, so not in standalone client mode */
-    NEEDS_FIXED_ROLES = 1024,   /* it follows a script, which the planner's steps would upset */
-    NEEDS_SYNC = 1 << 15,       /* synchronous clients */
-    NEEDS_NO_BACKUP = 1 << 17,  /* it breaks leases, on which a cut relies */
-    NEEDS_NO_SYNC = 1 << 16,    /* cluster-sync-copies and proxy-port forbid what it does */
+    NEEDS_LONG_LEASE = 128,   /* the fault also needs so many voters that two may be cut off */
+    NEEDS_NAMES = 512,        /* without --names, the fault is drawn only if no other is allowed */
+    NEEDS_ITS_KEYS = 1 << 14, /* the fault checks keys of its own, which a restore would flush */
+    /* The fault moves slots even with one shard, so it cannot run in standalone client mode. */
+    NEEDS_SLOT_MOVES = 1 << 20,
+    NEEDS_FIXED_ROLES = 1024,  /* the planner would upset the fault's fixed sequence */
+    NEEDS_SYNC = 1 << 15,      /* synchronous clients */
+    NEEDS_NO_BACKUP = 1 << 17, /* the fault breaks leases, on which a backup's cut relies */
+    NEEDS_NO_SYNC = 1 << 16,   /* cluster-sync-copies and proxy-port forbid what the fault does */
     NEEDS_PROXY = 1 << 21,
-    NEEDS_NO_KEYS = 1 << 22, /* of a script: the clients are paused, and have written nothing */
+    /* For a scripted scenario: the clients are paused, and have written nothing. */
+    NEEDS_NO_KEYS = 1 << 22,
 };
 
 struct fault {
     const char *name;
     void (*play)(struct deep *deep, struct episode *episode);
-    unsigned weight; /* its share among the episodes */
+    unsigned weight; /* the relative frequency of this kind of fault */
     unsigned needs;
-    enum harm harm;  /* for kinds that are one harm to a primary */
-    bool has_points; /* it supports --sweep */
+    enum harm harm;  /* what is done to the primary, if the fault consists of just that */
+    bool has_points; /* this kind of fault supports --sweep */
     bool is_planned; /* clients of proxy-port may see a delay, and nothing else */
 };
 
 extern const struct fault faults[];     /* ends with a row without a name */
-extern const struct fault fault_outage; /* a history of its own */
+extern const struct fault fault_outage; /* this fault takes up a whole history */
 
 /* Reports a violation unless the slot is served again within the time that an election may take.
  * In consensus mode, nothing is expected if too many voters are among the nodes that are `away`. */
@@ -97,7 +100,7 @@ void fault_lost_shard(struct deep *deep, struct episode *episode);
 void fault_switch(struct deep *deep, struct episode *episode);
 /* Ends the process, and removes or damages its metadata file. */
 void fault_lose_store(struct deep *deep, unsigned who);
-void fault_lose_data_files(struct deep *deep, unsigned who); /* of a node that is down */
+void fault_lose_data_files(struct deep *deep, unsigned who); /* the node must be down */
 /* fences.c */
 void fault_stopped_clock(struct deep *deep, struct episode *episode);
 void fault_false_evidence(struct deep *deep, struct episode *episode);

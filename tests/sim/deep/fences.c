@@ -1,6 +1,7 @@
-/* Faults against which only the synchronous class protects: clocks that stand still, false evidence
- * of a crash, and power cuts of all nodes. The first two break the assumptions of a lease, so that
- * two primaries serve at once. The scripts at the end are histories that one rule exists for. */
+/* Faults against which only synchronous clients are protected: clocks that stand still, false
+ * evidence of a crash, and power cuts of all nodes. The first two break the assumptions of a lease,
+ * so that two primaries serve at once. Each scripted scenario at the end of the file shows why one
+ * rule exists. */
 #include "faults.h"
 
 #include "client.h"
@@ -25,7 +26,7 @@ static void cut_between(struct deep *deep, node_set one, node_set other, unsigne
     deep_cut(deep, other, one, what);
 }
 
-/* The primary and maybe one replica. */
+/* Draws one side of a network partition: the primary, and sometimes one of its replicas. */
 static node_set draw_side(struct deep *deep, unsigned primary)
 {
     unsigned replica = harm_draw_node(deep, look_replicas(deep, primary));
@@ -58,7 +59,8 @@ static void run_split(struct deep *deep, unsigned primary, time_ms duration_ms)
     sync_clients_pin(deep, DEEP_NOBODY);
 }
 
-/* Then the other primary that serves is the target of a slot move, not a successor. */
+/* Sometimes begins a slot move. The second primary that serves the slot is then the move's target,
+ * not a successor. */
 static void maybe_begin_move(struct deep *deep, const struct episode *episode)
 {
     if (prng_chance(&deep->prng, 2, 3)) return;
@@ -131,7 +133,8 @@ void fault_blackout(struct deep *deep, struct episode *episode)
 
 /* ---- scripts ---- */
 
-/* Of a shard with two replicas in its in-sync set. False if there is none. */
+/* Picks, in random order, the two living replicas in the in-sync set of the episode's shard.
+ * Returns false unless there are exactly two. */
 static bool draw_replicas(struct deep *deep, const struct episode *episode, unsigned *one,
                           unsigned *other)
 {
@@ -149,7 +152,8 @@ static void lose_stream(struct deep *deep, const struct episode *episode, unsign
     cut_between(deep, NODE_BIT(episode->primary), NODE_BIT(replica), CUT_DATA);
 }
 
-/* One replica has left the set, or has restarted. The primary dies while the other one is away. */
+/* One replica has left the in-sync set, or has restarted. The primary dies while the other replica
+ * is cut off. */
 void fault_outsider(struct deep *deep, struct episode *episode)
 {
     unsigned outsider, member;
@@ -187,8 +191,8 @@ void fault_set_in_doubt(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
-/* The outsider leaves the set. Then the primary's clock stops and it is replaced, by the other
- * replica, which adds the outsider and acknowledges writes. */
+/* The replica `outsider` leaves the in-sync set. Then the primary's clock stops and the other
+ * replica replaces it, adds `outsider` to the set and acknowledges writes. */
 static void replace_unawares(struct deep *deep, const struct episode *episode, unsigned outsider,
                              unsigned delayed)
 {
@@ -221,8 +225,8 @@ static void return_to_former(struct deep *deep, const struct episode *episode, u
     deep_set_clocks(deep, ALL_NODES, 100);
 }
 
-/* A replica restarts with the writes of a new primary, but before it has saved that there is one.
- */
+/* A replica restarts with the writes of a new primary, but before it has saved that the primary has
+ * changed. */
 void fault_stale_replica(struct deep *deep, struct episode *episode)
 {
     unsigned replica, successor;
@@ -238,7 +242,8 @@ void fault_restored_successor(struct deep *deep, struct episode *episode)
 {
     unsigned replica, successor;
     if (!draw_replicas(deep, episode, &replica, &successor)) return;
-    /* A voter that forgets would let the two commit another history. */
+    /* Go on only if the other voters are a majority. Otherwise the successor, which forgets its
+     * votes, and the former primary could commit another history. */
     if (!commits_survive(deep, NODE_BIT(episode->primary) | NODE_BIT(successor))) return;
     struct memory_disk *volume = memory_disk_snapshot(deep_disk(deep, successor));
     replace_unawares(deep, episode, replica, DEEP_NOBODY);

@@ -25,7 +25,8 @@ enum { REDIS, FIRST, SECOND, CHAINED, OLDER, NODE_COUNT };
 
 #define LOG_COUNT 8
 #define STOP_MS   2000
-#define SETTLE_MS 400000 /* above the longest pause for an older replica */
+/* Above the longest pause between full syncs of an older release's replica. */
+#define SETTLE_MS 400000
 
 struct move {
     struct deep *deep;
@@ -79,7 +80,7 @@ static void delete_as_redis(struct move *move, const char *key)
                         key);
     struct bytes words[] = { BYTES("DELEX"), bytes_text(key) };
     backlog_append_command(move->deep->nodes[REDIS].node->backlog, 0, COUNT_OF(words), words);
-    (void)operator_call(move->deep, REDIS, "PING"); /* a turn, which sends it */
+    (void)operator_call(move->deep, REDIS, "PING"); /* causes a turn, which sends the DELEX */
 }
 
 static void write_some(struct move *move)
@@ -168,7 +169,8 @@ static void write_through_faults(struct move *move)
     settle_and_compare(move);
 }
 
-/* The heir then knows only from its files that Redis has written its data. */
+/* Restarts the node that takes over from Redis. It then knows only from its files that Redis has
+ * written its data. */
 static void restart(struct move *move, unsigned who)
 {
     struct deep *deep = move->deep;
@@ -193,8 +195,9 @@ static void take_over(struct move *move)
     struct deep *deep = move->deep;
     unsigned heir = FIRST + draw(move, OLDER - FIRST);
     deep_kill(deep, REDIS);
-    deep_run(deep, STOP_MS);    /* a stopped node would not hear the operator */
-    follow(move, OLDER, REDIS); /* its full sync must not be counted below */
+    deep_run(deep, STOP_MS); /* a stopped node would not hear the operator */
+    /* Point OLDER at the dead Redis, so that its full sync is not counted below. */
+    follow(move, OLDER, REDIS);
     deep_run(deep, 100);
     if (draw(move, 2) == 0) restart(move, heir);
     if (deep_violation(deep) != NULL) return;

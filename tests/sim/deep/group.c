@@ -35,7 +35,7 @@ void fault_leader(struct deep *deep, struct episode *episode)
 
 struct succession {
     unsigned group, successor;
-    uint64_t version; /* of the metadata before it */
+    uint64_t version; /* the metadata's version before the failover */
 };
 
 static void watch_start(struct deep *deep, void *context)
@@ -87,8 +87,8 @@ void fault_lose_data_files(struct deep *deep, unsigned who)
     memory_disk_destroy(old);
 }
 
-/* A primary that has lost data asks its best replica, which dies. That returns with its files,
- * together with a replica that has less. */
+/* A primary that has lost data asks its best replica to take over, and that replica dies. The
+ * replica returns with its files, together with another replica that has less data. */
 void fault_heir_restarts(struct deep *deep, struct episode *episode)
 {
     unsigned primary = episode->primary;
@@ -154,7 +154,8 @@ void fault_lost_promotion(struct deep *deep, struct episode *episode)
     wires_drop_held(deep, primary);
 }
 
-/* They return under their names: without any file, or only without the metadata file. */
+/* Restarts the nodes under their member names, either without any file or only without the metadata
+ * file. */
 static void lose_disks(struct deep *deep, node_set nodes, bool are_all_wiped)
 {
     for (unsigned who = 0; who < deep->node_count; who++) {
@@ -217,7 +218,8 @@ static void switch_mode(struct deep *deep, struct episode *episode)
     operator_heal(deep);
 }
 
-/* To the other mode and back, maybe during a slot migration, and with a harm at some step. */
+/* Switches the cluster between consensus and classic mode and back, maybe during a slot migration,
+ * and with a fault at some step. */
 void fault_switch(struct deep *deep, struct episode *episode)
 {
     switch_mode(deep, episode);

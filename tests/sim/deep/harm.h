@@ -14,9 +14,9 @@ enum harm {
     HARM_CUT,
     HARM_CUT_BUS,     /* replication and migration continue */
     HARM_CUT_ONE_WAY, /* it can receive but not send, or the reverse */
-    HARM_NO_DIAL,     /* its bus links open in one direction only */
+    HARM_NO_DIAL,     /* the node's bus links can be opened in one direction only */
     HARM_SHUTDOWN,    /* SIGTERM */
-    HARM_FAILOVER,    /* CLUSTER FAILOVER at it, or at a replica of it */
+    HARM_FAILOVER,    /* CLUSTER FAILOVER at the node, or at one of its replicas */
     HARM_COUNT,
 };
 

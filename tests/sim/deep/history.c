@@ -24,7 +24,8 @@
 #define EPISODES_MAX 4
 #define REST_MS      30000
 
-/* Of a cluster in consensus mode. Without shards: as large as one in classic mode. */
+/* The shapes of a cluster in consensus mode. 0 shards means the size that a cluster in classic mode
+ * gets. */
 static const struct shape {
     unsigned shards, replicas;
     bool has_witness;
@@ -41,13 +42,15 @@ static uint64_t kinds_without(uint64_t kinds, unsigned needs)
     return kinds & rest;
 }
 
-/* With synchronous clients most shards have a copy to spare. */
+/* The shapes for runs with synchronous clients. Most shards have a copy more than synchronous
+ * writes need. */
 static const struct shape sync_shapes[COUNT_OF(shapes)] = {
     { 1, 1, false }, { 1, 2, false }, { 1, 2, false }, { 1, 1, true },
     { 2, 1, false }, { 2, 2, false }, { 3, 1, false }, { 3, 2, false },
 };
 
-/* NULL: classic mode. Narrows the kinds to those that fit. */
+/* Draws the cluster's shape, or returns NULL for classic mode. Sets `kinds` to the kinds of fault
+ * that fit the result. */
 static const struct shape *draw_shape(const struct history_plan *plan, uint64_t *kinds)
 {
     struct prng prng;
@@ -112,7 +115,8 @@ static void draw_sync_options(struct prng *prng, const struct history_plan *plan
     options->stays_asynchronous = plan->stays_asynchronous;
     options->syncs_always = options->has_aof && prng_chance(prng, 5, 6);
     options->sync_copies = 2;
-    /* The planner is asked for shards of two nodes, too. */
+    /* Keep two copies if the history changes the shape, since it may ask for shards of two
+     * nodes. */
     if (prng_chance(prng, 1, 3) && !plan->reshapes)
         options->sync_copies = (unsigned)prng_between(prng, 1, options->replicas + 1);
     if (plan->stays_asynchronous) options->sync_copies = 0;
@@ -191,8 +195,9 @@ static void write_first_keys(struct deep *deep)
     if (deep->options.has_proxy) scans_write_fillers(deep);
 }
 
-/* A client that closes at once, as `nc` does, has its requests run all the same. To a node with a
- * slow clock, every client that gives up looks like that. */
+/* Whether a proxy still holds requests to forward. It runs them even if their client has closed at
+ * once, as `nc` does. To a node with a slow clock, every client that gives up seems to close at
+ * once. */
 static bool has_unsent_requests(const struct deep *deep)
 {
     for (unsigned who = 0; deep->options.has_proxy && who < deep->node_count; who++) {
@@ -232,7 +237,8 @@ static void heal_and_audit(struct deep *deep)
     }
 }
 
-/* Health includes full in-sync sets; this shows that a client can use one. */
+/* Checks that a client can make a synchronous write. The cluster's health shows only that the
+ * in-sync sets are full. */
 static void expect_sync_service(struct deep *deep, const struct episode *episode)
 {
     if (deep_violation(deep) != NULL || clients_are_paused(deep) || !operator_heal(deep)) return;

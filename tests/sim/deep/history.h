@@ -11,15 +11,17 @@ enum history_mode { HISTORY_ANY_MODE, HISTORY_CLASSIC, HISTORY_CONSENSUS };
 
 struct history_plan {
     uint64_t seed;
-    const struct script *script; /* unless NULL, only the seed and the trace apply besides */
+    /* A fixed scenario, or NULL. If it is set, all other fields but the seed and the trace are
+     * ignored. */
+    const struct script *script;
     enum history_mode mode;
     uint64_t kinds;       /* a bit for each row of `faults` that may be chosen */
     unsigned point;       /* unless POINT_ANY, there is one episode, with this point */
-    bool reshapes;        /* the faults meet a planner at work */
-    bool has_outage;      /* as its only episode */
-    bool draws_outages;   /* one seed in eight has that */
+    bool reshapes;        /* the faults happen while the planner changes the cluster's shape */
+    bool has_outage;      /* the run's only fault is an outage */
+    bool draws_outages;   /* one seed in eight has an outage */
     bool takes_backups;   /* a tool takes cuts meanwhile */
-    bool reads_when_down; /* from here on: see deep_options */
+    bool reads_when_down; /* this field and the following are explained in deep_options */
     bool has_names;
     bool hides_cluster;
     bool pins;
@@ -30,7 +32,7 @@ struct history_plan {
     bool stays_asynchronous;
     bool restores;
     bool moves_in;      /* a history of way_in.c, to which only the seed and the trace apply */
-    bool is_from_redis; /* likewise, of from_redis.c */
+    bool is_from_redis; /* a history of from_redis.c; only the seed and the trace apply */
     bool shares;
     bool snapshot_iterators_miss;
     bool keeps_id;
@@ -42,14 +44,14 @@ struct history_plan {
 
 struct history_result {
     char why[600];      /* empty: no invariant was violated */
-    char invariant[64]; /* the name of the one that was: a violation up to its first colon */
+    char invariant[64]; /* the violated invariant's name: `why` up to its first colon */
     uint64_t digest;
     unsigned episodes;
     bool is_past_last_step; /* no later point is left to try */
     struct ledger_counts counts;
     struct outage_counts outage;
     uint64_t restores, failed_restores;
-    uint64_t shared_changes; /* that were acknowledged */
+    uint64_t shared_changes; /* acknowledged changes of shared settings */
 };
 
 void history_run(const struct history_plan *plan, struct history_result *result);

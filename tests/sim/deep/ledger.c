@@ -26,7 +26,8 @@ struct ledger *ledger_create(bool pins)
                      text, 'a' + i);
         group++;
     }
-    /* Databases 16 to 31 have the first slots of the odd parts. Their keys hash to other slots. */
+    /* The odd groups of keys use the pinned databases 16 to 31. Each of those is pinned to the
+     * first slot of its group's slot range, although its keys hash to other slots. */
     for (unsigned group = 1; pins && group < GROUP_COUNT; group += 2) {
         ledger->slots[group] = group * (SLOT_COUNT / GROUP_COUNT);
         for (unsigned i = 0; i < KEYS_A_GROUP; i++)
@@ -173,7 +174,7 @@ void ledger_give_up(struct deep *deep, node_set nodes)
     }
 }
 
-/* Sets `found` of each write to those of these nodes that have it in memory. */
+/* Sets each write's `found` to the subset of `nodes` that has the write in memory. */
 static void search(struct deep *deep, node_set nodes)
 {
     struct ledger *ledger = deep->ledger;
@@ -226,7 +227,7 @@ void ledger_group_moved(struct deep *deep, unsigned group, struct author source,
             write->state = WRITE_CONFIRMED;
         if (write->state != WRITE_CONFIRMED && write->state != WRITE_OLD) continue;
         write->is_moved = true;
-        /* A node that is down may have it from the last time that its shard had the slot. */
+        /* A node that is down may have the write from the last time that its shard had the slot. */
         node_set stale = write->former & ~loaded;
         if (target != DEEP_NOBODY) stale &= ~NODE_BIT(target);
         write->former |= write->holders;
@@ -262,7 +263,8 @@ void ledger_node_loaded(struct deep *deep, unsigned who)
     struct ledger *ledger = deep->ledger;
     unsigned missing = 0;
     if (deep->nodes[who].node->cluster == NULL) return;
-    /* Files from before a change of shard are no copy of this one, whatever keys they have. */
+    /* Files from before the node changed its shard do not count as a copy of the new shard,
+     * whatever keys they have. */
     bool is_foreign = look_has_foreign_data(deep, who);
     search(deep, NODE_BIT(who));
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {

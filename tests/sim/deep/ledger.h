@@ -15,12 +15,12 @@
 #define TOKEN_SIZE   7
 
 enum write_state {
-    WRITE_SENT,         /* no reply: it may or may not be applied */
-    WRITE_REFUSED,      /* it must not be applied */
-    WRITE_ACKNOWLEDGED, /* it may be lost with its primary */
+    WRITE_SENT,         /* no reply: the write may or may not be applied */
+    WRITE_REFUSED,      /* the write must not be applied */
+    WRITE_ACKNOWLEDGED, /* the client has the reply, but the write may be lost with its primary */
     WRITE_CONFIRMED,    /* WAIT counted every replica of its shard */
     WRITE_OLD,          /* an earlier audit found it on every node of its shard */
-    WRITE_GONE,         /* an earlier audit did not find it, and that was allowed */
+    WRITE_GONE,         /* an earlier audit did not find the write, and its loss was allowed */
 };
 
 struct write {
@@ -28,58 +28,72 @@ struct write {
     unsigned key;
     bool has_partner;     /* the next write is of the same transaction or script */
     bool is_moved;        /* a commit has given its slot to another shard since the last audit */
-    struct author author; /* the node that acknowledged it */
-    size_t end;           /* the value's size after it, from the reply; 0: unknown */
-    size_t floor;         /* the size that synchronous replies had shown when it was sent */
-    bool is_shown;        /* by a synchronous reply */
+    struct author author; /* the node that acknowledged the write */
+    size_t end;           /* the value's size after this write, from the reply; 0: unknown */
+    size_t floor;  /* the value's size that synchronous replies had shown when the write was sent */
+    bool is_shown; /* a synchronous reply has shown the write */
     time_ms sent_ms, acknowledged_ms, given_up_ms;
-    node_set holders;  /* nodes that had it, unless they restarted without it or lost the slot */
-    node_set given_up; /* holders that a bound of the recovery, or an operator, has given up */
-    node_set lacking;  /* have restarted without it, perhaps before a late reply to WAIT */
-    node_set former;   /* its holders before any move */
-    node_set found;    /* scratch of a search */
+    /* Nodes that had the write, unless they restarted without it or lost the slot. */
+    node_set holders;
+    /* Nodes with the write that were given up by a recovery's timeout, or by an operator. */
+    node_set given_up;
+    /* Nodes that have restarted without the write, perhaps before a late reply to WAIT. */
+    node_set lacking;
+    node_set former; /* the nodes that held the write before any slot move */
+    node_set found;  /* scratch of a search */
 };
 
 struct read {
     unsigned key;
     struct author author;
     time_ms sent_ms;
-    size_t start, size; /* of its reply, in `read_values` */
+    size_t start, size; /* where the read's reply is in `read_values` */
 };
 
 struct ledger_counts {
     uint64_t acknowledged, confirmed, reads;
-    uint64_t cut_attempts, cuts; /* of backups; the latter were valid, and checked */
-    uint64_t lost_unconfirmed;   /* lost with a primary that failed */
-    uint64_t lost_in_restarts;   /* every holder restarted without them */
+    /* Backup cuts that were attempted; cuts that were valid, and checked. */
+    uint64_t cut_attempts, cuts;
+    uint64_t lost_unconfirmed; /* lost with a primary that failed */
+    /* Writes lost because every node that had them restarted without them. */
+    uint64_t lost_in_restarts;
     uint64_t lost_given_up;
-    uint64_t sync_replies;                   /* that were checked */
+    uint64_t sync_replies;                   /* synchronous replies that were checked */
     uint64_t sync_refused, sync_unconfirmed; /* NOREPLICAS, UNCONFIRMED */
-    uint64_t sync_excuses; /* of a group in one episode: the promise did not cover it */
+    /* How often a group of keys was exempt from the checks during one fault, because the guarantee
+     * for synchronous writes did not cover it. */
+    uint64_t sync_excuses;
     uint64_t proxy_replies, proxy_scans;
-    uint64_t proxy_messages, proxy_cached; /* that have arrived; values that audits have checked */
-    uint64_t proxy_timeouts, proxy_closed; /* MASTERDOWN; connections that a running node closed */
+    /* Messages that have arrived; cached values that audits have checked. */
+    uint64_t proxy_messages, proxy_cached;
+    /* Counts of MASTERDOWN replies, and of connections that a running node closed. */
+    uint64_t proxy_timeouts, proxy_closed;
 };
 
 struct ledger {
     char keys[KEY_COUNT][16];
     unsigned slots[GROUP_COUNT];
     struct buffer writes;             /* struct write, by number */
-    struct buffer reads, read_values; /* since the last audit */
+    struct buffer reads, read_values; /* the reads since the last audit, and their values */
     struct {
         struct author author; /* the latest owner that has acknowledged a write */
         time_ms since_ms;
     } writers[GROUP_COUNT];
-    node_set failed;             /* since the last audit: their unconfirmed writes may be lost */
-    node_set ended;              /* since the last audit: a process of theirs has ended */
-    bool was_split[GROUP_COUNT]; /* its keys have once moved one by one */
-    /* Until the next audit: */
-    bool moves_by_keys;    /* single keys move, which no commit protects */
-    unsigned forced_group; /* an operator has moved it without its keys; GROUP_COUNT: none */
-    bool has_void_leases;  /* clocks or evidence are false, so two primaries may serve */
-    bool has_lost_voters;  /* most of them, and maybe the newest in-sync sets with them */
-    bool is_rolling;       /* nodes restart one by one, which excuses no loss */
-    node_set unawaited[GROUP_COUNT]; /* outside the in-sync set when a recovery replaced it */
+    /* Nodes that have failed since the last audit; their unconfirmed writes may be lost. */
+    node_set failed;
+    node_set ended; /* nodes of which a process has ended since the last audit */
+    /* For each group of keys: its keys have at some time been migrated one by one. */
+    bool was_split[GROUP_COUNT];
+    /* The following facts hold until the next audit. */
+    bool moves_by_keys; /* single keys move, which no commit protects */
+    /* The group of keys whose slot an operator has moved without the keys; GROUP_COUNT: none. */
+    unsigned forced_group;
+    bool has_void_leases; /* clocks or evidence are false, so two primaries may serve */
+    bool has_lost_voters; /* most voters are lost, and maybe the newest in-sync sets with them */
+    bool is_rolling;      /* nodes restart one by one, which excuses no loss */
+    /* For each group of keys, the nodes that were outside the in-sync set when a recovery replaced
+     * that set. */
+    node_set unawaited[GROUP_COUNT];
     struct ledger_counts counts;
 };
 
@@ -88,7 +102,7 @@ struct ledger *ledger_create(bool pins);
 unsigned ledger_database(const char *text);
 void ledger_destroy(struct ledger *ledger);
 unsigned ledger_write_count(const struct ledger *ledger);
-/* Borrowed until the next write is added. */
+/* Returns the write with this number, borrowed until the next write is added. */
 struct write *ledger_write_at(const struct ledger *ledger, unsigned number);
 /* Returns the number of the write at this offset of a value, or UINT32_MAX if it is not a write to
  * this key. */
@@ -96,7 +110,7 @@ unsigned ledger_token(const struct ledger *ledger, unsigned key, struct bytes va
 
 /* ---- what clients see ---- */
 
-/* Returns its number. */
+/* Records a write that a client has sent, and returns the write's number. */
 unsigned ledger_sent(struct deep *deep, unsigned key, bool has_partner);
 void ledger_acknowledged(struct deep *deep, unsigned number, struct author author, size_t end);
 void ledger_confirmed(struct deep *deep, unsigned number, node_set shard);

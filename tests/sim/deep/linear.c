@@ -8,8 +8,8 @@
 
 struct queue {
     size_t popped;       /* bytes of the log whose elements are known to be gone */
-    size_t pops;         /* that have removed an element, or still may */
-    struct buffer taken; /* a byte for each element: a reply has had it */
+    size_t pops;         /* pop commands that have removed an element, or still may */
+    struct buffer taken; /* a byte for each element, set once a reply has returned that element */
 };
 
 struct linear {
@@ -136,7 +136,8 @@ void linear_read(struct deep *deep, const struct linear_reply *reply, struct byt
         show(deep, reply, bytes_from(value, at), at);
 }
 
-/* The same for two values that have the same transactions and scripts. */
+/* Returns a checksum that is equal for two values that hold the writes of the same transactions and
+ * scripts. */
 static uint64_t sum_of_pairs(const struct ledger *ledger, unsigned key, struct bytes value)
 {
     uint64_t sum = 0;
@@ -258,7 +259,7 @@ static void audit_queue(struct deep *deep, const struct linear_reply *reply)
     if (is_checked(deep, reply) && (gone < queue->popped / TOKEN_SIZE || gone > queue->pops))
         refute(deep, reply, "in the end %zu elements have left its queue, not %zu to %zu", gone,
                queue->popped / TOKEN_SIZE, queue->pops);
-    queue->pops = gone; /* those without a reply will not run any more */
+    queue->pops = gone; /* pops that got no reply will not run any more */
 }
 
 void linear_audit(struct deep *deep)

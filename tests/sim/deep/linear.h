@@ -13,13 +13,15 @@
 
 #include "ledger.h"
 
-/* The keys of a group: both classes use the first two, the synchronous class alone the others. */
+/* The keys of a group of keys: ordinary and synchronous clients share the first two, and only
+ * synchronous clients use the others. */
 #define SHARED_KEYS  2
 #define OWN_KEY      2
 #define LOG_KEY      3
-#define QUEUE_FORMAT "%s:queue" /* of the name of the log */
+#define QUEUE_FORMAT "%s:queue" /* a queue's key; %s is the name of the key LOG_KEY */
 
-/* What replies had shown when a command was sent, in bytes. */
+/* The sizes of the values, and how much of the queue was popped, as replies had shown them when a
+ * command was sent. All are in bytes. */
 struct linear_floor {
     size_t sizes[KEYS_A_GROUP];
     size_t popped;
@@ -28,35 +30,37 @@ struct linear_floor {
 /* A reply, and the command that it answers. */
 struct linear_reply {
     unsigned key;
-    unsigned who; /* the node that sent it */
+    unsigned who; /* the node that sent the reply */
     time_ms sent_ms;
     struct linear_floor floor;
 };
 
 void linear_create(struct deep *deep);
-void linear_destroy(struct deep *deep); /* also if there is none */
+void linear_destroy(struct deep *deep); /* safe without linear_create */
 struct linear_floor linear_floor(const struct deep *deep, unsigned group);
 /* The longest value that replies have shown. Bytes that no reply has named yet are zero. */
 struct bytes linear_shown(const struct deep *deep, unsigned key);
-/* Whether a copy has all of it, judged by its last bytes up to this many. */
+/* Whether `copy` has all of the key's value that replies have shown. Only the last `compared_max`
+ * bytes of that value are compared. */
 bool linear_is_held(const struct deep *deep, unsigned key, struct bytes copy, size_t compared_max);
 
 void linear_read(struct deep *deep, const struct linear_reply *reply, struct bytes value);
 /* Values of the two shared keys that one command has read. */
 void linear_read_pair(struct deep *deep, const struct linear_reply *reply, struct bytes first,
                       struct bytes second);
-/* The write with this number has made the value so long. */
+/* Notes that the key's value was `end` bytes long after the write with this number. */
 void linear_wrote(struct deep *deep, const struct linear_reply *reply, unsigned number, size_t end);
 
 void linear_pop_sent(struct deep *deep, unsigned group);
 void linear_pop_refused(struct deep *deep, unsigned group);
-/* The element is the token of this write, which ends at that byte of the log. */
+/* Reports a pop's reply. The popped element is the token of write `number`, which ends at byte
+ * `end` of the value of LOG_KEY. */
 void linear_popped(struct deep *deep, const struct linear_reply *reply, unsigned number,
                    size_t end);
 void linear_found_empty(struct deep *deep, const struct linear_reply *reply);
 
-/* The promise does not cover what has happened to this group. Until the next audit it is not
- * checked, and then its history begins anew. */
+/* Exempts a group of keys from checks, after an event that the guarantee of linearizability does
+ * not cover. The exemption lasts until the next audit, when the group's history begins anew. */
 void linear_excuse(struct deep *deep, unsigned group, const char *why);
 bool linear_is_excused(const struct deep *deep, unsigned group);
 /* With the cluster at rest: a last read of every key and queue. */

@@ -8,7 +8,8 @@
 #include "trace.h"
 
 #define WINDOW 4 /* reads on their way */
-/* After the cluster has healed: a report of the bus, or a probe, and the cron of an idle node. */
+/* The time within which listening clients must be notified after the cluster has healed. It covers
+ * a report on the bus or a probe, plus the cron period of an idle node. */
 #define NOTICE_MS 1500
 
 enum role { SUBSCRIBER, SHARD_SUBSCRIBER, PUBLISHER, CACHE, BROADCAST_CACHE, ROLE_COUNT };
@@ -23,7 +24,7 @@ static const char *const greetings[ROLE_COUNT] = {
 
 struct message {
     enum role subscriber;
-    uint64_t wire; /* of that subscriber, if it had subscribed when the message was sent; else 0 */
+    uint64_t wire; /* the subscriber's connection, if subscribed when this was sent; else 0 */
     bool is_accepted, has_arrived;
 };
 
@@ -31,11 +32,13 @@ struct listener {
     enum role role;
     uint64_t wire; /* 0: none */
     unsigned target;
-    uint32_t incarnation;       /* of the target */
+    uint32_t incarnation;       /* the incarnation of the node `target` */
     struct resp_reader *reader; /* owned; NULL until the connection is open */
-    bool is_ready;              /* its greeting is answered */
+    bool is_ready;              /* the listener's opening commands are answered */
     unsigned database;
-    unsigned awaited[2 * WINDOW]; /* oldest first: a key or a message; KEY_COUNT: a SELECT */
+    /* The requests that await a reply, oldest first. Each is the number of a key or of a published
+     * message, or KEY_COUNT for a SELECT. */
+    unsigned awaited[2 * WINDOW];
     unsigned count;
     bool is_cached[KEY_COUNT];
     size_t sizes[KEY_COUNT];
@@ -118,7 +121,8 @@ static void publish(struct deep *deep, struct listener *publisher, struct buffer
     buffer_printf(text, "%s news %zu\r\n", role == SUBSCRIBER ? "PUBLISH" : "SPUBLISH", number);
 }
 
-/* As a real cache does, it never reads what it has. Values only grow, so a size names one. */
+/* Requests only keys that the cache lacks, as a real cache does. Values only grow, so a size
+ * identifies a value. */
 static void read_missing(struct deep *deep, struct listener *cache, struct buffer *text)
 {
     for (int left = 2; left > 0 && cache->count < WINDOW; left--) {
@@ -203,7 +207,8 @@ static void take_reply(struct deep *deep, struct listener *listener, const struc
     listener->sizes[awaited] = (size_t)reply->integer;
 }
 
-/* False: its greeting has failed. */
+/* Handles a value that the listener has received. Returns false if the commands that set up its
+ * connection have failed. */
 static bool take_value(struct deep *deep, struct listener *listener, const struct resp_value *value)
 {
     if (value->type == RESP_PUSH)
@@ -233,7 +238,7 @@ void listener_received(struct deep *deep, unsigned who, const struct deep_event 
         stays = take_value(deep, listener, value);
         resp_value_destroy(value);
     }
-    if (!stays) listener->incarnation = 0; /* so its next turn disconnects it */
+    if (!stays) listener->incarnation = 0; /* so the listener disconnects in its next turn */
 }
 
 /* ---- the audit ---- */

@@ -9,8 +9,8 @@
 #define FIRST_LISTENER (FIRST_PROXY_CLIENT + PROXY_CLIENTS)
 
 void listeners_create(struct deep *deep);
-void listeners_destroy(struct deep *deep); /* also if there are none */
-/* With the cluster at rest. */
+void listeners_destroy(struct deep *deep); /* safe even if no listeners were created */
+/* Call listeners_audit only while the cluster is at rest. */
 void listeners_audit(struct deep *deep);
 
 void listener_received(struct deep *deep, unsigned who, const struct deep_event *event);

@@ -356,7 +356,7 @@ struct bytes look_value(struct deep *deep, unsigned who, const char *key)
     const struct entry *entry = peek(deep, who, key);
     if (entry == NULL) return BYTES_EMPTY;
     if (entry_type(entry) == VALUE_JSON) return look_in_document(entry_value(entry));
-    ensure(!entry_is_integer(entry)); /* or its text would lie in the scratch */
+    ensure(!entry_is_integer(entry)); /* an integer's text would lie in the local `scratch` */
     struct scratch scratch;
     return entry_string(entry, &scratch);
 }

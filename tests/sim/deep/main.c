@@ -52,9 +52,9 @@ static const struct plant {
     const char *name;
     const char *flag; /* an older spelling of --plant NAME, or NULL */
     const char *invariant;
-    size_t switch_offset;             /* of its bool in struct history_plan, */
-    enum cluster_plant cluster_plant; /* unless it is in the cluster core, */
-    enum proxy_plant proxy_plant;     /* or in the proxy */
+    size_t switch_offset; /* the offset of the bool in struct history_plan that plants the bug */
+    enum cluster_plant cluster_plant; /* the planted bug, if it is in the cluster core */
+    enum proxy_plant proxy_plant;     /* the planted bug, if it is in the proxy */
 } plants[] = {
     { "kept-replication-id", "--plant-id", "diverged",
       .switch_offset = offsetof(struct history_plan, keeps_id) },
@@ -94,12 +94,13 @@ static const struct plant {
 
 struct run {
     struct history_plan plan;
-    char selection[512]; /* the options that chose the kinds, for a line that repeats a failure */
+    /* The options that chose the kinds of fault, for the command line that reproduces a failure. */
+    char selection[512];
     uint64_t histories_wanted, stride;
     double minutes;
     bool has_seed, repeats;
     const char *expected;
-    const char *mark;          /* that a history must reach; NULL: none */
+    const char *mark;          /* the coverage mark that a history must reach; NULL: none */
     const struct plant *plant; /* NULL: none */
 
     uint64_t histories, episodes, failed, shared_changes;
@@ -213,7 +214,7 @@ static bool parse_valued(struct run *run, const char *name, const char *value)
     return is_number;
 }
 
-/* False: none is left. */
+/* Keeps only the kinds of fault that work with a single shard. Returns false if no kind is left. */
 static bool keep_kinds_of_one_shard(struct history_plan *plan)
 {
     uint64_t kinds = 0;
@@ -434,8 +435,8 @@ static void run_history(struct run *run, struct history_result *result)
     fflush(stdout);
 }
 
-/* Sweeps up to the first step that the move does not reach. Consecutive seeds start at different
- * points. */
+/* Runs histories with the fault at later and later points of a slot move, up to the first step that
+ * the move does not reach. Consecutive seeds start at different points. */
 static void run_sweep(struct run *run)
 {
     struct history_result result = { .is_past_last_step = false };
@@ -538,7 +539,7 @@ int main(int count, char **words)
     }
     if (run.minutes > 0 && !run.has_seed) run.plan.seed = (uint64_t)clock_wall_ms();
     signal(SIGABRT, on_crash);
-#ifndef __SANITIZE_ADDRESS__ /* which reports it better, and then aborts or exits */
+#ifndef __SANITIZE_ADDRESS__ /* ASan reports SIGSEGV better, and then aborts or exits */
     signal(SIGSEGV, on_crash);
 #endif
     run_seeds(&run);

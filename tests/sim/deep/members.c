@@ -21,7 +21,7 @@ static bool is_listed(struct deep *deep, const struct node_id *id)
     return false;
 }
 
-/* Without an operator. */
+/* Checks that all running nodes forget the dead id `former`, without an operator's help. */
 static void expect_removal(struct deep *deep, unsigned who, struct node_id former)
 {
     for (time_ms waited_ms = 0; is_listed(deep, &former); waited_ms += 100) {
@@ -68,7 +68,8 @@ void fault_wipe(struct deep *deep, struct episode *episode)
     deep_start(deep, who);
     /* Without names, only an operator can replace a sole voter. */
     if (!has_successor && commits_are_on(deep) && !commits_survive(deep, 0)) {
-        if (deep->options.sync_copies > 0) operator_abandon(deep); /* or it is refused */
+        /* With cluster-sync-copies, a takeover is refused unless the group is abandoned first. */
+        if (deep->options.sync_copies > 0) operator_abandon(deep);
         operator_call(deep, harm_draw_node(deep, shard & ~NODE_BIT(who)),
                       "CLUSTER FAILOVER TAKEOVER");
     }
@@ -149,7 +150,8 @@ void fault_fresh_nodes(struct deep *deep, struct episode *episode)
     node_set owners = look_owners(deep) & fresh;
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (!(fresh & NODE_BIT(who))) continue;
-        /* As most of the members, they may have made the cluster grow by their options. */
+        /* Fresh nodes that have joined may own slots: if they are most of the members, their
+         * options may have made the cluster grow. */
         bool has_joined = commits_are_on(deep) && look_is_known(deep, who);
         if (owners & NODE_BIT(who) && (look_shard(deep, who) & ~fresh) == 0 && !has_joined)
             deep_violate(deep, "second cluster: the fresh node n%u has given itself slots", who);

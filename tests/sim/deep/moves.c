@@ -27,7 +27,7 @@ struct move {
     unsigned group, slot;
     unsigned nodes[VICTIM_COUNT];
     bool is_by_keys;
-    bool takes_all; /* every slot of the source */
+    bool takes_all; /* the move takes every slot of the source */
     enum victim victim;
     struct trap trap;
 };
@@ -46,8 +46,8 @@ static void set_trap(struct deep *deep, struct move *move, unsigned point)
                            .steps_left = point / HARM_COUNT / victims,
                            .harm = (enum harm)(point % HARM_COUNT),
                            .victim = move->nodes[move->victim] };
-    /* A write that one end acknowledged may exist only at the other end by now. Only a commit
-     * protects such writes. */
+    /* A write that one end of the slot move acknowledged may exist only at the other end by now, so
+     * a fault at either end may lose it. Only a commit protects such writes. */
     if (!has_consensus || move->is_by_keys)
         trap->partners = NODE_BIT(move->nodes[SOURCE]) | NODE_BIT(move->nodes[TARGET]);
     trace_note(deep, "slot %u moves from n%u to n%u; %s of n%d at step %u", move->slot,
@@ -146,7 +146,8 @@ static void repair_open_slot(struct deep *deep, const struct move *move)
         unsigned owner = look_owner(deep, move->slot);
         unsigned source = primary_now(deep, move->nodes[SOURCE]);
         unsigned target = primary_now(deep, move->nodes[TARGET]);
-        /* A restore waits for the slot to be closed, and will replace its keys. */
+        /* Move no keys if a restore is due: it waits for the slot to be closed, and will replace
+         * its keys. */
         if (owner == source && source != target && !restoring_is_due(deep)) {
             /* A node that has just returned may be FAIL at the target for a moment more. */
             if (tries > 0) deep_run(deep, 100);
@@ -290,12 +291,14 @@ static void move_to_new_shard(struct deep *deep, struct episode *episode, struct
         operator_introduce(deep, further);
         if (operator_heal(deep)) operator_replicate(deep, further, primary);
     }
-    /* With seeds, either may have found a shard that lacks a replica. */
+    /* With cluster-seeds, the new primary or the new replica may have joined another shard that
+     * lacks a replica. */
     if (!operator_heal(deep) || !operator_replicate(deep, replica, primary)) return;
     if (!operator_heal(deep) || !look_is_primary(deep, primary)) return;
     if (!copies_are_enough(deep, primary)) return;
     episode->primary = look_owner(deep, episode->slot);
-    if (episode->primary == primary) return; /* the planner has given it the slot meanwhile */
+    /* The planner has given the slot to the new shard meanwhile. */
+    if (episode->primary == primary) return;
     play_move(deep, episode, move, primary);
 }
 

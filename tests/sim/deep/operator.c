@@ -16,7 +16,7 @@
 #include <stdio.h>
 
 #define CALL_MS   6000
-#define TRIES     5 /* of a command that may meet an election of the leader */
+#define TRIES     5 /* attempts at a command, which may fail while a leader is being elected */
 #define JOIN_MS   30000
 #define RESCUE_MS 20000
 #define HEAL_MS   90000 /* above repl-timeout, which ends the links to a host without power */
@@ -112,7 +112,8 @@ static unsigned start_node(struct deep *deep, const char *own_lines)
                  "cluster-shards %u\ncluster-replicas-per-shard %u\n"
                  "cluster-seeds node0:7000 node1:7000\n%s",
                  deep->options.shards, deep->options.replicas, own_lines);
-    /* A named node forms only when all seeds are fresh, so every first node is one. */
+    /* A node with a member name forms a cluster only when all seeds are fresh, so list every
+     * initial node as a seed. */
     unsigned count = deep->options.shards * (1 + deep->options.replicas);
     for (unsigned who = 0; who < count && deep->options.has_names; who++) {
         size_t size = strlen(config);
@@ -188,8 +189,9 @@ void operator_create_cluster(struct deep *deep)
             deep_violate(deep, "no join: n%u does not become a replica", who);
 }
 
-/* Where the nodes say, when all of the shard ask for it. A shard that asks although the
- * promise holds gets no answer, and fails to recover. */
+/* Sends CLUSTER SERVE-EMPTY to the node with the best position, as the nodes advise, once all nodes
+ * of the shard report lost data. A shard that reports this while its synchronous writes are still
+ * guaranteed gets no command, and fails to recover. */
 static void accept_sync_loss(struct deep *deep, unsigned group)
 {
     unsigned best = DEEP_NOBODY;
@@ -212,7 +214,8 @@ static void accept_sync_loss(struct deep *deep, unsigned group)
     if (linear_is_excused(deep, group)) operator_ask(deep, best, "CLUSTER SERVE-EMPTY");
 }
 
-/* Row 2 of the table of recovery, the only one that waits while all nodes run. The audit shows
+/* Sends CLUSTER SERVE-EMPTY if the node waits after a known loss. That is row 2 of the recovery
+ * table (docs/internals/elections.md), the only row that waits while all nodes run. The audit shows
  * whether all copies were indeed lost. */
 static void accept_known_loss(struct deep *deep, unsigned who)
 {

@@ -5,15 +5,15 @@
 
 #include "internal.h"
 
-/* For printf: "%.40s". */
+/* A node's id. Print it with "%.40s". */
 #define ID_OF(deep, who) ((deep)->nodes[who].id.hex)
 
 /* The reply that the node gives at once, in RESP; "" when it gives none. Borrowed until the next
  * command. */
 const char *operator_ask(struct deep *deep, unsigned who, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* The same, but runs the simulation for some seconds if the reply is delayed. Returns true unless
- * the reply is an error or does not come. */
+/* Sends a command like operator_ask, but runs the simulation for some seconds if the reply is
+ * delayed. Returns true unless the reply is an error or does not come. */
 bool operator_call(struct deep *deep, unsigned who, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
@@ -25,7 +25,7 @@ void operator_set_consensus(struct deep *deep, bool is_on);
 /* Starts the configured nodes. With seeds they form the cluster; otherwise the operator builds
  * it. */
 void operator_create_cluster(struct deep *deep);
-/* Starts a node with the same configuration as the first ones. */
+/* Starts a new node with the same configuration as the cluster's initial nodes. */
 unsigned operator_start_node(struct deep *deep);
 /* Makes an empty node a member: by MEET, unless it has seeds. */
 void operator_introduce(struct deep *deep, unsigned who);

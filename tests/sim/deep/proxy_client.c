@@ -12,8 +12,9 @@
 
 #define WINDOW       24 /* requests on their way */
 #define UNWAITED_MAX 16
-#define JOBS_FORMAT  "%s:jobs" /* of the first key of a group */
-/* The longest harm, a failure detection and proxy-timeout fit in twice over. */
+#define JOBS_FORMAT  "%s:jobs" /* %s is the first key of a group of keys */
+/* How long a client may wait for a reply: twice what the longest fault, a failure detection and
+ * proxy-timeout need together. */
 #define ANSWER_MS 45000
 
 #define PAIR_SCRIPT                                                                                \
@@ -27,7 +28,7 @@ enum request_type {
     SCRIPT,
     SCRIPT_BY_DIGEST,
     SCRIPT_THAT_SAYS_MOVED,
-    /* Each of these waits for the earlier replies. */
+    /* A request of any type from here on waits for the replies to earlier requests. */
     TRANSACTION,
     WAIT,
     PUSH,
@@ -62,22 +63,22 @@ struct plain_request {
     enum request_type type;
     unsigned key;
     unsigned write;       /* the number of its first write */
-    unsigned replies_due; /* the last one is its result */
+    unsigned replies_due; /* outstanding replies; the last is the request's result */
 };
 
 struct proxy_client {
     unsigned number;
     uint64_t wire; /* 0: none */
     unsigned target;
-    uint32_t incarnation; /* of the target */
+    uint32_t incarnation; /* the incarnation of the node `target` */
     unsigned database;
     struct resp_reader *reader;                /* owned; NULL until the connection is open */
     struct plain_request requests[WINDOW + 1]; /* oldest first; one more for a SELECT */
     unsigned count;
-    time_ms heard_ms; /* since when it waits for a reply of a running node */
+    time_ms heard_ms; /* since when the client has waited for a reply from a running node */
     struct {
         unsigned number;
-        node_set shard;       /* of its author */
+        node_set shard;       /* the shard of the node that ran the write */
     } unwaited[UNWAITED_MAX]; /* the latest writes that the next WAIT is about */
     unsigned unwaited_count;
 };
@@ -235,7 +236,8 @@ static bool draw_type(struct deep *deep, const struct proxy_client *client, enum
     return true;
 }
 
-/* The longer its requests wait, the fewer it adds, so that it still sends when a wait ends. */
+/* Sends more requests at random. The longer the client's requests wait, the fewer it adds, so that
+ * it is still sending when the wait ends. */
 static void send_requests(struct deep *deep, struct proxy_client *client, struct wire *wire)
 {
     const struct habit *habit = &habits[client->number];
@@ -292,7 +294,8 @@ static void connect_anywhere(struct deep *deep, struct proxy_client *client)
     unsigned who = (unsigned)prng_below(&deep->prng, deep->node_count);
     if (deep->nodes[who].membership != MEMBER) return;
     if (client->number == LATE_CLIENT && prng_chance(&deep->prng, 1, 2)) {
-        /* Only there can it go on writing to a primary that is cut off. */
+        /* Connects to the slot's owner. Only through that node's own proxy can the client go on
+         * writing to a primary that is cut off. */
         unsigned owner = look_owner(deep, deep->ledger->slots[clients_focused(deep)]);
         if (owner != DEEP_NOBODY) who = owner;
     }
@@ -354,7 +357,8 @@ static void take_size(struct deep *deep, struct proxy_client *client, unsigned n
     client->unwaited[client->unwaited_count++].shard = look_shard(deep, author);
 }
 
-/* As for the other clients, it must have counted every node that was or is in the shard. */
+/* Handles the reply to WAIT. As for the other clients, a write is confirmed only if WAIT has
+ * counted every replica that was or is in its shard. */
 static void take_wait(struct deep *deep, struct proxy_client *client, int64_t count)
 {
     for (unsigned i = 0; i < client->unwaited_count; i++) {
@@ -368,7 +372,8 @@ static void take_wait(struct deep *deep, struct proxy_client *client, int64_t co
     client->unwaited_count = 0;
 }
 
-/* It shows the end of the key's value, and no write that its client has sent after it. */
+/* Checks the reply to a read. It must show the end of the key's value, and no write that the client
+ * has sent after the read. */
 static void take_value(struct deep *deep, const struct proxy_client *client, struct bytes value)
 {
     deep->ledger->counts.reads++;
@@ -384,7 +389,8 @@ static void take_value(struct deep *deep, const struct proxy_client *client, str
     }
 }
 
-/* False: a client that knows no cluster must never see this error. */
+/* Handles an error reply. Returns false if a client that is not cluster-aware must never see this
+ * error. */
 static bool take_error(struct deep *deep, struct proxy_client *client,
                        const struct resp_value *error)
 {
@@ -399,7 +405,8 @@ static bool take_error(struct deep *deep, struct proxy_client *client,
         ledger_database(deep->ledger->keys[request->key]) != 0 || request->type == BLOCKING_POP;
     bool has_timed_out = bytes_starts_with(
         error->text, is_like_one_server ? BYTES("LOADING MASTERDOWN ") : BYTES("MASTERDOWN "));
-    /* Only in a split database do later requests run before this one is answered. */
+    /* UNCONFIRMED is allowed only in a database that the proxy splits by slot: only there do later
+     * requests run before this one is answered. */
     bool spares_later = resp_value_is_error(error, "UNCONFIRMED") &&
                         runs_are_split(deep, client->target, request->key);
     bool may_have_run = resp_value_is_error(error, "IOERR") || spares_later;

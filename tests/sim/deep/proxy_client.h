@@ -10,12 +10,12 @@
 #define FIRST_PROXY_CLIENT (FIRST_SYNC_CLIENT + SYNC_CLIENTS)
 
 void proxy_clients_create(struct deep *deep);
-void proxy_clients_destroy(struct deep *deep); /* also if there are none */
+void proxy_clients_destroy(struct deep *deep); /* safe even if no clients were created */
 bool proxy_clients_are_idle(const struct deep *deep);
 /* Until the next audit only planned changes happen. They may close no connection to a node that
  * keeps running, and may lose no element of a queue. */
 void proxy_clients_expect_calm(struct deep *deep);
-/* With the cluster at rest. */
+/* Runs the audit of the proxy's clients. Call it while the cluster is at rest. */
 void proxy_clients_audit(struct deep *deep);
 
 void proxy_client_received(struct deep *deep, unsigned who, const struct deep_event *event);

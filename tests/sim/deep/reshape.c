@@ -14,9 +14,9 @@
 
 #define DATA_NODES_MAX 10
 #define SHAPE_MS       180000
-#define TRIES          5 /* of an order that may meet an election of the leader */
+#define TRIES          5 /* attempts for an order, which may fail while a leader is being elected */
 
-/* NULL if the leader does not run, or consensus is off. */
+/* Returns the leader's metadata, or NULL if the leader does not run or consensus is off. */
 static const struct metadata *leaders_metadata(struct deep *deep)
 {
     unsigned leader = commits_leader(deep);
@@ -45,7 +45,7 @@ static void start_nodes_up_to(struct deep *deep, unsigned count)
         operator_introduce(deep, operator_start_node(deep));
 }
 
-/* At any member. */
+/* Sends a command to a random member, and retries if it is refused. */
 __attribute__((format(printf, 2, 3))) static void order(struct deep *deep, const char *format, ...)
 {
     char command[100];
@@ -60,7 +60,8 @@ __attribute__((format(printf, 2, 3))) static void order(struct deep *deep, const
 
 /* ---- orders ---- */
 
-/* The nodes that it needs start before it, or after it, or when the episode ends. */
+/* Orders a random shape. The nodes that the shape needs start before the order, or after it, or
+ * when the episode ends. */
 static void scale(struct deep *deep, const struct episode *episode)
 {
     (void)episode;
@@ -91,7 +92,8 @@ static void pause_plan(struct deep *deep, const struct episode *episode)
     order(deep, "CLUSTER PAUSE-PLAN %u", (unsigned)prng_between(&deep->prng, 1, 3));
 }
 
-/* Until the planner has done a few steps, each of which is many steps of a trap. */
+/* Runs until the planner has done a few steps. A trap (trap.h) counts changes of state for this,
+ * and each step of the planner makes many of them. */
 static void run_some_steps(struct deep *deep, const struct episode *episode)
 {
     struct trap trap = { .slot = episode->slot, .victim = DEEP_NOBODY };

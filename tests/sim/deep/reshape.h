@@ -6,8 +6,9 @@
 
 /* Gives one to three orders, and returns while the planner carries them out. */
 void reshape_begin(struct deep *deep, const struct episode *episode);
-/* With the cluster healed: removes what the planner must not overcome by itself. Reports a
- * violation unless the cluster then takes its shape. */
+/* Call this when the cluster is healed. Removes the obstacles that the planner must not overcome by
+ * itself: pinned slots and a lack of nodes. Reports a violation unless the cluster then takes its
+ * shape. */
 void reshape_finish(struct deep *deep);
 
 #endif

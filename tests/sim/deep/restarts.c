@@ -14,7 +14,7 @@
 #include <stdlib.h>
 
 #define HEAL_MS   60000
-#define SETTLE_MS 8000 /* for a sync or a base, on a disk that is sometimes slow */
+#define SETTLE_MS 8000 /* time for a sync or an AOF base, on a disk that is sometimes slow */
 
 /* ---- a rolling restart ---- */
 
@@ -62,8 +62,8 @@ void fault_rolling_restart(struct deep *deep, struct episode *episode)
     }
 }
 
-/* Planned changes of one slot's primary, each under a burst of requests. The points are a
- * failover, a restart and a slot move. */
+/* Planned changes of one slot's primary, each under a burst of requests. `episode->point` selects a
+ * failover, a restart or a slot move. */
 void fault_maintenance(struct deep *deep, struct episode *episode)
 {
     episode->is_past_last_step = episode->point >= 2;
@@ -112,8 +112,9 @@ static void write_keys(struct deep *deep, unsigned who, char name, int64_t count
     deep_run(deep, 100);
 }
 
-/* A replica that continues in another history may meet half a command, and repair itself by a full
- * sync before its data are compared. */
+/* Whether commands from the node's replication stream have failed. A replica that wrongly continues
+ * in another history may meet half a command, and repair itself by a full sync before its data are
+ * compared. */
 static bool had_stream_errors(struct deep *deep, unsigned who)
 {
     return strstr(operator_ask(deep, who, "INFO stats"), "unexpected_error_replies:0\r") == NULL;

@@ -16,7 +16,7 @@
 #include <stdio.h>
 
 #define PARTS       2
-#define PIECES      3 /* of a part */
+#define PIECES      3 /* each part of the backup is sent in this many pieces */
 #define RUNS_MAX    4096
 #define PATIENCE_MS 8000
 #define FINISH_MS   120000
@@ -43,15 +43,15 @@ struct target {
 };
 
 struct restoring {
-    unsigned wanted; /* successes */
+    unsigned wanted; /* how many more restores must succeed */
     unsigned run_count;
-    unsigned run, step, at; /* the target whose turn it is */
-    bool is_waiting;        /* for its reply */
+    unsigned run, step, at; /* `at` indexes the target whose turn it is */
+    bool is_waiting;        /* the restore waits for the current target's reply */
     time_ms deadline_ms;
     struct target targets[DEEP_NODES_MAX];
     unsigned target_count;
     struct buffer parts[PARTS];
-    bool is_committed[RUNS_MAX]; /* the run has begun to open */
+    bool is_committed[RUNS_MAX]; /* by run: the restore has begun to open the shards to clients */
     uint64_t finished, failed;
 };
 
@@ -137,7 +137,8 @@ static void write_part(struct deep *deep, unsigned part)
     keyspace_destroy(keyspace);
 }
 
-/* How many keys of the group the node has, and the run of the last one. */
+/* Counts the keys of the group that the node has. Sets `*run` to the number of the restore that
+ * wrote the last of them. */
 static unsigned count_keys(struct deep *deep, unsigned who, unsigned group, uint64_t *run)
 {
     unsigned count = 0;
@@ -162,7 +163,8 @@ static void feed(struct deep *deep, unsigned who, struct node_input input)
     if (node_shell_runs(&deep->nodes[who])) node_shell_turn(deep, &deep->nodes[who], &input, 1);
 }
 
-/* A closed node must refuse a read, which DBSIZE stands for: it is never redirected. */
+/* A node that a restore has closed to clients must refuse reads. The check uses DBSIZE, which is
+ * never redirected. */
 static void check_refusal(struct deep *deep, unsigned who)
 {
     struct deep_node *shell = &deep->nodes[who];
@@ -219,7 +221,8 @@ static void check_complete(struct deep *deep, unsigned who, const struct slot_se
     }
 }
 
-/* When a primary reports its copies as complete. A replica that it has given up on may lag. */
+/* Checks that a primary and its replicas have all restored keys, when the primary reports so. A
+ * replica that the primary has marked FAIL may lag. */
 static void check_copies(struct deep *deep, const struct target *target)
 {
     const struct cluster *cluster = deep->nodes[target->who].node->cluster;
@@ -311,7 +314,7 @@ static void write_request(const struct restoring *restoring, const struct target
         argv[1] = BYTES("CLOSE");
         argc = 5;
     } else if (step == STEP_FLUSH && restoring->run % 2 == 0) {
-        argv[0] = BYTES("FLUSHALL"); /* as the tool of release 0.3 */
+        argv[0] = BYTES("FLUSHALL"); /* as eir-cli 0.3 does in a restore */
         argc = 1;
     } else if (step == STEP_FLUSH) {
         argv[1] = BYTES("FLUSH");
@@ -453,7 +456,8 @@ static void await_rest(struct deep *deep)
         deep_violate(deep, "no recovery: replicas do not catch up after a restore");
 }
 
-/* A shard that has lost all its copies, or has got its slots since, lacks the mark. */
+/* Checks the data of the shards that have the restore mark, and returns whether all have it. A
+ * shard lacks the mark if it has lost all its copies, or has got its slots after the restore. */
 static bool check_marked_shards(struct deep *deep)
 {
     bool are_all_marked = true;

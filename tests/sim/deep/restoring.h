@@ -10,10 +10,12 @@ void restoring_create(struct deep *deep);
 void restoring_destroy(struct deep *deep);
 /* Asks for one or two restores. */
 void restoring_begin(struct deep *deep);
-/* Whether one of those is still to come; false in a history without restores. */
+/* Whether a restore that restoring_begin asked for is still to come; false in a history without
+ * restores. */
 bool restoring_is_due(const struct deep *deep);
 void restoring_turn(struct deep *deep);
-/* In a healed cluster: waits for those, and checks that all copies have the last one. */
+/* In a healed cluster, waits for the requested restores, and checks that all copies have the data
+ * of the last one. */
 void restoring_audit(struct deep *deep);
 uint64_t restoring_finished(const struct deep *deep);
 uint64_t restoring_failed(const struct deep *deep);

@@ -4,14 +4,15 @@
 #include "ledger.h"
 #include "look.h"
 
-/* One turn appends fewer tokens to a key: all clients together have no more outstanding. */
+/* How much of a value's end is searched for a write's token. One turn appends less than this to a
+ * key, because all clients together have no more writes outstanding. */
 #define SEARCHED_SIZE ((size_t)128 * TOKEN_SIZE)
 
 struct run {
     unsigned number;
     uint64_t wire;
     bool is_split;
-    uint64_t turn; /* the first event after it has run; 0: it has not */
+    uint64_t turn; /* the sequence number of the first event after the write ran; 0: not run yet */
 };
 
 static struct run *runs_of(const struct deep *deep, size_t *count)
@@ -32,7 +33,8 @@ void runs_expect(struct deep *deep, unsigned number, const struct wire *wire)
     buffer_append(&deep->runs, bytes_of(&run, sizeof(run)));
 }
 
-/* Also drops the writes of closed connections, which are left to the audit. */
+/* Stops tracking this write. Also drops the writes of closed connections, which are left to the
+ * audit. */
 void runs_forget(struct deep *deep, unsigned number)
 {
     size_t count, kept = 0;
@@ -55,7 +57,8 @@ static size_t find_end(struct deep *deep, unsigned who, unsigned number)
         token[i] = (char)('0' + rest % 10);
     size_t found = 0, first = value.size - MIN(value.size, SEARCHED_SIZE);
     for (size_t end = first + TOKEN_SIZE; end <= value.size; end += TOKEN_SIZE) {
-        if (value.data[end - 2] != token[TOKEN_SIZE - 2]) continue; /* most differ there */
+        /* Compare the last digit first, because most tokens differ there. */
+        if (value.data[end - 2] != token[TOKEN_SIZE - 2]) continue;
         if (memcmp(value.data + end - TOKEN_SIZE, token, TOKEN_SIZE) != 0) continue;
         if (found != 0) deep_violate(deep, "duplicate: write %u is twice in %s", number, name);
         found = end;

@@ -8,17 +8,18 @@
 
 #include "internal.h"
 
-/* Whether this node splits the database of the key, and so keeps only the order for each key. */
+/* Whether the key's database is in this node's proxy-split-databases, where requests keep their
+ * order only per key. */
 bool runs_are_split(const struct deep *deep, unsigned who, unsigned key);
 /* A client is sending the write on this wire. */
 void runs_expect(struct deep *deep, unsigned number, const struct wire *wire);
 /* After a turn of the node: no write may run twice, or after a later one of its connection. */
 void runs_observe(struct deep *deep, unsigned who);
-/* The reply says that the write has made its value so long. */
+/* Notes a reply which says that the key's value was `end` bytes long after this write. */
 void runs_answered(struct deep *deep, unsigned number, size_t end);
 /* The reply says that the write has not run, and never will. */
 void runs_refused(struct deep *deep, unsigned number);
-/* The reply leaves its outcome open, and its place in the order. */
+/* Stops tracking a write whose reply leaves open whether it runs, and in which order. */
 void runs_forget(struct deep *deep, unsigned number);
 
 #endif

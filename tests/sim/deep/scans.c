@@ -31,7 +31,8 @@ void scans_write_fillers(struct deep *deep)
         operator_call(deep, owner_of(deep, key), "SET %s filler,", name_of(deep, key, name));
 }
 
-/* The first token tells a key from one that was lost and created again. 0: it is not there. */
+/* Returns a number that identifies the key by the first write in its value, to tell it from a key
+ * that was lost and created again. Returns 0 if the key counts as absent. */
 static uint64_t mark_of(struct deep *deep, unsigned key)
 {
     char name[NAME_SIZE];

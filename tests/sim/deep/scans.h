@@ -6,7 +6,8 @@
 #include "ledger.h"
 #include "resp/read.h"
 
-/* The first groups get further keys, so that a cursor can stand within their slots. */
+/* The first FILLED_GROUPS groups of keys get extra keys, so that a SCAN cursor can stop in the
+ * middle of their slots. */
 #define FILLED_GROUPS   4
 #define FILLERS_A_GROUP 32
 #define SCANNED_KEYS    (KEY_COUNT + FILLED_GROUPS * FILLERS_A_GROUP)
@@ -14,7 +15,8 @@
 struct scan {
     unsigned database;
     uint64_t cursor;
-    uint64_t marks[SCANNED_KEYS]; /* of the keys that it still owes; 0: none */
+    /* For each key that the scan must still return, its mark_of(); otherwise 0. */
+    uint64_t marks[SCANNED_KEYS];
 };
 
 void scans_write_fillers(struct deep *deep);

@@ -34,7 +34,7 @@ static void await(struct deep *deep, bool (*holds)(struct deep *deep, unsigned w
         deep_violate(deep, "script stuck: n%u does not take the next step", who);
 }
 
-/* Runs until the watch has removed itself. */
+/* Runs the simulation until the callback `watch` has removed itself. */
 static void run_watched(struct deep *deep, void (*watch)(struct deep *deep, void *context),
                         void *context)
 {
@@ -89,7 +89,7 @@ static void avoid_leader(struct deep *deep, struct episode *episode)
 static void pause_clients(struct deep *deep)
 {
     clients_pause(deep, true);
-    deep_run(deep, 400); /* longer than their WAIT */
+    deep_run(deep, 400); /* longer than the timeout of the clients' WAIT */
 }
 
 /* One write, which does not depend on what the clients know of the cluster. */
@@ -156,7 +156,8 @@ static struct bytes increment_of(struct deep *deep, unsigned who)
     return memory_disk_content(deep_disk(deep, who), path);
 }
 
-/* A power cut leaves a random part of what was not synced. A script needs a certain part. */
+/* Truncates the node's AOF increment to `size`. A power cut leaves a random part of what was not
+ * synced, but a scripted scenario needs an exact part. */
 static void truncate_increment(struct deep *deep, unsigned who, size_t size)
 {
     char path[PATH_SIZE];
@@ -204,7 +205,8 @@ static void promoted_snapshot(struct deep *deep, struct episode *episode)
     pause_clients(deep);
     harm_apply(deep, HARM_SHUTDOWN, successor);
     await(deep, has_exited, successor);
-    /* Its first connect hangs, since a stream from the primary would move its offset. */
+    /* Makes the successor's first connect to the primary hang, since a replication stream would
+     * move its offset. */
     deep_cut(deep, NODE_BIT(former), NODE_BIT(successor), CUT_DATA);
     deep_start(deep, successor);
     deep_run(deep, 300);
@@ -279,7 +281,8 @@ static void promoted_orphans(struct deep *deep, struct episode *episode)
     write_at_both(deep, episode, former, successor);
     operator_call(deep, successor, "SAVE");
     fault_begin_move(deep, episode, fault_draw_target(deep, episode));
-    deep_run(deep, deep->options.node_timeout_ms); /* its nodes.conf has the move too */
+    /* Lets the successor record the slot move in its nodes.conf too. */
+    deep_run(deep, deep->options.node_timeout_ms);
     harm_apply(deep, HARM_KILL, successor);
     deep_cut(deep, NODE_BIT(former), NODE_BIT(successor), CUT_DATA);
     deep_start(deep, successor);
@@ -299,8 +302,9 @@ static void kill_when_promoted(struct deep *deep, void *context)
     harm_apply(deep, HARM_KILL, who);
 }
 
-/* A replica is promoted, and restarts with an old snapshot before it has saved that this is
- * committed. So its former primary, which has more, learns it only when the voters are back. */
+/* A replica is promoted, and restarts with an old snapshot before it has saved that the promotion
+ * is committed. So its former primary, which has more data, learns of the promotion only when the
+ * voters are back. */
 static void former_without_quorum(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -359,8 +363,8 @@ static void idle_blackout(struct deep *deep, struct episode *episode)
     for (unsigned who = 0; who < deep->node_count; who++) truncate_increment(deep, who, sizes[who]);
 }
 
-/* The primary ends with a write that its only replica, a member of the set, lacks. It gets
- * `command`, or is killed. */
+/* The primary exits with a write that its only replica, a member of the in-sync set, lacks. The
+ * primary is stopped by `command`, or killed if that is NULL. */
 static void end_ahead_of_set(struct deep *deep, struct episode *episode, const char *command)
 {
     avoid_leader(deep, episode);
@@ -377,10 +381,10 @@ static void end_ahead_of_set(struct deep *deep, struct episode *episode, const c
         deep_kill(deep, primary);
     await(deep, has_exited, primary);
     wires_drop_held(deep, primary);
-    deep_run(deep, 20); /* two processes of one millisecond have no order */
+    deep_run(deep, 20); /* incarnations from the same millisecond have no order */
     cut_between(deep, NODE_BIT(primary), NODE_BIT(replica), CUT_BUS);
     deep_start(deep, primary);
-    deep_run(deep, 500); /* it finds the voters */
+    deep_run(deep, 500); /* let the restarted primary find the voters */
     deep_resume(deep, replica);
     deep_heal(deep);
     deep_run(deep, 1000);
@@ -420,8 +424,8 @@ static void newest_without_quorum(struct deep *deep, struct episode *episode)
     deep_run(deep, deep->options.silence_timeout_ms / 2);
 }
 
-/* A replica that has left the set gets a write that the other one lacks. Then the shard loses
- * power, and the primary its data. */
+/* A replica that has left the in-sync set gets a write that the replica in the set lacks. Then the
+ * shard loses power, and the primary loses its data. */
 static void newest_outside_set(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -433,7 +437,8 @@ static void newest_outside_set(struct deep *deep, struct episode *episode)
         deep_run(deep, 20);
     pause_clients(deep);
     deep_heal(deep);
-    deep_cut(deep, NODE_BIT(primary), ALL_NODES, CUT_BUS); /* so that the set stays as it is */
+    /* Cut the primary's bus links, so that the in-sync set stays as it is. */
+    deep_cut(deep, NODE_BIT(primary), ALL_NODES, CUT_BUS);
     cut_between(deep, NODE_BIT(primary), NODE_BIT(member), CUT_DATA);
     await(deep, look_is_attached, outsider);
     write_at_both(deep, episode, primary, outsider);
@@ -446,15 +451,16 @@ static void newest_outside_set(struct deep *deep, struct episode *episode)
 
 /* ---- failovers ---- */
 
-/* A deposed primary returns, and hears only its successor. That one dies, while the third node,
- * which has its writes, stands only later. */
+/* A deposed primary returns, and hears only its successor. The successor dies, and the third node,
+ * which has the successor's writes, stands for election only later. */
 static void deposed_returns(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
     unsigned deposed = episode->primary, successor = draw_replica(deep, deposed, 0);
     unsigned sibling = draw_replica(deep, deposed, NODE_BIT(successor));
     pause_clients(deep);
-    /* Otherwise it would stand only if it had been a replica not long before. */
+    /* Without this setting, the deposed primary would stand for election only if it had been a
+     * replica not long before. */
     operator_ask(deep, deposed, "CONFIG SET cluster-replica-validity-factor 0");
     harm_apply(deep, HARM_CUT, deposed);
     operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
@@ -487,11 +493,12 @@ static void claim_slot(struct deep *deep, unsigned who, unsigned slot)
     operator_ask(deep, who, "CLUSTER ADDSLOTS %u", slot);
 }
 
-/* The target of a first slot raises its epoch unheard, and its replica is elected in that same
- * epoch. The target follows it, and only then does its old header arrive, on the other link. */
+/* A node that imports its first slot raises its epoch while nobody hears it, and its replica is
+ * elected in that same epoch. The node follows that replica, and only then does the node's old bus
+ * header arrive, on the other link. */
 static void old_header(struct deep *deep, struct episode *episode)
 {
-    unsigned slot = episode->slot + 1; /* it has no keys */
+    unsigned slot = episode->slot + 1; /* a slot without keys */
     pause_clients(deep);
     unsigned target = operator_start_node(deep);
     operator_introduce(deep, target);
@@ -505,7 +512,8 @@ static void old_header(struct deep *deep, struct episode *episode)
                   ID_OF(deep, look_owner(deep, slot)));
     deep_run(deep, deep->options.node_timeout_ms);
     operator_ask(deep, successor, "CONFIG SET cluster-allow-replica-migration no");
-    /* The claim goes out with a low epoch, and nobody can correct it. */
+    /* Block bus messages to the target, so that it claims the slot with a low epoch and no node can
+     * correct it. */
     deep_cut(deep, ALL_NODES, NODE_BIT(target), CUT_BUS);
     claim_slot(deep, target, slot);
     deep_run(deep, 20);
@@ -552,11 +560,13 @@ static void late_hand_over(struct deep *deep, struct episode *episode)
     cut_between(deep, NODE_BIT(primary), NODE_BIT(lagging), CUT_DATA);
     operator_ask(deep, lagging, "CONFIG SET cluster-replica-no-failover yes");
     write_at(deep, episode, primary);
-    deep_run(deep, deep->options.node_timeout_ms); /* for the next headers */
+    /* Wait for the next bus headers, which carry the new offsets. */
+    deep_run(deep, deep->options.node_timeout_ms);
     deep_cut(deep, NODE_BIT(successor), ALL_NODES, CUT_BUS);
     harm_apply(deep, HARM_SHUTDOWN, primary);
     deep_run(deep, 900);
-    deep_stop(deep, successor, 500); /* or it would cancel its request */
+    /* Otherwise the successor would cancel its request for promotion. */
+    deep_stop(deep, successor, 500);
     deep_run(deep, 200);
     deep_cut(deep, ALL_NODES, NODE_BIT(primary), CUT_BUS);
     deep_mend(deep, NODE_BIT(successor));
@@ -640,8 +650,8 @@ static void cut_member_without_list(struct deep *deep, void *context)
     }
 }
 
-/* A member of a second group does not get the list of shared settings in the founder's time, and
- * administrators send it changes. */
+/* Consensus mode is switched off and on again. One member does not get the list of shared settings
+ * from the new group's founder in time, and administrators send changes to that member. */
 static void late_list(struct deep *deep, struct episode *episode)
 {
     clients_pause(deep, true);
@@ -661,7 +671,8 @@ static bool is_in_classic_mode(struct deep *deep, unsigned who)
 }
 
 /* Two of three voters act on a commit, and lose their stores. They do not hear each other, so only
- * the third knows that no majority is left, and it stands for a rescue without that commit. */
+ * the third voter knows that no majority is left. It asks for a rescue, although it lacks that
+ * commit. */
 static void lost_commit(struct deep *deep, struct episode *episode)
 {
     unsigned former = episode->primary, leader = commits_leader(deep);

@@ -10,12 +10,12 @@
 struct script {
     struct fault fault;
     struct deep_options options; /* what differs from script_options' defaults */
-    bool moves_in;               /* way_in.c plays it, in its own cluster */
+    bool moves_in;               /* way_in.c plays this script, in its own cluster */
 };
 
 extern const struct script scripts[]; /* ends with a row without a name */
 
-/* NULL: there is none of this name. */
+/* Returns the script with this name, or NULL. */
 const struct script *script_find(const char *name);
 struct deep_options script_options(const struct script *script, uint64_t seed,
                                    enum deep_trace trace);

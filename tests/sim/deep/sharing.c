@@ -37,11 +37,11 @@ struct record {
     enum subject subject;
     unsigned administrator;
     enum result result;
-    uint64_t group_number; /* of the node that acknowledged it */
+    uint64_t group_number; /* the group of the node that acknowledged the change */
 };
 
 struct administrator {
-    struct record *open; /* NULL: it waits for no reply */
+    struct record *open; /* the change whose reply is awaited, or NULL */
     unsigned who;
     uint32_t incarnation;
     connection_number connection;
@@ -176,7 +176,8 @@ static void put_library(void *items, struct bytes name, struct bytes code)
     shared_items_put(items, SHARED_LIBRARY, name, code);
 }
 
-/* What is in effect at the node, whatever its metadata say. Terminated. */
+/* Prints the users, options and optionally the libraries that are in effect at the node, whatever
+ * its metadata say. The text ends with a zero byte. */
 static struct buffer print_node(const struct node *node, bool with_libraries)
 {
     struct buffer text = { 0 };
@@ -228,7 +229,8 @@ static bool are_all_equal(struct deep *deep)
     return find_unequal(deep) == DEEP_NOBODY;
 }
 
-/* The number that the option or the library of an administrator has; 0: none. */
+/* Returns the number that `text` shows in the option or function library of the record's
+ * administrator; 0 if there is none. */
 static unsigned number_held(const char *text, const struct record *record)
 {
     char before[64];

@@ -13,7 +13,8 @@ void sharing_write_config(unsigned who, struct buffer *into);
 void sharing_turn(struct deep *deep, unsigned administrator);
 /* Paused administrators wait for their reply, and send no other command. */
 void sharing_pause(struct deep *deep, bool is_paused);
-/* For a healthy cluster: pauses them, waits until all members are equal, and checks the record. */
+/* For a healthy cluster: pauses the administrators, waits until all members have the same shared
+ * settings, and checks these against the record of changes. */
 void sharing_audit(struct deep *deep);
 uint64_t sharing_acknowledged(const struct deep *deep);
 

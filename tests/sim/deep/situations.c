@@ -10,7 +10,8 @@
 #include "node/core/state.h"
 
 #define RECORD_MS 1000 /* the records of the data in nodes.conf lag by up to so much */
-/* A hand-over times out this long before the stop ceases to wait for the cluster core. */
+/* At shutdown, the hand-over to a replica times out this long before the node gives up waiting for
+ * the cluster core. */
 #define PASS_ON_MS 2500
 
 static int64_t offset_of(const struct deep_node *shell)
@@ -80,8 +81,9 @@ static bool runs_alone_in_shard(struct deep *deep, unsigned who)
     return true;
 }
 
-/* Annotations that needed no sync have ended the AOF for so long that nodes.conf could name their
- * offset, and no other process of the shard is left. */
+/* Sets a coverage mark if a power cut hits the last running process of a shard, whose AOF has ended
+ * in annotations that needed no sync for so long that nodes.conf could have recorded their
+ * offset. */
 void situations_note_power_cut(struct deep *deep, unsigned who)
 {
     bool is_old = deep->now_ms - deep->nodes[who].past.synced_ms > RECORD_MS;

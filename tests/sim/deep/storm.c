@@ -9,7 +9,8 @@
 #include "trace.h"
 #include "trap.h"
 
-/* Mostly a node whose fate matters for the episode's slot. */
+/* Draws a node, mostly among those that matter for the episode's slot: its shard, the voters and
+ * the leader. */
 static unsigned draw_node(struct deep *deep, const struct episode *episode)
 {
     node_set among = commits_shard(deep, episode->group);
@@ -80,7 +81,7 @@ static void (*const actions[])(struct deep *deep, const struct episode *episode)
     repair, cut_pair, lose_store, move, move, force_failover, bump_epoch, resync,
 };
 
-/* Until a few steps have passed, or for a time. */
+/* Lets the cluster run between two actions: for a few protocol steps, or for a random time. */
 static void pause_between(struct deep *deep, const struct episode *episode)
 {
     if (prng_chance(&deep->prng, 1, 3)) {

@@ -25,7 +25,7 @@ enum command_type {
     POP,
     BLOCKING_POP,
     WATCH_AND_GET,
-    /* These are not drawn. */
+    /* The remaining command types are never drawn at random. */
     SET_IF_UNCHANGED, /* follows WATCH_AND_GET */
     GREET,
 };
@@ -34,15 +34,15 @@ enum command_type {
 struct command {
     enum command_type type;
     struct linear_reply reply;
-    unsigned write;       /* the number of its first write */
-    unsigned replies_due; /* the last one is its result */
-    bool has_failed;      /* one of the others was an error */
+    unsigned write;       /* the number of the command's first write in the ledger */
+    unsigned replies_due; /* outstanding replies; the last is the command's result */
+    bool has_failed;      /* a reply before the command's last one was an error */
 };
 
 struct sync_client {
     unsigned number;
     unsigned routes[GROUP_COUNT];
-    uint64_t wires[DEEP_NODES_MAX];   /* 0: none */
+    uint64_t wires[DEEP_NODES_MAX];   /* the connection to each node; 0: none */
     uint64_t greeted[DEEP_NODES_MAX]; /* the wire on which CLIENT SYNC has succeeded */
     struct buffer input;
 
@@ -113,7 +113,8 @@ bool sync_clients_await_write(struct deep *deep, unsigned group, time_ms duratio
     return true;
 }
 
-/* Those that are never pinned to a node use its proxy-port, if there is one. */
+/* Clients that are never pinned to a node connect through proxy-port, if the nodes have that
+ * port. */
 static bool is_proxied(const struct deep *deep, const struct sync_client *client)
 {
     return deep->options.has_proxy && client->number >= PINNED_CLIENTS;
@@ -236,7 +237,7 @@ static void print_command(struct deep *deep, struct sync_client *client, struct 
     const char *key = deep->ledger->keys[command->reply.key];
     const char *form = forms[command->type].text;
     if (command->type == GREET && deep->options.stays_asynchronous) form = "ping\r\n";
-    /* Then a replica has to redirect because of the class alone. */
+    /* With READONLY, a replica's only reason to redirect a read is that the read is synchronous. */
     else if (command->type == GREET && habits[client->number].only_reads)
         form = "readonly\r\nclient sync on\r\n";
     for (; *form != 0; form++) {
@@ -382,7 +383,8 @@ static void follow_error(struct deep *deep, struct sync_client *client, const ch
         try_another_node(deep, client);
 }
 
-/* Every error but these two says that the command did not run, and the audit holds it to that. */
+/* Every error but UNCONFIRMED and IOERR says that the command did not run, and the audit checks
+ * that it did not. */
 static bool may_have_run(const struct resp_value *error)
 {
     return resp_value_is_error(error, "UNCONFIRMED") || resp_value_is_error(error, "IOERR");
@@ -391,7 +393,7 @@ static bool may_have_run(const struct resp_value *error)
 static bool was_refused(const struct command *command, const struct resp_value *result)
 {
     if (result->type == RESP_ERROR) return !may_have_run(result);
-    /* WATCH has aborted it. */
+    /* A null reply to EXEC means that WATCH has aborted the transaction. */
     return result->type == RESP_NULL && strstr(forms[command->type].text, "exec") != NULL;
 }
 

@@ -7,15 +7,17 @@
 #include "backup.h"
 
 #define SYNC_CLIENTS 5
-/* The number of the first among all clients. */
+/* The client number of the first synchronous client. All kinds of clients share one numbering. */
 #define FIRST_SYNC_CLIENT (DEEP_BACKUP_TOOL + 1)
-/* In this time some client finds the node that serves a group, among all that do not answer. */
+/* The time within which some client finds the node that serves a group of keys, even after trying
+ * all the nodes that do not answer. */
 #define SYNC_SERVICE_MS 30000
 
 void sync_clients_create(struct deep *deep);
 void sync_clients_destroy(struct deep *deep); /* also if there are none */
 bool sync_clients_are_idle(const struct deep *deep);
-/* The first two clients send all requests to this node and the others none, until DEEP_NOBODY. */
+/* Makes the first two clients send all requests to node `who`, and the other clients none. A call
+ * with DEEP_NOBODY ends that. */
 void sync_clients_pin(struct deep *deep, unsigned who);
 /* Runs until a write to the group that is sent from now on is acknowledged; false on a timeout. */
 bool sync_clients_await_write(struct deep *deep, unsigned group, time_ms duration_ms);

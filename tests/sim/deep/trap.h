@@ -8,7 +8,8 @@
 
 #include "harm.h"
 
-/* A victim: the leader of the newest commit, at the moment of the harm. */
+/* A value for a trap's `victim`: the node that is the leader of the newest commit when the fault
+ * strikes. */
 #define TRAP_LEADER (DEEP_NOBODY - 1)
 
 struct trap {
@@ -16,7 +17,7 @@ struct trap {
     unsigned steps_left;
     enum harm harm;
     unsigned victim;
-    node_set partners; /* if one of these may lose writes by the harm, all may */
+    node_set partners; /* if the injected fault lets one of these nodes lose writes, all may */
 
     uint64_t signature;
     bool has_struck;

@@ -28,12 +28,13 @@
 struct way_in {
     struct deep *deep;
     struct prng prng;
-    unsigned first;         /* of the three members */
+    unsigned first;         /* the node number of the first of the three members */
     struct buffer expected; /* the value of the key */
     unsigned token;
     uint64_t write_count;
     unsigned fault_count;
-    bool is_scripted; /* online, and the first fault is tear_increments */
+    /* A fixed scenario: the data move online, and the first fault is tear_increments. */
+    bool is_scripted;
 };
 
 static unsigned draw(struct way_in *way, unsigned bound)
@@ -94,7 +95,8 @@ static void append(struct way_in *way, unsigned who)
     char token[16];
     snprintf(token, sizeof(token), "t%u,", way->token++);
     if (who == DEEP_NOBODY) return;
-    /* A paused source would not answer, and the write's fate would be open. */
+    /* Skip the write if the source is paused: it would not answer, and the write's outcome would be
+     * unknown. */
     const struct node *node = way->deep->nodes[who].node;
     if (node == NULL || wait_until_ms(node->engine, WAIT_CLIENT_PAUSE) > way->deep->now_ms) return;
     if (!operator_call(way->deep, who, "APPEND log %s", token)) return;
@@ -144,7 +146,8 @@ static void harm(struct way_in *way)
     if (kind == 6) deep_cut(deep, NODE_BIT(who), ALL_NODES, CUT_BUS);
     if (kind == 7) deep_cut(deep, NODE_BIT(OLD), ALL_NODES, CUT_DATA);
     if (kind == 8) (void)operator_ask(deep, who, "CLUSTER FAILOVER");
-    /* Without an AOF, the data would be left on the source alone, or nowhere. */
+    /* Kill all three nodes only if they have an AOF. Otherwise the data would be left on the source
+     * alone, or nowhere. */
     for (unsigned i = 0; kind == 9 && deep->options.has_aof && i < 3; i++)
         deep_kill(deep, way->first + i);
     if (draw(way, 3) == 0) deep_start_later(deep, who, draw(way, 300));
@@ -217,7 +220,8 @@ static void move_online(struct way_in *way)
         time_ms timeout_ms = draw(way, 3) == 0 ? 1 + draw(way, 1000) : 5000;
         (void)operator_ask(deep, look_owner(deep, 0), "CLUSTER CUTOVER %lld",
                            (long long)timeout_ms);
-        /* The steps after the fence take only milliseconds. */
+        /* Sometimes wait until the source refuses writes, so that the fault can hit the cut-over's
+         * remaining steps, which take only milliseconds. */
         if (draw(way, 2) == 0)
             for (time_ms ms = 0; ms < timeout_ms && would_write(deep, OLD); ms++) run(way, 1);
         run(way, draw(way, 2) == 0 ? draw(way, 40) : draw(way, 1500));

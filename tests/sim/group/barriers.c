@@ -5,7 +5,7 @@
  * shows the last write to each. */
 #include "sim/world.h"
 
-#define BARRIER_SIZE 10 /* in the stream */
+#define BARRIER_SIZE 10 /* bytes that a barrier takes in the replication stream */
 
 bool sim_set_copies(struct sim *sim, sim_who who, unsigned copies)
 {
@@ -46,7 +46,8 @@ void barriers_acknowledge(const struct sim *sim, struct sim_node *replica)
     memcpy(replica->sync.ack.history, replica->data.replid.hex, sizeof(replica->data.replid));
 }
 
-/* The last one of that process in the primary's present history; NULL: there is none. */
+/* Returns the last acknowledgement from `process` in the primary's present replication history, or
+ * NULL. */
 static const struct sim_ack *find_ack(const struct sim *sim, const struct sim_node *primary,
                                       const struct process *process)
 {
@@ -116,7 +117,8 @@ static bool is_prompt(const struct sim *sim, const struct sim_node *node,
     return ack != NULL && sim->now_us - ack->at_us < 3 * period_us;
 }
 
-/* All that join begin together, and so have one offset to reach. */
+/* Updates the list of replicas that are joining the in-sync set. They all begin together, and so
+ * have one offset to reach. */
 static void review_joining(struct sim *sim, struct sim_node *node, const struct in_sync_view *view)
 {
     struct processes *joining = &node->sync.joining;
@@ -153,7 +155,8 @@ static void review_set(struct sim *sim, struct sim_node *node, const struct in_s
             processes_remove_node(&wanted, &process.node);
     }
     if (processes_equal(&wanted, &view->committed)) return;
-    /* From the order on, it is the core that says whom a barrier waits for. */
+    /* Clears the list of joining replicas: after ORDER_SET_IN_SYNC, the core says which processes a
+     * barrier waits for. */
     if (have_joined) joining->count = 0;
     if (view->committed.count == 0 && wanted.count < view->copies) return;
     struct cluster_answer kept = node->group.answer, answer;

@@ -84,7 +84,8 @@ void check_barrier(struct sim *sim, struct sim_node *node)
             sim_fail(sim, "reply-not-stale", "node %u shows write %u to slot %u after write %u",
                      node->index, write, sample * SAMPLE_STRIDE, barrier->shown_before[sample]);
         sim->sync.shown[sample] = MAX(sim->sync.shown[sample], write);
-        /* This primary has not heard yet that the promise has ended. */
+        /* Synchronous writes were turned off and this primary has not heard so yet, so the write
+         * may be lost. */
         if (sim_copies(sim) == 0) excuse(sim, sample);
     }
     check_members(sim, record->metadata);
@@ -104,7 +105,7 @@ static bool has_running_node(const struct sim *sim, const struct metadata *metad
     return false;
 }
 
-/* True if the winner may lack writes. */
+/* Checks a promotion against the in-sync set. Returns true if the promoted node may lack writes. */
 static bool check_promotion(struct sim *sim, const struct metadata *before,
                             const struct metadata_shard *old, const struct metadata_shard *shard)
 {
@@ -117,7 +118,8 @@ static bool check_promotion(struct sim *sim, const struct metadata *before,
     if (node == NULL || node->sync.copy.consent == winner->incarnation) return true;
     if (metadata_accepts_loss(before)) return true;
     sim->sync.recovery_count++;
-    /* A recovery waits for all nodes of the set, and in-sync-has-writes checks its winner. */
+    /* A recovery waits for all nodes of the in-sync set. The invariant in-sync-has-writes checks
+     * the node that it promotes. */
     if (member == NULL || (member->in_sync_incarnation == 0 && !has_running_node(sim, before, old)))
         sim_fail(sim, "only-members-promoted", "node %u is not in the in-sync set", node->index);
     return false;

@@ -34,7 +34,8 @@ static unsigned count_with_data(const struct metadata *metadata)
     return count;
 }
 
-/* Of three voters, an absent one stays unless one of these can replace it. */
+/* Counts the members that could be voters: those that run and are not draining. Of three voters, an
+ * absent one stays unless such a member can replace it. */
 static unsigned count_candidates(const struct sim *sim, const struct metadata *metadata)
 {
     unsigned count = 0;
@@ -45,7 +46,8 @@ static unsigned count_candidates(const struct sim *sim, const struct metadata *m
     return count;
 }
 
-/* Where zones and hosts leave the choice, no replica votes in place of an owner. */
+/* Checks that no replica is a voter while a primary is not, unless zones or hosts constrain the
+ * choice of voters. */
 static bool primaries_vote_first(struct sim *sim, const struct group_view *view)
 {
     const struct sim_options *options = &sim->options;
@@ -75,8 +77,9 @@ static bool has_final_value(struct sim *sim, struct sim_node *node, const struct
     for (size_t i = 0; i < view->metadata->shard_count && !sim->members_may_change; i++)
         if (view->metadata->shards[i].state == SHARD_FENCING)
             return complain(sim, node, "a fence is not complete");
-    /* Three voters come at once, and the final ones when nothing has changed for a minute. The
-     * return of a node is a change too, and the end of an outage does not wait for that minute. */
+    /* Three voters are chosen at once, and the final voters only when nothing has changed for a
+     * minute. The return of a node is a change too, and a simulated outage may end before that
+     * minute is over. */
     time_us changed_us = sim->group.committed_us;
     if (sim->options.has_outage) changed_us = MAX(changed_us, sim->group.changed_us);
     bool is_settled = sim->now_us - changed_us > (VOTER_IMPROVEMENT_WAIT_MS + 9000) * MS;
@@ -136,7 +139,8 @@ bool sim_is_classic(struct sim *sim)
     return all_are_in(sim, MODE_CLASSIC);
 }
 
-/* ID>PRIMARY or ID@EPOCH/SLOTS for each node that it knows, with ! for one that has failed. */
+/* Prints ID>PRIMARY or ID@EPOCH/SLOTS for each node that `node` knows, with ! after the id of a
+ * failed node. */
 static void print_view(const struct sim_node *node)
 {
     printf("state   ");

@@ -78,13 +78,15 @@ static bool has_quorum(const struct sim *sim, const struct group_record *record,
     return true;
 }
 
-/* It has all that the slot's last writer had before its last write, or lags by what is allowed. */
+/* Whether the node has all that the slot's last writer had before its last write, or lags by no
+ * more than is allowed. */
 static bool is_fit(const struct sim *sim, const struct sim_node *node, unsigned sample)
 {
     const struct writer_record *writer = &sim->group.writers[sample];
     if (!writer->is_set) return false;
     if (writer->node == node->index) {
-        /* Unless it has handed over, it cannot know that its successor has written nothing. */
+        /* A last writer that has become a replica is not fit to serve unless it handed over itself,
+         * because it cannot know that its successor has written nothing. */
         bool is_deposed = node->data.follows_ip != NOBODY && node->data.active_ms == 0 &&
                           node->core->positions.handed_over_ms == 0;
         COVERAGE_MARK("last-writer-is-deposed", is_deposed &&
@@ -178,7 +180,7 @@ void check_service(struct sim *sim)
     bool is_due = record != NULL && sim->node_count <= NODES_MAX && !world->was_rolled_back &&
                   !is_slow_anywhere(sim);
     uint64_t served = is_due ? served_slots(sim) : UINT64_MAX;
-    /* One slot in four finds every shard, and costs less. */
+    /* Checking every fourth sample slot still covers every shard, and costs less. */
     for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample += 4) {
         time_us *since_us = &world->unserved_us[sample];
         if (served >> sample & 1) {

@@ -138,9 +138,9 @@ static bool has_on_disk(const struct sim_node *node, const struct consensus_valu
     return has;
 }
 
-/* A voter that has lost its store, or has left the group since its answer, may have had the value.
- * The founder's save commits the first value, and the leader's any that follows one with one or two
- * voters. */
+/* Checks that enough voters have a committed value on disk. A voter that has lost its store, or has
+ * left the group since its answer, may have had the value. One save is enough in two cases: the
+ * founder's for the first value, and the leader's if the previous value had one or two voters. */
 static void check_on_disk(struct sim *sim, const struct group_record *record,
                           const struct sim_node *node, const struct consensus_value *value)
 {
@@ -256,7 +256,8 @@ static void check_rescue(struct sim *sim, const struct sim_node *node,
                  (unsigned long long)record->rescue_base.version);
 }
 
-/* A node in classic mode shows no value, so `off` is seen while it is only accepted. */
+/* Looks for GROUP_OFF in the node's accepted value. The committed value cannot be used: by then the
+ * node is in classic mode, and shows no value. */
 static void look_for_off(struct sim *sim, struct sim_node *node, const struct group_view *view)
 {
     const struct consensus_value *accepted = view->store->accepted;
@@ -277,7 +278,8 @@ static bool is_member_in_force(const struct sim *sim, const struct sim_node *nod
     return !node->is_classic && metadata_find_member(record->metadata, &node->id) != NULL;
 }
 
-/* A prepared node that has left must not be counted on, either. */
+/* Checks that no member of the active group has returned to classic mode. This includes a node that
+ * left when it had only prepared to enter the group. */
 static void check_stays(struct sim *sim, const struct sim_node *node)
 {
     if (node->group.left_number == 0 || !is_member_in_force(sim, node)) return;
@@ -321,7 +323,8 @@ void check_group_step(struct sim *sim, struct sim_node *node)
         seen->left_number = seen->group_number;
         check_stays(sim, node);
     }
-    /* A crash before its yes makes a node forget that it was prepared, and it prepares again. */
+    /* Preparing again does not count as having left the group: a node that crashes before it has
+     * answered yes forgets that it was prepared. */
     if (view.mode == MODE_PREPARING) seen->left_number = 0;
     if (is_new && view.mode == MODE_CONSENSUS && seen->mode != MODE_CONSENSUS)
         for (uint32_t i = 0; i < sim->node_count; i++) check_stays(sim, &sim->nodes[i]);
@@ -368,7 +371,8 @@ void check_group_second(struct sim *sim)
         struct sim_node *node = &sim->nodes[i];
         if (node->is_classic && node->core != NULL) sim->group.valkey_us = sim->now_us;
         if (node->state != NODE_RUNNING || node->group.orders_pending == 0) continue;
-        /* A tenth more for a slow clock; a node that stood still answers when it runs again. */
+        /* Allow a tenth more than the order's timeout, for a slow clock. A node that was frozen
+         * answers only when it runs again. */
         time_us due_us = node->group.order_turn_us + ORDER_TIMEOUT_MS * MS * 11 / 10;
         if (sim->now_us > MAX(due_us, node->thaw_us + 100 * MS))
             sim_fail(sim, "order-answered", "node %u has not answered a pending order", i);

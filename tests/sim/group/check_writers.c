@@ -9,7 +9,8 @@
  * and every change of a view, and asks the old writer at the moment in which a new one appears. */
 #include "sim/world.h"
 
-/* Nodes that voted or wrote as Valkey have given no promises, for so long. */
+/* Nodes that voted or wrote as Valkey have given no lease grants. So the checker does not rely on
+ * leases for this long after a node last ran Valkey. */
 #define VALKEY_LASTS_US (15000 * MS)
 
 static bool takes_writes(const struct sim_node *node, unsigned sample)
@@ -113,7 +114,8 @@ bool group_write(struct sim *sim, struct sim_node *node, unsigned sample)
     struct slot_view slot;
     cluster_slot_view(node->core, sample * SAMPLE_STRIDE, &slot);
     if (!takes_writes(node, sample)) return false;
-    if (slot.state == SLOT_MIGRATING && !(keys->filled & bit)) return false; /* ASK */
+    /* A write to a missing key of a migrating slot is redirected with ASK. */
+    if (slot.state == SLOT_MIGRATING && !(keys->filled & bit)) return false;
     uint32_t *acknowledged = &sim->group.writes[sample];
     if (sim->group.keeps_writes && keys->writes[sample] != *acknowledged)
         sim_fail(sim, "no-write-lost", "node %u has write %u to slot %u, but %u were acknowledged",
@@ -135,7 +137,8 @@ void check_moved_slots(struct sim *sim, const struct metadata *before, const str
         const struct writer_record *writer = &sim->group.writers[sample];
         const struct sim_node *node = &sim->nodes[writer->node];
         if (!writer->is_set || node->process != writer->process) continue;
-        /* Its death may have taken its last second, and so brought keys back. */
+        /* A node that is down may have lost its last second of writes, which can bring deleted keys
+         * back. */
         if (node->state == NODE_DOWN && sim->options.sync_copies > 0) continue;
         if (now->state != SHARD_SERVING || !node_id_equal(&now->primary.node, &node->id)) continue;
         bool is_exported = sim->shape.exported >> sample & 1 &&

@@ -57,8 +57,9 @@ static bool are_linked(const struct sim *sim, uint32_t a, uint32_t b)
     return net_reaches(sim, a, b) && net_reaches(sim, b, a);
 }
 
-/* A primary has lost its majority and its replica, but still reaches a voter. It tells that one
- * that it has no successor. */
+/* Whether a failover must wait for the node timeout. That is so if a primary is cut off from the
+ * majority and from its replica, but still reaches a voter: it tells that voter that it has no
+ * successor. */
 static bool needs_node_timeout(struct sim *sim, const struct shape *shape)
 {
     const struct voter_config *config = &group_last_value(group_in_force(sim))->config;

@@ -8,7 +8,8 @@ struct save {
     struct buffer file;
 };
 
-/* Most take a few milliseconds; one in sixteen meets a busy disk. */
+/* Schedules the end of a save. Most saves take a few milliseconds; one in sixteen meets a busy
+ * disk. */
 static void put_end_of_save(struct sim *sim, struct sim_node *node, enum sim_event_type type)
 {
     time_us most_us = prng_chance(&sim->prng, 1, 16) ? 40 * MS : 4 * MS;
@@ -91,7 +92,7 @@ void disk_save_conf_later(struct sim *sim, struct sim_node *node)
 void disk_on_conf_saved(struct sim *sim, struct sim_node *node)
 {
     struct buffer *next = &node->group.conf_next;
-    if (next->size == 0) return; /* a save that could not wait has overtaken it */
+    if (next->size == 0) return; /* an urgent save has overtaken this background save */
     if (node->group.disk_hangs) {
         put_end_of_save(sim, node, EVENT_CONF_SAVED);
         return;

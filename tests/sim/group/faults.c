@@ -113,12 +113,13 @@ void fault_say_no(struct sim *sim, const struct fault *fault)
 
 void fault_say_yes(struct sim *sim, const struct fault *fault)
 {
-    if (fault->mask / 8 % 4 == 0) return; /* it stays off */
+    if (fault->mask / 8 % 4 == 0) return; /* consensus mode stays off */
     sim_set_consensus(sim, fault->a, CONSENSUS_YES);
 }
 
-/* Its nodes.conf calls it a replica of a node that follows it by now. Valkey never leaves such a
- * circle, which is one reason why docs/upgrade.md allows no primary to be downgraded. */
+/* Whether the node was promoted, but its nodes.conf still calls it a replica of a node that by now
+ * replicates from it. Valkey never leaves such a cycle, which is one reason why docs/upgrade.md
+ * allows no primary to be downgraded. */
 static bool has_unsaved_promotion(const struct sim *sim, const struct sim_node *node)
 {
     static const char role[] = "myself,slave";
@@ -161,13 +162,14 @@ static bool takes_orders(const struct sim *sim, uint32_t index)
            sim->nodes[index].group.mode == MODE_CONSENSUS;
 }
 
-/* The owner of another slot, which the fault names. */
+/* Returns the target of a slot move: the owner of another slot, which the fault names. */
 static uint32_t target_of(struct sim *sim, const struct fault *fault)
 {
     return sim_owner_of(sim, (unsigned)((fault->mask >> 8) % SLOT_COUNT));
 }
 
-/* Key by key, as the tools do it; or not at all, and SETSLOT NODE races with the clients. */
+/* Begins to move a slot key by key, as the tools do. Half of the faults move no keys, so that
+ * SETSLOT NODE races with the clients. */
 void fault_begin_move(struct sim *sim, const struct fault *fault)
 {
     unsigned sample = sample_of(fault), slot = sample * SAMPLE_STRIDE;

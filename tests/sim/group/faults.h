@@ -31,14 +31,18 @@ void fault_end_stall(struct sim *sim, const struct fault *fault);
 
 /* history.c */
 void group_history_draw(struct history *history, uint64_t seed);
-void group_history_draw_copies(struct history *history); /* last: for some seeds */
-void group_history_draw_stall(struct history *history);  /* the same */
-void group_history_set_copies(struct sim *sim);          /* before the first fault */
+/* Gives some seeds cluster-sync-copies. Call it after the history's options and faults are
+ * drawn. */
+void group_history_draw_copies(struct history *history);
+/* Adds a disk stall for some seeds; call it after the other faults are drawn. */
+void group_history_draw_stall(struct history *history);
+void group_history_set_copies(struct sim *sim); /* before the first fault */
 struct fault *group_history_draw_fault(struct history *history, struct prng *prng,
                                        enum fault_kind kind, time_ms at_ms);
 /* When everything is healed: what an operator has to do, where the nodes may wait for one. */
 void group_history_operate(struct sim *sim);
-/* When the nodes agree on the owners: they agree on the rest, and then commit nothing more. */
+/* Call when the nodes agree on the slot owners. Checks that they come to agree on the rest of the
+ * metadata, and then commit nothing more. */
 void group_history_judge(const struct history *history, struct sim *sim);
 
 #endif

@@ -15,7 +15,8 @@
 #include "sim/model.h"
 
 /* disk.c */
-void disk_save_metadata(struct sim *sim, struct sim_node *node, struct buffer *file); /* takes it */
+/* Takes ownership of the content of `file`. */
+void disk_save_metadata(struct sim *sim, struct sim_node *node, struct buffer *file);
 void disk_on_metadata_saved(struct sim *sim, struct sim_node *node);
 void disk_save_conf_later(struct sim *sim, struct sim_node *node);
 void disk_on_conf_saved(struct sim *sim, struct sim_node *node);
@@ -29,12 +30,14 @@ void disk_downgrade(struct sim *sim, struct sim_node *node);
 /* stalls.c */
 /* Until sim_set_disk, no save ends; or, with `fails`, each one fails at once. */
 void stall_disk(struct sim *sim, struct sim_node *node, bool fails);
-void stall_majority(struct sim *sim, unsigned first, bool fails); /* of the voters */
+/* Stalls the disks of a majority of the voters. */
+void stall_majority(struct sim *sim, unsigned first, bool fails);
 unsigned stall_alarms(const struct sim *sim, const struct sim_node *node);
 void check_reads(struct sim *sim);
 
 /* check_values.c */
-void check_group_step(struct sim *sim, struct sim_node *node); /* before its effects are done */
+/* Call this after a step of the node's core, before the step's effects are performed. */
+void check_group_step(struct sim *sim, struct sim_node *node);
 void check_classic_election(struct sim *sim, struct sim_node *winner);
 void check_order_given(struct sim *sim, struct sim_node *node, const struct cluster_answer *answer);
 void check_order_answered(struct sim *sim, struct sim_node *node,
@@ -48,7 +51,8 @@ struct group_record *group_in_force(const struct sim *sim);
 const struct consensus_value *group_last_value(const struct group_record *record);
 /* The node that has this store, running or not; NULL: it is lost. */
 struct sim_node *group_node_of(const struct sim *sim, const struct voter_identity *identity);
-bool group_is_without_majority(const struct sim *sim, uint64_t number); /* for good */
+/* Whether the group with this number has permanently lost its majority of voters. */
+bool group_is_without_majority(const struct sim *sim, uint64_t number);
 
 /* check_writers.c */
 /* Notes the node as the writer of each sample slot to which a client could write now. */
@@ -58,26 +62,29 @@ bool group_write(struct sim *sim, struct sim_node *node, unsigned sample);
 void check_moved_slots(struct sim *sim, const struct metadata *before,
                        const struct metadata *after);
 
-/* barriers.c: they do nothing in a world without cluster-sync-copies. */
+/* barriers.c: these functions do nothing in a simulation without cluster-sync-copies. */
 void barriers_tick(struct sim *sim, struct sim_node *node);
 void barriers_acknowledge(const struct sim *sim, struct sim_node *replica);
 bool barriers_have_passed(const struct sim *sim, const struct sim_node *node, uint64_t offset);
 
 /* check_copies.c */
 bool copies_has_process(const struct metadata *metadata, const struct sim_node *node);
-void check_barrier(struct sim *sim, struct sim_node *node); /* it has completed */
+/* Call this when the node's barrier has completed. */
+void check_barrier(struct sim *sim, struct sim_node *node);
 void check_copies_commit(struct sim *sim, const struct metadata *before,
                          const struct metadata *after, bool is_rescue);
 void check_copy_died(struct sim_node *node);
-void check_consent_needed(struct sim *sim, const struct sim_node *node); /* it says so */
+/* Call this when the node says that its recovery needs an operator's consent. */
+void check_consent_needed(struct sim *sim, const struct sim_node *node);
 
 /* check_service.c */
-void check_changed(struct sim *sim);                            /* a fault begins or ends */
-void check_death(struct sim *sim, const struct sim_node *node); /* after its links have ended */
+void check_changed(struct sim *sim); /* a fault begins or ends */
+/* Notes that the node's process has died. Call it after the node's links have ended. */
+void check_death(struct sim *sim, const struct sim_node *node);
 void check_service(struct sim *sim);
 
 /* check_rest.c */
-void group_print_nodes(struct sim *sim); /* a line for each */
+void group_print_nodes(struct sim *sim); /* prints one line for each node */
 
 /* faults.c */
 /* The node has taken a step of the protocol. */

@@ -127,8 +127,8 @@ void group_history_draw(struct history *history, uint64_t seed)
     history->roll = (enum sim_roll)prng_below(&prng, ROLL_COUNT);
     if (!prng_chance(&prng, 1, 10) || only > 0 || history->options.replicas == 0)
         history->roll = ROLL_NONE;
-    /* If only nodes without slots keep the cluster's id, the upgraded ones take them for strangers.
-     */
+    /* Do not upgrade again if only witnesses and spares would keep the cluster's id: the upgraded
+     * nodes would take them for strangers. */
     const struct sim_options *options = &history->options;
     bool has_bystanders = options->by_formation && options->witnesses + options->spares > 0;
     if (history->roll == ROLL_DOWN_AND_UP && has_bystanders) history->roll = ROLL_DOWNGRADE;
@@ -150,7 +150,8 @@ void group_history_draw(struct history *history, uint64_t seed)
     if (options->loses_voters) draw_lost_voters(history, &prng);
 }
 
-/* Three seeds in sixteen have copies. A planted bug gets them only if it asks for them. */
+/* Sets cluster-sync-copies for three seeds in sixteen. A run with a planted bug gets that option
+ * only if the bug asks for it. */
 void group_history_draw_copies(struct history *history)
 {
     struct sim_options *options = &history->options;
@@ -206,7 +207,8 @@ static void close_open_slots(struct sim *sim, struct sim_node *node)
     for (unsigned slot = 0; slot < SLOT_COUNT && node->core != NULL; slot += SAMPLE_STRIDE) {
         struct slot_view view;
         cluster_slot_view(node->core, slot, &view);
-        /* A replica gets the order through its stream. */
+        /* At a replica, SETSLOT is marked as replicated, because a replica gets it through its
+         * replication stream. */
         struct cluster_order order = { .type = ORDER_SET_SLOT,
                                        .slot = slot,
                                        .set_slot = SET_SLOT_STABLE,
@@ -227,7 +229,8 @@ static bool has_owner_that_is_gone(struct sim *sim, unsigned slot)
     return false;
 }
 
-/* An owner was reset, and the group ended before it could tell it of its slots again. */
+/* Gives an owner its slots back if it was reset, and consensus mode ended before the owner had
+ * learned of them again. */
 static void assign_slots_of_reset_owner(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->member_count; i++) {
@@ -245,7 +248,8 @@ static void assign_slots_of_reset_owner(struct sim *sim)
     }
 }
 
-/* Only sample slots were given up by an order. */
+/* Assigns the slots that have no owner. It checks only every SAMPLE_STRIDE-th slot, because orders
+ * give up no others. */
 static void assign_free_slots(struct sim *sim)
 {
     uint32_t taker = sim_owner_of(sim, 1);
@@ -267,7 +271,8 @@ static void assign_free_slots(struct sim *sim)
         if (node == NULL || node->state != NODE_RUNNING || node->group.mode != MODE_CLASSIC)
             continue;
         COVERAGE_MARK("operator-adds-dropped-slot", cluster_slot_owners(node->core)[slot] < 0);
-        /* A target that became Valkey before it had saved a move still names the source. */
+        /* A move's target that was downgraded to Valkey before it had saved the move still names
+         * the source as the slot's owner. */
         bool names_source = cluster_slot_owners(node->core)[slot] > 0;
         COVERAGE_MARK("operator-completes-move-to-downgraded-node", names_source);
         if (names_source) sim_order_slot(sim, node->index, ORDER_DEL_SLOTS, slot);
@@ -303,8 +308,9 @@ static bool knows_no_owner(struct sim *sim, const struct sim_node *node)
     return true;
 }
 
-/* Nodes that have all moved may have nobody to tell them where, and one that was reset stays out.
- */
+/* Sends CLUSTER MEET where nodes cannot find each other: nodes that have all changed their
+ * addresses may have nobody to tell them the new ones, and a node that was reset does not rejoin by
+ * itself. */
 static void introduce(struct sim *sim, struct sim_node *node)
 {
     for (uint32_t i = 0; i < sim->member_count && node->index < sim->member_count; i++) {
@@ -366,7 +372,8 @@ static bool is_required(const struct sim *sim)
     return count_saying(sim, CONSENSUS_YES) > 0 || has_copies(sim);
 }
 
-/* With copies, no node abandons a group by itself, not even one that cannot be rescued. */
+/* With cluster-sync-copies, no node abandons a group by itself, even if the group cannot be
+ * rescued. So the operator has to order that. */
 static bool awaits_abandon(const struct sim *sim)
 {
     return sim->now_us - sim->group.operated_us > 8000 * MS && has_copies(sim);
@@ -411,7 +418,8 @@ void group_history_operate(struct sim *sim)
         introduce(sim, node);
         close_open_slots(sim, node);
         consent_to_loss(sim, node);
-        /* Only row 2 of the table of recovery waits while all nodes run, and only with names. */
+        /* While all nodes run, a shard waits for the operator only if none of its nodes has data
+         * (row 2 of the table of recovery), and only if members have names. */
         bool may_wait = sim->options.has_names || sim->members_may_change;
         if (may_wait && node->status.needs_operator && node->group.orders_pending == 0 &&
             node->group.mode == MODE_CONSENSUS && has_lost_all(sim, node)) {
@@ -431,7 +439,8 @@ void group_history_operate(struct sim *sim)
 
 /* --- the end --- */
 
-/* The mode that the settings ask for; any, where they leave it to what has happened before. */
+/* Returns the condition that the cluster must reach in the end: the mode that the settings ask for,
+ * or either mode if the outcome depends on earlier events. */
 static sim_condition final_condition(const struct sim *sim)
 {
     if (sim->members_may_change) return sim_is_at_rest;
@@ -458,7 +467,8 @@ static bool has_gone_member(struct sim *sim)
             const struct sim_node *node = &sim->nodes[n];
             if (node->core == NULL || node->is_classic || node_id_equal(&node->id, id)) continue;
             if (strcmp(node->options.member_name, member->name) != 0) continue;
-            if (cluster_peer_count(node->core) == 1) continue; /* it was reset, and stays out */
+            /* A node that knows only itself was reset, and stays out of the cluster. */
+            if (cluster_peer_count(node->core) == 1) continue;
             snprintf(sim->complaint, sizeof(sim->complaint), "the former %s is a member",
                      member->name);
             return true;

@@ -26,7 +26,7 @@
 #define LOSSES     6
 #define TIMEOUT_MS 1000
 #define WAYS       4
-#define SAMPLE     6 /* orders of each shape */
+#define SAMPLE     6 /* sequences of losses played for each shape, without --all */
 
 static const struct shape {
     const char *name;
@@ -120,7 +120,7 @@ static struct sim *begin(const struct game *game)
                                                         .serves_partly = true });
     sim->group.keeps_writes = game->stops;
     bring_back_all(sim);
-    /* The first writes reach the replicas, and they say so. */
+    /* Wait until the replicas have the first writes and have reported that. */
     sim_run(sim, TIMEOUT_MS);
     return sim;
 }
@@ -131,7 +131,7 @@ static void play_step(struct sim *sim, const struct game *game, unsigned index)
     if (sim->violation == NULL) lose(sim, game, index);
 }
 
-/* In memory that the forked processes share. */
+/* Counts of played and failed runs, kept in memory that the forked processes share. */
 struct tally {
     atomic_uint played, failed;
 };

@@ -13,40 +13,42 @@
 
 /* What a node holds in the sample slots. */
 struct sim_keys {
-    uint32_t writes[SAMPLE_SLOTS]; /* the number of the last write to each; it may be a deletion */
-    uint64_t filled;               /* a bit for each that has keys */
+    /* The number of the last write, or deletion, in each sample slot. */
+    uint32_t writes[SAMPLE_SLOTS];
+    uint64_t filled; /* a bit for each sample slot that has keys */
 };
 
 struct group_node {
     struct buffer file;       /* the durable metadata file */
-    struct buffer file_older; /* what a roll-back brings */
-    struct list saves;        /* of that file, oldest first; owned */
+    struct buffer file_older; /* the older metadata file that a roll-back restores */
+    struct list saves;        /* pending saves of the metadata file, oldest first; owned */
     struct buffer conf_next;  /* nodes.conf on its way to the disk; empty: none is */
-    bool gets_no_writes;      /* its stream is up, and too slow to bring anything */
+    bool gets_no_writes;      /* the replication link is up, but too slow to deliver any write */
     bool disk_hangs;          /* no save ends */
     time_us stalled_us;       /* since when the disk raises alarms (stalls.c); 0: it does not */
-    bool wants_successor;     /* a script is to be undone */
+    bool wants_successor;     /* a replica is to take over, to undo a half-done Lua script */
 
-    uint64_t key_answers; /* to CLUSTER_CHECK_KEYS, the oldest in the lowest bit */
+    /* The pending answers to CLUSTER_CHECK_KEYS, one bit each, the oldest in the lowest bit. */
+    uint64_t key_answers;
     unsigned key_answer_count;
 
-    uint64_t ticket;              /* of the last order */
-    unsigned orders_pending;      /* in this process */
-    time_us order_turn_us;        /* when the oldest of them had its turn */
-    struct cluster_answer answer; /* to the last order that has one */
-    struct buffer change;         /* of the last ORDER_SHARE, which borrows it */
+    uint64_t ticket;              /* identifies the last order */
+    unsigned orders_pending;      /* orders that the node's current process has not answered yet */
+    time_us order_turn_us;        /* when the oldest pending order became first in line */
+    struct cluster_answer answer; /* the answer to the last order that was answered */
+    struct buffer change; /* the change of the last ORDER_SHARE, which borrows this buffer */
 
-    bool may_have_begun; /* to take writes, in its last steps */
+    bool may_have_begun; /* the node may have begun to accept writes in its last steps */
 
-    /* As after its last step. */
+    /* The node's state after the last step of its core. */
     enum cluster_mode mode;
     uint64_t group_number, version;
     struct stamp accepted;
-    uint64_t left_number; /* of the last group from which it returned to classic mode */
-    uint64_t store_id;    /* the last one that it has shown */
-    bool lacks_file;      /* it has lost its store, and no new one has reached the disk */
+    uint64_t left_number; /* the number of the last group that the node left for classic mode */
+    uint64_t store_id;    /* the last store id that the node has shown */
+    bool lacks_file;      /* the node has lost its store, and no new one has reached the disk */
     bool has_lost_group;  /* since a downgrade, its nodes.conf has not named a group */
-    time_us forgetful_us; /* when that last held of this node and of another primary */
+    time_us forgetful_us; /* when this node and another primary last both had `has_lost_group` */
 };
 
 /* A replica's last acknowledgement. It may arrive after its process has died. */
@@ -58,22 +60,22 @@ struct sim_ack {
 };
 
 struct sim_barrier {
-    uint64_t offset;  /* 0: there is none */
-    uint64_t samples; /* a bit for each slot that its reply shows, with these keys */
+    uint64_t offset;  /* 0: no barrier is pending */
+    uint64_t samples; /* a bit for each sample slot that the reply shows, as it is in `keys` */
     struct sim_keys keys;
     uint32_t shown_before[SAMPLE_SLOTS];
 };
 
 /* What the checkers know of a node's data, through its restarts. */
 struct sim_copy {
-    uint64_t incarnation; /* its disk holds all that this process has acknowledged; 0: none */
+    uint64_t incarnation; /* the process whose acknowledged writes are all on the disk; 0: none */
     uint64_t consent;     /* the process that an operator has last told to take over anyway */
 };
 
 struct sync_node {
     struct sim_ack ack;
     struct sim_copy copy;
-    uint64_t tenure; /* of the barrier, and of those that join */
+    uint64_t tenure; /* the tenure to which `barrier` and `joining` belong */
     struct sim_barrier barrier;
     struct processes joining;
     uint64_t joining_offset;
@@ -82,7 +84,7 @@ struct sync_node {
 };
 
 struct sync_world {
-    uint64_t group_number;          /* the newest, which the writes below are of */
+    uint64_t group_number;          /* the newest group, which the writes below belong to */
     uint32_t shown[SAMPLE_SLOTS];   /* the last write that a synchronous reply has shown */
     uint32_t excused[SAMPLE_SLOTS]; /* writes up to this one may be lost */
     uint64_t change_count, barrier_count, recovery_count;
@@ -94,11 +96,12 @@ struct group_record {
     struct consensus_value **values; /* owned; the committed ones, sorted by version */
     size_t value_count;
     struct metadata *metadata; /* owned; of the last value */
-    bool may_be_off;           /* a node has accepted `off` */
-    bool may_be_abandoned;     /* by order, or because most voters have lost their stores */
+    bool may_be_off;           /* a node has accepted a value that ends the group */
+    /* The group may be abandoned, by order or because most voters have lost their stores. */
+    bool may_be_abandoned;
     bool is_abandon_ordered;
     uint64_t rescue_ballot;   /* of the last rescue; 0: there was none */
-    struct stamp rescue_base; /* of the value from which that goes on */
+    struct stamp rescue_base; /* the stamp of the value from which the last rescue continues */
 };
 
 /* The process that could last acknowledge writes to a sample slot, and by which right. */
@@ -122,27 +125,32 @@ struct step_trap {
 struct group_world {
     struct group_record *groups; /* owned; in the order in which they were first seen */
     size_t group_count;
-    uint64_t *lost_stores; /* owned; their ids */
+    uint64_t *lost_stores; /* owned; the ids of the stores that were lost */
     size_t lost_store_count;
     time_us committed_us; /* when a new value was last seen */
     uint64_t commits;
 
     struct writer_record writers[SAMPLE_SLOTS];
     uint32_t writes[SAMPLE_SLOTS]; /* acknowledged so far */
-    bool keeps_writes;             /* nothing has happened that may lose one */
-    bool was_rolled_back;          /* the protocol promises nothing any more */
+    bool keeps_writes;             /* nothing has happened that may lose an acknowledged write */
+    bool was_rolled_back;          /* a metadata file was rolled back, so no guarantee holds */
     time_us valkey_us;             /* when a Valkey node last ran; 0: never */
 
-    time_ms service_bound_ms;          /* of service-in-time; 0: by the timeouts and the faults */
-    time_ms service_lag_ms;            /* a replica that lags by so much is still fit there */
-    time_us operated_us;               /* when the operator began its repairs; 0: not yet */
-    time_us changed_us;                /* when a fault last began or ended */
-    time_us changed_before_us;         /* the same, at an earlier moment */
-    time_us died_us;                   /* when a process last died */
-    bool death_is_evident;             /* all that died then closed their links in order */
-    time_us unserved_us[SAMPLE_SLOTS]; /* since when each could have had a writer; 0: it has */
-    time_us stall_us;                  /* when the voters last ceased to be able to save */
-    uint64_t readers;                  /* a bit for each primary that must serve reads since then */
+    /* The time limit of the invariant service-in-time; 0: derived from the timeouts and the
+     * faults. */
+    time_ms service_bound_ms;
+    /* For the invariant service-in-time, a replica with this much lag is still fit to serve. */
+    time_ms service_lag_ms;
+    time_us operated_us;       /* when the operator began its repairs; 0: not yet */
+    time_us changed_us;        /* when a fault last began or ended */
+    time_us changed_before_us; /* the previous value of `changed_us` */
+    time_us died_us;           /* when a process last died */
+    bool death_is_evident;     /* all processes that died at `died_us` closed their links cleanly */
+    /* For each sample slot, since when a node could have accepted its writes and none has; 0 while
+     * one does. */
+    time_us unserved_us[SAMPLE_SLOTS];
+    time_us stall_us; /* when the voters last ceased to be able to save */
+    uint64_t readers; /* a bit for each primary that has had to serve reads since `stall_us` */
     struct step_trap trap;
     uint64_t doomed; /* a bit for each voter that FAULT_VOTERS_LOST has crashed */
 };

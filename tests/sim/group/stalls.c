@@ -10,8 +10,10 @@
 #include "cluster/group/state.h"
 #include "sim/world.h"
 
-#define ALARM_MS 1500 /* a server takes ten seconds, which few histories would reach */
-#define POLL_MS  50   /* how often a save that hangs is looked at */
+/* The time until a stalled disk raises an alarm; a real server takes ten seconds, which few
+ * histories would reach. */
+#define ALARM_MS 1500
+#define POLL_MS  50 /* how often a save that hangs is looked at */
 
 /* --- the fault --- */
 
@@ -28,7 +30,8 @@ void stall_majority(struct sim *sim, unsigned first, bool fails)
     if (record == NULL) return;
     const struct voter_config *config = &group_last_value(record)->config;
     for (unsigned i = 0; i < voter_config_majority(config); i++) {
-        /* By its node: a store that counts as lost may have been named again, and then votes. */
+        /* Find the voter by its node id alone: a store that counts as lost may have been named as a
+         * voter again, and then votes. */
         const struct node_id *id = &config->voters[(first + i) % config->count].node;
         struct sim_node *voter = sim_find_node(sim, id);
         if (voter != NULL) stall_disk(sim, voter, fails);
@@ -41,7 +44,8 @@ unsigned stall_alarms(const struct sim *sim, const struct sim_node *node)
     return (unsigned)((sim->now_us - node->group.stalled_us) / (ALARM_MS * MS));
 }
 
-/* Whatever has happened before has had its consequences. */
+/* Whether the cluster is healthy, and has been undisturbed for so long that earlier faults have had
+ * all their consequences. */
 static bool is_calm(struct sim *sim)
 {
     time_us calm_us = 3 * sim->options.node_timeout_ms * MS;
@@ -82,7 +86,8 @@ void fault_end_stall(struct sim *sim, const struct fault *fault)
 
 /* --- the invariant --- */
 
-/* A voter that has accepted other voters grants no lease under the former ones (tenure.c). */
+/* Whether a node has accepted a new set of voters that is not committed yet. Such a voter grants no
+ * lease under the former set (tenure.c). */
 static bool are_voters_changing(const struct sim *sim, const struct group_record *record)
 {
     for (uint32_t i = 0; i < sim->node_count; i++) {

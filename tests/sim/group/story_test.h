@@ -45,7 +45,8 @@ static inline struct sim *shape_in_consensus(unsigned primaries, unsigned replic
                                                     .serves_partly = true });
 }
 
-/* Everything is whole again and at rest; the world ends. */
+/* Heals all faults, restarts the nodes that are down, expects `condition` to come true without a
+ * violation, and destroys the simulation. */
 static inline void heal_and_finish(struct sim *sim, sim_condition condition)
 {
     sim_heal(sim);
@@ -64,8 +65,7 @@ static inline struct group_view view_of(struct sim *sim, sim_who who)
     return view;
 }
 
-/* Whether the voters in the accepted value of `viewer` include the node. */
-/* Both are for a node that runs and is in a group. */
+/* store_of and metadata_of need a node that runs and is in a group. */
 static inline const struct consensus_store *store_of(struct sim *sim, sim_who who)
 {
     const struct consensus_store *store = view_of(sim, who).store;
@@ -80,6 +80,7 @@ static inline const struct metadata *metadata_of(struct sim *sim, sim_who who)
     return metadata;
 }
 
+/* Whether the voters in the accepted value of `viewer` include the node `who`. */
 static inline bool is_voter(struct sim *sim, sim_who viewer, sim_who who)
 {
     struct group_view view = view_of(sim, viewer);
@@ -91,7 +92,7 @@ static inline bool is_voter(struct sim *sim, sim_who viewer, sim_who who)
     return false;
 }
 
-/* The node to which a client could write in that slot; NOBODY. */
+/* The node to which a client could write in `slot`, or NOBODY if there is none. */
 static inline unsigned writer_of(struct sim *sim, unsigned slot)
 {
     unsigned owner = sim_owner_of(sim, slot);
@@ -105,7 +106,8 @@ static inline void all_say(struct sim *sim, enum consensus_setting setting)
 
 static inline struct sim *world_in_classic(struct sim_options options)
 {
-    options.has_consensus = true; /* for its checkers, and so that the story can switch it on */
+    /* Enables the checkers of consensus mode, and lets the scenario switch that mode on. */
+    options.has_consensus = true;
     struct sim *sim = sim_create(&options);
     all_say(sim, CONSENSUS_AUTO);
     wait_for(sim, sim_is_classic, 10000, PRIMARY(0));
@@ -119,7 +121,8 @@ static inline struct sim *shape_in_classic(unsigned primaries, unsigned replicas
         .primaries = primaries, .replicas = replicas, .seed = (uint64_t)seed });
 }
 
-/* The last word of a node that is down still counts, so this comes before any fault. */
+/* Creates a cluster in consensus mode, and sets all nodes to CONSENSUS_AUTO. That must precede any
+ * fault, because the last setting of a node that is down still counts. */
 static inline struct sim *shape_that_may_switch_off(unsigned primaries, unsigned replicas, int seed)
 {
     struct sim *sim = shape_in_consensus(primaries, replicas, seed);

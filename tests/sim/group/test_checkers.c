@@ -26,7 +26,9 @@ START_TEST(a_value_may_be_committed_by_a_voter_that_has_abandoned_the_group_sinc
 {
     struct sim *sim = shape_that_may_switch_off(3, 0, _i);
     unsigned leader = sim_leader(sim), voter = (leader + 1) % 3;
-    order_about(sim, voter, ORDER_BUMP_EPOCH, voter); /* the highest epoch is not raised */
+    /* Gives the voter the highest epoch first. If the leader had it, the leader's bump below would
+     * change nothing. */
+    order_about(sim, voter, ORDER_BUMP_EPOCH, voter);
     sim_run(sim, 100);
     uint64_t version = view_of(sim, leader).version;
     sim_crash(sim, (leader + 2) % 3);
@@ -58,7 +60,8 @@ START_TEST(a_store_that_has_never_reached_the_disk_counts_as_lost)
                   5000);
     sim_power_off(sim, voter);
     sim_set_disk(sim, voter, false, 0);
-    /* The save that was under way may have ended, by chance. */
+    /* Remove the metadata file, because the save that was under way may have completed by
+     * chance. */
     buffer_clear(&sim_node(sim, voter)->group.file);
     sim_node(sim, voter)->group.lacks_file = true;
     sim_restart(sim, voter, RESTART_WITH_DATA);
@@ -109,7 +112,8 @@ START_TEST(a_replica_of_another_shard_may_sync_from_a_primary_that_came_back_emp
 }
 END_TEST
 
-/* Only a history has the judge that must wait for this order, so the script is a history. */
+/* This scenario is written as a `struct history`, because only history_run has the final check that
+ * must wait for the pending CLUSTER FORGET. */
 START_TEST(a_forget_may_be_committed_after_the_healing)
 {
     struct history history = {

@@ -24,8 +24,9 @@ START_TEST(a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgrade
 }
 END_TEST
 
-/* The primary restarts without data, and falls silent for its Valkey replica. The other one has
- * less, and returns before or after that. */
+/* The primary restarts without data, and stops answering PINGs so that its Valkey replica takes
+ * over. The Eir replica has less data, and returns before the primary or, with `is_eir_late`, after
+ * it has fallen silent. */
 static void await_valkey_replica(struct sim *sim, sim_who valkey, sim_who eir, bool is_eir_late)
 {
     sim_restart_as(sim, valkey, true);

@@ -22,7 +22,7 @@ static void thaw(struct sim *sim, sim_who who)
     node_thaw(sim, sim_node(sim, who));
 }
 
-/* The voters answer later than the head start of one rank lasts. */
+/* The voters' answers take longer than the head start that a replica has over the next in rank. */
 START_TEST(a_replica_yields_to_a_better_sibling_that_asked_before_the_ranks_were_known)
 {
     struct sim *sim = shape_in_classic(3, 2, _i);
@@ -55,7 +55,7 @@ START_TEST(a_primary_takes_its_slots_back_if_its_successor_dies_before_the_first
 }
 END_TEST
 
-/* Each winner would replace the only voter, and grant itself the lease. */
+/* If both replicas won, each would replace the only voter, and grant itself the lease. */
 START_TEST(a_restarted_primary_votes_for_only_one_of_its_replicas)
 {
     struct sim *sim = shape_in_classic(1, 2, _i);
@@ -87,7 +87,8 @@ static void send_late_fail(struct sim *sim, sim_who from, sim_who to, sim_who su
 START_TEST(three_replicas_do_not_pass_a_late_fail_around)
 {
     struct sim *sim = shape_in_classic(3, 3, _i);
-    /* The replica repeats the FAIL when it stands, unless a PONG of its primary comes first. */
+    /* Send the late FAIL up to ten times: the replica repeats it when it stands for election, but
+     * not if a PONG of its primary comes first. */
     for (int i = 0; i < 10 && !marks_was_reached("sibling-repeats-old-fail"); i++) {
         send_late_fail(sim, PRIMARY(1), REPLICA(0, 0), PRIMARY(0));
         expect_throughout(sim, sim_is_primary(sim, PRIMARY(0)), 1600);
@@ -98,7 +99,8 @@ START_TEST(three_replicas_do_not_pass_a_late_fail_around)
 }
 END_TEST
 
-/* No further report arrives that would make the sole voter count again. */
+/* After the leader becomes the sole voter, no further failure report arrives that would make it
+ * count the reports again. */
 START_TEST(a_leader_that_becomes_the_sole_voter_fails_the_primary_that_it_suspects)
 {
     struct sim *sim = shape_in_consensus(1, 2, _i);

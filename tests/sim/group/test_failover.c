@@ -31,7 +31,8 @@ START_TEST(three_shards_and_a_witness_lose_all_primaries_at_once)
     struct sim *sim = world_in_consensus((struct sim_options){
         .primaries = 3, .replicas = 1, .witnesses = 1, .seed = (uint64_t)_i });
     for (unsigned i = 0; i < 3; i++) sim_crash(sim, PRIMARY(i));
-    /* One reset link makes a death a matter of silence. */
+    /* If even one link was reset instead of closed, the crash is noticed only by the heartbeat
+     * timeout. */
     time_ms bound_ms = sim->group.death_is_evident ? 500 : 5000;
     expect_within(sim,
                   sim_may_write(sim, REPLICA(0, 0)) && sim_may_write(sim, REPLICA(1, 0)) &&
@@ -41,8 +42,9 @@ START_TEST(three_shards_and_a_witness_lose_all_primaries_at_once)
 }
 END_TEST
 
-/* In classic mode V is replaced without hearing of it, and P lives on the promises of V and W while
- * the others replace P. */
+/* P, V and W are primaries. In classic mode this partition would allow two writers: V is replaced
+ * without hearing of it, and P keeps its lease by the grants of V and W while the other nodes
+ * replace P. */
 START_TEST(a_partial_partition_that_lasts_leaves_one_writer)
 {
     struct sim *sim = shape_in_consensus(5, 1, _i);
@@ -58,8 +60,8 @@ START_TEST(a_partial_partition_that_lasts_leaves_one_writer)
 }
 END_TEST
 
-/* It has a bare majority, itself included. The leader could give its vote only to a node that does
- * not hear it either. */
+/* The primary reaches a bare majority of the voters, itself included. The leader could give the
+ * primary's vote only to a node that does not hear the primary either. */
 START_TEST(a_primary_that_the_leader_does_not_hear_keeps_its_majority)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 5,
@@ -113,7 +115,8 @@ START_TEST(a_primary_that_reaches_only_the_leader_is_replaced_soon)
 }
 END_TEST
 
-/* The current replica makes the voters fail the primary, but dies before it can ask. */
+/* The voters mark the primary FAIL because it has an up-to-date replica, but that replica dies
+ * before it can ask for its promotion. */
 START_TEST(a_replica_that_is_behind_does_not_win_in_place_of_a_current_one)
 {
     struct sim *sim =
@@ -129,7 +132,8 @@ START_TEST(a_replica_that_is_behind_does_not_win_in_place_of_a_current_one)
 }
 END_TEST
 
-/* The voters fail the primary at once because of the current replica. Even seeds are classic. */
+/* The primary crashes while its up-to-date replica hangs. Because that replica is up to date, the
+ * voters mark the primary FAIL at once. Even seeds run in classic mode. */
 static struct sim *crash_while_current_replica_hangs(int seed, time_ms hang_ms)
 {
     struct sim *sim =
@@ -248,7 +252,7 @@ START_TEST(a_change_of_voters_does_not_promote_a_replica_that_is_behind)
 }
 END_TEST
 
-/* Odd runs stop it gracefully. The upper half is in classic mode. */
+/* Odd runs stop the primary gracefully. Runs 5 to 8 are in classic mode. */
 START_TEST(a_replica_that_is_behind_leaves_its_primary_the_time_to_restart)
 {
     struct sim *sim =
@@ -301,7 +305,8 @@ START_TEST(a_crash_with_an_aof_fails_over_at_once_only_without_a_loss)
     const struct node_id id = sim_id(sim, 0);
     cut_both_ways(sim, 0, replica);
     sim_run(sim, 1000);
-    /* The voters still know the offset after a process that has never served. */
+    /* Crash the primary twice. The voters must still know its offset after the second process,
+     * which has never served. */
     for (int crash = 0; crash < 2; crash++) {
         sim_crash(sim, 0);
         expect_throughout(sim, !sim_is_primary(sim, replica), 4000);
@@ -373,7 +378,8 @@ START_TEST(a_restarted_primary_waits_briefly_for_one_replica_when_the_other_is_b
     sim_stop(sim, 0);
     expect_within(sim, sim_core(sim, 0) == NULL, 12000);
     sim_restart(sim, back, RESTART_EMPTY);
-    sim_freeze(sim, back, 200); /* it is connected before it answers */
+    /* So that the primary is connected to the replica before the replica answers. */
+    sim_freeze(sim, back, 200);
     sim_restart(sim, 0, RESTART_WITH_DATA);
     expect_within(sim, writer_of(sim, 0) == 0, 4000);
     heal_and_finish(sim, sim_has_consensus);
@@ -385,7 +391,7 @@ START_TEST(a_replica_with_the_data_of_another_shard_never_wins_and_syncs_again)
     struct sim *sim = shape_in_consensus(3, 1, _i);
     const unsigned mover = sim_index(sim, REPLICA(0, 0));
     order_about(sim, PRIMARY(0), ORDER_BUMP_EPOCH, PRIMARY(0));
-    sim_run(sim, 1000); /* its data are of a later epoch than those of the second shard */
+    sim_run(sim, 1000); /* now `mover` has data of a later epoch than the second shard */
     cut_both_ways(sim, mover, PRIMARY(1));
     order_about(sim, mover, ORDER_REPLICATE, PRIMARY(1));
     sim_restart(sim, mover, RESTART_WITH_DATA);
@@ -519,7 +525,8 @@ START_TEST(a_dead_member_that_returns_while_its_removal_is_being_saved_joins_aga
 }
 END_TEST
 
-/* Its last step cannot be saved, so the core's word that it may exit is dropped. */
+/* The primary cannot save the last step of its hand-over, so the effect CLUSTER_HANDED_OVER, which
+ * lets it exit, is dropped. */
 START_TEST(a_classic_primary_whose_disk_fails_still_stops)
 {
     struct sim *sim = shape_in_classic(3, 1, 1);
@@ -564,7 +571,8 @@ START_TEST(a_zone_that_returns_has_its_share_of_the_votes_at_once)
 }
 END_TEST
 
-/* A fourth voter beside a dead one would need three answers, and cannot be withdrawn. */
+/* Adding the new voter as a fourth, beside the dead voter, would raise the quorum to three, and
+ * that proposal could not be withdrawn. */
 START_TEST(a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing)
 {
     struct sim *sim = shape_in_consensus(1, 3, _i);

@@ -101,7 +101,6 @@ START_TEST(a_node_without_its_disk_takes_the_vote_and_the_shard_of_its_former_se
 }
 END_TEST
 
-/* History 13. */
 START_TEST(a_rolling_restart_without_disks_loses_no_write_and_leaves_no_dead_id)
 {
     static const unsigned shapes[][2] = { { 1, 1 }, { 1, 2 }, { 2, 1 }, { 3, 1 } };
@@ -243,7 +242,8 @@ START_TEST(a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again)
 }
 END_TEST
 
-/* Odd runs give up the primary, even ones the replica. From 2 on that node is only cut off. */
+/* Odd runs give up the primary, even runs the replica. In runs 0 and 1 the given-up node crashes;
+ * in later runs it is only cut off. */
 START_TEST(a_node_that_was_given_up_sets_its_data_aside_before_it_syncs)
 {
     struct sim *sim = named_world(3, 1, _i + 1);
@@ -299,7 +299,8 @@ static bool has_slots_of_its_own(struct sim *sim, unsigned who)
     return cluster_peer_slot_count(sim_core(sim, who), 0) > 0;
 }
 
-/* History 11. The second run shows that the rule is what prevents the second cluster. */
+/* The second run plants a bug, to show that waiting for every seed is what prevents the second
+ * cluster. */
 START_TEST(named_nodes_form_no_second_cluster_while_a_seed_is_down)
 {
     bool is_planted = _i == 1;
@@ -322,7 +323,8 @@ START_TEST(named_nodes_form_no_second_cluster_while_a_seed_is_down)
 }
 END_TEST
 
-/* The spare is no seed. It looks for the seeds only now and then, so the moment varies. */
+/* The spare is not a seed, and looks for the seeds only now and then. So each run wipes the seeds
+ * at a different moment. */
 START_TEST(empty_seeds_form_no_second_cluster_beside_a_member_without_slots)
 {
     struct sim *sim = world_with_a_node_to_start(2, 0, _i);
@@ -387,7 +389,8 @@ START_TEST(a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primar
     sim_restart(sim, PRIMARY(1), RESTART_EMPTY);
     expect_within(sim, writer_of(sim, SLOT_COUNT / 2) != NOBODY, 15000);
     unsigned writer = writer_of(sim, SLOT_COUNT / 2);
-    ck_assert(writer == PRIMARY(1) || teller == replica); /* its request may have won already */
+    /* If the replica was frozen after it had asked to take over, it may have won already. */
+    ck_assert(writer == PRIMARY(1) || teller == replica);
     expect_throughout(sim, sim_is_primary(sim, writer), 6000);
     heal_and_finish(sim, sim_is_healthy);
 }
@@ -401,7 +404,8 @@ START_TEST(a_request_that_a_replica_reads_late_does_not_depose_a_primary_that_se
     sim_crash(sim, REPLICA(1, 1));
     sim_mark(sim);
     sim_restart(sim, PRIMARY(1), RESTART_EMPTY);
-    sim_run(sim, 2500); /* it has the position of one replica, and waits for the other */
+    /* The primary learns the position of one replica, and waits for the other. */
+    sim_run(sim, 2500);
     if (_i % 2 == 0)
         sim_freeze(sim, REPLICA(1, 0), 80000);
     else
@@ -414,7 +418,8 @@ START_TEST(a_request_that_a_replica_reads_late_does_not_depose_a_primary_that_se
 }
 END_TEST
 
-/* A cache would serve again from the replica, although that has nothing. */
+/* Without no_failover_if_empty, a cluster that accepts data loss would promote the replica although
+ * it has no data. */
 START_TEST(no_failover_if_empty_bars_only_a_replica_without_data)
 {
     struct sim *sim = sim_create(&(struct sim_options){ .primaries = 3,
@@ -429,7 +434,7 @@ START_TEST(no_failover_if_empty_bars_only_a_replica_without_data)
     sim_run(sim, 4000);
     sim_share_option(sim, 0, SHARED_ACCEPT_LOSS, "yes");
     sim_node(sim, replica)->options.no_failover_if_empty = has_option;
-    sim_set_priority(sim, replica, 0); /* passes the options on */
+    sim_set_priority(sim, replica, 0); /* called only to pass the changed options to the core */
     sim_run(sim, 1000);
     if (is_empty) sim_crash(sim, replica);
     sim_crash(sim, PRIMARY(1));

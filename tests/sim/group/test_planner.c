@@ -60,7 +60,8 @@ static unsigned shard_count(struct sim *sim)
     return count;
 }
 
-/* Whether two running nodes of one shard have the same of these texts. */
+/* Whether a running replica has the same host as its primary or, without `is_about_hosts`, the same
+ * zone. */
 static bool is_any_shared(struct sim *sim, bool is_about_hosts)
 {
     for (unsigned i = 0; i < sim_node_count(sim); i++) {
@@ -370,7 +371,8 @@ START_TEST(primaries_are_spread_when_all_nodes_are_back_and_the_plan_is_not_paus
 }
 END_TEST
 
-/* The crash of a leader may cost its host a primary, which one failover makes good. */
+/* The crash of a leader may leave its host with too few primaries, so each round allows one
+ * failover to spread them again. */
 START_TEST(primaries_that_are_spread_stay_where_they_are_whoever_leads)
 {
     struct sim *sim = world_with_two_primaries_on_a_host(PLANT_NONE);
@@ -464,7 +466,7 @@ static void a_pause_holds_every_step_until_it_ends(struct sim *sim)
     expect_even_and_still(sim);
 }
 
-/* The primaries have room, and their replicas have not. */
+/* The primaries have enough memory for the shard's data, but their replicas do not. */
 static void a_shard_stays_while_its_data_would_not_fit_elsewhere(struct sim *sim)
 {
     for (unsigned i = 0; i < 3; i++)

@@ -34,7 +34,7 @@ static unsigned a_restarted_primary_is_cut_off(struct sim *sim)
     return replica;
 }
 
-/* One shard has no lease in classic mode. */
+/* The primary must not fall back to classic mode, where a cluster of one shard has no lease. */
 static unsigned a_primary_loses_its_store_and_is_cut_off(struct sim *sim)
 {
     sim_crash(sim, PRIMARY(0));
@@ -53,7 +53,8 @@ static bool has_accepted_on(struct sim *sim, unsigned who)
     return view.store != NULL && consensus_value_stamp(view.store->accepted).version == 2;
 }
 
-/* The primary leads. It has proposed `on`, and is cut off before it hears the answers. */
+/* The primary is the leader. It proposes to turn consensus mode on, and is cut off before it hears
+ * the answers. */
 static void cut_off_prepared_primary(struct sim *sim)
 {
     all_say(sim, CONSENSUS_YES);
@@ -71,7 +72,8 @@ static unsigned a_prepared_primary_misses_the_outcome(struct sim *sim)
     return sim_is_primary(sim, 1) ? 1 : 2;
 }
 
-/* That node has forgotten its yes in a downgrade, and refuses when the primary asks it again. */
+/* Node 4 agrees to the group, forgets that in a downgrade, and refuses when the primary asks it
+ * again. */
 static unsigned a_prepared_primary_hears_only_a_node_with_a_new_store(struct sim *sim)
 {
     cut_off_prepared_primary(sim);
@@ -80,7 +82,8 @@ static unsigned a_prepared_primary_hears_only_a_node_with_a_new_store(struct sim
     sim_crash(sim, 4);
     sim_run(sim, 8000);
     for (unsigned i = 1; i < 4; i++) cut_both_ways(sim, i, 4);
-    sim->cuts[4] = sim->cuts[(size_t)4 * sim->node_count] = 0; /* between it and the primary */
+    /* Reconnects node 4 and the primary. */
+    sim->cuts[4] = sim->cuts[(size_t)4 * sim->node_count] = 0;
     net_release(sim);
     sim_restart(sim, 4, RESTART_WITH_DATA);
     sim_run(sim, 8000);
@@ -99,7 +102,8 @@ static unsigned primary_without_vote(struct sim *sim)
     return primary;
 }
 
-/* Its lease comes from the three replicas alone, when it is cut off from them too. */
+/* Cuts a primary off from the other primaries, so that its lease comes from the three replicas
+ * alone, and then from all nodes. Returns that primary. */
 static unsigned cut_off_from_primaries_then_from_all(struct sim *sim)
 {
     unsigned primary = primary_without_vote(sim);
@@ -111,7 +115,8 @@ static unsigned cut_off_from_primaries_then_from_all(struct sim *sim)
     return primary;
 }
 
-/* Two of the three that have granted are forgotten, so the two primaries become a majority. */
+/* Two of the three voters that have granted the lease are forgotten, so the two other primaries
+ * become a majority. */
 static unsigned the_voters_change_during_a_lease(struct sim *sim)
 {
     unsigned primary = cut_off_from_primaries_then_from_all(sim), other = (primary + 1) % 3;
@@ -147,7 +152,8 @@ static unsigned a_primary_misses_two_changes_of_the_voters(struct sim *sim)
         cut_both_ways(sim, i, leader);
         cut_both_ways(sim, i, replica);
     }
-    /* During such a cut the voters change only if one has to leave. Silent ones go first. */
+    /* During this partial network cut the voters change only if one of them has to leave, so the
+     * leader is told to forget one. Silent voters are removed first. */
     sim_run(sim, 6000);
     sim_order(sim, leader,
               &(struct cluster_order){ .type = ORDER_FORGET, .id = sim_id(sim, helper) }, NULL);

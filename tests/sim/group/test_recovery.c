@@ -4,8 +4,9 @@
 #include "sim/group/story_test.h"
 
 #define MINUTE_MS 60000
-#define HEALS_MS  15000 /* beside a wait: a leader, FAIL and a fence */
-#define AGE_MS    30000 /* the limit, at the node timeout of two seconds */
+/* The time to elect a leader, mark FAIL and fence, on top of any recovery wait. */
+#define HEALS_MS 15000
+#define AGE_MS   30000 /* the maximum age of a replica's data, at a node timeout of 2 s */
 
 static struct sim *world_of(unsigned primaries, unsigned replicas, enum cluster_plant plant)
 {
@@ -38,7 +39,8 @@ static void start_all_but(struct sim *sim, sim_who absent)
             sim_restart(sim, who, RESTART_WITH_DATA);
 }
 
-/* Runs for two minutes at most. */
+/* Runs until the shard serves, for two minutes at most, and checks the outcome against
+ * `is_expected`. */
 static void expect_service(struct sim *sim, bool is_expected)
 {
     for (int left = 1200; left > 0 && !is_served(sim); left--) sim_run(sim, 100);
@@ -79,7 +81,8 @@ START_TEST(a_cluster_that_accepts_no_loss_waits_for_a_failed_primary)
 }
 END_TEST
 
-/* It was paused, or has handed over and restarted. Its successor dies in its first moment. */
+/* The former primary was paused, or has handed over and restarted. Its successor dies right after
+ * its promotion. */
 START_TEST(a_former_primary_serves_again_when_its_successor_dies)
 {
     struct sim *sim = world_of(3, 1, PLANT_NONE);
@@ -96,7 +99,7 @@ START_TEST(a_former_primary_serves_again_when_its_successor_dies)
 }
 END_TEST
 
-/* The voters hear its word, and still know it after a restart of their own. */
+/* The voters hear the primary announce its stop, and still know of it after they have restarted. */
 START_TEST(a_primary_that_was_stopped_is_awaited)
 {
     struct sim *sim = world_of(3, 1, _i ? PLANT_STOP_IS_FAILURE : PLANT_NONE);
@@ -112,7 +115,8 @@ START_TEST(a_primary_that_was_stopped_is_awaited)
 }
 END_TEST
 
-/* If the primary crashes instead, the replica takes over as one that lags. */
+/* If the primary crashes instead of stopping, the replica takes over by the rule for lagging
+ * replicas. */
 START_TEST(a_replica_that_is_still_catching_up_awaits_a_primary_that_was_stopped)
 {
     struct sim *sim = world_of(3, 1, PLANT_NONE);
@@ -131,7 +135,8 @@ START_TEST(a_replica_that_is_still_catching_up_awaits_a_primary_that_was_stopped
 }
 END_TEST
 
-/* As a voter it remembers an offset from before its pause, which its own data reach. */
+/* As a voter, the replica remembers an offset of its primary from before its pause. Its own data
+ * reach that outdated offset. */
 START_TEST(a_replica_that_was_paused_does_not_vouch_for_itself)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
@@ -164,7 +169,7 @@ START_TEST(a_replica_that_lags_awaits_a_sibling_that_loads)
     sim_restart(sim, REPLICA(0, 1), RESTART_WITH_DATA);
     sim_mark(sim);
     sim_run(sim, 9000);
-    if (_i) { /* an operator restarts it */
+    if (_i) { /* an operator restarts the loading replica */
         stop(sim, REPLICA(0, 1));
         sim_run(sim, 1000);
         sim_node(sim, REPLICA(0, 1))->loaded_us = sim->now_us + 11000 * MS;
@@ -185,7 +190,8 @@ START_TEST(a_replica_with_a_failing_disk_leaves_the_shard_to_its_sibling)
     sim_node(sim, failing)->group.stalled_us = sim->now_us;
     sim_run(sim, 2000);
     ck_assert(!sim_failover(sim, failing, FAILOVER_PLAIN));
-    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER; /* so that both have all */
+    /* Pause writes, so that both replicas have all of the primary's data. */
+    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER;
     sim_run(sim, 500);
     (_i / 2 ? sim_crash : sim_stop)(sim, PRIMARY(0));
     /* The primary cannot know which replica will decline, and gives it a second. */
@@ -194,7 +200,7 @@ START_TEST(a_replica_with_a_failing_disk_leaves_the_shard_to_its_sibling)
 }
 END_TEST
 
-/* Reports name the first node of the record. */
+/* The order of the nodes in a loss record matters, because reports name the first one. */
 START_TEST(cluster_recover_records_the_last_primary_first)
 {
     struct sim *sim = shape_in_classic(1, 2, 1);
@@ -217,7 +223,8 @@ END_TEST
 START_TEST(a_replica_whose_disk_has_only_just_failed_comes_last_too)
 {
     struct sim *sim = world_of(3, 2, PLANT_NONE);
-    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER; /* so that both have all */
+    /* Pause the writes, so that both replicas have all of them. */
+    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER;
     sim_run(sim, 500);
     sim_node(sim, REPLICA(0, _i))->group.stalled_us = sim->now_us;
     sim_run(sim, 200);
@@ -227,12 +234,13 @@ START_TEST(a_replica_whose_disk_has_only_just_failed_comes_last_too)
 }
 END_TEST
 
-/* No alarm has told of it yet, since nothing was saved. */
+/* The hanging disk has raised no alarm yet, because the replica has had nothing to save. */
 START_TEST(a_replica_whose_disk_hangs_unnoticed_leaves_the_shard_to_its_sibling)
 {
     struct sim *sim = world_of(3, 2, PLANT_NONE);
     const sim_who hanging = REPLICA(0, _i), healthy = REPLICA(0, 1 - _i);
-    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER; /* so that both have all */
+    /* Pause the writes, so that both replicas have all of them. */
+    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER;
     sim_run(sim, 500);
     sim_set_disk(sim, hanging, false, MINUTE_MS);
     sim_crash(sim, PRIMARY(0));
@@ -297,7 +305,7 @@ START_TEST(a_lease_after_the_silence_shows_that_the_primary_has_not_failed)
 }
 END_TEST
 
-/* The count outlasts a power loss of the voters. */
+/* The age that the voters have counted for a replica's data survives a power loss of the voters. */
 START_TEST(a_copy_that_has_missed_too_much_replaces_no_failed_primary)
 {
     struct sim *sim = world_of(3, 1, _i ? PLANT_AGE_NOT_COUNTED : PLANT_NONE);
@@ -310,7 +318,7 @@ START_TEST(a_copy_that_has_missed_too_much_replaces_no_failed_primary)
 }
 END_TEST
 
-/* The voters' counts have gone with the member. */
+/* When a member is removed, the voters forget the age that they have counted for its data. */
 START_TEST(a_copy_that_returns_after_its_removal_is_too_old)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
@@ -387,14 +395,15 @@ START_TEST(a_replica_that_was_paused_lets_a_restarted_sibling_with_more_data_win
     sim_restart(sim, REPLICA(0, 1), RESTART_WITH_DATA);
     uint64_t best = sim_offset(sim, REPLICA(0, 1));
     expect_service(sim, true);
-    /* For some seeds the paused one finds the whole stream in its socket, and may win. */
+    /* For some seeds the paused replica finds the whole replication stream in its socket, and may
+     * win the election. */
     ck_assert_uint_ge(sim_offset(sim, writer_of(sim, 0)), best);
     sim_destroy(sim);
 }
 END_TEST
 
-/* The news waits in its socket, and it passes that on to the leader. It wakes at various moments
- * between two heartbeats. */
+/* The FAIL message waits in the frozen replica's socket, and the replica later passes it on to the
+ * leader. In each run the replica wakes at another moment between two heartbeats. */
 START_TEST(a_replica_that_wakes_to_an_old_fail_does_not_depose_its_primary)
 {
     struct sim *sim = world_of(3, 1, PLANT_NONE);
@@ -403,7 +412,9 @@ START_TEST(a_replica_that_wakes_to_an_old_fail_does_not_depose_its_primary)
     sim_run(sim, 3500);
     sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
     expect_within(sim, sim_may_write(sim, PRIMARY(0)), 4000);
-    sim_cut(sim, REPLICA(0, 0), PRIMARY(0)); /* or its own PING would end that FAIL first */
+    /* Without this partition, the replica's own PING would clear the primary's old FAIL mark too
+     * early. */
+    sim_cut(sim, REPLICA(0, 0), PRIMARY(0));
     sim_mark(sim);
     expect_throughout(sim, sim_is_primary(sim, PRIMARY(0)), 8000);
     ck_assert_ptr_nonnull(strstr(sim_trace(sim, REPLICA(0, 0)), "node 0 marked FAIL"));
@@ -411,7 +422,8 @@ START_TEST(a_replica_that_wakes_to_an_old_fail_does_not_depose_its_primary)
 }
 END_TEST
 
-/* Six times, each after five seconds. */
+/* Restarts the node and crashes it after five seconds of loading, six times or until the shard
+ * serves. */
 static void crash_while_loading(struct sim *sim, sim_who who)
 {
     for (int left = 6; left > 0 && !is_served(sim); left--) {
@@ -431,7 +443,8 @@ START_TEST(a_replica_replaces_the_sole_voter_whose_load_keeps_crashing)
     ck_assert_int_eq(sim_may_write(sim, REPLICA(0, 0)), !_i);
     if (!_i) {
         expect_given_up(sim, PRIMARY(0));
-        /* The vote follows, so the next crash stops nothing. */
+        /* The new primary becomes the voter, so another crash of the old primary does not stop the
+         * service. */
         expect_within(sim, !is_voter(sim, REPLICA(0, 0), PRIMARY(0)), 3000);
         sim_crash(sim, PRIMARY(0));
         expect_throughout(sim, is_served(sim), 5000);
@@ -440,7 +453,8 @@ START_TEST(a_replica_replaces_the_sole_voter_whose_load_keeps_crashing)
 }
 END_TEST
 
-/* The replica is needed for the quorum, and never runs for as long as the wait takes. */
+/* The replica is needed for the quorum, but always crashes before its primary's wait of a minute is
+ * over. */
 START_TEST(a_replica_whose_load_keeps_crashing_holds_its_primary_up_for_a_minute)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
@@ -459,7 +473,8 @@ START_TEST(a_replica_whose_load_keeps_crashing_holds_its_primary_up_for_a_minute
 }
 END_TEST
 
-/* The quorum needs that replica too, and none of its processes runs for a node timeout. */
+/* The quorum also needs the replica that keeps crashing, and none of that replica's processes runs
+ * for as long as a node timeout. */
 START_TEST(a_replica_whose_load_keeps_crashing_lets_its_sibling_replace_a_dead_primary)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,

@@ -70,7 +70,7 @@ static void restart_all(struct sim *sim, uint64_t nodes, enum sim_restart how)
     for (uint64_t left = nodes; left != 0; left &= left - 1) sim_restart(sim, first_of(left), how);
 }
 
-/* A node's disk, while another takes its place. */
+/* A copy of a node's disk, kept while the node runs on another disk. */
 struct volume {
     struct buffer conf, file;
 };
@@ -83,7 +83,7 @@ static struct volume copy_volume(struct sim *sim, unsigned who)
     return volume;
 }
 
-/* Takes the volume. */
+/* Restarts the node with the files in `volume`, and takes ownership of them. */
 static void restart_on(struct sim *sim, unsigned who, struct volume volume)
 {
     struct sim_node *node = sim_node(sim, who);
@@ -140,7 +140,7 @@ static const struct {
     unsigned primaries, replicas;
 } shapes[] = { { 1, 1 }, { 1, 2 }, { 1, 4 }, { 2, 1 }, { 3, 1 }, { 3, 2 } };
 
-/* In the first shape, the successor of a sole voter. */
+/* With the first shape, one primary and one replica, this tests the successor of a sole voter. */
 START_TEST(a_cluster_whose_voters_are_gone_goes_on_with_its_data)
 {
     size_t row = (size_t)_i / 2;
@@ -161,7 +161,7 @@ START_TEST(a_cluster_whose_voters_are_gone_goes_on_with_its_data)
 }
 END_TEST
 
-/* They start with a nodes.conf that shows a primary without replicas. */
+/* Each successor restarts with a nodes.conf that shows a primary without replicas. */
 START_TEST(successors_that_restart_before_the_rescue_stay_fresh)
 {
     struct sim *sim = named_world(1, 2, _i, PLANT_NONE);
@@ -227,7 +227,7 @@ START_TEST(a_rescue_waits_for_every_member_and_keeps_the_newest_commit_and_data)
     restart_all(sim, lost, RESTART_WIPED);
     expect_throughout(sim, writer_of(sim, 0) == NOBODY, 90000);
     ck_assert(has_logged(sim, "The cluster recovers by itself when every remaining member"));
-    /* Both have restarted, so neither knows the age of its data. */
+    /* The nodes `ahead` and `behind` have both restarted, so neither knows the age of its data. */
     sim_restart(sim, ahead, RESTART_WITH_DATA);
     expect_within(sim, writer_of(sim, 0) != NOBODY, 10000);
     ck_assert_uint_eq(writer_of(sim, 0), ahead);
@@ -271,7 +271,7 @@ static bool has_anybody_voted(struct sim *sim)
     return false;
 }
 
-/* The trap hits whoever takes the n-th step after the first vote. */
+/* The fault hits the node that takes the n-th protocol step after the first vote. */
 START_TEST(a_rescue_survives_a_fault_at_each_step)
 {
     bool has_names = _i / STEP_FAULTS % 2 == 0;
@@ -279,7 +279,9 @@ START_TEST(a_rescue_survives_a_fault_at_each_step)
         struct sim *sim = has_names ? named_world(1, 4, (int)step, PLANT_NONE)
                                     : shape_in_consensus(1, 4, (int)step);
         uint64_t lost = most_voters(sim);
-        uint64_t offset = UINT64_MAX; /* the trap may hit the survivor that has more */
+        /* Expect only the survivors' lowest offset, because the fault may hit the survivor with
+         * more data. */
+        uint64_t offset = UINT64_MAX;
         for (uint64_t left = all_but(sim, lost); left != 0; left &= left - 1)
             offset = MIN(offset, sim_offset(sim, first_of(left)));
         for (uint64_t left = lost; left != 0; left &= left - 1) {
@@ -301,8 +303,8 @@ START_TEST(a_rescue_survives_a_fault_at_each_step)
 }
 END_TEST
 
-/* Two voters start on empty disks by mistake, and then on their own. The third has voted by then,
- * and nobody has heard of that. */
+/* Two voters start on empty disks by mistake, and then again on their original disks. By then the
+ * third voter has voted for a rescue, and no other node has heard of that vote. */
 START_TEST(a_member_that_has_voted_returns_to_a_group_that_works_after_all)
 {
     struct sim *sim = named_world(1, 3, _i, PLANT_NONE);
@@ -367,8 +369,9 @@ static void a_survivor_has_become_the_sole_voter(struct sim *sim)
     sim_run(sim, 8000);
 }
 
-/* The primary commits unheard by the survivors. When one of those has voted and the other has begun
- * the rescue, the primary's old disk is started in place of its successor. */
+/* The primary commits a change that the survivors do not hear of. When one survivor has voted for
+ * the rescue and the other has begun it, the primary starts from its old disk, in place of its
+ * successor. */
 static void a_gone_node_returns_during_the_rescue(struct sim *sim)
 {
     unsigned primary = writer_of(sim, 0);
@@ -426,7 +429,7 @@ static unsigned find_saying_lost(struct sim *sim)
     return NOBODY;
 }
 
-/* With two shards, that is also a rescue if the shard had most voters. */
+/* With two shards, this test also covers a rescue, if the lost shard had most of the voters. */
 START_TEST(a_shard_without_a_copy_waits_for_the_operator)
 {
     struct sim *sim = named_world(2 + (unsigned)_i / 2 % 2, 1, _i, PLANT_NONE);
@@ -442,7 +445,8 @@ START_TEST(a_shard_without_a_copy_waits_for_the_operator)
 }
 END_TEST
 
-/* The cluster is called a cache before the loss, or while the shard waits. */
+/* cluster-accept-loss is set to yes either before the shard loses its data, or while the shard
+ * waits for the operator. */
 START_TEST(a_cache_serves_such_a_shard_by_itself)
 {
     struct sim *sim = named_world(3, 1, _i, PLANT_NONE);
@@ -458,7 +462,8 @@ START_TEST(a_cache_serves_such_a_shard_by_itself)
 }
 END_TEST
 
-/* Only a node that is heard is known to have nothing, also in a cache for its first minute. */
+/* Only a node that is heard is known to have no data. So the shard waits for an absent replica;
+ * even a cluster that is declared a cache waits for a minute. */
 START_TEST(a_replica_that_is_away_is_no_known_loss)
 {
     struct sim *sim = named_world(3, 1, _i, PLANT_NONE);

@@ -31,7 +31,8 @@ static void ask_for_failover(struct sim *sim, enum cause cause)
     primary->data.is_stopping = false; /* as when the final save of SHUTDOWN fails */
 }
 
-/* The voters cannot save, and the cause is the only one: the disks raise no alarms of their own. */
+/* Asks for a failover while most voters cannot save. Their disks raise no alarms, so the cause that
+ * `index` selects is the only reason for a failover. */
 static struct sim *play(int index, enum cluster_plant plant)
 {
     enum cause cause = (enum cause)(index % CAUSE_COUNT);
@@ -91,14 +92,16 @@ START_TEST(a_primary_whose_disk_alone_fails_hands_over_at_the_first_alarm)
 }
 END_TEST
 
-/* Each replica in turn has a failing disk too, so one of them is asked first. */
+/* In each run a different replica has a failing disk too, so in one run the primary asks the
+ * failing replica first. */
 START_TEST(a_primary_whose_disk_fails_asks_its_replicas_in_turn)
 {
     struct sim *sim =
         world_in_consensus((struct sim_options){ .primaries = 3, .replicas = 2, .seed = 1 });
     sim_node(sim, REPLICA(0, _i))->group.stalled_us = sim->now_us;
     sim_run(sim, 2000);
-    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER; /* so that both have all */
+    /* Pause the primary, so that both replicas have all its writes. */
+    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER;
     ask_for_failover(sim, BY_ALARM);
     expect_within(sim, sim_may_write(sim, REPLICA(0, 1 - _i)), 4000);
     sim_destroy(sim);

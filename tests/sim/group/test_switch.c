@@ -32,7 +32,8 @@ START_TEST(a_dead_node_without_slots_does_not_keep_consensus_off)
 }
 END_TEST
 
-/* The number of their group is above or below that of the founder's, by chance. */
+/* The other nodes found their own group, whose number is by chance above or below that of the
+ * cut-off founder's group. */
 START_TEST(a_founder_that_was_cut_off_at_once_joins_the_group_of_the_others)
 {
     struct sim *sim = shape_in_classic(3, 1, _i);
@@ -41,7 +42,8 @@ START_TEST(a_founder_that_was_cut_off_at_once_joins_the_group_of_the_others)
     for (unsigned i = 1; i < 3; i++)
         if (node_id_compare(&sim->nodes[i].id, &sim->nodes[founder].id) < 0) founder = i;
     sim_run(sim, 100);
-    sim_set_disk(sim, founder, false, 20); /* it tells nobody before it has saved */
+    /* Slow the founder's disk: it tells nobody of the group before it has saved. */
+    sim_set_disk(sim, founder, false, 20);
     expect_within(sim, view_of(sim, founder).mode == MODE_PREPARING, 5000);
     sim_isolate(sim, founder);
     sim_set_disk(sim, founder, false, 0);
@@ -52,7 +54,8 @@ END_TEST
 
 /* --- off --- */
 
-/* The last commit has raised its config epoch, which Valkey did not hear. */
+/* The group's last commit raises the primary's config epoch, but the primary runs Valkey then, and
+ * does not hear of it. */
 START_TEST(consensus_returns_after_a_primary_was_downgraded_and_upgraded)
 {
     struct sim *sim = shape_that_may_switch_off(3, 1, _i);
@@ -107,7 +110,8 @@ START_TEST(a_replica_that_forgets_the_group_before_it_hears_of_its_promotion_tak
 {
     struct sim *sim = shape_that_may_switch_off(1, 2, _i);
     ck_assert_uint_eq(sim_leader(sim), 0);
-    uint64_t version = view_of(sim, 0).version + 1; /* the empty request comes first */
+    /* A planned failover first commits an empty request. */
+    uint64_t version = view_of(sim, 0).version + 1;
     sim_failover(sim, 1, FAILOVER_PLAIN);
     expect_within(sim, store_of(sim, 0)->accepted->stamp.version > version, 1000);
     sim_isolate(sim, 1);
@@ -203,7 +207,7 @@ START_TEST(a_node_that_was_added_takes_a_replica_and_a_slot)
 }
 END_TEST
 
-/* `--cluster fix` sends these three in one transaction. */
+/* `--cluster fix` sends DELSLOTS, ADDSLOTS and BUMPEPOCH in one transaction. */
 START_TEST(the_slot_of_a_silent_owner_can_be_taken_by_order)
 {
     struct sim *sim = shape_in_consensus(3, 0, _i);

@@ -40,7 +40,7 @@ static struct sim *one_shard(unsigned replicas, unsigned witnesses, uint64_t alw
                                                    .always_sync = always_sync });
 }
 
-/* It has completed a barrier within the last half second. */
+/* Whether the node has completed a barrier within the last half second. */
 static bool serves(struct sim *sim, sim_who who)
 {
     const struct sim_node *node = sim_node(sim, who);
@@ -64,7 +64,7 @@ static void expect_refusal(struct sim *sim, sim_who who, struct cluster_order or
     ck_assert_msg(answer->is_error && strstr(answer->text, words) != NULL, "%s", answer->text);
 }
 
-/* The replica can reach all but the primary. */
+/* Cuts the replica off from the primary only, and waits until it has left the in-sync set. */
 static void leave_out(struct sim *sim, unsigned replica)
 {
     cut_both_ways(sim, 0, replica);
@@ -164,7 +164,8 @@ START_TEST(a_member_that_replaces_a_primary_without_having_had_its_stream_record
 }
 END_TEST
 
-/* Its asynchronous writes are worth a node timeout. The set cannot spare it. */
+/* The paused primary's asynchronous writes are worth waiting a node timeout for. The lagging
+ * replica stays in the in-sync set, which cannot do without it. */
 START_TEST(a_member_that_is_far_behind_does_not_win_by_a_short_pause)
 {
     struct sim *sim = world_with_copies((struct sim_options){ .primaries = 1,
@@ -249,7 +250,8 @@ START_TEST(a_clean_stop_of_all_heals_by_itself)
 }
 END_TEST
 
-/* Consent is taken only where no other node has more. */
+/* Stops the writes before the power cut, so that all nodes have equal data. A node accepts an
+ * operator's consent to a loss only if no other node has more. */
 static void cut_power_of_equal_copies(struct sim *sim)
 {
     sim->options.no_writes = true;
@@ -291,7 +293,8 @@ START_TEST(consent_at_every_node_promotes_only_one)
 }
 END_TEST
 
-/* Its last process has synced every write, but the one in the set has not. */
+/* Each node's latest process has synced every write, but its earlier process, which is the one in
+ * the in-sync set, has not. */
 START_TEST(a_later_process_does_not_vouch_for_an_earlier_one)
 {
     struct sim *sim = one_shard(2, 0, 0);
@@ -343,7 +346,7 @@ START_TEST(a_replica_forgets_the_primary_that_a_recovery_waits_for)
 }
 END_TEST
 
-/* An empty set is not the same as none. */
+/* A shard whose in-sync set is empty must not be treated as a shard without an in-sync set. */
 START_TEST(an_outsider_is_not_elected_when_the_set_runs_empty)
 {
     struct sim *sim = one_shard(2, 2, 0);
@@ -361,7 +364,7 @@ START_TEST(an_outsider_is_not_elected_when_the_set_runs_empty)
 }
 END_TEST
 
-/* What it has more are asynchronous writes, which WAIT may have counted. */
+/* The node outside the in-sync set is ahead by asynchronous writes, which WAIT may have counted. */
 START_TEST(a_recovery_promotes_an_outsider_that_has_more)
 {
     struct sim *sim = one_shard(2, 0, ALL_NODES);
@@ -434,7 +437,8 @@ START_TEST(after_a_rescue_a_shard_that_has_lost_nodes_waits_for_consent)
 }
 END_TEST
 
-/* The two that are gone may have removed it from the set, and acknowledged writes without it. */
+/* The two nodes that are gone may have removed the remaining replica from the in-sync set, and
+ * acknowledged writes without it. */
 START_TEST(after_a_rescue_only_the_replica_that_remains_takes_consent)
 {
     struct sim *sim = world_with_copies((struct sim_options){
@@ -556,7 +560,8 @@ static void the_only_other_member_returns_with_less(struct sim *sim)
     leave_out(sim, 2);
     sim_power_off(sim, 0);
     sim_power_off(sim, 1);
-    sim_node(sim, 1)->data.keys = (struct sim_keys){ 0 }; /* its files have lost their end */
+    /* Node 1's data files have lost their end. */
+    sim_node(sim, 1)->data.keys = (struct sim_keys){ 0 };
     sim_restart(sim, 1, RESTART_WITH_DATA);
 }
 

@@ -34,14 +34,16 @@ bool outage_is_over(struct outage *outage)
 
 /* --- not too late --- */
 
-/* What comes on top of a row's wait: links, a leader and a fence, each within about a lease. */
+/* The time that a recovery may take beyond the wait that its rule prescribes: connecting links,
+ * electing a leader and a fence each take up to about one lease. */
 static time_ms overhead_ms(const struct outage *outage, const struct oracle_shard *facts)
 {
     const struct outage_settings *settings = outage->settings;
     time_ms timeout_ms = settings->node_timeout_ms, silence_ms = settings->silence_timeout_ms;
     time_ms sum_ms = 3 * (silence_ms > 0 ? silence_ms : timeout_ms) + 4000 + settings->disk_ms;
-    if (facts->primary != ORACLE_HEARD) sum_ms += timeout_ms * 3 / 2; /* until it is FAIL */
-    if (!settings->has_consensus) sum_ms += 2 * timeout_ms;           /* votes may split */
+    /* The time until the primary is marked FAIL. */
+    if (facts->primary != ORACLE_HEARD) sum_ms += timeout_ms * 3 / 2;
+    if (!settings->has_consensus) sum_ms += 2 * timeout_ms; /* votes may split */
     return sum_ms;
 }
 
@@ -78,7 +80,9 @@ static void check_deadline(struct outage *outage, struct outage_shard *shard, bo
     struct oracle_shard facts = truth_of_shard(outage, shard, false);
     struct oracle_answer due = oracle_ask(outage->settings, &facts);
     if (!has_quorum) due.wait_ms = TIME_NEVER;
-    /* That primary gets no lease: docs/internals/guarantees.md names this price. */
+    /* In classic mode a primary gets no lease while an absent replica may have won an election
+     * against it. No deadline applies to a shard that needs such a primary to serve or vote:
+     * docs/internals/guarantees.md names this limitation. */
     bool lacks_voters = needs_election(outage, shard) && lacks_voters_with_lease(outage);
     if (lacks_voters && facts.primary == ORACLE_HEARD) shard->unelected_ms += OUTAGE_POLL_MS;
     if (lacks_voters || (facts.primary == ORACLE_HEARD && truth_awaits_candidate(outage, shard)))
@@ -93,7 +97,8 @@ static void check_deadline(struct outage *outage, struct outage_shard *shard, bo
         shard->overhead_ms = 0;
     }
     if (due.wait_ms == TIME_NEVER) return;
-    /* It must not fall when the winner becomes the primary, a moment before it serves. */
+    /* Keep the highest overhead so far: the time limit must not shrink when the election's winner
+     * becomes the primary, a moment before it serves. */
     shard->overhead_ms = MAX(shard->overhead_ms, overhead_ms(outage, &facts));
     time_ms bound_ms = (due.wait_ms + shard->overhead_ms) * (100 + DRIFT_PERCENT) / 100;
     /* Each restart of a voter costs an election, and perhaps a fence. */
@@ -107,7 +112,7 @@ static void check_deadline(struct outage *outage, struct outage_shard *shard, bo
 
 /* --- not too early --- */
 
-/* Since the last of the absent nodes has left. */
+/* Returns the time since the last of the shard's absent nodes has left. */
 static time_ms absent_ms(struct outage *outage, const struct outage_shard *shard)
 {
     time_ms left_ms = 0;
@@ -118,8 +123,9 @@ static time_ms absent_ms(struct outage *outage, const struct outage_shard *shard
     return outage->now_ms - left_ms;
 }
 
-/* Where the primary is gone for good, the minute is for the other absent nodes, and these may have
- * left before it last served. */
+/* Returns how much of the recovery's one-minute wait has passed. If the primary is gone for good,
+ * the shard waits for the other absent nodes, and these may have left before the primary last
+ * served. */
 static time_ms minute_so_far_ms(struct outage *outage, const struct outage_shard *shard,
                                 const struct oracle_shard *facts)
 {
@@ -140,15 +146,17 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
     is_timed |= !settings->has_consensus && shard->quorum_ms != 0 &&
                 outage->now_ms - shard->quorum_ms <= settings->node_timeout_ms;
     if (is_timed) shard->waited_ms += OUTAGE_POLL_MS;
-    /* So is the minute of the last row. */
+    /* The one-minute wait in the recovery table's last row (TABLE_OTHER) runs with or without a
+     * quorum. */
     shard->unserved_ms += OUTAGE_POLL_MS;
     time_ms waited_ms =
         answer.row == TABLE_OTHER ? minute_so_far_ms(outage, shard, &facts) : shard->waited_ms;
-    /* That time also runs while the eligible replica hangs. */
+    /* The wait for an absent primary also runs while the eligible replica hangs. */
     if (facts.has_eligible && facts.primary != ORACLE_HEARD)
         waited_ms = MAX(waited_ms, MIN(shard->unserved_ms, absent_ms(outage, shard)));
     waited_ms = waited_ms * (100 + DRIFT_PERCENT) / 100 + 5 * OUTAGE_POLL_MS;
-    if (facts.has_eligible) waited_ms += settings->node_timeout_ms / 2; /* between two pings */
+    /* Allow for the time between two pings. */
+    if (facts.has_eligible) waited_ms += settings->node_timeout_ms / 2;
     uint32_t unheard = 0;
     NODES_EACH(outage, node)
     unheard |= (uint32_t)(node->shard == shard && !node->is_heard) << node->who;
@@ -166,8 +174,9 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
 static bool was_heard_in_time(struct outage *outage, const struct outage_node *node,
                               const struct outage_node *winner)
 {
-    /* A replica that ignores a restarted node misses its question or its FAIL, and an eligible
-     * sibling does not wait for that. */
+    /* A node does not count as heard in time if a restarted node was still being ignored. A replica
+     * that ignores a restarted node misses that node's question or FAIL message, and another
+     * replica that is eligible does not wait for it. */
     NODES_EACH(outage, other)
     {
         bool was_ignored =
@@ -191,7 +200,8 @@ static void check_winner(struct outage *outage, struct outage_node *winner)
         outage_fail(outage, "stops-lose-nothing", "node %u serves slot %u without its last writes",
                     winner->who, shard->slot);
     const struct outage_node *server = shard->server;
-    /* The successor of a server that stops may have attached since the last poll. */
+    /* Skip this check if the former primary is stopping: its successor may have attached to it
+     * since the last poll. */
     if (server != NULL && server->is_heard && server->heard_ms <= shard->began_ms &&
         !server->process.is_stopping &&
         data_epoch_compare(&winner->copy.epoch, &shard->served.epoch) < 0)
@@ -252,7 +262,9 @@ static void check_shard(struct outage *outage, struct outage_shard *shard)
     }
 }
 
-/* No outage lasts the ten minutes after which a voter is dropped. A rescue begins with one. */
+/* Checks that three or more members are not left with a sole voter without cause. No outage lasts
+ * the ten minutes after which a voter is dropped. A rescue is exempt, since it begins with a sole
+ * voter. */
 static void check_voters(struct outage *outage)
 {
     if (outage->voters.count != 1 || outage->settings->node_count < 3) return;
@@ -282,7 +294,8 @@ void outage_act(struct outage *outage, struct outage_node *node, enum outage_act
     char text[64];
     snprintf(text, sizeof(text), "node %u: %s", node->who, names[action]);
     outage->world->note(outage->world->context, text);
-    /* The restarts of a load that crashes must not begin any wait anew. */
+    /* The restarts of a node that keeps crashing while it loads do not count as a change, because
+     * they must not restart any wait. */
     if (!knowledge_has_crashed_load(outage, node, false)) outage->changed_ms = outage->now_ms;
     knowledge_note_action(outage, node, action);
     outage->world->act(outage->world->context, node->who, action);

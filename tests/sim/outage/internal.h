@@ -31,61 +31,76 @@ struct outage_node {
     unsigned who;
     struct node_id id;
     const struct cluster *core; /* borrowed; NULL: down */
-    struct outage_shard *shard; /* borrowed; NULL: it is in none that has slots */
+    struct outage_shard *shard; /* borrowed; NULL: the node is in no shard that has slots */
     struct outage_copy copy;
-    bool is_placed; /* by its own view too; a successor is so only after its admission */
+    /* The node is in `shard` in its own view too; a successor only after its admission. */
+    bool is_placed;
     bool hangs, is_powered_off, is_heard, serves, was_struck;
-    time_ms heard_ms; /* since when */
-    /* After a power loss, others may take it for a copy of its last process until then. */
+    time_ms heard_ms; /* when `is_heard` last changed */
+    /* After a power loss, peers may take this node for a duplicate of its previous process until
+     * this time. */
     time_ms doubted_until_ms;
     uint64_t in_sync_incarnation;
-    /* Since it last served, or had a stream from a primary that did. */
+    /* What has happened to the node since it last served, or replicated from a primary that
+     * served. */
     bool has_lost_power, has_lost_files, has_crashed;
-    /* The last processes that a fault has struck and that were stopped; and when the first was. */
+    /* The node's last process that a fault has struck, its last process that was stopped cleanly,
+     * and the time of that fault. */
     uint64_t struck_incarnation, stopped_incarnation;
     time_ms struck_ms;
-    /* A process has crashed in its load, and none has finished one since. */
-    bool has_crashed_load, has_marked_load; /* the second: nodes.conf says so for certain */
-    time_ms highest_age_ms;                 /* no voter has counted more for its copy */
-    time_ms counted_ms[OUTAGE_NODES_MAX];   /* as a voter it has counted at least this for each */
+    /* A process of the node has crashed while loading its data, and no process has finished loading
+     * since. */
+    /* has_marked_load: nodes.conf surely records the crash. */
+    bool has_crashed_load, has_marked_load;
+    time_ms highest_age_ms; /* no voter has counted a higher age for this node's data */
+    /* For each node's copy, a lower bound of the age that this node has counted as a voter. */
+    time_ms counted_ms[OUTAGE_NODES_MAX];
     struct {
         time_ms started_ms, unstreamed_ms;
         bool has_loaded, has_streamed, is_stopping;
-        bool was_replica;     /* since it last served */
-        time_ms streamed_ms;  /* last, from a primary that served */
-        time_ms hung_link_ms; /* its link_active_ms when it last hung */
-        unsigned tenure;      /* of that primary; 0: there was none */
-        time_ms allowed_ms;   /* since when the table may let it serve; 0: it does not */
+        bool was_replica; /* the process has been a replica since it last served */
+        /* When the process last had the replication stream of a serving primary. */
+        time_ms streamed_ms;
+        time_ms hung_link_ms; /* the process's link_active_ms when it last hung */
+        /* The tenure of the primary that this process last replicated from; 0: none. */
+        unsigned tenure;
+        /* Since when the table of recovery may let the node serve; 0: it does not. */
+        time_ms allowed_ms;
         enum outage_row allowed_row;
-        uint32_t unheard; /* a bit for each node of the shard that was so at some time since */
+        /* A bit for each node of the shard that was unheard at some time since `allowed_ms`. */
+        uint32_t unheard;
     } process;
 };
 
 struct outage_shard {
-    unsigned slot;          /* one of its own */
+    unsigned slot;          /* one of the shard's slots */
     struct node_id primary; /* the owner with the highest epoch that any node has seen */
     uint64_t epoch;
     struct {
         uint64_t version, incarnation;
-        time_ms began_ms, ran_ms; /* the second: when its process last ran */
+        time_ms began_ms, ran_ms; /* when the tenure began; when its process last ran */
         enum sight sights[OUTAGE_NODES_MAX];
-    } last; /* tenure, in the metadata */
+    } last; /* the shard's latest tenure in the metadata */
     bool has_in_sync_set;
-    bool has_wiped_member; /* in that set, and no successor is admitted yet */
+    /* A member of the in-sync set has lost its files, and no successor for it is admitted yet. */
+    bool has_wiped_member;
     bool is_served;
-    struct outage_node *server; /* borrowed; the last one. NULL: its process has ended */
+    /* Borrowed; the node that last served the shard. NULL: its process has ended. */
+    struct outage_node *server;
     struct node_id server_id;
-    unsigned tenure;               /* counts the servers */
-    struct outage_copy served;     /* what the last one had in the end */
-    struct outage_copy earlier[2]; /* and some seconds before; the second is the older */
+    unsigned tenure;           /* counts the changes of the process that serves the shard */
+    struct outage_copy served; /* the final data of the last node that served the shard */
+    /* The serving primary's data some seconds before `served`; the second entry is the older. */
+    struct outage_copy earlier[2];
     time_ms earlier_ms;
-    time_ms began_ms; /* when the last one began to serve */
+    time_ms began_ms; /* when the shard's latest primary began to serve */
     struct oracle_answer due;
     time_ms due_since_ms, overhead_ms;
-    time_ms waited_ms; /* the most that a bound can have run */
-    time_ms quorum_ms; /* when it last waited with a quorum */
+    time_ms waited_ms; /* an upper bound on how long a time-limited wait of the recovery has run */
+    time_ms quorum_ms; /* when the shard last had a quorum while it waited for recovery */
     time_ms unserved_ms;
-    time_ms unelected_ms; /* the part of that in which no voters could elect a better replica */
+    /* The part of `unserved_ms` in which no voters could elect a better replica. */
+    time_ms unelected_ms;
 };
 
 struct outage {
@@ -97,7 +112,7 @@ struct outage {
     time_ms now_ms;
     time_ms changed_ms; /* when a node last came or went */
     uint64_t group_number, version;
-    struct voter_config voters; /* of that version, the newest that was committed */
+    struct voter_config voters; /* the voters of `version`, the newest committed version */
     unsigned actions;           /* a bit for each kind that was done */
     bool shuffles;              /* nodes return at each other's addresses */
     bool is_operated, has_failed;
@@ -121,8 +136,9 @@ bool truth_awaits_candidate(struct outage *outage, const struct outage_shard *sh
 bool truth_has_more(const struct outage_copy *a, const struct outage_copy *b);
 /* A replica can sync, and get the winner's first writes, between two polls. */
 bool truth_has_synced_from(const struct outage_node *node, const struct outage_node *winner);
-/* Some facts depend on which packet or save came first. So a shard must serve when it would at
- * worst, and must not before it would at best. */
+/* Returns the shard's facts in the best or the worst case, since some depend on which packet or
+ * save came first. A shard must serve by the time that the worst case gives, and must not serve
+ * before the best case allows it. */
 struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_shard *shard,
                                    bool at_best);
 
@@ -132,7 +148,8 @@ void knowledge_note_action(struct outage *outage, struct outage_node *node,
                            enum outage_action action);
 bool knowledge_has_failed(struct outage *outage, const struct outage_shard *shard, bool at_best);
 bool knowledge_is_recent(struct outage *outage, const struct outage_node *node, bool at_best);
-/* It loads, and counts as absent. */
+/* Whether the node has crashed while loading its data, so that it counts as absent while it loads
+ * again. */
 bool knowledge_has_crashed_load(const struct outage *outage, const struct outage_node *node,
                                 bool at_best);
 

@@ -25,7 +25,7 @@ static bool has_settled(const struct outage *outage, const struct outage_node *n
     return !node->was_struck || outage->now_ms - since_ms >= SETTLE_MS;
 }
 
-/* A failure is suspected within this. */
+/* Returns the time within which a failed node is suspected. */
 static time_ms detection_ms(const struct outage *outage)
 {
     return 2 * outage->settings->node_timeout_ms + SETTLE_MS;
@@ -64,7 +64,8 @@ static void refresh_age(struct outage *outage, struct outage_node *node, bool ha
     bool is_primary = node_id_equal(&node->id, &shard->primary);
     bool has_stream = node->core != NULL && node->core->facts.link_is_up;
     if (!has_stream || node->hangs) node->process.unstreamed_ms = outage->now_ms;
-    /* A voter that is away keeps its count, and a primary counts until it is missed. */
+    /* Update the upper bound on the age that voters have counted for this node's data. An absent
+     * voter keeps its count, and the age grows until the primary's absence is noticed. */
     bool is_known = is_primary || outage->now_ms - node->process.unstreamed_ms >= SETTLE_MS;
     if (is_known && have_all_settled)
         node->highest_age_ms = 0;
@@ -92,7 +93,8 @@ void knowledge_refresh(struct outage *outage)
     NODES_EACH(outage, node) if (node->shard != NULL) refresh_age(outage, node, have_all_settled);
 }
 
-/* With a margin for clocks, and for the time until a voter misses a replica. */
+/* Whether a replica's data of this age are certainly too old for a failover. The limit has a margin
+ * for clock drift, and for the time until a voter misses a replica. */
 static bool is_surely_too_old(const struct outage *outage, time_ms counted_ms)
 {
     time_ms limit_ms = PING_PERIOD_MS + VALIDITY_FACTOR * outage->settings->node_timeout_ms;
@@ -101,7 +103,8 @@ static bool is_surely_too_old(const struct outage *outage, time_ms counted_ms)
 
 static void note_crash(struct outage *outage, struct outage_node *node, enum outage_action action)
 {
-    /* A crash just after the load may come before the mark is removed. */
+    /* A crash just after the load may count as a crash during it, because nodes.conf may still mark
+     * the node as loading. */
     bool is_loading = !node->core->positions.has_facts;
     node->has_crashed_load |= is_loading || !has_settled(outage, node);
     node->has_marked_load |= is_loading && action == OUTAGE_CRASH &&
@@ -116,7 +119,8 @@ static void note_crash(struct outage *outage, struct outage_node *node, enum out
         if (!is_surely_too_old(outage, node->counted_ms[who])) node->counted_ms[who] = 0;
 }
 
-/* Before the action is done. */
+/* Records how an action on a node changes what the voters can know. Call this before performing the
+ * action. */
 void knowledge_note_action(struct outage *outage, struct outage_node *node,
                            enum outage_action action)
 {
@@ -152,7 +156,7 @@ bool knowledge_has_failed(struct outage *outage, const struct outage_shard *shar
     const struct outage_settings *settings = outage->settings;
     const struct outage_node *primary = truth_find_node(outage, &shard->primary);
     if (!settings->has_consensus) return false;
-    if (primary == NULL) return at_best; /* it has lost its disk */
+    if (primary == NULL) return at_best; /* the primary has lost its disk */
     if (settings->earlier >> primary->who & 1) return false;
     if (knowledge_has_crashed_load(outage, primary, at_best) && (at_best || primary->core != NULL))
         return true;

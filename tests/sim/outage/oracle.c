@@ -6,7 +6,8 @@
 static enum outage_row row_of(const struct outage_settings *settings,
                               const struct oracle_shard *shard)
 {
-    /* A rescue empties the set, since the gone nodes may have confirmed writes by themselves. */
+    /* A rescue empties the in-sync set, since the gone nodes may have confirmed writes by
+     * themselves. */
     bool is_set_emptied = shard->in_sync.exists && !shard->in_sync.has_process;
     COVERAGE_MARK("rescue-doubts-running-primary", shard->has_same_primary && is_set_emptied);
     if (shard->has_same_primary && !is_set_emptied) return TABLE_SAME_PRIMARY;

@@ -9,7 +9,7 @@
 
 enum oracle_presence {
     ORACLE_UNHEARD,
-    ORACLE_REFUSES, /* unheard too, but its host shows that the process has ended */
+    ORACLE_REFUSES, /* not heard, and its host refuses connections: the process has ended */
     ORACLE_HEARD,
     ORACLE_GONE
 };
@@ -20,13 +20,13 @@ struct oracle_shard {
     bool has_unheard, has_loading; /* a node that loads is not heard either. If its load has
                                     * crashed before, it is only unheard */
     bool has_heard, has_copy;
-    bool has_same_primary; /* the process that served last */
+    bool has_same_primary; /* the primary is still the process that served last */
     bool is_primary_complete;
     bool has_primary_aof;
     bool has_eligible, has_up_to_date;
-    bool is_best_eligible; /* no node that has restarted has as much */
-    bool has_failed;       /* the absent primary, as the voters know; it was not stopped */
-    bool is_recent;        /* the best copy, by the voters' count */
+    bool is_best_eligible; /* an eligible replica has more data than every restarted node */
+    bool has_failed;       /* the voters know that the absent primary failed and was not stopped */
+    bool is_recent;        /* the best copy is recent, by the age that the voters have counted */
     struct {
         bool exists, has_process, has_unheard, has_complete;
     } in_sync;
@@ -34,7 +34,9 @@ struct oracle_shard {
 
 struct oracle_answer {
     enum outage_row row;
-    time_ms wait_ms; /* with a quorum; TIME_NEVER: it needs an operator */
+    /* How long the shard waits before it serves again, given a quorum. TIME_NEVER: it needs an
+     * operator. */
+    time_ms wait_ms;
 };
 
 struct oracle_answer oracle_ask(const struct outage_settings *settings,

@@ -8,11 +8,12 @@
 
 #define LASTS_MAX_MS 540000 /* below the ten minutes after which members are removed */
 
-/* What a wave does to a node. A time is TIME_NEVER if that does not happen, or has happened. */
+/* What one wave of faults does to a node. A time is TIME_NEVER if its event does not happen, or has
+ * happened already. */
 struct fate {
     enum outage_action fault, start;
     time_ms fails_ms, returns_ms;
-    time_ms loads_until_ms; /* each load before this crashes */
+    time_ms loads_until_ms; /* until this time, the node crashes whenever it loads its files */
 };
 
 static time_ms draw_delay(const struct outage *outage, struct prng *prng)
@@ -26,7 +27,8 @@ static enum outage_action draw_fault(struct prng *prng)
     return (enum outage_action)prng_between(prng, OUTAGE_CRASH, OUTAGE_HANG);
 }
 
-/* Independent faults would seldom take a whole shard, so a wave has a focus and a common cause. */
+/* Draws one wave of faults. Independent faults would seldom take down a whole shard, so the faults
+ * concentrate on one shard and have a common cause. */
 static void draw_wave(struct outage *outage, struct prng *prng, bool only_stops, struct fate *fates)
 {
     const struct outage_shard *focus = &outage->shards[prng_below(prng, outage->shard_count)];
@@ -47,7 +49,7 @@ static void draw_wave(struct outage *outage, struct prng *prng, bool only_stops,
         if (only_stops) continue;
         fate->fault = prng_chance(prng, 1, 2) ? cause : draw_fault(prng);
         if (prng_chance(prng, 1, 6)) fate->start = OUTAGE_START_EMPTY;
-        /* If no node kept its files, they would form another cluster. */
+        /* Node 1 is never wiped: if no node kept its files, the nodes would form a new cluster. */
         if (outage->settings->has_names && node->who != 1 && prng_chance(prng, 1, 4))
             fate->start = OUTAGE_START_WIPED;
     }
@@ -68,7 +70,8 @@ static struct outage_node *draw_victim(struct outage *outage, struct prng *prng,
     return victim;
 }
 
-/* Beyond the limit of the age, or at least beyond the minute. */
+/* Draws a time that can exceed the age limit for a replica's data, or at least the minute for which
+ * a recovery waits. */
 static time_ms draw_long_ms(const struct outage *outage, struct prng *prng)
 {
     time_ms timeout_ms = MIN(outage->settings->node_timeout_ms, 5000);
@@ -248,7 +251,8 @@ static bool is_anything_due(struct outage *outage)
     return false;
 }
 
-/* A shard that need not serve is watched for `patience_ms`, since perhaps it must not. */
+/* Runs until the shards that must serve do so. Any other shard is watched for `patience_ms`, since
+ * it may be a violation if that shard serves. */
 static void await_healing(struct outage *outage, time_ms patience_ms)
 {
     do {
@@ -289,7 +293,7 @@ struct outage_result outage_play(const struct outage_world *world, uint64_t seed
     outage.result.has_only_stops = settings->keeps_files && settings->accept_loss != LOSS_YES;
     truth_find_shards(&outage);
     truth_refresh(&outage);
-    outage.version = 0; /* it was read before all ids were known */
+    outage.version = 0; /* read the metadata again, now that all node ids are known */
     step(&outage);
 
     bool only_stops = prng_chance(&prng, 1, 6);

@@ -15,7 +15,8 @@
 
 #define OUTAGE_NODES_MAX 32
 
-/* Those from 1 to 7 have the numbers of the table. */
+/* The rows of the recovery table in docs/internals/elections.md. The values 1 to 7 equal the row
+ * numbers there. */
 enum outage_row {
     TABLE_SAME_PRIMARY,
     TABLE_ALL_HEARD,
@@ -47,14 +48,14 @@ enum outage_action {
     OUTAGE_HANG,
     OUTAGE_RESUME,
     OUTAGE_START,
-    OUTAGE_START_LOADING, /* it does not finish loading */
-    OUTAGE_START_EMPTY,   /* without its data files */
+    OUTAGE_START_LOADING, /* the node starts, but does not finish loading */
+    OUTAGE_START_EMPTY,   /* the node starts without its data files */
     OUTAGE_START_WIPED,   /* without any file */
     OUTAGE_ABANDON,
     OUTAGE_SERVE_EMPTY,
     OUTAGE_TAKEOVER,
     OUTAGE_FORCE,
-    OUTAGE_RECOVER, /* for the node's own shard */
+    OUTAGE_RECOVER, /* CLUSTER RECOVER for the node's own shard */
     OUTAGE_ACTION_COUNT
 };
 
@@ -72,10 +73,12 @@ struct outage_world {
     void *context;
     bool (*run)(void *context, time_ms duration_ms); /* false: an invariant is violated */
     struct outage_process (*look)(void *context, unsigned who);
-    uint64_t (*count_writes)(void *context, unsigned who); /* in its memory, in any unit */
+    /* Counts the writes in the node's memory, in any unit. */
+    uint64_t (*count_writes)(void *context, unsigned who);
     void (*act)(void *context, unsigned who, enum outage_action action);
     void (*forget)(void *context, unsigned who, const struct node_id *id);
-    /* The table or the operator has given up what only this node has. May be NULL. */
+    /* Called when the rules of recovery or the operator have given up the writes that only this
+     * node has. May be NULL. */
     void (*give_up)(void *context, unsigned who);
     /* Two nodes that are down get each other's address. May be NULL. */
     void (*swap)(void *context, unsigned a, unsigned b);
@@ -90,8 +93,9 @@ struct outage_counts {
 
 struct outage_result {
     struct outage_counts counts;
-    uint32_t forgotten; /* a bit for each node that must not return; all others have */
-    bool is_alone;      /* one node is left, which need not found a group */
+    /* A bit for each forgotten node, which must not return. All other nodes have returned. */
+    uint32_t forgotten;
+    bool is_alone; /* one node is left, which need not found a group */
     bool has_only_stops;
 };
 

@@ -1,12 +1,12 @@
-/* What has become of nodes, shards and voters in an outage. Of a core it reads the roles, the
- * committed metadata and the facts that its shell has told it, but nothing of its recovery. */
+/* Tracks what has become of nodes, shards and voters in an outage. This file reads each cluster
+ * core's roles, committed metadata and the facts from its shell, but none of its recovery state. */
 #include "sim/outage/internal.h"
 
 #include "cluster/in_sync_view.h"
 #include "cluster/state/lease_grant.h"
 #include "cluster/state/rules.h"
 
-#define UP_TO_DATE_MS 2000 /* a heartbeat names the offset of so long ago */
+#define UP_TO_DATE_MS 2000 /* a heartbeat carries the offset that the primary had this long ago */
 
 struct outage_node *truth_find_node(struct outage *outage, const struct node_id *id)
 {
@@ -57,7 +57,8 @@ static void refresh_role(struct outage *outage, struct outage_node *node, time_m
             shard->primary = peer->id;
         }
         if (owner != 0 || !node->is_heard) continue;
-        /* cluster_state is not asked: another shard may be down. */
+        /* Whether the node serves is not taken from cluster_state, because another shard may be
+         * down. */
         struct cluster_status status;
         cluster_status(core, &status);
         node->serves = status.serves && lease_allows_writes(status.lease_until_ms, local_ms) &&
@@ -72,7 +73,8 @@ static void refresh_copy(struct outage *outage, struct outage_node *node)
     if (is_new || facts->offset != node->copy.offset || facts->is_in_full_sync)
         node->copy.writes = outage->world->count_writes(outage->world->context, node->who);
     node->copy.offset = facts->offset;
-    /* A winner is judged by the epoch that its data had before. */
+    /* A running primary's data epoch is not refreshed: the winner of a failover is judged by the
+     * epoch that its data had before. */
     if (is_new || is_replica) {
         node->copy.exists = position_exists(node->core);
         node->copy.epoch = facts->epoch;
@@ -118,7 +120,7 @@ static void refresh_metadata(struct outage *outage, const struct outage_node *te
         memset(&shard->last, 0, sizeof(shard->last));
         shard->last.version = tenure->version;
         shard->last.incarnation = tenure->incarnation;
-        /* The first one began long before the outage. */
+        /* A shard's first tenure counts as having begun long before the outage. */
         shard->last.began_ms = outage->now_ms > 0 ? outage->now_ms : -ORACLE_MINUTE_MS;
     }
     NODES_EACH(outage, node)
@@ -213,8 +215,8 @@ bool truth_has_quorum(struct outage *outage)
         }
         return count > outage->shard_count / 2;
     }
-    /* The voters of the newest value that a running node holds are needed too: a proposal cannot
-     * be withdrawn, and a sole voter's last commit may have reached nobody. */
+    /* A quorum is also needed among the voters of the newest value that a running node holds: a
+     * proposal cannot be withdrawn, and a sole voter's last commit may have reached nobody. */
     const struct consensus_value *newest = NULL;
     NODES_EACH(outage, node)
     {
@@ -262,8 +264,10 @@ static void add_primary(const struct outage *outage, const struct outage_node *n
     bool is_synced = !node->has_lost_power || settings->syncs_every_write;
     facts->has_same_primary = shard->server == node;
     facts->has_primary_aof = settings->has_aof && has_files;
-    /* An AOF may lack writes that were not acknowledged. A crash may interrupt the record. */
-    /* A node that was promoted as it ended has only the record of a replica. */
+    /* An AOF may lack writes that were not acknowledged. A crash may come before the node has
+     * recorded which data it has. */
+    /* The node must have served the shard last. If it was promoted just as it ended, its files
+     * still record it as a replica. */
     has_all &= node_id_equal(&node->id, &shard->server_id);
     if (at_best)
         has_all = facts->has_primary_aof || !truth_has_more(&shard->served, &node->copy);
@@ -286,7 +290,8 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
                                  (has_ended && outage->settings->silence_timeout_ms == 0);
         return;
     }
-    /* The stream may have been silent for a ping period, which the limit of the age includes. */
+    /* Leave the ping period out of the limit on a replica's age: the stream may already have been
+     * silent for that long. */
     time_ms age_ms = outage->now_ms - node->process.streamed_ms;
     if (age_ms > VALIDITY_FACTOR * outage->settings->node_timeout_ms &&
         !knowledge_is_recent(outage, node, false))
@@ -304,17 +309,19 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
     /* A voter that has restarted has forgotten the primary's offset. */
     bool is_offset_known = !node->was_struck;
     NODES_EACH(outage, other) is_offset_known &= other->shard == shard || !other->was_struck;
-    /* A successor that has failed at once has named none. */
+    /* A successor that failed right after its promotion has not told the voters any offset. */
     is_offset_known &=
         shard->tenure == 1 || node->process.streamed_ms - shard->began_ms >= UP_TO_DATE_MS;
-    /* Without an AOF, heartbeats name an offset that a replica without a fault has. */
+    /* Without an AOF, a lagging replica may count as up to date, because the primary's heartbeats
+     * then name an offset that any replica without a fault has reached. */
     bool may_lag = outage->settings->silence_timeout_ms > 0 && !outage->settings->has_aof &&
                    shard->tenure == 1;
     facts->has_up_to_date |=
         is_offset_known && (may_lag || node->copy.offset >= shard->served.offset);
 }
 
-/* It has not had the stream of a primary that was stopped, and that has its writes in files. */
+/* Whether the node has missed the replication stream of a primary that was stopped cleanly, and
+ * that has its writes in files. */
 static bool is_behind_stop(struct outage *outage, const struct outage_node *node)
 {
     const struct outage_shard *shard = node->shard;
@@ -345,13 +352,15 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
                                   .is_recent = !at_best };
     NODES_EACH(outage, node)
     {
-        /* Only its successor shows that such a member is gone, and may be any absent node. */
+        /* That a wiped member of the in-sync set is gone shows only when its successor is heard,
+         * and any absent node may be that successor. */
         bool hides_loss = shard->has_wiped_member && !node->is_heard && !at_best;
         COVERAGE_MARK("successor-of-set-member-is-absent", hides_loss);
         facts.in_sync.has_unheard |= hides_loss;
         if (node->shard != shard) continue;
-        /* A promotion must not excuse itself: the rows of a primary that has returned do not apply
-         * to a replica that has just been made one. */
+        /* A replica that was just promoted does not count as the primary here. Otherwise the
+         * recovery rules for a returning primary would apply to it, and a wrong promotion would
+         * justify itself. */
         bool is_primary =
             node_id_equal(&node->id, &shard->primary) && !(at_best && node->process.was_replica);
         if (is_primary) facts.primary = node->is_heard ? ORACLE_HEARD : ORACLE_UNHEARD;
@@ -364,7 +373,8 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
         if (!node->is_heard) continue;
         facts.has_heard = true;
         facts.has_copy |= node->copy.exists && (at_best || node->copy.writes > 0);
-        /* The truth does not know which copy is the best. */
+        /* This checker does not know which copy is the best. So the best case needs one recent
+         * copy, and the worst case needs all copies to be recent. */
         if (node->copy.exists && knowledge_is_recent(outage, node, at_best) == at_best)
             facts.is_recent = at_best;
         if (is_primary) add_primary(outage, node, at_best, &facts);

@@ -15,7 +15,7 @@
 #include "sim/world.h"
 
 #define FASTEST_CLOCK_PERCENT 106
-#define REPORT_AGE_US         (14000 * MS) /* the planner may act on news so old */
+#define REPORT_AGE_US         (14000 * MS) /* the planner may act on reports of this age */
 
 /* --- steps --- */
 
@@ -41,7 +41,8 @@ static void check_not_paused(struct sim *sim, const struct sim_node *node)
         sim_fail(sim, "rests-while-paused", "node %u begins a step", node->index);
 }
 
-/* What a node reports of its memory and its stream holds for that long. */
+/* Whether the planner must have current facts about the node. It may use a node's report of its
+ * memory and replication stream for REPORT_AGE_US. */
 static bool is_well_known(const struct sim *sim, const struct sim_node *node)
 {
     time_us since_us = MAX(node->disturbed_us, sim->shape.load_changed_us);
@@ -180,7 +181,8 @@ static void check_slots(struct sim *sim, const struct metadata *before,
 
 /* --- commits: members and marks --- */
 
-/* True also where the planner cannot know better. */
+/* Whether the shard has a replica that is in sync. Also true where the planner cannot know
+ * otherwise, as just after a fault. */
 static bool has_synced_replica(const struct sim *sim, const struct metadata *metadata,
                                const struct metadata_shard *shard)
 {
@@ -258,7 +260,8 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
                         const struct metadata *after, uint64_t version)
 {
     struct shape_world *world = &sim->shape;
-    /* A group that follows an abandoned one begins with its shape, as of any earlier commit. */
+    /* A group that follows an abandoned group inherits that group's shape, as of any of its
+     * commits. */
     if (before->group.phase == GROUP_PREPARING && before->shape.wanted.shards > 0) {
         check_shape_rescued(sim);
         world->goal = world->pause_version = 0;
@@ -271,7 +274,9 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
     }
     if (before->shape.wanted.shards == 0) {
         world->began_us = sim->now_us;
-        world->was_hindered |= world->exports > 0; /* its group has ended halfway */
+        /* Slot exports before a shape is declared mean that an earlier group ended halfway through
+         * its plan. */
+        world->was_hindered |= world->exports > 0;
     }
     if (after->shape.wanted.shards == 0 || sim->group.was_rolled_back) return;
     if (before->shape.wanted.shards > 0 && before->shape.wanted.replicas == 0)

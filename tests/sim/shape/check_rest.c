@@ -5,7 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define UNEVEN_BYTES (256 * KIB) /* the planner takes less for noise */
+#define UNEVEN_BYTES (256 * KIB) /* the planner ignores a smaller imbalance as noise */
 
 __attribute__((format(printf, 2, 3))) static bool complain(struct sim *sim, const char *format, ...)
 {
@@ -30,7 +30,7 @@ bool shape_member_runs(const struct sim *sim, const struct metadata_member *memb
     return node != NULL && node->core != NULL;
 }
 
-/* Its running members in that zone, or in any. */
+/* Counts the shard's running members in `zone`, or in all zones if that is NULL. */
 static unsigned count_members(const struct sim *sim, const struct metadata *metadata, size_t shard,
                               const char *zone)
 {
@@ -44,7 +44,9 @@ static unsigned count_members(const struct sim *sim, const struct metadata *meta
     return count;
 }
 
-/* Names count for more than zones. */
+/* Whether the member shares its zone with another node of its shard, while a spare runs in a zone
+ * that the shard lacks. Spares with a member name do not count, since placement by name takes
+ * precedence over zones. */
 static bool could_be_spread(const struct sim *sim, const struct metadata *metadata,
                             const struct metadata_member *member, const char *zone)
 {
@@ -60,7 +62,8 @@ static bool could_be_spread(const struct sim *sim, const struct metadata *metada
     return false;
 }
 
-/* Names count up with the nodes. */
+/* Whether a running spare has a lower member name than `node`. Names rise with the nodes'
+ * indexes. */
 static bool has_lower_spare(const struct sim *sim, const struct metadata *metadata,
                             const struct sim_node *node)
 {

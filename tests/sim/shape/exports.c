@@ -6,7 +6,7 @@
 #define SILENCE_US        (10000 * MS) /* repl-timeout of the model */
 #define BARRIER_US        (1000 * MS)
 #define BYTES_PER_US      200
-#define IMPORT_WRITE_SIZE 1000 /* in the target's stream */
+#define IMPORT_WRITE_SIZE 1000 /* bytes that an import's write adds to the target's stream */
 
 static bool is_in_transfer(const struct sim_node *node)
 {
@@ -25,7 +25,8 @@ static bool is_primary_in_group(const struct sim_node *node, uint64_t group_numb
            node->group.group_number == group_number;
 }
 
-/* As in node/migrate/handover.c. */
+/* Whether the node is a serving primary that may hand over slots now. This mirrors
+ * node/migrate/handover.c. */
 static bool is_confirmed_primary(struct sim *sim, struct sim_node *node)
 {
     time_ms now_ms = node_local_ms(sim, node);
@@ -44,7 +45,7 @@ static unsigned count_owned(const struct sim_node *node, const struct slot_set *
     return count;
 }
 
-/* The answer to an operator's last order stays. */
+/* Gives the node an order, without overwriting the stored answer to an operator's last order. */
 static void give_order(struct sim *sim, struct sim_node *node, struct cluster_order order)
 {
     struct cluster_answer kept = node->group.answer, answer;
@@ -120,7 +121,7 @@ static void grant(struct sim *sim, struct sim_node *source, struct sim_node *tar
                                        .epoch = import->epoch });
 }
 
-/* False: the export has failed. */
+/* Advances the node's export. Returns false if the export has failed. */
 static bool advance_export(struct sim *sim, struct sim_node *node, struct sim_node *target)
 {
     struct sim_export *export = &node->shape.export;
@@ -194,7 +195,7 @@ static void claim(struct sim *sim, struct sim_node *node)
                                        .offset = import->offset });
 }
 
-/* False: the import has ended. */
+/* Advances the node's import. Returns false if the import has ended. */
 static bool advance_import(struct sim *sim, struct sim_node *node)
 {
     struct sim_import *import = &node->shape.import;
@@ -213,7 +214,8 @@ static bool advance_import(struct sim *sim, struct sim_node *node)
         return false;
     }
     if (!is_primary_in_group(node, import->group_number)) return false;
-    /* A grant that was sent arrives, whatever has become of its sender. */
+    /* Once the source has sent its grant of the slots, the grant arrives whatever has become of the
+     * source. */
     if (import->state == IMPORT_GRANTED && net_reaches(sim, source->index, node->index)) {
         if (!is_confirmed_primary(sim, node) || count_owned(node, &import->slots) > 0) return false;
         take_keys(node);
@@ -258,8 +260,9 @@ void exports_add_facts(const struct sim_node *node, struct cluster_facts *facts)
     facts->imports_slots = node->shape.import.state != IMPORT_NONE;
 }
 
-/* A node has keys from its first write on, unless all its slots have gone. Worlds without exports
- * ignore that, so that their seeds keep their meaning. */
+/* Updates `has_keys`: a node has keys from its first write on, unless all its slots have gone.
+ * Simulations without slot exports skip the update, so that their seeds keep producing the same
+ * runs. */
 void exports_keys_dropped(const struct sim *sim, struct sim_node *node)
 {
     if (sim->shape.exports == 0 || cluster_peer_slot_count(node->core, 0) > 0) return;

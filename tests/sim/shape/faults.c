@@ -8,7 +8,8 @@ static unsigned data_node_count(const struct sim *sim)
     return sim->member_count - sim->options.witnesses;
 }
 
-/* Mostly within reach; one shard often, and sometimes more than there are nodes for. */
+/* Picks the shape to scale to. Mostly there are enough nodes for it. It often has one shard, and
+ * sometimes more shards than there are nodes for. */
 static struct shape_size size_of(const struct sim *sim, const struct fault *fault)
 {
     unsigned replicas = fault->mask % 3 != 0 ? sim->options.replicas : fault->mask / 3 % 3;
@@ -23,7 +24,7 @@ void fault_scale(struct sim *sim, const struct fault *fault)
     sim_scale(sim, fault->a, size.shards, fault->b % 3 == 0 ? -1 : size.replicas);
 }
 
-/* In a real cluster each node is restarted for that. */
+/* Changes the nodes' options for the shape. In a real cluster this takes a restart of each node. */
 void fault_raise_options(struct sim *sim, const struct fault *fault)
 {
     struct shape_size size = size_of(sim, fault);
@@ -86,7 +87,7 @@ void fault_skew(struct sim *sim, const struct fault *fault)
     load_set_slot_bytes(sim, first_of(fault), last_of(fault), times * SLOT_BYTES);
 }
 
-/* Room for between a tenth and all of the slots, at their first size. */
+/* Sets a memory limit that fits between a tenth and all of the slots, at their initial size. */
 void fault_limit_memory(struct sim *sim, const struct fault *fault)
 {
     uint64_t bytes = BASE_BYTES + (uint64_t)SLOT_COUNT * SLOT_BYTES * (1 + fault->mask % 10) / 10;

@@ -20,8 +20,8 @@ void fault_lose_zone(struct sim *sim, const struct fault *fault);
 /* history.c */
 void shape_history_draw_options(struct sim_options *options, uint64_t seed);
 void shape_history_draw_orders(struct history *history);
-/* When everything is healed: the planner ends, and reaches the shape once nothing hinders it.
- * `has_settled` does what else an operator has to. */
+/* Checks, after all faults are healed, that the planner stops taking steps, and reaches the shape
+ * once nothing hinders it. `has_settled` makes the other repairs that need an operator. */
 void shape_history_judge(const struct history *history, struct sim *sim, sim_condition has_settled);
 
 #endif

@@ -14,7 +14,7 @@
 
 #include <stdio.h>
 
-#define PLAN_MS       300000 /* for any change of the small worlds here */
+#define PLAN_MS       300000 /* time for the planner to finish any change in these small clusters */
 #define LONG_FAULT_MS 75000  /* a failed replica is replaced after a minute */
 
 /* --- drawing --- */
@@ -48,7 +48,8 @@ static enum fault_kind draw_order(struct prng *prng)
     return kinds[prng_below(prng, COUNT_OF(kinds))];
 }
 
-/* Most come shortly before a fault or another order, which then meets the planner at work. */
+/* Picks a random time for an order. Most orders come shortly before a fault or another order, so
+ * that the planner is at work when that happens. */
 static time_ms draw_moment(const struct history *history, struct prng *prng)
 {
     if (history->fault_count == 0 || prng_chance(prng, 1, 4))
@@ -167,7 +168,8 @@ static void await(struct sim *sim, sim_condition condition, const char *invarian
         sim_fail(sim, invariant, "not within %d ms: %s", PLAN_MS, sim->complaint);
 }
 
-/* Any change of their number gives all shards equal parts, whatever has happened before. */
+/* Changes the number of shards once more. Any such change must give all shards equal parts,
+ * whatever has happened before. */
 static void scale_once_more(struct sim *sim, const struct metadata *metadata)
 {
     unsigned shards = metadata->shape.wanted.shards;
@@ -176,7 +178,8 @@ static void scale_once_more(struct sim *sim, const struct metadata *metadata)
     await(sim, has_reached_shape, "reaches-shape");
 }
 
-/* As restarts do, but on purpose: faults alone seldom leave two primaries on one of these hosts. */
+/* Orders failovers that put several primaries on one host, as restarts can do. Random faults alone
+ * seldom leave two primaries on one of the simulated hosts. */
 static void crowd_primaries(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->member_count; i++) {
@@ -188,7 +191,9 @@ static void crowd_primaries(struct sim *sim)
     }
 }
 
-/* Slots that rest may move for balance later, and primaries are spread after a calm period. */
+/* Expects `quiet_ms` in which no slot or node changes its place. With `may_balance`, a change
+ * restarts the wait: recently moved slots may move again for balance later, and primaries are
+ * spread after a calm period. */
 static void expect_stillness(struct sim *sim, time_ms quiet_ms, bool may_balance)
 {
     time_us since_us = sim->now_us, until_us = sim->now_us + 4 * quiet_ms * MS;
@@ -215,7 +220,8 @@ void shape_history_judge(const struct history *history, struct sim *sim, sim_con
     sim->shape.is_judged = true;
     if (history->seed % 3 == 0) scale_once_more(sim, metadata);
     if (sim->options.rebalances && sim->options.nodes_per_host > 1) crowd_primaries(sim);
-    /* Ten minutes cost as much as ten histories. */
+    /* Only some runs wait for ten simulated minutes, because that costs as much as ten whole
+     * runs. */
     bool waits_long = sim->options.rebalances || history->seed % 16 == 0;
     sim->options.no_writes = waits_long;
     expect_stillness(sim, waits_long ? SLOT_REST_MS + 60000 : 10000, sim->options.rebalances);

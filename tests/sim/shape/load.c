@@ -18,7 +18,8 @@ uint64_t load_set_bytes(const struct sim *sim, const struct slot_set *slots)
     return bytes;
 }
 
-/* Before the first measurement nobody can be misled by a change. */
+/* Records when the load changed. A change before the first measurement is ignored, because it
+ * cannot mislead the planner. */
 static void note_change(struct sim *sim)
 {
     if (sim->shape.has_measured) sim->shape.load_changed_us = sim->now_us;

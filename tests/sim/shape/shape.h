@@ -14,8 +14,9 @@
 uint64_t load_slot_bytes(const struct sim *sim, unsigned slot);
 uint64_t load_set_bytes(const struct sim *sim, const struct slot_set *slots);
 void load_set_slot_bytes(struct sim *sim, unsigned first, unsigned last, uint64_t bytes);
-void load_set_limit(struct sim *sim, struct sim_node *node, uint64_t bytes);  /* 0: plenty */
-uint64_t load_used_bytes(const struct sim *sim, const struct sim_node *node); /* it must run */
+void load_set_limit(struct sim *sim, struct sim_node *node, uint64_t bytes); /* 0: plenty */
+/* The node must be running. */
+uint64_t load_used_bytes(const struct sim *sim, const struct sim_node *node);
 uint64_t load_limit_bytes(const struct sim_node *node);
 /* `slot_bytes` has room for all slots; the result borrows it. */
 struct cluster_load load_measure(struct sim *sim, const struct sim_node *node,
@@ -31,14 +32,16 @@ void exports_keys_dropped(const struct sim *sim, struct sim_node *node);
 
 /* check.c */
 void check_planned(struct sim *sim, struct sim_node *leader, const struct event *event);
-void check_export(struct sim *sim, const struct sim_node *source); /* that has just begun */
+/* Checks a slot export that has just begun. */
+void check_export(struct sim *sim, const struct sim_node *source);
 void check_shape_commit(struct sim *sim, const struct metadata *before,
                         const struct metadata *after, uint64_t version);
 void check_shape_rescued(struct sim *sim);
 
 /* check_rest.c */
 unsigned shape_count_primaries_at(struct sim *sim, const char *ip);
-/* No failover would move a primary to a host that has two less. */
+/* True if no failover could move a primary to a host with at least two fewer primaries than its
+ * present host. */
 bool sim_are_primaries_spread(struct sim *sim);
 const struct metadata *shape_leaders_metadata(struct sim *sim); /* NULL: there is no leader */
 bool shape_member_runs(const struct sim *sim, const struct metadata_member *member);

@@ -14,7 +14,7 @@ struct steps {
     double sum;
 };
 
-/* Leaves from deep inside, with much on the stack that must be there afterwards. */
+/* Yields from deep in a recursion, and checks afterwards that the data on the stack are intact. */
 static int descend(struct steps *steps, int depth)
 {
     char marks[64];
@@ -33,7 +33,7 @@ static void work(void *context)
 {
     struct steps *steps = context;
     while (steps->done < steps->wanted) {
-        double part = 0.5 + steps->done; /* may live in a register */
+        double part = 0.5 + steps->done; /* may stay in a register across a fiber switch */
         expect(descend(steps, 100) == 5050);
         steps->sum += part;
     }

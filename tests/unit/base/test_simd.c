@@ -17,7 +17,8 @@
 #define expect(condition) ((condition) ? (void)0 : give_up(#condition, __LINE__))
 
 static struct prng prng;
-static size_t size, gap; /* of the case that runs: its bytes end so far before an unreadable page */
+/* The current input has `size` bytes, which end `gap` bytes before an unreadable page. */
+static size_t size, gap;
 static uint8_t *first, *second, *result, *expected;
 
 static void give_up(const char *condition, int line)
@@ -26,7 +27,7 @@ static void give_up(const char *condition, int line)
     exit(EXIT_FAILURE);
 }
 
-/* Returns its end. */
+/* Maps an area that is followed by inaccessible memory, and returns the area's end. */
 static uint8_t *area_create(void)
 {
     uint8_t *area = mmap(NULL, 2 * AREA_SIZE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -44,7 +45,8 @@ static uint8_t *in(uint8_t *end, size_t bytes)
     return end - gap - bytes;
 }
 
-/* Also the bytes around them, which nobody may have written. */
+/* Compares the result with the expected bytes, including the surrounding bytes, which must be
+ * untouched. */
 static bool results_are_equal(void)
 {
     size_t reach = size + 2 * ALIGNMENTS;
@@ -113,7 +115,8 @@ static void check_histogram(void)
     expect(memcmp(counts, wanted, sizeof(counts)) == 0);
 }
 
-/* Values from each lowest one on: all equal, as in a HyperLogLog, and evenly spread. */
+/* Checks histograms for every possible lowest value, with three distributions above it: all values
+ * equal, geometric as in a HyperLogLog, and uniform. */
 static void check_histograms(void)
 {
     for (unsigned round = 0; round < 3 * SIMD_SEXTET_VALUES; round++) {
@@ -152,7 +155,7 @@ int main(void)
     result = area_create();
     expected = area_create();
     at_every_length(1, check_span);
-    memset(first - AREA_SIZE, UINT8_MAX, AREA_SIZE); /* the highest sums */
+    memset(first - AREA_SIZE, UINT8_MAX, AREA_SIZE); /* all bits set, for popcount's highest sums */
     size = AREA_SIZE;
     gap = 0;
     expect(simd()->popcount(first - size, size) == 8 * size);

@@ -29,7 +29,8 @@ static enum err start_and_bump(const char *vars)
 
 TEST(a_file_whose_epoch_cannot_grow_is_refused)
 {
-    /* CLUSTER SET-CONFIG-EPOCH and BUMPEPOCH can lead to the first of these. */
+    /* An epoch of 2^63 is accepted, because CLUSTER SET-CONFIG-EPOCH and BUMPEPOCH can lead to
+     * it. */
     ck_assert_int_eq(start_and_bump("currentEpoch 9223372036854775808 lastVoteEpoch 0"), ERR_NONE);
     ck_assert_int_eq(start_and_bump("currentEpoch 18446744073709551615 lastVoteEpoch 0"),
                      ERR_MALFORMED);

@@ -18,10 +18,10 @@ enum condition {
     EMPTY = 64,
     LOSS = 128,
     FULL_DISKS = 256,
-    UNACKED = 512, /* B reports B1 */
+    UNACKED = 512, /* B reports that its replica B1 does not acknowledge */
     SYNCING = 1024,
-    WANTS_REPLICAS = 2048, /* A has none */
-    REPORT_DUE = 4096,     /* of B */
+    WANTS_REPLICAS = 2048, /* replicas are wanted, and primary A has none */
+    REPORT_DUE = 4096,     /* B's health report may still be on its way */
 };
 
 static const struct situation {
@@ -41,7 +41,7 @@ static const struct situation {
     { "at-risk ok 0/0/0 refuses-writes", .reports[B] = PROBLEM_REFUSES_WRITES },
     { "at-risk ok 0/0/0 loss node-down", LOSS, { [B1] = CONTACT_CRASHED } },
 
-    /* Replicas that are no copies. */
+    /* Replicas that are missing or not in sync, and so do not count as copies of the data. */
     { "at-risk ok 0/0/0 not-replicating", UNACKED },
     { "at-risk ok 0/0/0 syncing", UNACKED | SYNCING },
     { "at-risk ok 0/0/0 syncing", UNACKED, .reports[B1] = PROBLEM_LOADING },
@@ -50,7 +50,7 @@ static const struct situation {
       .reports[B] = PROBLEM_REFUSES_WRITES },
     { "at-risk ok 0/0/0 no-replica", WANTS_REPLICAS },
 
-    /* A primary refuses. */
+    /* Cases in which a primary refuses requests. */
     { "partly-down fail 8192/8192/0 awaits-node", .reports[B] = PROBLEM_AWAITS_NODE },
     { "partly-down ok 8192/0/0 awaits-node", BRIEF, .reports[B] = PROBLEM_AWAITS_NODE },
     { "partly-down ok 8192/8192/0 awaits-node", PARTIAL, .reports[B] = PROBLEM_AWAITS_NODE },
@@ -67,7 +67,8 @@ static const struct situation {
     { "down fail 16384/8192/0 primary-down", REFUSING, { [B] = CONTACT_FAILED },
       { [A] = PROBLEM_SEES_DOWN } },
 
-    /* A replica explains that, but does not contradict a primary that may serve. */
+    /* A replica's report explains why its shard is down, but does not overrule a primary that may
+     * be serving. */
     { "partly-down fail 8192/8192/0 not-replaced", 0, { [B] = CONTACT_CRASHED },
       { [B1] = PROBLEM_NOT_REPLACED } },
     { "partly-down fail 8192/8192/0 awaits-node", 0, { [B] = CONTACT_CRASHED },
@@ -80,7 +81,7 @@ static const struct situation {
     { "at-risk ok 0/0/8192 node-suspected", 0, { [B] = CONTACT_SUSPECTED },
       { [B1] = PROBLEM_NOT_REPLACED } },
 
-    /* A refusal does not hide the disks. */
+    /* Full disks are reported even while requests are refused for another reason. */
     { "down fail 16384/8192/0 promotes cannot-save cannot-save", REFUSING | FULL_DISKS,
       { [B] = CONTACT_FAILED }, { [A] = PROBLEM_SEES_DOWN, [B1] = PROBLEM_PROMOTES } },
 
@@ -120,7 +121,8 @@ static struct health_node nodes[NODE_COUNT];
 static struct slot_set lost = { { 7 } };
 static struct health_loss loss = { .slots = &lost };
 
-/* As the node `viewer` has them, which lists itself first. */
+/* Returns the situation's health facts as the node `viewer` has them. That node lists itself
+ * first. */
 static struct health_facts facts_of(const struct situation *situation, int viewer)
 {
     unsigned has = situation->conditions;

@@ -200,7 +200,8 @@ static void any_tenure_answer(struct buffer *into)
     if (ONE_IN(10)) into->size = below(into->size);
 }
 
-/* Without `has_values` the cluster stays whole for longer. */
+/* Builds a random group message. Without `has_values`, messages with consensus values are left out,
+ * so the cluster stays intact for longer. */
 static void any_message(unsigned node, bool has_values, struct buffer *into)
 {
     struct group_message message = { .request = any_request(node) };
@@ -248,7 +249,7 @@ static void learn_from(int node)
     consensus_value_assign(&known, view.store->committed);
 }
 
-/* The links that are closed meanwhile are tried too. */
+/* Delivers a random message on a random link, which may have been closed meanwhile. */
 static void send_nonsense(bool has_values)
 {
     struct toy_wire wire = toy->wires[below(toy->wire_count)];
@@ -311,7 +312,7 @@ TEST_LOOP(nonsense_from_members_breaks_no_invariant, 0, 24)
         toy_crash(toy, node);
         toy_restart(toy, node);
     }
-    /* What each has written can be read again. */
+    /* Restart every node, to check that it can read the files that it has written. */
     for (int i = 0; i < NODES; i++) {
         toy_crash(toy, i);
         toy_restart(toy, i);

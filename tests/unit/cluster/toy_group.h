@@ -27,7 +27,8 @@ static inline void toy_expect_mode(struct toy *toy, enum cluster_mode mode)
     }
 }
 
-/* As toy_settled, and switched to consensus mode by a yes of node 0. */
+/* Creates a cluster as toy_settled does, and switches it to consensus mode by setting CONSENSUS_YES
+ * at node 0. */
 static inline struct toy *toy_in_group(int nodes, int primaries, uint64_t seed)
 {
     struct toy *toy = toy_settled(nodes, primaries, seed);

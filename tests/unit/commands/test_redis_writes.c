@@ -47,7 +47,7 @@ static void replay(const char *line)
     ck_assert_msg(!replay_fails(line), "%s", line);
 }
 
-/* One that older replicas could not run. */
+/* Replays a write, and checks that it is counted as a write that older replicas could not run. */
 static void replay_new(const char *line)
 {
     uint64_t before = engine_counters(world->engine)->redis_writes;
@@ -143,7 +143,8 @@ TEST(the_only_module_is_json)
            "-ERR MODULE command not allowed. This server does not support modules\r\n");
 }
 
-/* Each follows the same command of the primary, whose row the engine may have cached. */
+/* A client sends each command just after the primary has sent the same command, so the engine may
+ * have cached the command's row. */
 TEST(clients_do_not_get_what_only_redis_has)
 {
     static const struct exchange exchanges[] = {

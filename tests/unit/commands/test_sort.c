@@ -16,7 +16,9 @@ static void set_up(void)
     struct prng prng;
     prng_init(&prng, 3);
     char line[64];
-    for (int i = 0; i < ELEMENTS; i++) { /* each about thrice: with ties, and ties of texts */
+    /* Each number occurs about three times, so that some elements tie by value only, and others by
+     * text too. */
+    for (int i = 0; i < ELEMENTS; i++) {
         int number = (int)prng_below(&prng, ELEMENTS / 3) - 50;
         snprintf(line, sizeof(line), "RPUSH list %d%s", number, i % 2 == 0 ? "" : ".0");
         world_ask(world, line);
@@ -32,7 +34,7 @@ static void tear_down(void)
 
 TEST_FIXTURE(set_up, tear_down);
 
-/* The elements of an answer, from one to another. */
+/* Appends the elements of an array reply, from index `from` up to but excluding `to`. */
 static void cut(const char *answer, int from, int to, struct buffer *into)
 {
     const char *at = strstr(answer, "\r\n") + 2;

@@ -1,4 +1,5 @@
-/* Tests of usable ranges: what is accepted is pulled in alike by a file and by CONFIG SET. */
+/* Tests of the options' usable ranges: a file and CONFIG SET clamp an accepted value in the same
+ * way. */
 #include "config/config.h"
 
 #include "base/number.h"

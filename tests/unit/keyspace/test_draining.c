@@ -22,7 +22,8 @@ static void count_cell(void *context, const struct table_cell *cell)
     ++*(size_t *)context;
 }
 
-/* What one listing may have to cross before it finds a key. */
+/* Returns the longest run of empty buckets, which a listing of keys may have to cross before it
+ * finds a key. */
 static size_t longest_empty_run(const struct table *table)
 {
     size_t longest = 0;
@@ -51,7 +52,8 @@ TEST(a_slot_that_is_drained_has_no_long_run_of_empty_buckets)
     uint32_t slot = key.slot;
     for (int left = KEYS; left > 0; left -= STEP) {
         const struct table *table = database_table(keyspace_database(keyspace, 0), slot);
-        /* From a fixed start, a third of all buckets would be one such run. */
+        /* If each listing of keys began at the same bucket, a third of all buckets would form one
+         * run of empty buckets. */
         if (left % 2000 == 0) ck_assert_uint_lt(longest_empty_run(table), KEYS / 50);
         struct listed listed = { .count = 0 };
         ck_assert_uint_eq(keyspace_visit_slot(keyspace, 0, slot, STEP, list_key, &listed), STEP);

@@ -40,7 +40,7 @@ static struct key key_of(uint32_t db, uint64_t number)
 
 /* --- databases --------------------------------------------------------------------------- */
 
-/* The earliest end of all, looked for in one key after the other. */
+/* Returns the earliest expiry time of all keys, found by looking at each key. */
 static time_ms earliest_end(void)
 {
     struct access peek = { .ignores_expiry = true };

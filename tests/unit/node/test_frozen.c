@@ -20,7 +20,8 @@ static void check_node(const struct node *node)
     (void)node;
 }
 
-/* Node 0 has all slots. On the client port, the id of the other node ends the request. */
+/* Requests that make the two nodes talk to each other. Node 0 has all slots. A request on the
+ * client port gets the other node's id appended. */
 static const struct exchange {
     const char *name, *options, *setup;
     int side;
@@ -75,7 +76,8 @@ static unsigned freeze(void)
     return open_count - MIN(open_count, count_open());
 }
 
-/* A handover blocks writers, so it is given up by real time. */
+/* Whether a slot migration has reached its handover. A handover blocks writers, so its timeout
+ * counts real time, including pauses. */
 static bool is_handing_over(void)
 {
     LIST_EACH(&world.shells[0].node->migrations->jobs.exports, struct slot_job, job, running_link)

@@ -10,7 +10,8 @@ static const struct {
     { { .silent_ms = 999,   .timeout_ms = 5000 },                    VERDICT_ANSWERS },
     { { .silent_ms = 1000,  .timeout_ms = 5000 },                    VERDICT_LATE },
     { { .silent_ms = 0,     .timeout_ms = 5000, .is_failed = true }, VERDICT_GONE },
-    /* A host that takes no connection is lost. One that does may run a long command. */
+    /* A silent member that accepts no connection is lost. If it accepts connections, it may be
+     * running a long command. */
     { { .silent_ms = 4999,  .timeout_ms = 5000 },                    VERDICT_LATE },
     { { .silent_ms = 5000,  .timeout_ms = 5000 },                    VERDICT_GONE },
     { { .silent_ms = 5000,  .timeout_ms = 5000, .accepts = true },   VERDICT_SILENT },

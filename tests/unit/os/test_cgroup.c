@@ -16,7 +16,7 @@
 
 static char root[256];
 
-/* Also creates its parent directories. */
+/* Writes a file below `root`, and creates its parent directories. */
 static void put(const char *name, const char *content)
 {
     char path[1024];

@@ -27,7 +27,7 @@ struct readings {
     time_us user_us, system_us;
 };
 
-/* A filter cannot be removed, but it ends with its thread. */
+/* Runs on its own thread, because a seccomp filter cannot be removed, but ends with its thread. */
 static void *read_filtered(void *context)
 {
     struct readings *readings = context;

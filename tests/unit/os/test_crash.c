@@ -56,7 +56,7 @@ TEST_SIGNAL(a_report_that_hangs_comes_to_an_end, SIGFPE)
     raise(SIGFPE);
 }
 
-/* Deeper than any stack; the report has one of its own. */
+/* Recurses until the stack overflows. The crash report runs on a separate stack. */
 static int fall(volatile int depth)
 {
     volatile char room[4096];

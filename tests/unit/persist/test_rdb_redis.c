@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #define FAR_MS INT64_C(4102444800000)
-#define FAR    "\x00\xd8\xc3\x2c\xbb\x03\x00\x00" /* the same, little-endian */
+#define FAR    "\x00\xd8\xc3\x2c\xbb\x03\x00\x00" /* FAR_MS, little-endian */
 #define END    "\xff\0\0\0\0\0\0\0\0"
 #define KEY    "\x01k"
 #define JSON   "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x04" /* ReJSON-RL in the encoding of Redis 8.8 */
@@ -21,7 +21,7 @@
 /* Type 27 without entries, up to the consumers of its group, in which 1-1 is pending. */
 #define GROUP                                                                                      \
     "REDIS0014\x1b" KEY "\0\0\0\0\0\0\0\0\0\x01\x01g\0\0\0\x01" ID_1 "\0\0\0\0\0\0\0\0\x01"
-#define UNUSED "\x40\x64\x40\x64\0\0\0" /* idempotency */
+#define UNUSED "\x40\x64\x40\x64\0\0\0" /* a stream's idempotency state, with no producers */
 
 static const struct access access_now = { .wall_ms = 1, .ignores_expiry = true };
 static struct snapshot_reader_options options;
@@ -83,7 +83,7 @@ static enum err load_in_steps(struct bytes bytes, size_t step)
     return snapshot_reader_end(reader);
 }
 
-/* Whole, and byte by byte. */
+/* Loads the snapshot twice, whole and byte by byte, and checks the outcome each time. */
 static const struct snapshot_result *expect(struct bytes bytes, enum err wanted, const char *reason)
 {
     const size_t steps[] = { bytes.size, 1 };
@@ -206,9 +206,9 @@ TEST(hashes_with_field_expiry_are_checked)
     expect(BYTES("REDIS0012\x17" KEY "\x0b\x0b\0\0\0\x02\0\x01\x01\x01\x01\xff"), ERR_MALFORMED,
            "invalid listpack");
     expect(BYTES("REDIS0012\x17" KEY "\x0e\x0e\0\0\0\x03\0\x01\x01\x01\x01\x81x\x02\xff"),
-           ERR_MALFORMED, "invalid expiry time"); /* a text */
+           ERR_MALFORMED, "invalid expiry time"); /* the time is a string, not a number */
     expect(BYTES("REDIS0012\x17" KEY "\x0e\x0e\0\0\0\x03\0\x01\x01\x01\x01\xdf\xfe\x02\xff"),
-           ERR_MALFORMED, "invalid expiry time"); /* -2 */
+           ERR_MALFORMED, "invalid expiry time"); /* the expiry time is -2 */
     expect(BYTES("REDIS0012\x18" KEY "\xfe\xff\xff\xff\xff\xff\xff\xff\x01\x01\x01x\x01v"),
            ERR_MALFORMED, "invalid expiry time");
 }

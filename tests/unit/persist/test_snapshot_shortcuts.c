@@ -38,10 +38,11 @@ TEST(compressing_pauses_behind_much_noise_and_comes_back_when_it_pays)
     prng_init(&prng, 1);
     rdb_writer_init(&writer, &sink, true, false);
     put_noise(&writer, &prng, 1001);
-    ck_assert(gets_shorter(&writer, bytes_of(zeros, sizeof(zeros)))); /* long ones always are */
+    /* The writer always tries to compress long strings. */
+    ck_assert(gets_shorter(&writer, bytes_of(zeros, sizeof(zeros))));
     unsigned missed = 0;
     for (; missed < 100 && !gets_shorter(&writer, plain); missed++)
-        put_noise(&writer, &prng, 1); /* its key */
+        put_noise(&writer, &prng, 1); /* stands for the key between two values */
     ck_assert(missed > 0 && missed < 13);
     for (int i = 0; i < 20; i++) {
         put_noise(&writer, &prng, 200);

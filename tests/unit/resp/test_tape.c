@@ -58,7 +58,7 @@ TEST(every_kind_comes_back)
     resp_array(&writer, 4);
     tape_begin(&reader, &output);
     expect_text('+', BYTES("OK"));
-    /* Line breaks are removed only when it is written as RESP. */
+    /* The error keeps its line breaks; they are removed only when an error is written as RESP. */
     expect_text('-', BYTES("ERR no\r\n"));
     expect_value(':', INT64_MIN);
     expect_value('#', 1);

@@ -4,7 +4,7 @@
 #include "lib/unit.h"
 #include <stdio.h>
 
-/* As from_peer.py writes bytes. */
+/* Appends the bytes, escaped as from_peer.py escapes them. */
 static void append_escaped(struct buffer *into, struct bytes bytes)
 {
     for (size_t i = 0; i < bytes.size; ++i) {

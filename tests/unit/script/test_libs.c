@@ -2,11 +2,11 @@
 #include "lib/c/interpreter.h"
 #include "lib/unit.h"
 
-/* Thirty entries, and a length of 2^29. */
+/* Lua code for a table with only thirty entries, but a length of 2^29. */
 #define LONG_TABLE                                                                                 \
     "local s = '' for i = 0, 29 do s = s .. '[2^' .. i .. ']=1,' end local t = "                   \
     "loadstring('return {' .. s .. '}')() "
-/* Fifteen tables that hold 4^15 values. */
+/* Lua code for fifteen nested tables that expand to 4^15 values. */
 #define WIDE_TABLE "local t = {} for i = 1, 15 do t = {t, t, t, t} end "
 
 static const char *const endless[] = {
@@ -64,7 +64,7 @@ TEST_LOOP(under_any_limit_there_is_the_result_or_an_error, 0, COUNT_OF(hungry))
     interpreter_destroy(interpreter);
 }
 
-/* Each makes the i-th value of an array. */
+/* Lua expressions, each of which gives the i-th value of an array to sort. */
 static const char *const sorted[] = {
     "math.random(-50, 50) / 4",
     "({ 1/0, -1/0, 0, 2^-1074, -2^-1074, 2^53, -1e300 })[math.random(7)]",

@@ -13,7 +13,8 @@ static void check(struct interpreter *interpreter, const char *code)
 
 #define JOBS 4000
 
-/* Each keeps JOBS strings of `size` bytes, which differ only in a number at `at`. */
+/* A Lua script that keeps JOBS strings of `size` bytes, which differ only in a number at offset
+ * `at`. */
 #define MAKING(expression)                                                                         \
     "local size, at = ... local before, after = ('x'):rep(at), ('x'):rep(size - at - 4) "          \
     "jobs = {} for id = 1000, 4999 do jobs[#jobs + 1] = " expression " end"
@@ -38,7 +39,8 @@ static size_t comparisons_of(const struct string_table *table)
     return sum;
 }
 
-/* How many of the jobs would be the first in their place in a Lua table with room for all. */
+/* Counts the distinct buckets that the strings in `jobs` would hash to, in a Lua table with room
+ * for all of them. */
 static size_t places_of_jobs(lua_State *lua)
 {
     bool is_taken[4096] = { false };

@@ -20,7 +20,8 @@ TEST_LOOP(the_wanted_limit_has_room_for_all_clients_and_all_links, 0, COUNT_OF(p
     ck_assert_uint_gt(budget.callers_max, 2 * peers);
 }
 
-/* Open links mostly have low numbers, so a large reserve would stay unused. */
+/* Open links mostly have low descriptor numbers, so a large reserve of descriptors for them would
+ * stay unused. */
 TEST(a_large_cluster_under_a_low_limit_leaves_most_of_it_to_clients_and_open_links)
 {
     struct budget_needs needs = { .maxclients = 992, .has_bus = true, .peer_count = 99 };

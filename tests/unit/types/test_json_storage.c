@@ -30,7 +30,7 @@ static void tear_down(void)
 
 TEST_FIXTURE(set_up, tear_down);
 
-/* The next two use up `text`. */
+/* create() and keep() take their JSON from `text`, and clear it. */
 static void create(void)
 {
     if (document != NULL) json_document_destroy(document);
@@ -220,7 +220,8 @@ static void plan_insertions(struct round *round, const struct json_value *contai
     }
 }
 
-/* The value is of the plain text, so no expectation rests on a node. */
+/* Plans random edits of `value`, and appends the expected result. `value` refers to plain JSON
+ * text, so the expected result does not depend on how large containers are stored. */
 static void plan_random(struct round *round, const struct json_value *value)
 {
     struct buffer *expected = &round->expected;

@@ -51,9 +51,11 @@ def work(task: Task, parent: int, pipe: Connection) -> None:
 
 def run_all(tasks: list[Task],
             jobs: int) -> Generator[tuple[Task, Outcome | Failure | NamespaceError], None, None]:
-    """A pool would fork from a thread of its own, whose end counts as that of the parent."""
+    """Runs each task in its own process, `jobs` at a time. A multiprocessing pool would fork from a
+    thread of its own, and the children would take the end of that thread for the death of their
+    parent."""
     waiting = collections.deque(tasks)
-    running: dict[Any, tuple[Task, Any]] = {}  # by pipe, with the process
+    running: dict[Any, tuple[Task, Any]] = {}  # maps each pipe to its task and process
     try:
         while waiting or running:
             if waiting and len(running) < jobs:
@@ -94,7 +96,7 @@ def compare(eir: Setup, valkey: Setup, plans: list[Round], jobs: int, directory:
     with contextlib.closing(run_all(tasks, jobs)) as results:
         for (setup, plan, _), outcome in results:
             if isinstance(outcome, FAILURES):
-                if not outcomes:  # probably no other will run either
+                if not outcomes:  # no task has succeeded yet, so probably none will
                     raise outcome
                 troubles.append("round %d, %s: %s" % (plan.number, setup.program, outcome))
                 say(troubles[-1])
@@ -113,7 +115,7 @@ def compare(eir: Setup, valkey: Setup, plans: list[Round], jobs: int, directory:
 
 
 def totals(pairs: list[tuple[Outcome, Outcome]]) -> dict[str, int]:
-    """Of the first server of each pair."""
+    """Sums up the outcomes of the first server of each pair."""
     every = [one for one, _ in pairs]
     healed = [one for one in every if not one.needs_operator]
     both = [one for one, other in pairs if not one.needs_operator and not other.needs_operator]

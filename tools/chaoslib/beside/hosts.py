@@ -72,7 +72,7 @@ class Host:
         if setup.has_sentinels:
             self.processes.append(Node(index, [setup.program, "server.conf", "--sentinel"],
                                        network, space, "sentinel"))
-        self.hit: Hit | None = None  # while it lasts
+        self.hit: Hit | None = None  # the fault that affects this host now
         self.aof_sizes: collections.deque[dict[str, int]] = collections.deque(
             maxlen=UNSYNCED_TICKS + 1)
 
@@ -93,10 +93,11 @@ class Host:
             Path(process.directory, "server.conf").write_text("\n".join(lines) + "\n", "ascii")
 
     def measure_aof(self) -> None:
-        """Call it in each tick before a power loss."""
+        """Records the sizes of the AOF's increments, to which a power loss truncates them. Call it
+        in each tick before a power loss."""
         sizes = {}
         for path in glob.glob(glob.escape(self.node.directory) + "/appendonlydir/*.incr.aof"):
-            with contextlib.suppress(FileNotFoundError):  # a rewrite has ended
+            with contextlib.suppress(FileNotFoundError):  # an AOF rewrite has removed the file
                 sizes[path] = os.path.getsize(path)
         self.aof_sizes.append(sizes)
 

@@ -15,14 +15,17 @@ SUCCESSOR_LOST = "the successor is lost before the former primary has synced"
 HEARTBEAT_TICKS = ticks(0.5)  # a third of a second, rounded up to ticks
 SILENCE_TICKS = ticks(2)
 SYNC_TICKS = ticks(1)  # for a replica to start and attach
-VOTER_TICKS = ticks(3)  # for it to start, sync, be seen healthy and get a vote
-MINUTE_SECONDS = 58  # since the fault: the primary was last heard up to two seconds before that
+VOTER_TICKS = ticks(3)  # for a replica to start, sync, be seen healthy and become a voter
+# The recovery's one-minute wait, counted from the fault: the primary was last heard up to two
+# seconds before the fault.
+MINUTE_SECONDS = 58
 
 
 class Finding(NamedTuple):
-    kind: str  # one of the two above, or a kind of the checker
+    kind: str  # STAYS_DOWN, LOSES_WRITES, or a kind of anomaly that the checker reports
     text: str
-    price: str | None = None  # None: a violation
+    # The documented trade-off that explains the finding; None: it is a violation.
+    price: str | None = None
 
 
 class Case(NamedTuple):
@@ -37,12 +40,14 @@ class Case(NamedTuple):
         return next((hit for hit in self.plan.hits if hit.role == role), None)
 
     def others(self, role: Role) -> list[Hit | None]:
-        """What happened to each other node of its shard."""
+        """What happened to each other node in the shard of `role`."""
         return [self.hit_of(Role(role.shard, rank))
                 for rank in range(1 + self.replicas) if rank != role.rank]
 
     def cut_around(self, role: Role) -> Hit | None:
-        """Half of the hosts may be most of the voters. To cut them off is to cut off the rest."""
+        """Returns a network cut of other hosts that in effect isolates this node, or None. Half of
+        the hosts may be most of the voters, so cutting them off together amounts to cutting off the
+        rest."""
         cuts = [hit for hit in self.plan.hits if hit.kind == CUT and hit.role != role]
         is_half = 2 * len(cuts) >= self.shards * (1 + self.replicas)
         return cuts[0] if is_half and cuts[0].start == cuts[-1].start else None
@@ -54,7 +59,8 @@ class Case(NamedTuple):
         return set({write.shard: write.node for write in self.eir.writes}.values())
 
     def possible_primaries(self) -> set[Role]:
-        """A primary that stops hands over, and its successor may end before it takes a write."""
+        """Returns the nodes that may have been a shard's last primary. A primary that stops hands
+        over, and its successor may end before it takes a write."""
         stops = [hit for hit in self.plan.hits
                  if hit.kind == STOP and hit.role in self.last_primaries()]
         return self.last_primaries() | {
@@ -74,8 +80,8 @@ def two_of_three_lost(case: Case) -> bool:
 
 
 def sole_voter_lost(case: Case) -> bool:
-    """Only a stop while another node is away hands the vote to the primary, and only until a second
-    member is back."""
+    """Whether the cluster has lost its sole voter. The primary becomes the sole voter only if one
+    node stops while another is away, and only until a second member is back."""
     if case.shards != 1 or len(case.eir.voters) != 1 or not case.lacks_quorum():
         return False
     failure = case.hit_of(case.eir.voters[0])
@@ -93,14 +99,16 @@ def all_replicas_lost(case: Case) -> bool:
 
 
 def most_voters_lost(case: Case) -> bool:
-    """It is no price if a primary was left without a vote."""
+    """Whether Eir lost most voters, although most primaries are left. That excuses the outage only
+    if every primary was a voter."""
     primaries = {Role(shard, 0) for shard in range(case.shards)}
     return (case.lacks_quorum() and primaries.issubset(case.eir.voters)
             and 2 * len(primaries & case.lost_nodes()) < case.shards)
 
 
 def has_no_live_replica(case: Case, primary: Role) -> bool:
-    """Whether each has lost its process, and had no time to sync before the primary's fault."""
+    """Whether each replica has lost its process, and had no time to sync before the primary's
+    fault."""
     failure = case.hit_of(primary)
     assert failure
     return all(hit and hit.kind in ENDING and (not hit.end or hit.end > failure.start - SYNC_TICKS)
@@ -119,7 +127,8 @@ def has_no_witness(case: Case, failure: Hit) -> bool:
 
 
 def is_awaited_for_ever(case: Case, primary: Role) -> bool:
-    """Whether it has no live replica, and the last row of the manual's table applies."""
+    """Whether the primary has no live replica, and its shard waits until it returns or an operator
+    acts: the last row of the table in docs/recovery.md."""
     failure = case.hit_of(primary)
     assert failure
     limit = ticks(10 + 10 * case.node_timeout)  # by the default cluster-replica-validity-factor
@@ -130,14 +139,16 @@ def is_awaited_for_ever(case: Case, primary: Role) -> bool:
 
 
 def only_restarted_replicas(case: Case) -> bool:
-    """Only beside Sentinel. For Valkey Cluster, see `lost_successors`."""
+    """Whether Eir waits for ever for a lost primary whose replicas have all lost their processes.
+    This applies only to the comparison with Sentinel. For Valkey Cluster, see `lost_successors`."""
     return case.shards == 1 and not case.lacks_quorum() and any(
         hit.end is None and is_awaited_for_ever(case, hit.role)
         for hit in case.plan.hits if hit.role in case.possible_primaries())
 
 
 def lost_successors(case: Case) -> set[Role]:
-    """Absent primaries of Eir with only restarted replicas, where Valkey has never failed over."""
+    """Returns Eir's absent primaries whose replicas have all restarted, in shards where Valkey has
+    never failed over."""
     replaced = {write.shard for write in case.valkey.writes if write.node.rank}
     return {role for role in case.possible_primaries() & case.lost_nodes()
             if role.rank and role.shard not in replaced and is_awaited_for_ever(case, role)
@@ -172,7 +183,8 @@ def successor_of(case: Case, write: Acknowledged) -> Acknowledged | None:
 
 
 def is_among_last(case: Case, write: Acknowledged, kinds: tuple[str, ...], count: int) -> bool:
-    """Whether its node was replaced for such a fault, and wrote under `count` ticks longer."""
+    """Whether the write's node was replaced after a fault of one of `kinds`, and went on writing
+    for fewer than `count` ticks after this write."""
     successor = successor_of(case, write)
     if not successor or successor.node == write.node:
         return False
@@ -193,7 +205,8 @@ def needs_last_resort(case: Case, failure: Hit, successor: Acknowledged) -> bool
 
 
 def bound_has_passed(case: Case, write: Acknowledged) -> bool:
-    """After two faults the shard has waited, and then served without a node that had the write."""
+    """Whether, after two faults, the shard has waited and then served without a node that had the
+    write."""
     successor = successor_of(case, write)
     hits = [hit for hit in case.plan.hits if hit.role.shard == write.shard]
     if not successor or sum(hit.start <= successor.tick for hit in hits) < 2:
@@ -205,7 +218,7 @@ def bound_has_passed(case: Case, write: Acknowledged) -> bool:
     if failure and needs_last_resort(case, failure, successor):
         return (failure.kind != STOP
                 and case.eir.seconds_between(failure.start, successor.tick) >= MINUTE_SECONDS)
-    # The decision comes a moment before the first write.
+    # Look one second back: the successor is chosen a moment before its first write.
     return successor.tick - last.tick >= ticks(case.node_timeout) and any(
         hit.lasts_at(successor.tick - ticks(1)) and write.tick < hit.start for hit in hits)
 
@@ -224,7 +237,8 @@ def kept_only_by_valkey(case: Case) -> list[Acknowledged]:
     """A write counts if both have acknowledged it, for the same shard in the same tick. One that
     Valkey has refused shows only in the totals."""
     kept = {(write.shard, write.tick) for write in case.valkey.writes if write.is_kept}
-    kept -= {(write.shard, write.tick) for write in case.valkey.lost()}  # it had two writers
+    # With two primaries at once, Valkey may have both kept and lost writes in one tick.
+    kept -= {(write.shard, write.tick) for write in case.valkey.lost()}
     return [write for write in case.eir.lost() if (write.shard, write.tick) in kept]
 
 

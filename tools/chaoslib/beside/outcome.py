@@ -16,16 +16,19 @@ class Acknowledged(NamedTuple):
 @dataclasses.dataclass
 class Outcome:
     needs_operator: bool = False
-    seconds_without_service: float = 0.0  # of some shard, up to the operator's command
-    writes: list[Acknowledged] = dataclasses.field(default_factory=list)  # by tick, up to the same
+    # The time in which at least one shard took no write, up to the operator's command.
+    seconds_without_service: float = 0.0
+    # The acknowledged writes by tick, up to the operator's command.
+    writes: list[Acknowledged] = dataclasses.field(default_factory=list)
     anomalies: dict[str, str] = dataclasses.field(default_factory=dict)  # the first of each kind
-    times: list[float] = dataclasses.field(default_factory=list)  # at which each tick began
-    # Where Eir needs an operator:
+    times: list[float] = dataclasses.field(default_factory=list)  # the start time of each tick
+    # The remaining fields are set only if Eir needs an operator.
     voters: list[Role] = dataclasses.field(default_factory=list)
     refusals: list[str] = dataclasses.field(default_factory=list)
 
     def seconds_between(self, first: int, last: int) -> float:
-        """Ticks are longer on a busy machine, and a server counts by its clock."""
+        """Returns the real time between two ticks. Ticks are longer on a busy machine, and a
+        server's timeouts go by its clock."""
         return self.times[last] - self.times[first] if self.times else (last - first) * TICK_SECONDS
 
     def lost(self) -> list[Acknowledged]:

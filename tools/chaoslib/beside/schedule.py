@@ -8,10 +8,10 @@ from typing import NamedTuple
 
 TICK_SECONDS = 0.25
 SNAPSHOT_TICK = 6  # with save points, every node saves now, so its snapshot is old at any fault
-FIRST_TICK = 16  # of any fault
+FIRST_TICK = 16  # the earliest tick of any fault
 
 CRASH, STOP, POWER, HANG, CUT = "crash", "stop", "power loss", "hang", "cut"
-ENDING = CRASH, STOP, POWER  # the process
+ENDING = CRASH, STOP, POWER  # the faults that end the process
 SILENT = POWER, HANG, CUT
 
 NO_FILES, SNAPSHOTS, AOF, SYNCED_AOF = "no files", "snapshots", "AOF", "synced AOF"
@@ -23,7 +23,7 @@ def ticks(seconds: float) -> int:
 
 
 class Role(NamedTuple):
-    """As it was before the round's first fault."""
+    """A node's shard and rank, as they were before the round's first fault."""
     shard: int
     rank: int  # 0: the primary
 
@@ -37,7 +37,7 @@ class Hit(NamedTuple):
     kind: str
     start: int
     end: int | None  # None: the host never returns
-    is_emptied: bool = False  # it returns without any file
+    is_emptied: bool = False  # the host returns without any file
 
     @property
     def is_final(self) -> bool:
@@ -72,7 +72,8 @@ class Dice(random.Random):
         return [role for shard in self.shards for role in shard]
 
     def span(self) -> int:
-        """A supervisor's restart, a time around the timeouts, or a late return."""
+        """Draws a fault's duration in ticks: as short as a restart by a supervisor, around the
+        timeouts, or well beyond them."""
         timeout = self.node_timeout
         return ticks(self.uniform(*self.choice([(0.25, 1), (1, 1.5 * timeout),
                                                 (2 * timeout, 4 * timeout)])))
@@ -146,13 +147,14 @@ def lagging(dice: Dice) -> list[Hit]:
     return [*(Hit(role, kind, FIRST_TICK, end) for role in replicas), failure]
 
 
-# Nine rows and four kinds of persistence: 36 rounds have every pair.
+# With nine entries here and four kinds of persistence, 36 rounds cover every combination.
 STORIES = [one_primary, power_loss, one_shard, one_site, maintenance, any_hosts, lagging, stops,
            power_loss]
 
 
 def round_of(seed: int, number: int, shards: int, replicas: int, node_timeout: float) -> Round:
-    """Each shard keeps a node with its id: no server could do without."""
+    """Draws the faults of one round. In each shard at least one node keeps its id, because no
+    server could recover otherwise."""
     dice = Dice("%d/%d/%d/%d" % (seed, number, shards, replicas))
     dice.shards = [[Role(shard, rank) for rank in range(1 + replicas)] for shard in range(shards)]
     dice.node_timeout = node_timeout

@@ -35,7 +35,7 @@ class Trial:
         self.keys = [key_in_slot((2 * shard + 1) * SLOT_COUNT // (2 * setup.shards), "list")
                      for shard in range(setup.shards)]
         self.host_of: dict[Role, Host] = {}
-        self.ids: dict[Host, str] = {}  # of Eir's nodes, before any fault
+        self.ids: dict[Host, str] = {}  # the ids of Eir's nodes, before any fault
         self.writers: list[Writer] = []
         self.began = 0.0
         self.times: list[float] = []  # at which each tick began
@@ -59,8 +59,9 @@ class Trial:
         return {node for tick in range(end - count, end) for node in self.takers[key, tick]}
 
     def rank_successors(self, tick: int) -> None:
-        """The servers may elect different replicas. Among those that no fault has hit yet, the
-        elected one takes the lowest rank, so that a later fault hits it in both or in neither."""
+        """Eir and Valkey may elect different replicas. Among the replicas that no fault has hit
+        yet, the elected one gets the lowest rank, so that a later fault hits it in both clusters or
+        in neither."""
         hit = {hit.role for hit in self.plan.hits if hit.start < tick}
         for shard, key in enumerate(self.keys):
             roles = [role for role in self.host_of
@@ -197,7 +198,8 @@ class Trial:
         self.began = time.monotonic()
         kind = SentinelWriter if setup.has_sentinels else Writer
         self.writers = [kind(host.node, self.keys, self.began) for host in self.hosts]
-        # Eir's minute begins when the last replica is back, which a slow stop delays.
+        # Also wait for nodes that are still stopping: Eir's one-minute recovery wait begins when
+        # the last replica is back, which a slow stop delays.
         last = self.plan.last_tick
         while len(self.times) <= last or (len(self.times) < last + STOP_TICKS
                                           and any(host.is_stopping() for host in self.hosts)):

@@ -14,7 +14,9 @@ from ..nodes import PORT, SENTINEL_PORT, Node
 from ..topology import fields_of
 from .hosts import SERVICE
 
-REPLY_SECONDS = 0.02  # then the next writer has its turn, and the reply is read in a later tick
+# How long a writer waits for a reply. Then the next writer has its turn, and the reply is read in a
+# later tick.
+REPLY_SECONDS = 0.02
 GLANCE_SECONDS = 0.001
 VALUES_PER_TICK = 1000  # more than there are nodes
 
@@ -47,7 +49,8 @@ class Connection:
         self.client = None
 
     def receive(self, seconds: float) -> list[Any]:
-        """All replies or none. An OSError stands for each that will never come."""
+        """Returns all awaited replies, or an empty list on a timeout. An OSError stands for each
+        reply that will never come."""
         try:
             while len(self.replies) < self.awaited:
                 self.client.settimeout(seconds)
@@ -65,7 +68,7 @@ class Writer:
         self.node, self.keys, self.began = node, keys, began
         self.connection = Connection(node.address, PORT)
         self.sent: list[Write] = []
-        self.refusals: dict[str, str] = {}  # the last one for each key
+        self.refusals: dict[str, str] = {}  # the last refusal for each key
 
     def turn(self, tick: int) -> Iterator[Write]:
         """Each write appears when it is sent, as unknown, and again with its reply."""

@@ -50,8 +50,9 @@ def start(send, release):
 
 
 def start_apart(send, release):
-    """For a worker that forks, which is not safe beside the threads of a producer. Only the
-    worker's process returns. The others, its own children too, end with the driver's."""
+    """Like start(), but gives the worker a process of its own. This is for a worker that forks,
+    which is not safe beside the producer's threads. Returns only in the worker's process. That
+    process and its children end when the driver's process does."""
     prctl = ctypes.CDLL(None).prctl
     os.register_at_fork(after_in_child=lambda: prctl(PR_SET_PDEATHSIG, signal.SIGKILL))
     if worker := os.fork():

@@ -29,5 +29,6 @@ def release():
 
 
 start_apart(send, release)
-# It empties the first queue first, or live jobs could starve the released ones.
+# The worker empties its first queue first. That must be `held`, or live jobs could starve the
+# released jobs.
 rq.Worker([held, live], connection=client).work(logging_level="WARNING")

@@ -7,7 +7,7 @@ struct end {
     struct authenticator authenticator;
     struct auth proof;
     struct buffer said;
-    size_t heard; /* of what the other has said */
+    size_t heard; /* how many bytes of the other end's `said` this end has read */
 };
 
 static struct end caller, called;
@@ -63,7 +63,8 @@ TEST(the_first_is_proved_and_both_are_accepted)
     for (int a = 0; a < 5; a++)
         for (int b = 0; b < 5; b++) {
             begin(sets[a], sets[b]);
-            auth_begin(&called.proof, &called.authenticator, &called.said); /* both at once */
+            /* Both ends begin the authentication at the same time. */
+            auth_begin(&called.proof, &called.authenticator, &called.said);
             ck_assert(settle() == (a > 0 && b > 0 && a - b <= 1 && b - a <= 1));
         }
 }

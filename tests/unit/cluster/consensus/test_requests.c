@@ -29,7 +29,7 @@ static struct shard_revision named(char digit)
     return (struct shard_revision){ shard->id, shard->revision };
 }
 
-/* With the revisions of now. A move is of slot 0. */
+/* Builds a request with the current revisions. A request to move slots moves slot 0. */
 static struct metadata_request request_of(enum metadata_request_type type, char shard, char target,
                                           char node)
 {
@@ -349,7 +349,8 @@ static void set_copies(const char *copies)
     buffer_fini(&change);
 }
 
-/* Each node with the incarnation 1. */
+/* Requests that `nodes`, one letter each and all with incarnation 1, become the shard's in-sync
+ * set. */
 static enum request_verdict set_in_sync(char shard, const char *nodes)
 {
     struct metadata_request request = request_of(REQUEST_SET_IN_SYNC, shard, 0, nodes[0]);
@@ -432,8 +433,9 @@ TEST_LOOP(a_damaged_section_of_sets_is_refused, 0, 6)
     ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
     struct buffer bytes = { 0 };
     metadata_write(metadata, &bytes);
-    /* From the end: an incarnation of 0; a member twice, of a shard without a set, a witness, and
-     * none at all; a shard that does not exist. Each is the low byte of its number. */
+    /* Each damage sets the low byte of a number, `back` bytes before the end. In order, they make:
+     * an incarnation of 0; a member that is listed twice; a member of a shard without an in-sync
+     * set; a witness; a member that does not exist; a shard that does not exist. */
     static const struct {
         size_t back;
         char value;

@@ -114,7 +114,8 @@ static void note(const char *digits, const char *value)
     note_entry(digits, SETTING, value, false);
 }
 
-/* NULL: nothing is due. What is due is then settled, as a member would. */
+/* Checks that the shared setting is due to change to `value`, or with NULL that no change is due.
+ * Then settles the change, as a member would. */
 static void expect_due(const char *setting, const char *value)
 {
     const struct shared_item *agreed =
@@ -150,7 +151,7 @@ TEST_LOOP(random_changes_give_what_a_table_gives, 0, 3)
 {
     struct prng prng;
     prng_init(&prng, (uint64_t)_i);
-    char table[3][8] = { { 0 } }; /* by kind and name; 0: absent */
+    char table[3][8] = { { 0 } }; /* the expected values, by kind and name; 0: absent */
     for (int round = 0; round < 100; round++) {
         for (uint64_t left = prng_below(&prng, 6); left > 0; left--) {
             enum shared_kind kind = (enum shared_kind)prng_below(&prng, 3);
@@ -199,7 +200,7 @@ TEST(a_malformed_change_or_note_is_impossible)
         BYTES("\0\0\0\2" ITEM("\0", "\0", "a")),
         BYTES("\0\0\0\2" ITEM("\0", "\0", "b") ITEM("\0", "\0", "a")),
         BYTES("\0\0\0\2" ITEM("\0", "\0", "a") ITEM("\0", "\0", "a")),
-        BYTES("\0\0\0\1" ITEM("\0", "\1", "a")), /* removed, with a value */
+        BYTES("\0\0\0\1" ITEM("\0", "\1", "a")), /* a removed item that still has a value */
         BYTES("\0\0\0\1" ITEM("\4", "\0", "a")), /* a note */
         BYTES("\0\0\0\1" ITEM("\5", "\0", "a")),
     };
@@ -264,11 +265,11 @@ TEST(files_that_the_nodes_have_rewritten_undo_no_later_command)
     begin_with_equal_files();
     note_entry("12345", SETTING, "by command", true);
     expect_due(SETTING, NULL);
-    note("12345", "by command"); /* after their restart */
+    note("12345", "by command"); /* the members note their files again after a restart */
     expect_due(SETTING, NULL);
 }
 
-/* No node without a disk knows what its file said before. */
+/* A node that has lost its disk cannot know what its configuration file said before. */
 TEST(a_successor_inherits_the_note_by_its_name)
 {
     for (size_t i = 0; i < 5; i++) metadata->members[i].name[0] = (char)('a' + i);

@@ -11,7 +11,8 @@ static struct voter_prospect members[MEMBERS_MAX];
 static struct voter_config config;
 static struct voter_choice choice;
 
-/* Each on a host of its own, in one zone. Member 0 leads; `voters` has a bit for each member. */
+/* Sets up `count` members, each on a host of its own, in one zone. Member 0 leads; `voters` has a
+ * bit for each member. */
 static void begin(size_t count, unsigned voters, unsigned primaries)
 {
     config = (struct voter_config){ .silence_ms = 1, .lease_ms = 1 };
@@ -42,7 +43,7 @@ static void elect(void)
     }
 }
 
-/* False: the voters stay. */
+/* Applies the next change of the voters or their leader. Returns false if there is none. */
 static bool take_step(void)
 {
     struct voter_step step = voter_choice_next(&choice);
@@ -83,24 +84,24 @@ static const struct {
     unsigned primaries;
     const char *before, *after;
 } floor_cases[] = {
-    { 0x1, "HHF", "HHF" },       /* nobody can replace it */
-    { 0x1, "HHFf", "HHFf" },     /* nor can another absent one */
-    { 0x1, "HHFh", "HHfH" },     /* a healthy one can */
+    { 0x1, "HHF", "HHF" },       /* no member can replace the failed voter */
+    { 0x1, "HHFf", "HHFf" },     /* a failed member cannot replace a failed voter */
+    { 0x1, "HHFh", "HHfH" },     /* a healthy member replaces the failed voter */
     { 0x1, "HHSh", "HHSh" },     /* the running voters are a majority */
-    { 0x1, "HSF", "Hsf" },       /* they are not, and the primary can serve alone */
-    { 0x2, "SHF", "sHf" },       /* also if it does not lead */
-    { 0x3, "HSFf", "HSFf" },     /* one of two primaries cannot */
-    { 0x1, "HSFh", "HSfH" },     /* two remain, which need no sole voter */
-    { 0x7, "HHSFFf", "HHSfff" }, /* five become three */
+    { 0x1, "HSF", "Hsf" },       /* no majority will run, and the primary can serve alone */
+    { 0x2, "SHF", "sHf" },       /* the primary becomes the sole voter even if it does not lead */
+    { 0x3, "HSFf", "HSFf" },     /* with two primaries, neither may become the sole voter */
+    { 0x1, "HSFh", "HSfH" },     /* two healthy members remain, so no sole voter is needed */
+    { 0x7, "HHSFFf", "HHSfff" }, /* five voters become three */
     { 0x2, "HHR", "hHr" },       /* two members remain */
-    { 0x3, "HHRf", "HHrF" },     /* three remain */
-    { 0x3, "HRFf", "Hrff" },     /* three remain, of which no majority would run */
-    { 0x3, "HHf", "HHF" },       /* the replacement has failed on the way through two */
-    { 0x1, "Hhf", "HHF" },       /* a sole voter needs only one other */
-    { 0x1, "Hsf", "Hsf" },       /* that does not stop */
-    { 0x1, "Hff", "Hff" },       /* or is away */
-    { 0x1, "Hhr", "Hhr" },       /* and a third that may return */
-    { 0x1, "Shf", "sHf" },       /* one that stops passes its vote on */
+    { 0x3, "HHRf", "HHrF" },     /* three members remain */
+    { 0x3, "HRFf", "Hrff" },     /* three members remain, of which no majority would run */
+    { 0x3, "HHf", "HHF" }, /* two voters are a passing state: add a third, even a failed one */
+    { 0x1, "Hhf", "HHF" }, /* a sole voter needs only one other */
+    { 0x1, "Hsf", "Hsf" }, /* a sole voter adds no voter that is stopping */
+    { 0x1, "Hff", "Hff" }, /* a sole voter adds no voter if the others have failed */
+    { 0x1, "Hhr", "Hhr" }, /* a sole voter stays alone without a third member that may return */
+    { 0x1, "Shf", "sHf" }, /* a sole voter that stops passes its vote on */
     { 0x1, "Hhh", "HHH" },
 };
 

@@ -19,10 +19,10 @@
 static const struct {
     const char *nodes, *settings;
     enum recovery_row row;
-    enum recovery_reason reason; /* at first */
+    enum recovery_reason reason; /* the reason expected before `bound_ms` has passed */
     int node;
     time_ms bound_ms;
-    int winner; /* after that */
+    int winner; /* the node expected to serve after `bound_ms` */
     bool gives_up;
 } cases[] = {
     /* clang-format off */

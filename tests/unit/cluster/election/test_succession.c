@@ -65,7 +65,8 @@ TEST(a_restarted_primary_is_judged_by_the_offset_of_its_files)
     toy_set_offset(toy, FIRST, 1100);
     toy_run(toy, 200);
     toy_crash(toy, 0);
-    /* It has loaded offset 1000, and deleting expired keys has taken it past its replica. */
+    /* The primary has loaded offset 1000, and deleting expired keys has taken it past its
+     * replica. */
     toy->nodes[0].facts.fork_offset = 1000;
     toy->nodes[0].facts.offset = 1200;
     toy_restart(toy, 0);
@@ -95,7 +96,7 @@ TEST(a_restarted_replica_does_not_take_over_while_another_one_is_absent)
 TEST_LOOP(a_replica_that_is_connected_and_slow_to_answer_is_waited_for, 0, 2)
 {
     struct toy *toy = toy_settled(9, 3, 1);
-    toy->nodes[SECOND].facts.is_loading = true; /* it does not report its position */
+    toy->nodes[SECOND].facts.is_loading = true; /* so this replica does not report its position */
     toy_set_offset(toy, SECOND, 1100);
     toy_run(toy, 2000);
     toy_crash(toy, 0);
@@ -106,7 +107,8 @@ TEST_LOOP(a_replica_that_is_connected_and_slow_to_answer_is_waited_for, 0, 2)
         toy->nodes[SECOND].facts.is_loading = false;
         toy_facts(toy, SECOND);
     } else {
-        ck_assert_int_eq(toy_await(toy, FIRST, 0, 10000), -1); /* no bound runs while it loads */
+        /* The wait has no time limit while SECOND loads. */
+        ck_assert_int_eq(toy_await(toy, FIRST, 0, 10000), -1);
         toy->nodes[SECOND].is_cut = true;
     }
     ck_assert_int_ge(toy_await(toy, _i == 0 ? SECOND : FIRST, 0, 20000), 0);
@@ -175,7 +177,8 @@ TEST_LOOP(a_voter_that_missed_the_failure_of_a_replaced_primary_agrees_on_it, 0,
     toy_destroy(toy);
 }
 
-/* With its primary's epoch, a claim of such a node would tie with that primary's for ever. */
+/* If a reset replica kept its primary's config epoch, its slot claims would tie with those of that
+ * primary for ever. */
 TEST(a_former_replica_does_not_keep_the_epoch_of_its_primary)
 {
     struct toy *toy = toy_settled(6, 3, 0);
@@ -197,7 +200,7 @@ TEST_LOOP(a_replica_waits_for_a_sibling_that_is_still_applying_the_stream, 0, 6)
 {
     struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
     toy->nodes[SECOND].drains_slowly = true;
-    toy_set_offset(toy, SECOND, 1100); /* no header has shown that yet */
+    toy_set_offset(toy, SECOND, 1100); /* no bus header has shown this offset yet */
     toy_crash(toy, 0);
     ck_assert_int_ge(toy_await(toy, SECOND, 0, 1000), 0);
     toy_destroy(toy);

@@ -6,7 +6,7 @@
 /* Three shards; node i + 3 replicates node i. */
 enum { SOURCE, TARGET, VOTER, SOURCE_REPLICA, TARGET_REPLICA, VOTER_REPLICA, NODES };
 #define MOVED       100  /* a slot of the source */
-#define OF_TARGET   6000 /* one that never moves */
+#define OF_TARGET   6000 /* a slot of the target that never moves */
 #define STEPS       7    /* milliseconds: a transfer without a fault is over by then */
 #define REPAIRED_MS 7000
 
@@ -194,7 +194,8 @@ TEST_LOOP(a_claim_that_was_saved_and_hardly_heard_wins_nothing_back, 0, 2 * NODE
     ck_assert(story.has_failed_over[TARGET] && story.winner >= 0);
     toy->nodes[TARGET].is_cut = false;
     if (_i >= NODES) toy_restart(toy, TARGET);
-    toy->nodes[SOURCE].is_cut = toy->nodes[VOTER].is_cut = true; /* it hears its successor first */
+    /* Cut off the other primaries, so that the old target hears its successor first. */
+    toy->nodes[SOURCE].is_cut = toy->nodes[VOTER].is_cut = true;
     watch(&story, 300);
     toy->nodes[SOURCE].is_cut = toy->nodes[VOTER].is_cut = false;
     watch(&story, REPAIRED_MS);
@@ -262,11 +263,11 @@ TEST_LOOP(the_successor_of_the_source_takes_back_slots_that_were_never_confirmed
     toy_run(toy, REPAIRED_MS);
     ck_assert(toy_status(toy, TARGET + SHARDS).is_primary);
     ck_assert(!toy_owns(toy, TARGET + SHARDS, MOVED));
-    if (_i % 4 >= 2) { /* the doubt is in nodes.conf */
+    if (_i % 4 >= 2) { /* nodes.conf keeps the transfer in doubt across a restart */
         toy_crash(toy, REPLICA);
         toy_restart(toy, REPLICA);
         toy_set_offset(toy, REPLICA, 1000);
-        follows++; /* its own primary again */
+        follows++; /* after the restart, the replica follows its own primary again */
     }
     toy->nodes[REPLICA].is_cut = false;
     toy_run(toy, 3 * REPAIRED_MS);
@@ -315,7 +316,7 @@ TEST(votes_do_not_elect_a_candidate_whose_primary_has_gained_slots_since)
     uint64_t epoch = toy_self(toy, TARGET_REPLICA).config_epoch;
     toy_destroy(toy);
 
-    /* The same again, with a claim that arrives just before the votes. */
+    /* Repeat the forced failover, now with a slot claim that arrives just before the votes. */
     toy = begin_forced_failover();
     toy_run(toy, won_ms - 2 - toy->now_ms);
     struct slot_set slots = one_slot();
@@ -337,7 +338,7 @@ TEST(setslot_node_is_refused_without_a_lease_while_an_election_has_no_known_outc
         .type = ORDER_SET_SLOT, .slot = MOVED, .set_slot = SET_SLOT_NODE, .id = toy_id(toy, TARGET)
     };
     uint64_t epoch = toy_self(toy, TARGET).config_epoch;
-    toy_run(toy, 1); /* it hears the request, and nothing after it */
+    toy_run(toy, 1); /* the target hears its replica's request, and nothing after that */
     toy->nodes[TARGET].is_cut = true;
     while (lease_allows_writes(toy_status(toy, TARGET).lease_until_ms, toy->now_ms))
         toy_run(toy, 1);
@@ -364,7 +365,8 @@ TEST(a_planned_failover_begins_when_no_write_is_unfinished)
     toy_destroy(toy);
 }
 
-/* By SETSLOT NODE, or by a hand-over with Valkey: both ids get their turn as the lesser one. */
+/* A node takes an epoch without votes by SETSLOT NODE, or in a slot hand-over with Valkey. The
+ * seeds vary whether that node or its successor has the lower id. */
 TEST_LOOP(an_unheard_epoch_without_votes_loses_against_the_elected_successor, 0, 8)
 {
     struct toy *toy = toy_settled(NODES, 3, (uint64_t)_i);

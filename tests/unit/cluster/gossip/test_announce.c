@@ -88,7 +88,8 @@ TEST_LOOP(changes_in_a_loop_are_told_ten_times_a_second, 0, 2)
         configure(toy, 4);
         toy_run(toy, 1);
     }
-    /* Eleven rounds on both links of each peer, and the PINGs of any second. */
+    /* Allows eleven rounds of announcements on both links of each peer, plus the usual PINGs of one
+     * second. */
     ck_assert_uint_le(pings_sent(toy, 4) - before, 11 * 2 * (NODES - 1) + usual);
     toy_run(toy, 103);
     expect_known(toy, 4);
@@ -130,7 +131,9 @@ TEST_LOOP(the_first_ping_after_a_restart_has_the_new_address, 0, 4)
     toy_run(toy, 200);
     toy->nodes[4].options.client_port = _i < 2 ? 2000 : 0;
     toy_restart(toy, 4);
-    toy->nodes[4].refuses = true; /* so that no answer of it can bring the news */
+    /* Node 4 refuses connections, so that peers cannot learn of its change from an answer to their
+     * own PINGs. */
+    toy->nodes[4].refuses = true;
     uint64_t before = pings_received(toy, 0);
     for (int ms = 0; pings_sent(toy, 4) < NODES - 1; ms++) {
         ck_assert_int_lt(ms, 100);
@@ -142,7 +145,8 @@ TEST_LOOP(the_first_ping_after_a_restart_has_the_new_address, 0, 4)
     toy_destroy(toy);
 }
 
-/* Its peers announce nothing, so in classic mode they might run Redis, and are asked first. */
+/* The restarted node's peers announce nothing, so in classic mode they might run Redis. The node
+ * asks them before it tells its address. */
 TEST_LOOP(a_restarted_node_tells_its_address_to_peers_that_cannot_ask, 0, 2)
 {
     struct toy *toy = formed(_i);

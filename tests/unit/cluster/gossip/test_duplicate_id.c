@@ -33,7 +33,7 @@ static bool serves_writes(struct toy *toy, int index)
            lease_allows_writes(status.lease_until_ms, toy->now_ms);
 }
 
-/* All others see the node at this process's address, and it is well. */
+/* Checks that all other nodes see the node at this process's address, and are connected to it. */
 static void check_is_at(struct toy *toy, int node, int process)
 {
     struct node_id id = toy_id(toy, process);

@@ -52,7 +52,8 @@ static void hold(struct toy *toy, int index, char history, uint64_t offset, bool
     toy_facts(toy, index);
 }
 
-/* Whether it may sync at any moment soon after its restart. */
+/* Restarts the absent node with these data. Returns whether it is allowed to sync from its primary
+ * at any moment soon afterwards. */
 static bool returns_and_syncs(struct toy *toy, char history, uint64_t offset, bool has_keys)
 {
     toy_create_core(toy, ABSENT);
@@ -157,7 +158,8 @@ TEST(stored_records_are_read_again)
     buffer_clear(&toy->nodes[0].disk);
     buffer_append(&toy->nodes[0].disk, bytes_of(text, size));
     toy_restart(toy, 0);
-    ck_assert_uint_eq(cluster_loss_count(toy->nodes[0].core), 1); /* another is acknowledged */
+    /* The file has a second loss, which is acknowledged and so not counted. */
+    ck_assert_uint_eq(cluster_loss_count(toy->nodes[0].core), 1);
     const struct loss_record *loss = cluster_loss_at(toy->nodes[0].core, 0);
     ck_assert_int_eq(loss->wall_ms, TOY_WALL_MS);
     ck_assert_uint_eq(slot_set_count(&loss->slots), 101);

@@ -130,7 +130,7 @@ TEST(a_replica_may_be_reset_during_a_classic_election_after_a_group)
     toy_destroy(toy);
 }
 
-/* In its nodes.conf, every replica becomes one without an address. */
+/* Edits the text of a nodes.conf so that every replica is failed and has no address. */
 static void lose_addresses(struct buffer *conf)
 {
     struct buffer edited = { 0 };

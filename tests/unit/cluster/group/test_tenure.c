@@ -4,7 +4,7 @@
 #include "lib/unit.h"
 #include "unit/cluster/toy_group.h"
 
-#define TIMEOUT_MS 2000 /* of the toy's nodes; also the length of a grant */
+#define TIMEOUT_MS 2000 /* the test cluster's node timeout; also the length of a lease grant */
 
 static const struct metadata_shard *shard_of(struct toy *toy, int index)
 {
@@ -50,7 +50,7 @@ TEST_LOOP(a_forced_successor_waits_for_the_lease_of_a_primary_that_has_not_heard
 TEST_LOOP(hard_evidence_completes_the_fence_without_waiting_for_the_lease, 0, 3)
 {
     struct toy *toy = toy_in_group(6, 3, 3);
-    toy_crash(toy, _i); /* one of them leads */
+    toy_crash(toy, _i); /* in one of the three runs, this node is the leader */
     unsigned slot = (unsigned)(SLOT_COUNT * _i / 3);
     ck_assert_int_ge(toy_await(toy, 3 + _i, slot, TIMEOUT_MS / 4), 0);
     toy_destroy(toy);
@@ -96,7 +96,8 @@ TEST(a_sole_voter_needs_nobody)
     toy_destroy(toy);
 }
 
-/* After a restart it would grant to the ended tenure again. */
+/* A voter that confirmed a fence without saving would, after a restart, grant leases to the ended
+ * tenure again. */
 TEST_LOOP(a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved, 0, 2)
 {
     bool can_save = _i == 1;
@@ -105,7 +106,8 @@ TEST_LOOP(a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved, 0, 2)
     struct node_id first = toy_id(toy, 0);
     int primary = node_id_equal(&first, &leader) ? 1 : 0;
     ck_assert_uint_eq(toy_group(toy, 0).voter_count, 7);
-    toy->nodes[5].metadata_save_fails = !can_save; /* a replica, so it does not lead */
+    /* Node 5 is a replica, so it is not the leader. */
+    toy->nodes[5].metadata_save_fails = !can_save;
     toy_crash(toy, primary);
     toy_watch(toy, TIMEOUT_MS);
     ck_assert_int_ge(toy_executor(toy, (unsigned)(SLOT_COUNT * primary / 3)), 0);
@@ -127,7 +129,8 @@ TEST(a_primary_that_has_offered_its_place_writes_again_only_after_a_commit)
     toy_destroy(toy);
 }
 
-/* A full sync would discard the data with which a copy of its request may still start it. */
+/* A copy of the replica's request may still get it promoted, and a full sync would discard the data
+ * that it then needs. */
 TEST(a_replica_opens_no_stream_while_its_promotion_is_in_doubt)
 {
     struct toy *toy = toy_in_group(6, 3, 9);

@@ -18,7 +18,7 @@ static const struct {
     { "eir-tenures 7," STRANGER ":3:4:0," OTHER ":3:0:0", true },
     { "eir-tenures x", false },
     { "eir-tenures -1", false },
-    { "eir-tenures " OTHER ":3:5:1000", false }, /* without the mark */
+    { "eir-tenures " OTHER ":3:5:1000", false }, /* without the leading version */
     { "eir-tenures 7,bbb:3:5:1000", false },
     { "eir-tenures 7,," OTHER ":3:5:1000", false },
     { "eir-tenures 7," OTHER ":3:5", false },

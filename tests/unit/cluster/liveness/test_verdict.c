@@ -23,7 +23,8 @@ static const struct row {
     /* clang-format off */
     { ANSWERS,   { 50, 0 },        0, OPEN,   50, FAILOVER_PRIMARY_ANSWERS, NEVER },
     { ANSWERS,   { UNNAMED, 90 },  0, ABSENT,  0, FAILOVER_PRIMARY_ANSWERS, NEVER },
-    /* Silence: the offset of two seconds ago is enough, with an AOF too. */
+    /* If the primary is silent, a replica needs only the primary's offset of two seconds ago, even
+     * if the primary has an AOF. */
     { LATE,      { 50, 0 },        0, OPEN,   50, FAILOVER_SILENCE_TIMEOUT, SILENCE_MS },
     { LATE,      { 50, 0 },        0, OPEN,   49, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { SILENT,    { 50, 0 },        0, OPEN,   50, FAILOVER_DUE,             NEVER },
@@ -35,13 +36,14 @@ static const struct row {
     { CRASHED,   { 50, 0 },        0, OPEN,   50, FAILOVER_DUE,             NEVER },
     { CRASHED,   { 50, 0 },        0, CLOSED, 49, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { CRASHED,   { 50, 0 },        0, ABSENT,  0, FAILOVER_NO_REPLICA,      NEVER },
-    /* With an AOF, or without a successor. */
+    /* A crash with an AOF, or of a primary that has named no successor. */
     { CRASHED,   { 50, 90 },       0, CLOSED, 90, FAILOVER_DUE,             NEVER },
     { CRASHED,   { 50, 90 },       0, CLOSED, 89, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { CRASHED,   { 50, 90 },       0, OPEN,   99, FAILOVER_LINK_OPEN,       TIMEOUT_MS },
     { CRASHED,   { UNNAMED, 90 },  0, CLOSED, 90, FAILOVER_DUE,             NEVER },
     { CRASHED,   { UNNAMED, 90 },  0, CLOSED, 89, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
-    /* What an earlier process has named counts until this one names something. */
+    /* The offset that the primary's earlier process reported applies until its present process
+     * reports an offset. */
     { CRASHED,   { UNNAMED, 0 },  70, CLOSED, 70, FAILOVER_DUE,             NEVER },
     { CRASHED,   { UNNAMED, 0 },  70, CLOSED, 69, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { CRASHED,   { 50, 0 },       70, CLOSED, 50, FAILOVER_DUE,             NEVER },

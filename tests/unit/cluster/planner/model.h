@@ -28,7 +28,7 @@ static struct model {
     unsigned next_slot, rotation;
     bool versions_differ, is_calm;
     unsigned steps, slots_moved;
-    uint8_t moves[SLOT_COUNT]; /* of each slot */
+    uint8_t moves[SLOT_COUNT]; /* how often each slot has moved */
 } model;
 
 static inline struct node_id id_of(uint64_t number)
@@ -68,7 +68,8 @@ static inline void model_begin(void)
     model.metadata = metadata_create(&(struct metadata_group){ 1, id_of(1), GROUP_ON });
 }
 
-/* As a replica in the last shard, or as the primary of a new one with the next `slots` slots. */
+/* Adds a node as a replica of the last shard, or as the primary of a new shard with the next
+ * `slots` slots. */
 static inline void model_add(unsigned number, unsigned zone, bool is_primary, unsigned slots)
 {
     struct metadata *metadata = model.metadata;
@@ -139,7 +140,7 @@ static inline unsigned slots_of_shard(size_t shard)
     return count;
 }
 
-/* Valid until the next call. */
+/* Returns the planner's input for the model. It is valid until the next call. */
 static inline struct planner_input model_input(void)
 {
     static struct planner_member members[NODES_MAX];
@@ -202,8 +203,8 @@ static inline void model_apply(const struct plan_step *step)
         model.moves[slot] += slot_set_has(&step->slots, slot);
 }
 
-/* As model_parse reads it, without flags; shards by their primaries' numbers. Valid until the next
- * call. */
+/* Returns the cluster as text in the format of model_parse, without flags, and with the shards
+ * ordered by their primaries' numbers. The text is valid until the next call. */
 static inline const char *model_text(void)
 {
     static char text[1000];

@@ -1,4 +1,5 @@
-/* The planner, by tables: from which cluster it comes to which, and what it says then. */
+/* Table-driven tests of the planner: the cluster that it starts from, the cluster that it arrives
+ * at, and the state and reason that it then reports. */
 #include "lib/unit.h"
 #include "model.h"
 
@@ -11,7 +12,7 @@ static const struct {
     unsigned shards, replicas;
     const char *to;
     enum shape_state state;
-    const char *reason; /* a part of it */
+    const char *reason; /* a substring of the plan's expected reason */
     bool is_named;
 } rows[] = {
     /* clang-format off */
@@ -50,7 +51,7 @@ static const struct {
     { "8192 a1 a2 b3, 8192 b4 c5 c6", 2, 2, "8192 a1 b3 c5, 8192 b4 a2 c6", SHAPE_OK, "" },
     { "8192 a1 a2, 8192 b3 b4", 2, 1, "8192 a1 a2, 8192 b3 b4", SHAPE_OK, "" },
     { "16384 a1 b2, 0 c3, 0 c4", 2, 1, "8192 a1 c4, 8192 c3 b2", SHAPE_OK, "" },
-    /* The highest names end as the spares. */
+    /* The nodes with the highest member names end up as the spares. */
     { "8192 a10 a2, 8192 a9 a1", 1, 1, "16384 a2 a1, 0 a9, 0 a10", SHAPE_OK, "", true },
     { "16384 a1 a3, 0 a2?", 1, 1, "16384 a1 a3, 0 a2", SHAPE_WAITING, "lower name", true },
     /* A node with other pinned databases is passed over, and named if nothing else helps. */

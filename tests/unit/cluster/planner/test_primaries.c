@@ -35,7 +35,7 @@ static const struct {
     /* clang-format off */
     { CROWDED, "8192 b2 a1, 8192 a3 b4", 1 },
     { "5461 a1 b2, 5461 a3 c4, 5462 b5 c6", "5461 a1 b2, 5461 c4 a3, 5462 b5 c6", 1 },
-    /* A difference of one would only change sides. */
+    /* The hosts differ by only one primary, so a failover would just reverse the imbalance. */
     { "5461 a1 b2, 5461 a3 b4, 5462 b5 a6", "5461 a1 b2, 5461 a3 b4, 5462 b5 a6", 0 },
     /* Host b must first make room. */
     { "5461 a1 b2, 5461 a3 b4, 5462 b5 c6", "5461 b2 a1, 5461 a3 b4, 5462 c6 b5", 2 },
@@ -82,7 +82,8 @@ TEST_LOOP(a_replica_that_should_not_be_a_primary_is_passed_over, 0, 4)
     ck_assert_str_eq(model_text(), "8192 a1 b2, 8192 b4 a3");
 }
 
-/* Only the last replica is on the other host, and the set is full without it. */
+/* Only each shard's last replica is on the other host, and the in-sync set is full without that
+ * replica. */
 TEST(a_replica_outside_the_in_sync_set_does_not_take_over)
 {
     model_begin();

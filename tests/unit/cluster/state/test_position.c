@@ -217,7 +217,7 @@ TEST(a_connection_counts_only_once_the_primary_has_answered_behind_it)
     toy_run(toy, 20);
     ck_assert(cluster_primary_is_checked(replica->core, 1));
 
-    /* Another node runs at that address. */
+    /* A node with another id now runs at the primary's address. */
     toy_forbid_failover(toy, FIRST);
     toy_crash(toy, 0);
     buffer_clear(&toy->nodes[0].disk);
@@ -298,7 +298,8 @@ TEST_LOOP(a_replica_that_has_not_heard_of_the_first_slot_is_elected_with_it, 0, 
     struct toy *toy = importing_first_slot((uint64_t)_i);
     toy->nodes[ITS_REPLICA].facts.imports_slots = true; /* as in CLUSTER MIGRATESLOTS */
     open_slot(toy, ITS_REPLICA, SET_SLOT_STABLE, 0);
-    toy_do(toy, 1, (struct cluster_order){ .type = ORDER_BUMP_EPOCH }); /* it claims by a new one */
+    /* Raises another node's epoch, so that the importer needs a new epoch to claim the slot. */
+    toy_do(toy, 1, (struct cluster_order){ .type = ORDER_BUMP_EPOCH });
     toy_run(toy, 500);
     toy_crash(toy, ITS_REPLICA);
     open_slot(toy, IMPORTER, SET_SLOT_NODE, IMPORTER);

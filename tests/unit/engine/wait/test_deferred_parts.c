@@ -5,14 +5,15 @@
 
 static struct world *world;
 
-/* LATER ticket */
+/* The test command `LATER ticket` defers its reply under this ticket. */
 static void later(struct call *call)
 {
     int64_t ticket;
     if (call_integer(call, 1, &ticket)) call_defer_part(call, (uint64_t)ticket);
 }
 
-/* SETTLE ticket: answers a part of its own session. */
+/* The test command `SETTLE ticket` supplies the deferred reply with this ticket, in the caller's
+ * own session. */
 static void settle(struct call *call)
 {
     int64_t ticket;

@@ -13,7 +13,7 @@ static void answer(struct call *call)
     reply_ok(call);
 }
 
-/* All but the last two are eligible for the fast path. */
+/* The test's commands. All but the last two are eligible for the fast path. */
 /* clang-format off */
 static const struct command rows[] = {
     { .name = "write", .run = answer, .arity = 2, .flags = CMD_WRITE | CMD_FAST | CMD_DENY_OOM,
@@ -252,11 +252,11 @@ TEST(a_request_counts_once_however_often_it_is_checked)
     permit->needs_lease = true;
     wait_set(engine, WAIT_LEASE, world->clock.now_ms + 1000);
     WAITS("write a", "lease");
-    for (int i = 0; i < 5; i++) pass(10); /* each turn checks it again */
+    for (int i = 0; i < 5; i++) pass(10); /* each turn checks the waiting request again */
     SHOWS("lease", 50);
     check_totals(WAIT_LEASE, (struct wait_totals){ 1, 1, 50 });
 
-    /* It runs on the fast path, and the next request is another one. */
+    /* The waiting write runs on the fast path. The next write counts as a new waiting request. */
     permit->writes_until_ms = world->clock.now_ms + 1;
     pass(0);
     HEARS("+OK");
@@ -264,7 +264,8 @@ TEST(a_request_counts_once_however_often_it_is_checked)
     WAITS("write a", "lease");
     check_totals(WAIT_LEASE, (struct wait_totals){ 1, 2, 50 });
 
-    /* The same after a refusal, which does not count as a command. */
+    /* The next request also counts as a new wait after a refusal, although a refusal does not count
+     * as a command. */
     pass(949);
     HEARS("-CLUSTERDOWN The cluster is down");
     wait_set(engine, WAIT_LEASE, world->clock.now_ms + 1000);
@@ -287,7 +288,8 @@ TEST(time_is_counted_for_each_client_until_it_is_woken_or_gone)
 
     engine_statistics_reset(engine);
     check_totals(WAIT_AOF_BACKLOG, (struct wait_totals){ 1, 0, 0 });
-    wait_statistics_set_time(engine, world->clock.now_ms + 30); /* before the engine's turn */
+    /* The time advances before the engine has its turn. */
+    wait_statistics_set_time(engine, world->clock.now_ms + 30);
     wait_lift(engine, WAIT_AOF_BACKLOG);
     check_totals(WAIT_AOF_BACKLOG, (struct wait_totals){ 0, 0, 30 });
 }

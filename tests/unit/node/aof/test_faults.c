@@ -144,7 +144,8 @@ static bool has_heard(const char *text)
     return heard->size > 0 && memmem(heard->data, heard->size, text, strlen(text)) != NULL;
 }
 
-/* Repeats until it is acknowledged: every fault ends, and the node must recover without help. */
+/* Repeats the next write until it is acknowledged: every fault ends, and the node must recover
+ * without help. */
 static void write_next(void)
 {
     char lines[ELEMENT_SIZE + 64];
@@ -165,7 +166,8 @@ static void write_next(void)
     story.acknowledged_ms[story.written++] = story.shell.now_ms;
 }
 
-/* As after a full sync: a first base, whose increment belongs to no AOF until the commit. */
+/* Restarts the AOF, as a full sync does. The node writes a new first base, whose increment belongs
+ * to no AOF until that base is committed. */
 static void replace_data(struct shell *shell)
 {
     shell->node->effects = &shell->effects;
@@ -173,7 +175,8 @@ static void replace_data(struct shell *shell)
     shell_turn(shell, NULL);
 }
 
-/* Returns how many operations it had. */
+/* Runs the scenario with a fault at disk operation `fault_at`. Returns the number of disk
+ * operations. */
 static unsigned tell_story(enum policy policy, enum fault fault, unsigned fault_at)
 {
     story = (struct story){ .policy = policy, .fault = fault, .fault_at = fault_at };

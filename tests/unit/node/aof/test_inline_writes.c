@@ -22,7 +22,8 @@ static void before_operation(enum memory_disk_operation kind)
     if (kind == MEMORY_DISK_APPEND) now_ns += append_ns;
 }
 
-/* Such a write is answered in its own turn. Any other is answered when the worker has run. */
+/* Runs a write, and returns whether the main thread appended it to the AOF. Such an inline write is
+ * answered in its own turn. Any other write is answered when the worker has run. */
 static bool is_inline(const char *command)
 {
     unsigned before = inline_appends;
@@ -114,7 +115,8 @@ TEST(a_slow_disk_holds_up_the_loop_once)
     ck_assert(writes_inline());
 }
 
-/* The worker's retry hangs too, and gets no ten seconds of its own. */
+/* After an append has hung on the event loop, the worker's retry hangs too. The ten seconds until
+ * writes are refused do not start anew. */
 TEST(an_append_that_hangs_on_the_loop_counts_against_the_disk)
 {
     append_ns = (uint64_t)11000 * 1000000;

@@ -406,7 +406,8 @@ TEST(a_full_disk_takes_deletions_and_then_a_rewrite_frees_it)
     ASK(WRITER, "SET a 1", "+OK\r\n");
 }
 
-/* A worker could not record the result of its job, or put the job back. */
+/* With a full disk, pops from a job queue are refused, because the application's worker could not
+ * record the result of its job, or put the job back. */
 TEST(a_full_disk_hands_out_no_job)
 {
     memory_disk_set_capacity(disk, 2 * MIB);
@@ -422,7 +423,8 @@ TEST(a_full_disk_hands_out_no_job)
         shell_ask(&shell, WRITER, "MULTI\r\nLRANGE jobs 0 -1\r\nDEL jobs\r\nEXEC\r\n");
     ck_assert_ptr_nonnull(strstr(said, "-EXECABORT"));
     ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OPERATOR, "EXEC\r\n"), "-EXECABORT"));
-    /* Refreshed sessions would use up the reserve, and leave nothing for deletions. */
+    /* EXPIRE is refused too: applications that keep renewing expiries would use up the reserved
+     * disk space, and leave none for deletions. */
     ASK(WRITER, "EXPIRE later 100", MISCONF("No space left on device"));
     ASK(WRITER, "EXISTS jobs later token", ":3\r\n");
     ASK(WRITER, "UNLINK jobs\r\nFLUSHDB", ":1\r\n+OK\r\n");

@@ -32,7 +32,7 @@ TEST_LOOP(a_heartbeat_in_two_pieces_is_answered_with_its_own_time, 1, WIRE_QUEST
     ck_assert_int_eq(answer->heartbeat.promise_ms, 2000);
     ck_assert_int_eq(answer->heartbeat.busy_ms, 4000);
 
-    lease_grant_instruct(grant, 100, 5000); /* shortens nothing */
+    lease_grant_instruct(grant, 100, 5000); /* must not shorten the lease already granted */
     ck_assert(heartbeat_link_serve(grant, &whole, 5001, &output));
     ck_assert_int_eq(lease_grant_stop_promising(grant), 7000);
     message_destroy(answer);
@@ -51,7 +51,8 @@ TEST(a_heartbeat_with_any_byte_changed_is_answered_or_ends_the_link)
         write_question(&input);
         input.data[change / 256] = (char)change;
         bool stays = heartbeat_link_serve(grant, &input, 1000, &output);
-        /* With a length up to that of an extended heartbeat, the rest is awaited. */
+        /* If the changed length field is larger, but at most that of an extended heartbeat, the
+         * link waits for the rest of the message. */
         bool is_half = input.size > 7 && input.data[7] > WIRE_QUESTION_SIZE &&
                        input.data[7] <= WIRE_QUESTION_MAX;
         ck_assert(stays == (output.size > 0 || is_half));

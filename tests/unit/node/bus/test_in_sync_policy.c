@@ -61,7 +61,7 @@ TEST(the_first_set_is_requested_only_with_enough_copies)
     ck_assert(decision.needs_barrier);
     answer_barrier(B, 1);
     ck_assert(decides("", "BC"));
-    answer_barrier(C, 5000); /* nobody waits for it yet, however slow it is */
+    answer_barrier(C, 5000); /* C is added however slow it is, since nobody waits for it yet */
     ck_assert(decides("PBC", "BC"));
     ck_assert_uint_eq(in_sync_count_present(&facts), 0);
     facts.committed = set_of("PBC");
@@ -77,11 +77,12 @@ TEST(barriers_wait_for_a_replica_before_it_is_added)
     begin(2, "PB", "BC");
     ck_assert(decides("PB", ""));
     answer_barrier(C, 251);
-    ck_assert(decides("PB", "")); /* too slow: it is asked again */
+    ck_assert(decides("PB", "")); /* C was too slow, and gets another barrier */
     ck_assert(decision.needs_barrier);
     answer_barrier(C, 250);
     ck_assert(decides("PB", "C"));
-    ck_assert(decides("PB", "C")); /* what it had acknowledged before does not count */
+    /* C's acknowledgements from before it was joining do not count. */
+    ck_assert(decides("PB", "C"));
     answer_barrier(C, 1);
     ck_assert(decides("PBC", "C"));
 }
@@ -128,7 +129,7 @@ TEST(a_restarted_member_is_absent_until_it_replaces_its_earlier_process)
     answer_barrier(B, 1);
     ck_assert(decides("Pb", "b"));
 
-    begin(3, "PBC", "b"); /* C is started when b is ready */
+    begin(3, "PBC", "b"); /* Node C is started only when b, the restarted B, is ready. */
     ck_assert(decides("PBC", "b"));
     answer_barrier(B, 1);
     ck_assert(decides("PbC", "b"));

@@ -10,7 +10,8 @@ static struct event_record record_at(uint64_t id, const char *kind, enum log_lev
     return record;
 }
 
-/* Returns the id that is known afterwards. */
+/* Merges an event that `node` reports, without its last `cut` bytes. Returns the event id that is
+ * known afterwards. */
 static uint64_t tell(struct peer_events *merged, char node, struct event_record record, size_t cut)
 {
     struct node_id reporter = { { 0 } };

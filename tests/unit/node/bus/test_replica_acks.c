@@ -83,10 +83,10 @@ static const struct {
     const char *reported;
 } open_links[] = {
     { FOLLOWER_ONLINE, 9, 900, "" },
-    { FOLLOWER_ONLINE, 9, TIMEOUT_MS + 1, "b" }, /* a firewall drops its packets */
+    { FOLLOWER_ONLINE, 9, TIMEOUT_MS + 1, "b" }, /* a firewall drops the replica's packets */
     { FOLLOWER_WAITING, 0, -1, "B" },
     { FOLLOWER_SENDING, 0, -1, "B" },
-    { FOLLOWER_ONLINE, 0, 900, "B" }, /* it loads the snapshot, and sends newlines */
+    { FOLLOWER_ONLINE, 0, 900, "B" }, /* the replica loads its snapshot, and sends newlines */
     { FOLLOWER_ONLINE, 0, TIMEOUT_MS + 1, "b" },
 };
 
@@ -141,7 +141,9 @@ TEST(a_link_without_an_id_counts_for_its_address_or_else_for_each_replica_that_m
     pass(2 * TIMEOUT_MS);
     ck_assert_str_eq(reported(), "c");
     links[0].ip = "translated";
-    nodes[SECOND].primary = -1; /* so that it is forgotten that it has sent its id */
+    /* Detach the replica for one review, so that the primary forgets that the replica has sent its
+     * id. */
+    nodes[SECOND].primary = -1;
     review();
     nodes[SECOND].primary = ME;
     pass(2 * TIMEOUT_MS);

@@ -72,7 +72,7 @@ static void send(connection_number client, const char *line)
     send_text(client, bytes_text(line));
 }
 
-/* The reply, terminated; valid until the next call. */
+/* Sends a command. Returns its reply as a C string, which is valid until the next call. */
 static const char *ask(connection_number client, const char *line)
 {
     static struct buffer answer;
@@ -208,10 +208,10 @@ TEST(over_the_bound_stalled_clients_are_closed_largest_first)
     for (int i = 0; i < 4; i++) {
         wait_ms(1000);
         take(reader, 1);
-        send(large, "PING\r\n"); /* it sends, and reads nothing */
+        send(large, "PING\r\n"); /* this client sends, but reads nothing */
     }
     ck_assert(!is_there(large));
-    ck_assert(is_there(small)); /* without the largest, the total is within the bound */
+    ck_assert(is_there(small)); /* closing `large` has brought the total within the bound */
     ck_assert(is_there(reader));
     ck_assert(is_there(protected));
     ck_assert_int_eq(figure(client, "stats", "eir_stalled_clients_closed"), 1);
@@ -258,7 +258,7 @@ TEST(a_hanging_replica_evicts_nothing_and_is_cut_at_its_limit_at_once)
     ck_assert_int_eq(figure(client, "replication", "connected_slaves"), 2);
     long long uncounted = figure(client, "memory", "mem_not_counted_for_evict");
     ck_assert_int_gt(uncounted, 44 * MIB);
-    ck_assert_int_lt(uncounted, 50 * MIB); /* shared by both */
+    ck_assert_int_lt(uncounted, 50 * MIB); /* both replicas share one buffer */
     wait_ms(1000);
     ck_assert_int_ge(figure(client, "memory", "mem_clients_slaves"), 44 * MIB);
     ck_assert_int_lt(figure(client, "memory", "mem_clients_slaves"), 50 * MIB);
@@ -338,7 +338,7 @@ TEST(the_start_warns_when_maxmemory_does_not_fit)
     ck_assert_str_eq(warned("maxmemory 3150mb\n", 4 * GIB, true), "");
     ck_assert_ptr_nonnull(strstr(warned("maxmemory 3151mb\n", 4 * GIB, true), "would fit"));
     ck_assert_ptr_nonnull(strstr(warned("maxmemory 4gb\n", 4 * GIB, false), "would fit"));
-    /* 64 MiB may wait however little there is. */
+    /* The advice allows 64 MiB for client buffers, however little memory there is. */
     ck_assert_ptr_nonnull(strstr(warned("", 256 * MIB, true), "'maxmemory 160mb'"));
     ck_assert_ptr_nonnull(strstr(warned("", 64 * MIB, true), "'maxmemory 32mb'"));
 }

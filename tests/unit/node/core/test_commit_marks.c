@@ -225,7 +225,7 @@ TEST(a_full_sync_ends_the_wait_for_writes_from_before_it)
     acknowledge(REPLICA_A, offset, offset);
     HEARS(FIRST, ":0\r\n");
     ASK(FIRST, "WAITAOF 1 1 0", "*2\r\n:0\r\n:0\r\n");
-    ASK(SECOND, "WAIT 1 0", ":2\r\n"); /* it has written nothing */
+    ASK(SECOND, "WAIT 1 0", ":2\r\n"); /* this client has written nothing */
 }
 
 TEST(a_confirmation_waits_for_every_online_replica_or_for_its_timeout)

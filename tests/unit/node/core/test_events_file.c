@@ -113,7 +113,7 @@ TEST(a_flood_neither_grows_the_file_nor_displaces_a_failover)
     }
     ck_assert_uint_lt(largest, (size_t)2 * EVENTS_KEPT * 120);
     uint64_t last_id = last_of("paused")->id;
-    restart(); /* its clock begins anew, so it has gone back */
+    restart(); /* the node's clock begins anew, so time has gone backwards */
     ck_assert_uint_eq(count_of("failover"), 1);
     ck_assert_uint_eq(events_count(shell.node->events), EVENTS_KEPT);
     ck_assert_uint_eq(last_of("paused")->id, last_id);

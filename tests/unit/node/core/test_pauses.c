@@ -7,7 +7,7 @@
 #include "repl/primary.h"
 #include "repl/replica.h"
 
-#define TIMEOUT_MS 10000 /* of every row */
+#define TIMEOUT_MS 10000 /* the timeout of every row in `waits` */
 #define LATE_MS    2500  /* some timeouts are checked once a second */
 #define HOUR_MS    3600000
 #define SLOW_MS    1000

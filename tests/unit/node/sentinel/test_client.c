@@ -32,7 +32,8 @@ static void update(int primary, const char *doubt, size_t count)
     monitor_update(&sentinel.monitor, view, sentinel.now_ms);
 }
 
-/* A line for each event of that update, without those about Sentinels. */
+/* Updates the monitor's view, and returns a line for each resulting event, except for events about
+ * Sentinels. */
 static const char *events_of(int primary, const char *doubt, size_t count)
 {
     update(primary, doubt, count);

@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #ifdef __SANITIZE_ADDRESS__
-#define USUAL_SEEDS 2 /* one with slots, one without */
+#define USUAL_SEEDS 2 /* one seed for a keyspace with slots, and one without */
 #else
 #define USUAL_SEEDS 6
 #endif
@@ -82,12 +82,12 @@ static const char *const write_forms[] = {
     "JSON.DEL %j $.a[?(@>%n)]", "JSON.FORGET %j $.o.*", "JSON.NUMINCRBY %j $..* 1",
     "JSON.NUMMULTBY %j $.a[*] 0.5", "JSON.STRAPPEND %j $.a[0:4] '\"%v\"'", "JSON.TOGGLE %j $..*",
 
-    /* Readers, which must leave values where they are. */
+    /* Read commands, which must not move values in memory. */
     "GET %k", "RANDOMKEY", "LINDEX %l %n0", "HGETALL %h", "HLEN %h", "HRANDFIELD %h 3",
     "SRANDMEMBER %e %n", "ZRANK %z %n", "XINFO STREAM %x FULL", "XPENDING %x g", "JSON.GET %j",
 };
 
-/* These end what the others have built up, so they are drawn less often. */
+/* These commands undo what the other writes have built up, so they are drawn less often. */
 static const char *const sweeping_forms[] = {
     "FLUSHALL", "FLUSHDB ASYNC", "FLUSHDB SYNC", "SWAPDB %d %d", "SWAPDB %d %d", "SWAPDB 0 1",
 };
@@ -97,7 +97,7 @@ struct writes {
     struct world *world;
     struct prng prng;
     struct defrag_walk defrag;
-    unsigned tag; /* of the command at hand */
+    unsigned tag; /* the hash tag of the current command's keys */
     char kind;
     bool has_changed[COUNT_OF(write_forms)];
 };
@@ -156,7 +156,8 @@ static inline void writes_expand(struct writes *writes, const char *form, struct
     buffer_append_byte(line, '\0');
 }
 
-/* In a transaction, so that nothing blocks. True when it has changed something. */
+/* Runs a command made from `form`, and returns whether it changed any data. A blocking command runs
+ * in a transaction, so that it does not block. */
 static inline bool writes_run(struct writes *writes, const char *form)
 {
     struct world *world = writes->world;
@@ -166,7 +167,7 @@ static inline bool writes_run(struct writes *writes, const char *form)
     if (*form == 'B') world_ask(world, "MULTI");
     const char *answer = world_ask(world, line.data);
     if (*form == 'B') answer = world_ask(world, "EXEC");
-    /* It waits for a snapshot iterator. */
+    /* Run turns until the reply comes: the command may wait for a snapshot iterator. */
     for (; *answer == '\0'; answer = world_heard(world, world->me))
         engine_turn(world->engine, world->clock, NULL, 0);
     engine_propagation_clear(world->engine);
@@ -234,7 +235,7 @@ static inline void writes_sweep(struct writes *writes, const struct access *acce
     struct keyspace *keyspace = writes->world->keyspace;
     bool is_clustered = keyspace_is_clustered(keyspace);
     unsigned lot = writes_draw(writes, 12);
-    if (lot == 0) { /* as after a full sync */
+    if (lot == 0) { /* replace all data, as a full sync does */
         struct keyspace_options options = { .database_count = keyspace_database_count(keyspace),
                                             .is_clustered = is_clustered,
                                             .hash_key = keyspace_value_rules(keyspace)->hash_key };

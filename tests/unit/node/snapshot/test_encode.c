@@ -66,7 +66,7 @@ static uint64_t mark_of_all(const struct keyspace *keyspace, bool is_exact)
 static uint64_t mark_of_written(bool is_commands)
 {
     struct world *world = world_create();
-    world->clock.wall_ms = 1; /* before anything ends */
+    world->clock.wall_ms = 1; /* before anything expires */
     if (is_commands) {
         commands_register(world->engine);
         world_feed(world, world->me, buffer_bytes(&written));
@@ -85,7 +85,8 @@ static uint64_t mark_of_written(bool is_commands)
     return mark;
 }
 
-/* False: the snapshot was abandoned. The writer lags behind the encoder, as a worker does. */
+/* Encodes a snapshot during random writes; returns false if it was abandoned. The writer lags
+ * behind the encoder, as a worker thread does. */
 static bool chunks_under_writes(struct writes *writes, const struct snapshot_options *options)
 {
     struct world *world = writes->world;
@@ -142,7 +143,8 @@ TEST(a_snapshot_made_under_writes_loads_as_the_data_of_its_moment)
 
 /* ---- A collection of two megabytes ---- */
 
-/* How many turns the last of the lines waits; no turn may encode more than a tenth of the set. */
+/* Returns how many turns the last command of `lines` waits for the snapshot. Checks that no turn
+ * encodes more than a tenth of the large set. */
 static unsigned turns_waited(const char *lines)
 {
     struct world *world = world_create();

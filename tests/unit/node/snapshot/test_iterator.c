@@ -150,7 +150,8 @@ static struct outcome history(struct writes *writes, uint64_t seed, bool misses_
     return outcome;
 }
 
-/* Of the command of this name: is there a form, and has one of the forms changed something? */
+/* Whether the test covers this command: it has a request template for it, and such a request has
+ * changed the data. For the commands in `sweeping_forms` the template is enough. */
 static bool is_proved(const struct writes *writes, const char *name)
 {
     size_t size = strlen(name);
@@ -171,7 +172,7 @@ static void check_all_writers_are_proved(const struct writes *writes)
     size_t count = 0;
     char *rest = world->text.data;
     for (char *name; (name = strsep(&rest, "\r\n")) != NULL;) {
-        if (*name < 'a' || strncmp(name, "function", 8) == 0) continue; /* has no keys */
+        if (*name < 'a' || strncmp(name, "function", 8) == 0) continue; /* FUNCTION has no keys */
         char *bar = strchr(name, '|');
         if (bar != NULL) *bar = ' ';
         ck_assert_msg(is_proved(writes, name), "%s has changed nothing: see write_forms", name);
@@ -194,7 +195,7 @@ TEST(an_iterator_returns_what_was_there_whatever_is_written_meanwhile)
     ck_assert_uint_gt(pieces, 0);
 }
 
-/* Something for every command to change. */
+/* Creates keys of all types, so that every write command has something to change. */
 static void furnish(struct writes *writes)
 {
     static const char *const forms[] = {
@@ -237,7 +238,8 @@ TEST(no_command_bypasses_a_fresh_iterator)
     check_all_writers_are_proved(&writes);
 }
 
-/* Further than histories go: by ten levels and more, with a few keys unread throughout. */
+/* Resizes the table further than the random tests do: it halves and doubles ten times or more,
+ * while a few keys stay unread by the iterator. */
 TEST(a_table_may_shrink_to_nothing_and_grow_again_under_an_iterator)
 {
     for (unsigned again = 0; again <= 60000; again += 60000) {
@@ -271,7 +273,7 @@ TEST(an_iterator_that_misses_changes_is_detected)
 TEST(snapshot_iterators_leave_nothing_behind)
 {
     struct writes writes = { 0 };
-    history(&writes, 2, false); /* what is allocated once a process */
+    history(&writes, 2, false); /* a first run makes the allocations that happen once per process */
     size_t before = memory_used();
     history(&writes, 2, false);
     ck_assert_uint_eq(memory_used(), before);

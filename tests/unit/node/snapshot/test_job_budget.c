@@ -10,8 +10,8 @@ static const struct snapshot_job_shares shares = { .due_percent = 4, .spare_perc
 
 struct played {
     uint64_t worked_ns;
-    uint64_t before_replies_ns; /* of that */
-    uint64_t longest_ns;        /* in one turn */
+    uint64_t before_replies_ns; /* the part of worked_ns spent before replies were sent */
+    uint64_t longest_ns;        /* the longest time worked in one turn */
 };
 
 /* One second, in which a command that takes `busy_ns` comes `gap_ns` after the last one ended. */

@@ -60,7 +60,7 @@ TEST_LOOP(a_job_takes_the_share_of_a_busy_loop_that_its_purpose_allows, 0, COUNT
     while (encoding_ns() == 0 && shell_step(&shell)) continue;
 
     for (int i = 0; i < REQUESTS; i++) {
-        /* A job comes back together with a request, so that no turn is without commands. */
+        /* Deliver each finished job together with a request, so that every turn runs a command. */
         struct node_input inputs[2] = { { .type = NODE_RECEIVED,
                                           .connection = shell.clients[CLIENT],
                                           .bytes = bytes_text(cases[_i].request) } };

@@ -52,7 +52,8 @@ TEST(a_later_snapshot_of_another_history_is_not_taken_for_a_descendant)
     ck_assert_int_eq(compare(lineage_of('b', 600, 2), WRITTEN_S + 2), AOF_AGE_UNKNOWN);
 
     struct snapshot_lineage restarted = lineage_of('b', 600, 4);
-    restarted.epoch.restart_ms = 1; /* perhaps without its AOF, and so empty */
+    /* The primary restarted, perhaps without its AOF and so empty. */
+    restarted.epoch.restart_ms = 1;
     ck_assert_int_eq(compare(restarted, WRITTEN_S + 2), AOF_AGE_UNKNOWN);
 
     struct snapshot_lineage foreign = lineage_of('b', 600, 4);

@@ -53,7 +53,7 @@ TEST(closing_ends_the_wait_of_a_producer)
     struct io_queue *queue = io_queue_create(loop);
     pthread_t producer = worker_thread("producer", produce, queue);
     io_queue_close(queue);
-    pthread_join(producer, NULL); /* its messages are more than the queue holds */
+    pthread_join(producer, NULL); /* the producer has more messages than the queue holds */
     ck_assert(!io_queue_may_sleep(queue));
     ck_assert(!io_queue_look(queue));
     io_queue_destroy(queue);
@@ -67,7 +67,7 @@ TEST(a_consumer_is_stalled_only_while_it_leaves_old_messages)
     ck_assert(!io_queue_is_stalled(queue));
     ck_assert_ptr_nonnull(io_queue_add(queue, head_of(1)));
     io_queue_publish(queue);
-    ck_assert(!io_queue_is_stalled(queue)); /* it has had no time yet */
+    ck_assert(!io_queue_is_stalled(queue)); /* the consumer has had no time yet */
     ck_assert(io_queue_is_stalled(queue));
     ck_assert(io_queue_look(queue));
     ck_assert_ptr_nonnull(io_queue_peek(queue));

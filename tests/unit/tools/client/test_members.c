@@ -55,7 +55,7 @@ TEST(what_is_no_cluster_is_refused)
         "hello\n",
         ID_A " 10.0.0.1:7000@17000 master - 0 0 3\n",               /* a word is missing */
         "0123 10.0.0.1:7000@17000 master - 0 0 3 connected\n",      /* the id is short */
-        "X" ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected\n", /* or no id */
+        "X" ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected\n", /* the id is malformed */
         ID_A " 10.0.0.1@17000 master - 0 0 3 connected\n",          /* no port */
         ID_A " 10.0.0.1:70000@17000 master - 0 0 3 connected\n",    /* no such port */
         ID_A " 10.0.0.1:7000@99999 master - 0 0 3 connected\n",

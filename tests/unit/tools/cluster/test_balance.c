@@ -10,7 +10,7 @@
 #define SHARES_MAX 100
 
 struct rebalance {
-    struct slot_share shares[4]; /* up to the first without slots and weight */
+    struct slot_share shares[4]; /* the list ends at the first share without slots and weight */
     const char *moves;           /* "0>1:5" is five slots from share 0 to share 1 */
 };
 
@@ -119,7 +119,8 @@ TEST(sources_give_by_what_they_have)
 TEST(all_wanted_slots_are_found_where_there_are_so_many)
 {
     static const size_t counts[] = { 8000, 8000, 384 };
-    expect_taken(counts, 3, 100, (const size_t[]){ 49, 49, 2 }); /* valkey-cli finds 99 */
+    /* valkey-cli finds only 99 of the 100 slots. */
+    expect_taken(counts, 3, 100, (const size_t[]){ 49, 49, 2 });
     expect_taken(counts, 3, 16384, (const size_t[]){ 8000, 8000, 384 });
     expect_taken(counts, 3, 20000, (const size_t[]){ 8000, 8000, 384 });
     static const size_t small[] = { 1, 1, 0 };

@@ -13,17 +13,19 @@ static const struct {
     uint16_t used_port;
     const char *without_password, *with_password;
 } rows[] = {
-    /* Nothing is announced; then the same through a tunnel, and from Valkey. */
+    /* Nodes that announce no address: reached directly, reached through a tunnel, and Valkey
+     * nodes. */
     { "10.0.0.1", "", "10.0.0.1", 7000, "db", "10.0.0.1", 7000, "10.0.0.1:7001", "10.0.0.1:7001" },
     { "10.0.0.1", "", "10.0.0.1", 7000, "::1", "::1", 9, "10.0.0.1:7001", "10.0.0.1:7001" },
     { "127.0.0.1", "", "", 7000, "db", "10.0.0.1", 7000, "127.0.0.1:7001", "127.0.0.1:7001" },
-    /* A host name: from outside by it, by an IP address, and from inside. */
+    /* The nodes announce a host name. The tool connects from outside by that name, from outside by
+     * an IP address, and from inside their network. */
     { "127.0.0.1", "db", "", 7000, "db", "10.0.0.1", 7000, "db:7001 127.0.0.1:7001?", "db:7001" },
     { "127.0.0.1", "db", "127.0.0.1", 7000, "10.0.0.1", "10.0.0.1", 7000,
       "db:7001 127.0.0.1:7001?", "db:7001" },
     { "127.0.0.1", "db", "127.0.0.1", 7000, "localhost", "127.0.0.1", 7000,
       "127.0.0.1:7001 db:7001", "127.0.0.1:7001 db:7001" },
-    /* Published ports: from outside, and from inside. */
+    /* A container with published ports: the tool runs outside it, and then inside it. */
     { "127.0.0.1", "", "127.0.0.1", 32000, "localhost", "127.0.0.1", 32000,
       "127.0.0.1:32001 127.0.0.1:7001?", "127.0.0.1:32001" },
     { "127.0.0.1", "", "127.0.0.1", 32000, "localhost", "127.0.0.1", 7000,
