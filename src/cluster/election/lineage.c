@@ -122,33 +122,9 @@ bool lineage_is_complete(const struct cluster *cluster)
 
 void lineage_doubt(struct cluster *cluster)
 {
-    cluster->lineage.ahead_offset = 0;
     if (is_boot_in_doubt(cluster->lineage.boot_id)) return;
     cluster->lineage.boot_id = BOOT_IN_DOUBT;
     cluster_save_later(cluster);
-}
-
-/* Replicas get a write while the AOF is synced. So after a crash under appendfsync always, a
- * replica may be ahead although the files lack no acknowledged write. That replica must not be
- * given up, but it is no reason to wait for the others. */
-void lineage_on_replica_ahead(struct cluster *cluster, const struct position *position)
-{
-    struct lineage *lineage = &cluster->lineage;
-    bool is_expected = (lineage_is_complete(cluster) || lineage->ahead_offset != 0) &&
-                       cluster->options.syncs_every_write && !cluster->facts.lacks_aof &&
-                       !lineage->has_stopped_cleanly &&
-                       data_epoch_compare(&position->epoch, &cluster->facts.epoch) == 0;
-    uint64_t ahead_offset = MAX(lineage->ahead_offset, position->offset);
-    lineage_doubt(cluster);
-    COVERAGE_MARK("replica-has-unacknowledged-writes", is_expected);
-    if (is_expected) lineage->ahead_offset = ahead_offset;
-}
-
-bool lineage_is_completed_by(const struct cluster *cluster, const struct position *position)
-{
-    uint64_t ahead_offset = cluster->lineage.ahead_offset;
-    return ahead_offset != 0 && position->exists && position->offset >= ahead_offset &&
-           data_epoch_compare(&position->epoch, &cluster->facts.epoch) == 0;
 }
 
 bool lineage_may_be_replaced(const struct cluster *cluster)
@@ -176,7 +152,6 @@ static void begin_loss(struct cluster *cluster, bool is_unsure)
 {
     ensure(!cluster->shown.is_data_lost);
     cluster->lineage.is_unsure = is_unsure;
-    cluster->lineage.ahead_offset = 0;
     cluster->shown.is_data_lost = true;
     position_reports_clear(cluster);
     cluster_deadline_set(cluster, DEADLINE_GROUP, cluster->now_ms); /* for the recovery */

@@ -29,7 +29,6 @@ struct lineage {
     bool is_record_of_replica; /* this owner has recorded nothing since its promotion */
     uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */
     uint64_t loaded_offset; /* that of the files, if deletions have followed the load; else 0 */
-    uint64_t ahead_offset;  /* the most that a replica has, if the rest is unacknowledged; else 0 */
     struct lineage_record record;
     time_ms recorded_ms; /* in this run */
     uint64_t restart_ms;   /* for struct data_epoch, while I serve after a restart */
@@ -65,11 +64,6 @@ void lineage_on_slots_committed(struct cluster *cluster);
 /* Before the first check: a replica may have been promoted, so the check waits for all of them. */
 void lineage_await_replicas(struct cluster *cluster);
 void lineage_doubt(struct cluster *cluster); /* the copy is not complete after all */
-/* A replica has more than this restarted primary, whose copy is therefore not complete. */
-void lineage_on_replica_ahead(struct cluster *cluster, const struct position *position);
-/* Whether this primary lacks only unacknowledged writes, and a replica at this position has all of
- * those that any replica has shown. */
-bool lineage_is_completed_by(const struct cluster *cluster, const struct position *position);
 bool lineage_may_be_replaced(const struct cluster *cluster); /* so no wait may have a bound */
 /* The recovery has decided that this node goes on with its data. */
 void lineage_end_check(struct cluster *cluster, const char *why);

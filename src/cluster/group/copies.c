@@ -188,7 +188,7 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
     position_report_put(cluster, sender, told);
     struct position mine = lineage_position(cluster);
     if (position_compare(&told->position, &mine) > 0 && told->position.has_keys)
-        lineage_on_replica_ahead(cluster, &told->position);
+        lineage_doubt(cluster);
 }
 
 bool copies_is_stopped(const struct peer *primary)
@@ -417,11 +417,6 @@ struct copy *copies_create(const struct cluster *cluster, size_t *count)
     PEERS_EACH(cluster, peer)
     if (is_in_shard(cluster, peer)) *next++ = describe(cluster, peer, copies);
     complete_epochs(copies, *count);
-    if (!copies->is_primary || peer_needs_in_sync(cluster->me)) return copies;
-    for (const struct copy *copy = copies + 1; copy < next; copy++) {
-        if (copy->presence != COPY_HEARD || !copy->may_stand) continue;
-        copies->is_complete |= lineage_is_completed_by(cluster, &copy->position);
-    }
     return copies;
 }
 

@@ -89,7 +89,6 @@ pinned_seeds = [
     'late-reply-follows-next-owner'],
   ['the replica that is asked to take over restarts with less', [], '1798713294359',
     'report-is-older-than-link'],
-  ['a replica is ahead of a synced AOF', [], '1798727089816', 'replica-has-unacknowledged-writes'],
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '68',
     'empty-primary-awaits-former'],
 ]

@@ -117,47 +117,29 @@ START_TEST(a_replica_that_fails_when_it_is_asked_gets_a_wait_of_its_own)
 }
 END_TEST
 
-/* Node 0 loses its power, and restarts with a little less than its replica 6 has. Its replica 3
- * stays away, and cluster-accept-loss forbids giving up any acknowledged write. */
-static struct toy *with_replica_ahead(bool syncs_every_write)
+/* The primary may lack only unacknowledged writes. But it may as well have started on old files, and
+ * then only the absent replica has the last writes. */
+START_TEST(a_replica_that_is_ahead_puts_even_a_synced_aof_in_doubt)
 {
     struct toy *toy = with_data(9, 3, 2);
     struct cluster_options *options = &toy->nodes[0].options;
-    options->has_aof = options->keeps_files = true;
-    options->syncs_every_write = syncs_every_write;
+    options->has_aof = options->keeps_files = options->syncs_every_write = true;
     options->accept_loss = LOSS_NO;
     options->boot_id = 10;
     toy_crash(toy, 0);
     toy_restart(toy, 0);
     toy_run(toy, 3000);
-    for (int i = 0; i < 9; i += 3) toy_crash(toy, i);
-    options->boot_id++;
-    toy->nodes[6].facts = toy->nodes[0].facts;
+    for (int i = 0; i < 9; i += 3) {
+        toy_crash(toy, i);
+        toy->nodes[i].facts = toy->nodes[0].facts;
+    }
     toy->nodes[6].facts.offset += 30;
+    toy->nodes[3].facts.offset += 60;
     toy_restart(toy, 6);
     toy_restart(toy, 0);
-    return toy;
-}
-
-START_TEST(a_replica_with_unacknowledged_writes_does_not_make_its_shard_wait)
-{
-    bool syncs_every_write = _i;
-    struct toy *toy = with_replica_ahead(syncs_every_write);
-    ck_assert_int_eq(toy_await(toy, 6, 0, 5000) >= 0, syncs_every_write);
-    ck_assert_uint_eq(cluster_loss_count(toy->nodes[0].core), 0);
-    toy_destroy(toy);
-}
-END_TEST
-
-START_TEST(a_replica_that_was_seen_to_be_ahead_is_awaited_under_appendfsync_always)
-{
-    struct toy *toy = with_replica_ahead(true);
-    toy_run(toy, 500);
-    toy_crash(toy, 6);
-    toy_run(toy, 3 * toy->nodes[0].options.node_timeout_ms);
-    ck_assert(!toy_status(toy, 0).serves);
-    toy_restart(toy, 6);
-    ck_assert_int_ge(toy_await(toy, 6, 0, 5000), 0);
+    ck_assert_int_lt(toy_await(toy, 6, 0, 3 * options->node_timeout_ms), 0);
+    toy_restart(toy, 3);
+    ck_assert_int_ge(toy_await(toy, 3, 0, 5000), 0);
     toy_destroy(toy);
 }
 END_TEST
@@ -363,9 +345,7 @@ int main(void)
     tcase_add_test(tests, a_replica_on_which_everything_was_deleted_takes_over_all_the_same);
     tcase_add_test(tests, the_replica_with_most_is_asked_and_the_next_one_if_it_does_not_act);
     tcase_add_test(tests, a_replica_that_fails_when_it_is_asked_gets_a_wait_of_its_own);
-    tcase_add_loop_test(tests, a_replica_with_unacknowledged_writes_does_not_make_its_shard_wait, 0,
-                        2);
-    tcase_add_test(tests, a_replica_that_was_seen_to_be_ahead_is_awaited_under_appendfsync_always);
+    tcase_add_test(tests, a_replica_that_is_ahead_puts_even_a_synced_aof_in_doubt);
     tcase_add_loop_test(tests, pings_do_not_put_a_snapshot_behind_the_record, 0, 2);
     tcase_add_test(tests, without_replicas_it_serves_empty);
     tcase_add_test(tests, it_waits_for_a_replica_that_is_away_until_an_operator_decides);
