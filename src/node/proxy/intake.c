@@ -429,6 +429,13 @@ static enum offer info(const struct intake *intake)
  * may hold. */
 static enum offer publish(const struct intake *intake)
 {
+    /* Nobody knows yet that this process runs, so nobody would notice a lost message. The wait ends
+     * with a quorum, or when the client is closed after proxy-timeout. */
+    if (!intake->node->proxy->had_quorum) {
+        intake->client->awaited_flags = FORWARD_ALONE;
+        session_await_proxy(intake->node->engine, intake->client->session);
+        return OFFER_WAITS;
+    }
     bool is_busy = coroutine_is_unfinished(engine_coroutine(intake->node->engine));
     return run_here(intake, is_busy ? OFFER_UNCHECKED : OFFER_DECLINED);
 }

@@ -104,6 +104,11 @@ static void review_quorum(struct node *node)
 {
     struct proxy *proxy = node->proxy;
     const char *why = why_in_doubt(node);
+    if (why == NULL && !proxy->had_quorum) {
+        proxy->had_quorum = true;
+        LIST_EACH(&proxy->clients, struct proxy_client, client, in_proxy)
+        forward_make_due(node, client); /* the client's PUBLISH may be waiting */
+    }
     if (why == NULL || proxy->doubted_ms == 0)
         proxy->doubted_ms = why != NULL ? node->clock.now_ms : 0;
     /* A removed node sends its clients away without delay, because what they publish would reach
@@ -139,7 +144,8 @@ static void proxy_accepted(struct node *node, struct link *link)
     if (session->close != SESSION_STAYS) return;
     /* Check the quorum again before refusing the client: the reason to refuse may have ended since
      * the last cron, and CLUSTER INFO would already show that. */
-    if (proxy->why_closed != NULL && node->cluster != NULL) review_quorum(node);
+    if ((proxy->why_closed != NULL || !proxy->had_quorum) && node->cluster != NULL)
+        review_quorum(node);
     /* Keep a quarter of maxclients free: if clients took all connections, no hop could be opened
      * for them. */
     if ((int64_t)proxy->client_count >= node->config->maxclients - node->config->maxclients / 4)

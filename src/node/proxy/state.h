@@ -230,6 +230,7 @@ struct proxy {
     struct list served;
     size_t served_count;
 
+    bool had_quorum;        /* this process has reached a majority of the voters at least once */
     time_ms doubted_ms;     /* since when this node has not known the cluster's state; 0: it does */
     bool had_others;        /* this node has known another node */
     const char *why_closed; /* why clients must go elsewhere; static. NULL: they are served */

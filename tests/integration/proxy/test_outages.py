@@ -429,6 +429,17 @@ class Cut(Case):
                 other.start()
             self.assertEqual(subscriber.read_until_closed(), b"")
 
+    def test_a_new_process_publishes_only_when_it_has_reached_the_cluster(self):
+        self.form_shards(2, wired=True, proxy_timeout=NEVER_MS, node_timeout_ms=NEVER_MS)
+        other, = self.cluster.replicas_of(self.primary)
+        self.assertEqual(other.stop(), 0)
+        with outages.cut(other):
+            publisher = connect(other.start())
+            publisher.send("PUBLISH", "news", "early")
+            self.assertEqual(connect(other).call("ECHO", "later"), b"later")
+            self.assertNotIn("cmdstat_publish", other.client().info("commandstats"))
+        self.assertEqual(publisher.read(), 0)
+
     def test_a_node_that_stopped_before_the_entry_node_started_closes_no_subscriber(self):
         self.form_shards(2, proxy_timeout=300, node_timeout_ms=4000)
         other, = self.cluster.replicas_of(self.primary)
