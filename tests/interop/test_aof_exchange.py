@@ -5,6 +5,7 @@ import time
 
 import eirtest
 import mixed_stories
+import voters
 from eirtest import wait_until
 from formats import aof_files
 from mixed import EIR, RELEASED, VALKEY, kind_of, program_of, wait_agreed
@@ -118,6 +119,26 @@ class Rolling(mixed_stories.InPlace):
     @eirtest.long
     def test_from_valkey_and_back(self):
         self.assertEqual(self.roll(VALKEY, [EIR, VALKEY]), [0] * 6)
+
+    @eirtest.needs_peer
+    def test_an_upgraded_primary_keeps_what_its_restarted_replica_has_missed(self):
+        primary, replica = (self.start_server(program=program_of(kind), cluster_enabled="yes",
+                                              appendonly="yes", repl_diskless_sync_delay=0)
+                            for kind in (VALKEY, EIR))
+        primary.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        replica.call("CLUSTER", "MEET", "127.0.0.1", primary.port)
+        wait_agreed([primary, replica], 2)
+        replica.call("CLUSTER", "REPLICATE", primary.id)
+        wait_agreed([primary, replica], 2)
+        primary.call("SET", "k", "old")
+        eirtest.wait_replicated(primary, 1)
+        aof_files.wait_rewritten(replica)
+        self.assertEqual(replica.stop(), 0)
+        primary.call("SET", "k", "new")
+        self.assertEqual(primary.stop(), 0)
+        primary.program = program_of(EIR)
+        nodes = [replica.start(), primary.start()]
+        self.assertEqual(voters.wait_writer(nodes).call("GET", "k"), b"new")
 
     @eirtest.needs_release(1)
     def test_from_the_first_release_and_back_and_past_the_aof_that_it_ignored(self):

@@ -266,6 +266,19 @@ static bool replaces_by_backup(const struct position *mine, const struct positio
            !theirs->has_keys;
 }
 
+/* Whether this primary has just been upgraded on Valkey's AOF, which has every write of the primary
+ * but no position. The files of a restarted replica have a position, however old they are. */
+static bool prefers_valkeys_aof(const struct cluster *cluster, const struct position *mine,
+                                const struct position_report *report)
+{
+    if (!cluster->options.has_aof || cluster->facts.lacks_aof || !mine->has_keys) return false;
+    if (cluster->lineage.record.has_keys || mine->epoch.config_epoch != 0) return false;
+    if (report == NULL || report->is_eligible) return false;
+    const struct position *theirs = &report->position;
+    return memcmp(mine->history_id, theirs->history_id, sizeof(mine->history_id)) != 0 &&
+           theirs->epoch.config_epoch <= cluster->me->config_epoch;
+}
+
 /* Whether the peer was loading its files recently, and may be restarting. If it were not awaited, a
  * replica with less data would be promoted before the peer is back. */
 static bool may_load_again(const struct cluster *cluster, const struct peer *peer)
@@ -319,7 +332,8 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
     } else {
         copy->presence = COPY_HEARD;
         copy->position = position_of(cluster, peer);
-        if (mine->is_primary && replaces_by_backup(&mine->position, &copy->position))
+        if (mine->is_primary && (replaces_by_backup(&mine->position, &copy->position) ||
+                                 prefers_valkeys_aof(cluster, &mine->position, report)))
             copy->position = (struct position){ 0 };
         copy->needs_election = mine->is_primary && !peer->is_eir;
         /* A replica that has not reported its position may have restarted from old files. */
