@@ -323,31 +323,34 @@ static bool is_more_ready(const struct peer *peer, const struct peer *other)
 }
 
 /* A replica declines in silence if its disk fails too, so each alarm asks another one. */
-static bool is_better_heir(const struct peer *peer, const struct peer *other)
+static bool is_better_heir(const struct cluster *cluster, const struct peer *peer,
+                           const struct peer *other)
 {
     unsigned asked = peer->election.asked_at_alarm, other_asked = other->election.asked_at_alarm;
     if (asked != other_asked) return asked < other_asked;
+    /* Classic mode has no second offer, for the case that the preferred replica hangs. */
+    if (cluster->mode->has_classic_voters) return peer->offset > other->offset;
     COVERAGE_MARK("heir-lacks-aof-base", is_more_ready(other, peer) || is_more_ready(peer, other));
     if (is_more_ready(other, peer)) return false;
     return is_more_ready(peer, other) || peer->offset > other->offset;
 }
 
 /* The replica that has most, of those that know how to take over. */
-static struct peer *find_heir(const struct cluster *cluster)
+static struct peer *find_heir(const struct cluster *cluster, const struct peer *except)
 {
     struct peer *heir = NULL;
     /* A replica that is reconnecting lacks the last writes, and the shard would wait for the node
      * timeout. So a stop gives it the time of a hand-over to catch up. */
     if (cluster->facts.replicas_online == 0 && !cluster->facts.is_stopping) return NULL;
     PEERS_EACH(cluster, peer) {
-        if (peer->primary != cluster->me || !peer->is_eir) continue;
+        if (peer->primary != cluster->me || !peer->is_eir || peer == except) continue;
         if (!peer_is_connected(peer) || !peer_is_healthy(peer)) continue;
         if ((peer->flags & NODE_NOFAILOVER) || !(peer->eir_flags & EIR_ELIGIBLE)) continue;
         if (peer_is_outside_in_sync(cluster, peer)) continue;
         /* It is not attached, unless its last header is older than the very first write. */
         bool has_acknowledged = cluster->facts.successor_offset > 0;
         if (peer->offset == 0 && cluster->facts.offset > 0 && !has_acknowledged) continue;
-        if (heir == NULL || is_better_heir(peer, heir)) heir = peer;
+        if (heir == NULL || is_better_heir(cluster, peer, heir)) heir = peer;
     }
     ensure(heir == NULL || peer_is_replica(heir));
     return heir;
@@ -361,26 +364,49 @@ static const char *why_heir_is_wanted(const struct cluster_facts *facts)
     return facts->wants_successor ? "a script is being undone" : NULL;
 }
 
-static void hand_over(struct cluster *cluster, struct peer *heir)
+static void send_offer(struct cluster *cluster, struct peer *heir)
 {
     struct eir_offset offer = { .primary = cluster->me->id, .offset = cluster->facts.offset };
     struct buffer payload = { 0 };
-    if (cluster->manual.state == MANUAL_PAUSED) forget(cluster);
-    cluster->manual.is_handing_over = true;
-    heir->election.asked_at_alarm = cluster->facts.disk_alarms;
     const char *cause = why_heir_is_wanted(&cluster->facts);
     ensure(cause != NULL);
     cluster_emit(cluster, EVENT_PLANNED_FAILOVER_STARTED, .cause = cause, .node = event_peer(heir),
                  .offset = (int64_t)offer.offset);
-    pause_for(cluster, heir, HAND_OVER_MS);
     eir_offset_write(&offer, &payload);
     send_eir(cluster, heir, EIR_HAND_OVER, buffer_bytes(&payload));
     buffer_fini(&payload);
 }
 
+static void hand_over(struct cluster *cluster, struct peer *heir)
+{
+    if (cluster->manual.state == MANUAL_PAUSED) forget(cluster);
+    cluster->manual.is_handing_over = true;
+    cluster->manual.has_second_offer = false;
+    heir->election.asked_at_alarm = cluster->facts.disk_alarms;
+    pause_for(cluster, heir, HAND_OVER_MS);
+    send_offer(cluster, heir);
+}
+
+/* The chosen replica may hang or lag, so a stopping primary asks another after half the time. Both
+ * need every write, and name the same revision of the shard, so the voters promote only one. */
+static void offer_again(struct cluster *cluster)
+{
+    struct manual_failover *manual = &cluster->manual;
+    ensure(manual->state == MANUAL_PAUSED);
+    if (!manual->is_handing_over || !cluster->facts.is_stopping || manual->has_second_offer) return;
+    if (cluster->mode->has_classic_voters) return;
+    if (cluster->now_ms < manual->timeout_ms - HAND_OVER_MS / 2) return;
+    struct peer *heir = find_heir(cluster, peers_find(cluster, &manual->partner));
+    if (heir == NULL) return;
+    COVERAGE_MARK("second-heir-is-asked", true);
+    manual->has_second_offer = true;
+    manual->partner = heir->id;
+    send_offer(cluster, heir);
+}
+
 static void find_heir_and_hand_over(struct cluster *cluster, bool prepares)
 {
-    struct peer *heir = find_heir(cluster);
+    struct peer *heir = find_heir(cluster, NULL);
     if (heir == NULL) {
         if (cluster->facts.is_stopping) handed_over(cluster, "no replica can take over");
     } else if (prepares) {
@@ -505,6 +531,7 @@ void manual_on_deadline(struct cluster *cluster)
     }
     time_ms due_ms = manual->until_ms;
     if (manual->state == MANUAL_PAUSED) {
+        offer_again(cluster);
         struct peer *replica = peers_find(cluster, &manual->partner);
         if (replica != NULL) show_pause(cluster, replica); /* on every tick, as Valkey */
     }

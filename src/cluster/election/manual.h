@@ -29,6 +29,7 @@ struct manual_failover {
     struct node_id partner; /* the primary that I asked, or the replica that I am paused for */
     bool is_successor;           /* the primary stops and hands over to me */
     bool is_handing_over;   /* PREPARES or PAUSED because this node stops, or wants an heir */
+    bool has_second_offer;  /* this hand-over has been offered to a second replica */
     bool is_handed_over;    /* CLUSTER_HANDED_OVER was said */
     struct node_id asker;   /* its MFSTART waits for the end of a script, */
     time_ms asker_until_ms; /* as long as it waits itself; 0: none does */

@@ -44,9 +44,10 @@ class UnfinishedAof(PlannerCase):
             slow.call("CONFIG", "SET", "appendonly", "yes")
             wait_until(lambda: slow.client().info()["aof_rewrite_in_progress"] == "1")
             eirtest.wait_replicated(primary, 2)
-            # A new hostname is announced at once, in a header with the replica's latest offset.
-            slow.call("CONFIG", "SET", "cluster-announce-hostname", "localhost")
-            wait_until(lambda: "localhost" in str(primary.call("CLUSTER", "NODES")))
+            # A new hostname is announced at once, in a header with the replica's latest state.
+            for replica in replicas:
+                replica.call("CONFIG", "SET", "cluster-announce-hostname", "localhost")
+            wait_until(lambda: str(primary.call("CLUSTER", "NODES")).count("localhost") == 2)
             end(primary)
             self.assertIs(voters.wait_writer(replicas), sibling)
             slow.call("CONFIG", "SET", "appendonly", "no", "rdb-key-save-delay", 0)

@@ -102,6 +102,7 @@ foreach script, mark : {
     'promoted-snapshot': 'restart-after-first-write',
     'lost-first-record': 'first-record-and-aof-lost',
     'unfinished-base': 'heir-lacks-aof-base',
+    'second-heir': 'second-heir-is-asked',
     'late-wait': 'wait-counts-restarted-replica',
     'late-reply': 'reply-outlives-its-author',
     'promoted-orphans': 'promoted-replica-has-loaded-orphans',

@@ -326,7 +326,8 @@ static void former_without_quorum(struct deep *deep, struct episode *episode)
 
 /* The primary stops while one replica, just after a full sync, writes the base of its AOF. That
  * replica has shown the highest offset, but its writers would wait for the base. */
-static void unfinished_base(struct deep *deep, struct episode *episode)
+static void stop_beside_unfinished_base(struct deep *deep, struct episode *episode,
+                                        bool sibling_lags)
 {
     unsigned primary = episode->primary, slow = draw_replica(deep, primary, 0);
     unsigned sibling = draw_replica(deep, primary, NODE_BIT(slow));
@@ -341,9 +342,23 @@ static void unfinished_base(struct deep *deep, struct episode *episode)
     await(deep, look_is_attached, sibling);
     await(deep, look_is_attached, slow);
     deep_run(deep, 50);
+    if (sibling_lags) cut_between(deep, NODE_BIT(primary), NODE_BIT(sibling), CUT_DATA);
+    write_at(deep, episode, primary);
     harm_apply(deep, HARM_SHUTDOWN, primary);
-    await(deep, look_is_primary, sibling);
+    unsigned successor = sibling_lags ? slow : sibling;
+    if (!deep_await(deep, look_is_primary, successor, 1000))
+        deep_violate(deep, "no hand-over: n%u is not the primary", successor);
     operator_call(deep, slow, "CONFIG SET rdb-key-save-delay 0");
+}
+
+static void unfinished_base(struct deep *deep, struct episode *episode)
+{
+    stop_beside_unfinished_base(deep, episode, false);
+}
+
+static void second_heir(struct deep *deep, struct episode *episode)
+{
+    stop_beside_unfinished_base(deep, episode, true);
 }
 
 /* ---- in-sync sets ---- */
@@ -710,6 +725,7 @@ const struct script scripts[] = {
     { { "lost-first-record", lost_first_record, .needs = NEEDS_NO_KEYS },
       { CONSENSUS, SYNCED_AOF } },
     { { "unfinished-base", unfinished_base }, { CONSENSUS, .has_aof = true, .replicas = 2 } },
+    { { "second-heir", second_heir }, { CONSENSUS, .has_aof = true, .replicas = 2 } },
     { { "late-wait", late_wait }, { CONSENSUS } },
     { { "late-reply", late_reply }, { CONSENSUS } },
     { { "promoted-orphans", promoted_orphans }, { .has_consensus = false } },
