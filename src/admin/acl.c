@@ -11,7 +11,8 @@
 #include "node/share/share.h"
 
 #define GENPASS_BITS_MAX 4096
-#define SHOWN(text)      (int)MIN((text).size, KIB), (text).data /* for %.*s */
+/* Expands to the two printf arguments for "%.*s", and shows at most 1 KiB of the text. */
+#define SHOWN(text) (int)MIN((text).size, KIB), (text).data
 
 static const struct acl_users *users_of(const struct call *call)
 {

@@ -26,7 +26,7 @@ static bool refuse(struct call *call, const char *text)
 static bool refuse_overlap(struct call *call, const struct slot_ranges *ranges, int first, int last)
 {
     const struct job_range *other = ranges->items;
-    ensure(other != NULL); /* an earlier range holds the slot */
+    ensure(other != NULL); /* an overlap implies that there is an earlier range */
     while (other->last < first || other->first > last) other++;
     reply_error_format(call, "ERR Slot range %d-%d overlaps with previous range %u-%u.", first,
                        last, other->first, other->last);
@@ -139,7 +139,8 @@ void cluster_migrateslots(struct call *call)
     for (uint32_t at = 2; at < call->argc; at++)
         if (call_arg_is(call, at, "auth")) call_hide_from(call, at + 1);
     if (!may_take_part(call)) return;
-    /* A valid SLOTSRANGE group has at least five arguments, and at least one slot of its own. */
+    /* Allocate for the most SLOTSRANGE groups possible: a valid group has at least five arguments,
+     * and at least one slot that no other group has. */
     struct move_group *groups =
         memory_alloc_zero((MIN(call->argc / 5, SLOT_COUNT) + 1) * sizeof(*groups));
     struct slot_set named = { { 0 } };
@@ -226,7 +227,7 @@ void cluster_getslotmigrations(struct call *call)
 struct move_offer {
     struct node_id name, source;
     struct slot_ranges ranges;
-    struct database_set pinned; /* the source's pinned databases in these slots */
+    struct database_set pinned; /* the source's pinned databases in the migrating slots */
     uint32_t pinned_argc;       /* 2 if the command ends with PINNED and a list; otherwise 0 */
 };
 

@@ -35,7 +35,8 @@ static void print_link_kinds(const struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
 }
 
-/* Both INFO and CLUSTER INFO show these fields, but a metric may appear only once. */
+/* Prints the fields about the lease. Both INFO and CLUSTER INFO show them, but a metric may appear
+ * only once, so only one caller sets `has_metrics`. */
 static void print_lease(const struct node *node, bool has_metrics, struct info_sink *sink)
 {
     struct lease_view view;
@@ -228,8 +229,9 @@ static void print_eir_fields(const struct node *node, const struct cluster_statu
         [GUARANTEE_CLASSIC] = "classic",
         [GUARANTEE_NONE] = "none",
     };
-    /* With five or more classic voters, a voter that does not know of its own replacement can keep
-     * a primary's lease alive. So only the classic guarantee is reported then. */
+    /* With five or more voters in classic mode, a voter that does not know of its own replacement
+     * can keep a primary's lease alive. So the write guarantee is then reported as "classic": a
+     * replaced primary may go on writing. */
     bool has_gap = status->guarantee == GUARANTEE_LEASE && status->has_classic_voters &&
                    status->size >= 5;
     const char *guarantee = guarantee_names[has_gap ? GUARANTEE_CLASSIC : status->guarantee];

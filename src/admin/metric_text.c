@@ -19,7 +19,8 @@ struct metric_sample {
     struct slice labels;
     struct slice own;
     struct metric_value value;
-    /* A summary or histogram has quantiles or bounds, whose values start at the index `spread`. */
+    /* The quantiles of a summary, or the bucket bounds of a histogram. Their values start at the
+     * index `spread` in the page's array `spreads`. */
     struct metric_points points;
     uint32_t spread;
     uint32_t next; /* index of the next sample with the same metric name, or NONE */
@@ -33,13 +34,17 @@ struct family {
 struct metric_page {
     struct buffer samples; /* an array of struct metric_sample */
     struct buffer text;    /* the text of all labels on the page */
-    struct buffer points;  /* a struct slice for the label of each quantile or bucket */
+    /* For each quantile of a summary or bucket of a histogram, a struct slice that locates its
+     * label in `text`. */
+    struct buffer points;
     struct buffer spreads; /* the values of summaries and histograms, as doubles */
     struct slice labels;   /* the labels of the samples that are added next */
 
     /* The remaining fields are used only while the page is printed. */
     struct buffer families; /* a struct family for each metric name */
-    uint32_t hint;          /* the family found last; repeated metrics usually keep their order */
+    /* The index in `families` of the metric name found last. The next search starts there, because
+     * repeated metrics usually keep their order. */
+    uint32_t hint;
 };
 
 #define SAMPLES_RESERVED (1024 * sizeof(struct metric_sample)) /* enough for a typical node */
@@ -48,8 +53,8 @@ struct metric_page *metric_page_create(void)
 {
     struct metric_page *page = memory_alloc_zero(sizeof(*page));
     buffer_reserve(&page->samples, SAMPLES_RESERVED);
-    /* The page's memory counts as a reply, for which no key is evicted. The memory figures on the
-     * page must show it that way. */
+    /* Count the metrics page's buffer as memory of replies, which causes no eviction. The memory
+     * figures on this page must show the buffer as such. */
     memory_waits(MEMORY_REPLIES, (int64_t)SAMPLES_RESERVED);
     return page;
 }
@@ -68,7 +73,7 @@ void metric_page_destroy(struct metric_page *page)
 /* ---- collecting -------------------------------------------------------------------------- */
 
 /* Returns the size of the UTF-8 character at `text`, or 0 if it is invalid or a control character.
- * Pages are also viewed in terminals. */
+ * Control characters are unsafe because /metrics is also viewed in terminals. */
 static size_t character_size(const char *text)
 {
     const unsigned char *at = (const unsigned char *)text;
@@ -281,8 +286,8 @@ static void print_line(const struct metric_page *page, const struct metric_sampl
     buffer_append_byte(into, '\n');
 }
 
-/* Whether point `count` repeats an earlier one. The configured percentiles may contain
- * duplicates. */
+/* Whether the quantile or bucket bound at index `count` repeats an earlier one. The configured
+ * percentiles may contain duplicates. */
 static bool is_duplicate(const struct metric_page *page, const struct slice *points, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)

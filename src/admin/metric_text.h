@@ -38,7 +38,8 @@ struct metric_page *metric_page_create(void);
 void metric_page_destroy(struct metric_page *page);
 /* Sets the labels of all samples that follow, until it is called again. */
 void metric_label(struct metric_page *page, const struct metric_label *labels, size_t count);
-/* `own` is an additional label for this sample only; none if its name is NULL. */
+/* Adds a sample of a metric to the page. `own` is an additional label for this sample only; there
+ * is none if its name is NULL. */
 void metric_add(struct metric_page *page, const struct metric *metric,
                 const struct metric_label *own, const struct metric_value *value);
 

@@ -35,7 +35,8 @@ static void report_config(struct node *node, struct buffer *into)
 
 bool admin_report(struct node *node, unsigned part, struct buffer *into)
 {
-    /* The most useful section comes first, since any of them may crash. */
+    /* The crash report begins with its most useful section, since printing any section may crash
+     * again. */
     static const struct {
         const char *title;
         void (*print)(struct node *node, struct buffer *into);

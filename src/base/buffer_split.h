@@ -7,8 +7,9 @@
 #include "base/buffer.h"
 #include "base/ensure.h"
 
-/* The smallest request that is worth splitting off its buffer. Below this size, growing the buffer
- * again would copy about as much as a split can save. */
+/* The smallest request for which it pays to take over the input buffer's memory (buffer_split)
+ * instead of copying. Below this size, growing a new input buffer would copy about as much as is
+ * saved. */
 #define BUFFER_SPLIT_MIN ((size_t)(8 * MIB))
 
 /* Moves the first `size` bytes into the empty buffer `front`, which takes over the block, cut to

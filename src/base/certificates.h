@@ -13,7 +13,7 @@ enum certificate_use {
 
 struct certificate {
     char serial[48];  /* hex; RFC 5280 allows 20 bytes. Empty: there is no such certificate */
-    int64_t begins_s; /* Unix time */
+    int64_t begins_s; /* the Unix time from which the certificate is valid */
     int64_t ends_s;
 };
 

@@ -64,8 +64,8 @@ static bool range_parse(struct bytes text, struct database_set *set)
 
 bool database_set_parse(struct bytes text, struct database_set *set)
 {
-    /* Five bytes for each database hold its number and a comma. Refusing a longer text bounds the
-     * work that repeated ranges can cause. */
+    /* Listing every database takes at most five bytes each, for the number and a comma. Refusing a
+     * longer text bounds the work that repeated ranges can cause. */
     if (text.size > 5 * DATABASE_SET_LIMIT) return false;
     struct database_set parsed = { 0 };
     struct bytes part;

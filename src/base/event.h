@@ -57,7 +57,9 @@ struct event {
     const char *cause; /* a clause in lower case, or an error of another node */
     /* What the event names: a job, a replication history, an option, or a client's address. */
     struct bytes name, other_name;
-    struct bytes quote;    /* may hold what clients chose: a channel, a user's name */
+    /* Text that a client may have chosen, such as a channel or user name. Stored event records
+     * leave it out. */
+    struct bytes quote;
     bool is_cause_private; /* `cause` may hold text that clients chose */
 };
 

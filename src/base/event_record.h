@@ -24,7 +24,7 @@ struct event_record {
     uint64_t id; /* grows on a node, also over restarts; below 2^53 */
     time_ms wall_ms;
     enum log_level level; /* NOTICE or WARNING */
-    uint64_t epoch;       /* 0: does not apply */
+    uint64_t epoch;       /* the epoch that the event is about; 0: none */
     struct event_timeline timeline;
     const char *kind; /* the name of the event's row: "vote-refused" for EVENT_VOTE_REFUSED */
     const char *message;

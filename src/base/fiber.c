@@ -21,8 +21,9 @@
 #define FIBER_BY_CONTEXT 1
 #endif
 
-/* The compiler marks this file as compatible with shadow stacks. Whether one is in use is known
- * only at run time. */
+/* In these builds the compiler marks this file as compatible with shadow stacks (the CPU's
+ * protected copy of return addresses). Whether the process uses a shadow stack must then be checked
+ * at run time. */
 #if defined(__GLIBC__) && ((defined(__CET__) && __CET__ & 2) || defined(__ARM_FEATURE_GCS_DEFAULT))
 #define MAY_HAVE_SHADOW_STACK 1
 #endif

@@ -82,7 +82,8 @@ void number_map_remove(struct number_map *map, uint64_t key)
     uint32_t hole = (uint32_t)(cell - map->cells);
     for (uint32_t at = (hole + 1) & mask; map->cells[at].value != NULL; at = (at + 1) & mask) {
         uint32_t home = home_of(map, map->cells[at].key);
-        /* A cell may move into the hole unless its home lies between the hole and the cell. */
+        /* An entry may move back into the freed cell, unless the cell that its key hashes to lies
+         * between the freed cell and the entry. */
         if (((at - home) & mask) < ((at - hole) & mask)) continue;
         map->cells[hole] = map->cells[at];
         hole = at;

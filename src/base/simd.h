@@ -26,7 +26,8 @@ struct simd {
      * bits; unpacked, each has a byte. `count` is of sextets, and a multiple of four. */
     void (*sextets_max)(uint8_t *unpacked, const uint8_t *packed, size_t count);
     void (*sextets_pack)(uint8_t *packed, const uint8_t *unpacked, size_t count);
-    /* Adds to `histogram` how often each six-bit value occurs. */
+    /* Adds to `histogram` how often each value from 0 to 63 occurs in the `count` bytes of
+     * `unpacked`. */
     void (*sextets_histogram)(const uint8_t *unpacked, size_t count,
                               uint32_t histogram[SIMD_SEXTET_VALUES]);
 

@@ -125,12 +125,14 @@ AVX2 static INLINE __m256i unpack(const uint8_t *packed)
     __m256i bytes =
         _mm256_inserti128_si256(_mm256_castsi128_si256(_mm_loadu_si128((const void *)packed)),
                                 _mm_loadu_si128((const void *)(packed + 8)), 1);
-    /* The shuffle spreads every three packed bytes over two 16-bit words: the first and second
-     * byte, and the second and third. */
+    /* Every three input bytes hold four six-bit HyperLogLog registers. Shuffle them into two 16-bit
+     * words: one with the first and second byte, one with the second and third. */
     __m256i order = _mm256_setr_epi8(0, 1, 1, 2, 3, 4, 4, 5, 6, 7, 7, 8, 9, 10, 10, 11, 4, 5, 5, 6,
                                      7, 8, 8, 9, 10, 11, 11, 12, 13, 14, 14, 15);
     __m256i words = _mm256_shuffle_epi8(bytes, order);
-    /* Shifting every second word leaves two six-bit values in the low twelve bits of each word. */
+    /* Each 16-bit word holds two six-bit HyperLogLog registers, but in every second word they start
+     * at bit 4. Shift those words right, so that all have their registers in the low twelve
+     * bits. */
     words = _mm256_blend_epi16(words, _mm256_srli_epi16(words, 4), 0xaa);
     return (words & _mm256_set1_epi16(0x003f)) |
            (_mm256_slli_epi16(words, 2) & _mm256_set1_epi16(0x3f00));

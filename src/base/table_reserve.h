@@ -4,8 +4,8 @@
 
 #include "base/table.h"
 
-/* Gives the table the buckets that it would have with `count` entries: splitting them is cheap
- * while they are empty. The table must hold an entry already, and should then be filled, or
+/* Grows the hash table in advance to the size for `count` entries. Growing splits buckets, which is
+ * cheap while they are empty. The table must hold an entry already, and should then be filled, or
  * destroyed. */
 void table_reserve(struct table *table, const struct table_rules *rules, size_t count);
 

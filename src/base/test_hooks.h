@@ -27,7 +27,8 @@ __attribute__((used)) static const char test_hooks_marker[] = "compiled with EIR
 
 #else
 
-/* The product renames a hook's field, so a read outside of TEST_HOOK does not compile. */
+/* A build without test hooks renames each TEST_FIELD, so that reading such a field outside of
+ * TEST_HOOK does not compile. */
 #define TEST_FIELD(name)               unused_##name
 #define TEST_HOOK(condition)           false
 #define COVERAGE_MARK(name, condition) ((void)0)

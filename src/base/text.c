@@ -43,7 +43,8 @@ size_t text_character_size(struct bytes text)
     if (size > text.size) return 0;
     for (size_t i = 1; i < size; i++)
         if ((at[i] & 0xc0) != 0x80) return 0;
-    /* The second byte reveals overlong forms, surrogates and what is above U+10FFFF. */
+    /* Reject overlong UTF-8 sequences, surrogates and code points above U+10FFFF. The first two
+     * bytes suffice to detect them. */
     if ((at[0] == 0xe0 && at[1] < 0xa0) || (at[0] == 0xed && at[1] > 0x9f)) return 0;
     if ((at[0] == 0xf0 && at[1] < 0x90) || (at[0] == 0xf4 && at[1] > 0x8f)) return 0;
     return size;

@@ -8,15 +8,18 @@ struct acquaintance {
     bool is_known;      /* the id is this node's own, or that of a peer past its handshake */
     bool was_found;     /* the node has answered at its address, or nodes.conf has named it */
     bool runs_this_eir; /* the node answers at its address, as this release or a later one */
-    bool is_dialed; /* this node has opened the link to the node, or to whoever has its address */
+    /* This node has opened the link, to the peer with the given id or to whoever has that peer's
+     * address. */
+    bool is_dialed;
 };
 struct acquaintance cluster_acquaintance(const struct cluster *cluster, link_number link,
                                          const struct node_id *id);
 
 /* This node is forming a cluster, or knows no owner of slots. */
 bool cluster_is_new(const struct cluster *cluster);
-/* The cluster is built by hand as Valkey's is, or has a member that needs classic mode. Valkey's
- * tools add a node to such a cluster by a MEET that the new node sends. */
+/* Whether the cluster stays in classic mode, because it is built by hand as in Valkey, or has a
+ * member that needs that mode. Valkey's tools add a node to such a cluster by a MEET that the new
+ * node sends. */
 bool cluster_is_classic_for_good(const struct cluster *cluster);
 /* Whether any known node has the address `ip`. */
 bool cluster_has_host(const struct cluster *cluster, const char *ip);

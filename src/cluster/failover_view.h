@@ -8,8 +8,10 @@
 
 struct cluster;
 
-/* `index` is that of cluster_peer_view. Only voters get heartbeats, so only they know whether a
- * replica is behind. Other nodes say that too few voters report the failure. */
+/* Returns whether a primary's failover is due, or what prevents it. `index` selects the primary
+ * among the known nodes, as in cluster_peer_view. Only voters get heartbeats, so only they know
+ * whether a replica is behind. Other nodes give as the obstacle that too few voters report the
+ * failure. */
 struct failover_verdict cluster_failover_verdict(const struct cluster *cluster, size_t index);
 
 #endif

@@ -34,7 +34,7 @@ struct group_view {
      * planned failover; otherwise 0. The node then had all writes of that tenure. */
     uint64_t paused_tenure;
     const struct consensus_store *store; /* the consensus store as it is in memory */
-    const struct metadata *metadata;     /* of store->committed; NULL: none */
+    const struct metadata *metadata;     /* the committed metadata; NULL: none */
 };
 
 void cluster_group_view(const struct cluster *cluster, struct group_view *view);

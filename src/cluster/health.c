@@ -29,7 +29,8 @@ static const struct {
     const char *remedy;
     /* The remedy if the problem ends at a known time; NULL: use `remedy`. */
     const char *bounded_remedy;
-    const char *own_reason; /* if the node waits for itself; NULL: use `reason` */
+    /* The reason to show if the awaited node is the reporting node itself; NULL: use `reason`. */
+    const char *own_reason;
 } rows[PROBLEM_KIND_COUNT] = {
     /* clang-format off */
     [PROBLEM_NOT_SERVING] = { "not-serving", WEIGHT_SYMPTOM, "Node %n says: %t", may_end },
@@ -198,8 +199,8 @@ static struct health_problem judge_shard(const struct health_facts *facts, size_
 {
     const struct health_node *primary = &facts->nodes[index];
     enum problem_kind told = kind_reported(primary);
-    /* When the whole cluster is down, every primary reports that, or its lack of voters or of a
-     * lease. Such reports would bury the cause. */
+    /* Ignore a primary's report if it only follows from the whole cluster being down. Every primary
+     * then reports the outage, or that it lacks voters or a lease, which would hide the cause. */
     bool is_consequence =
         told == PROBLEM_SEES_DOWN
             ? is_all_down
@@ -308,7 +309,8 @@ static time_ms find_all_down_ms(const struct health_facts *facts, unsigned unass
     return since_ms;
 }
 
-/* Returns when the latest problem began: only since then is the present number of slots refused. */
+/* Returns when the latest health problem began. The number of slots that refuse requests has had
+ * its present value only since then. */
 static time_ms find_last_refusal_ms(const struct health *health)
 {
     time_ms since_ms = INT64_MIN;

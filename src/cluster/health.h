@@ -35,7 +35,9 @@ struct health_node {
 /* A loss of data that nobody has acknowledged. */
 struct health_loss {
     const struct slot_set *slots;
-    struct event_node given_up; /* the only node with the data; its id is NULL if there is none */
+    /* The node that alone may have the lost writes, and without which the shard has resumed. Its id
+     * is NULL if there is no such node. */
+    struct event_node given_up;
     time_ms since_ms;
 };
 
@@ -86,11 +88,11 @@ struct health {
      * the worst problem has existed. */
     time_ms since_ms;
     bool is_excluded; /* this node knows nothing current of the cluster */
-    /* These counts are for CLUSTER INFO. Refused slots count as failed after the heartbeat
-     * timeout. */
+    /* The slot counts of CLUSTER INFO. A slot that is not served counts in `slots_fail` after the
+     * heartbeat timeout. */
     unsigned slots_assigned, slots_pfail, slots_fail;
     unsigned loss_count;
-    struct health_problem *problems; /* owned; those that refuse come first */
+    struct health_problem *problems; /* owned; problems for which requests are refused come first */
     size_t problem_count;
 };
 

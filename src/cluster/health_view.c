@@ -1,4 +1,5 @@
-/* Reads the facts of the health verdict off the cluster core. Changes nothing. */
+/* Reads from the cluster core the facts by which the cluster's health is judged. Changes
+ * nothing. */
 #include "cluster/health_view.h"
 
 #include "base/error_text.h"

@@ -27,8 +27,9 @@ struct in_sync_view {
     bool is_changing; /* a change of the in-sync set is in doubt; another would be refused */
     /* No barrier completes while the committed set has fewer than `copies` processes. */
     struct processes committed;
-    /* A barrier must be acknowledged by the committed set, and by the processes whose addition is
-     * in doubt. `committed` and `awaited` hold the primary too, unless they are empty. */
+    /* The processes that must acknowledge a barrier: the committed in-sync set, and those whose
+     * addition to the set may still be committed. `committed` and `awaited` include the primary,
+     * unless they are empty. */
     struct processes awaited;
 };
 

@@ -83,7 +83,8 @@ void order_queue_on_deadline(struct cluster *cluster)
     struct order_queue *queue = cluster->orders;
     struct cluster_answer answer = { 0 };
     while (queue->first != NULL && step_first(cluster, &answer)) {
-        /* The answer follows CLUSTER_CHANGED, so that the client's next command sees the change. */
+        /* Emit CLUSTER_CHANGED before the answer to the order, so that the client's next command
+         * sees what the order has changed. */
         if (cluster->changed) effects_add(cluster, CLUSTER_CHANGED);
         struct cluster_effect *effect = effects_add(cluster, CLUSTER_ANSWER);
         effect->needs_save = false;

@@ -14,8 +14,8 @@ struct cluster;
  * that is for CLUSTER PLAN. Without a survey, `state`, `wanted` and the counts are still right,
  * except that a shape which waits for memory shows as changing. */
 struct plan *cluster_plan(const struct cluster *cluster);
-/* Returns the plan's `wanted` without making a plan. It is all zero while this node has no
- * metadata. */
+/* Returns the wanted numbers of shards and replicas, without making a plan. Both are zero while
+ * this node has no metadata. */
 struct shape_size cluster_wanted_size(const struct cluster *cluster);
 
 #endif

@@ -1,7 +1,9 @@
-/* CLUSTER RECOVER, the step of `eir-cli --cluster recover` for nodes that are stopped for good.
+/* CLUSTER RECOVER, the step of `eir-cli --cluster recover` that goes on without nodes that are
+ * stopped for good.
  *
- * They may return after all, and may have held failovers that this node has missed. With the next
- * config epoch, as after a TAKEOVER, they would then win, and erase every write since. */
+ * Those nodes may return after all, with epochs from failovers that this node has missed. If this
+ * node took only the next config epoch, as a TAKEOVER does, they would win its slots, and erase
+ * every write since. So it skips far ahead in epochs. */
 #include "cluster/group/group.h"
 #include "cluster/orders.h"
 #include "cluster/placement/rules.h"
@@ -19,7 +21,8 @@ static void record_loss(struct cluster *cluster, struct peer *primary, bool has_
 {
     struct node_id absent[LOSS_NODES_MAX];
     size_t count = 0;
-    /* The primary comes first, because reports of the loss name the first absent node. */
+    /* Put the primary first in the list of absent nodes, because reports of the data loss name the
+     * first node. */
     if (is_absent(cluster, primary)) absent[count++] = primary->id;
     PEERS_EACH(cluster, peer)
     {

@@ -30,7 +30,7 @@ union number {
 
 struct increment {
     uint32_t at[OPTION_COUNT]; /* index of each option among the arguments; 0: not given */
-    bool is_float;             /* which member of the numbers is used */
+    bool is_float;             /* the increment and its bounds are floats, not integers */
     bool persists;
     union number by, lower, upper;
     time_ms expiry_ms; /* EXPIRY_NONE: none was given */

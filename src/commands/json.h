@@ -32,8 +32,8 @@ void json_run(struct call *call, uint32_t argc_max, void (*run)(struct json_requ
 
 /* Replies with the error for `fault`. Returns true, without a reply, if there is no fault. */
 bool json_is_ok(struct call *call, enum json_fault fault);
-/* Refuses a JSON write that is replayed from Redis, where it has another meaning, and a write that
- * a replica would lose. */
+/* Returns false, with an error reply, for a JSON write that is replayed from Redis, where it has
+ * another meaning, or that a replica without JSON support would lose. */
 bool json_may_write(struct call *call);
 
 /* Looks up the key at argument `index`. A missing key is no error, but a key of another type is. */

@@ -41,7 +41,9 @@ bool json_each_document(const struct call *call, uint32_t key_index, json_docume
     bool repeats_key = false;
     struct bytes *names = memory_alloc(call->argc * sizeof(*names));
     struct access access = *call->access;
-    access.ignores_expiry = true; /* deleting an expired key could move the caller's entry */
+    /* The lookups must not delete an expired key, because that could move the keyspace entry that
+     * the caller points to. */
+    access.ignores_expiry = true;
     size_t count = 0;
     for (uint32_t at = key_index; at + 1 < call->argc; at += (uint32_t)call->command->keys[0].step)
         names[count++] = call_arg(call, at);

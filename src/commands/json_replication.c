@@ -51,8 +51,9 @@ static bool appends_with_zero_byte(const struct json_request *request)
 
 /* ---- Writes that valkey-json and release 0.4 read as this release does ---- */
 
-/* valkey-json 1.0 lacks MERGE, and mishandles MSET of one key twice. Its arithmetic and its CLEAR
- * depend on whether a whole number was computed as a double, which the text does not show. */
+/* Whether valkey-json would replay this write with the same result. Its version 1.0 lacks MERGE,
+ * and mishandles an MSET that names one key twice. Its arithmetic and its CLEAR depend on whether a
+ * whole number was computed as a double, which JSON text does not show. */
 static bool is_portable(const struct json_request *request)
 {
     static const char *const commands[] = {

@@ -1,4 +1,5 @@
-/* JSON writes between servers that do not read all commands and paths alike. */
+/* Replicating JSON writes between servers that interpret some commands and paths differently, such
+ * as Eir and valkey-json. */
 #ifndef EIR_COMMANDS_JSON_REPLICATION_H
 #define EIR_COMMANDS_JSON_REPLICATION_H
 

@@ -9,16 +9,19 @@
 /* The origin of a JSON command, which decides by whose rules it is interpreted. */
 enum json_writer {
     JSON_BY_CLIENT,
-    JSON_BY_EIR,    /* a replayed command, spelled as Eir writes it; the rules of 0.4 apply */
+    /* A replayed command, spelled as Eir writes it. It is interpreted as Eir 0.4 would interpret
+     * it. */
+    JSON_BY_EIR,
     JSON_BY_MODULE, /* a replayed command, spelled as a JSON module writes it */
 };
 
 /* The budget that all paths and keys of one JSON command share. It starts as all zero. */
 struct json_budget {
     int64_t work_done;
-    size_t documents_size; /* of the command's distinct keys; 0: not computed yet */
-    size_t growth;         /* bytes that a JSON.MSET adds, beyond the size of its values */
-    size_t effects_size;   /* bytes of the writes that replicas got in place of the command */
+    /* Total size of the documents at the command's distinct keys; 0: not computed yet. */
+    size_t documents_size;
+    size_t growth;       /* bytes that a JSON.MSET adds, beyond the size of its values */
+    size_t effects_size; /* bytes of the writes that replicas got in place of the command */
     /* The index of the JSON.MSET argument from which on replicas get whole documents instead of
      * single writes; 0: none. */
     uint32_t unsent_index;

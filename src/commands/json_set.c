@@ -123,8 +123,9 @@ static void apply_silently(struct entry *entry, struct json_plan *plan)
     entry_value_set(entry, document);
 }
 
-/* Applies one write of JSON.MSET on trial, and records how to undo it. The earlier check has
- * removed all expired keys, so no entry moves meanwhile. */
+/* Applies one write of JSON.MSET on trial, and records how to undo it. The recorded pointer to the
+ * key's entry stays valid, because the command has already looked up all its keys and removed the
+ * expired ones. */
 static bool rehearse_triple(struct json_request *request, uint32_t at, struct buffer *undo)
 {
     if (!check_triple(request, at, undo)) return false;
@@ -334,7 +335,8 @@ static void clear_path(struct json_request *request)
         struct bytes text = cleared(match);
         if (text.size == 0) continue;
         if (match->offset < cleared_until) {
-            /* valkey-json also counts the matches inside a cleared value, except for objects. */
+            /* As in valkey-json, the count that JSON.CLEAR returns includes matches inside a value
+             * that is already being cleared, unless they are objects. */
             count += json_value_type(match) != JSON_OBJECT;
             continue;
         }

@@ -15,7 +15,7 @@ struct delete_target {
     uint32_t index; /* which of the command's arguments gave the entry id */
 };
 
-/* An entry that is no longer pending in a group. */
+/* A stream entry that the command has removed from a consumer group's pending list. */
 struct acknowledgement {
     size_t group_index;
     uint32_t index; /* which of the command's arguments gave the entry id */

@@ -91,7 +91,8 @@ static void xnack(struct call *call)
 static void xcfgset(struct call *call)
 {
     call_note_redis_write(call);
-    /* A later Redis may give XCFGSET options beyond idempotency, which must not be ignored. */
+    /* Ignore only XCFGSET's idempotency options. Refuse any other option, because a later Redis may
+     * add some that are not safe to ignore. */
     for (uint32_t i = 2; i < call->argc; i += 2) {
         bool is_known =
             call_arg_is(call, i, "idmp-duration") || call_arg_is(call, i, "idmp-maxsize");

@@ -1,7 +1,7 @@
-/* What the author of a refused line has probably meant.
+/* Advice on what the author of a refused configuration line has probably meant.
  *
- * The advice follows the report in Valkey's words, which scripts may match. It never repeats a
- * value, since that of a misspelt option may be a password. */
+ * The advice is printed after the error, which keeps Valkey's wording because scripts may match it.
+ * The advice never repeats a value, since the value of a misspelt option may be a password. */
 #include "base/spelling.h"
 #include "config/internal.h"
 #include <ctype.h>

@@ -54,8 +54,9 @@ static const struct config_row rows[] = {
     { .name = "vset-force-single-threaded-execution", SWITCH,
       .unused = "vector sets are not supported" },
 
-    /* Options of these modules are matched by name and not by prefix: ts-port is a misspelt
-     * tls-port, and must be refused. */
+    /* The options of Redis's Bloom and time series modules are listed by full name. Matching a
+     * prefix such as "ts-" would accept ts-port, which is a misspelt tls-port and must be
+     * refused. */
     { .name = "bf-error-rate", OF_MODULE },
     { .name = "bf-expansion-factor", OF_MODULE },
     { .name = "bf-initial-size", OF_MODULE },

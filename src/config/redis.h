@@ -15,7 +15,8 @@ const struct config_row *config_redis_row_find(struct bytes name);
 bool config_redis_value_check(const struct config_row *row, const struct bytes *words, size_t count,
                               struct buffer *reason);
 
-/* What becomes of a value that only Redis has, for an option that Eir has too. */
+/* The result of translating an option's value for Eir, when both servers have the option but only
+ * Redis has that value. */
 struct config_translation {
     struct buffer value;   /* to be read in place of Redis's value */
     struct buffer unused;  /* why a part of the value has no effect; or empty */

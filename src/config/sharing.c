@@ -37,7 +37,8 @@ const char *config_why_not_shared(const struct config_row *row)
     if (row->flags & CONFIG_IMMUTABLE) return "it is read only at start";
     if (row->unused != NULL) return "it has no effect";
     if (row->area & AREAS_OF_NODE) return of_node;
-    /* Text options other than secrets are paths, addresses and names, which belong to one node. */
+    /* Text options other than secrets cannot be shared: they are paths, addresses and names, which
+     * belong to one node. */
     return row->kind == &config_text && !(row->flags & CONFIG_SECRET) ? of_node : NULL;
 }
 

@@ -14,8 +14,9 @@
  * memory. */
 #define STACK_SIZE     (8 * MIB)
 #define ARGUMENTS_KEPT (64 * KIB)
-/* TCP cannot distinguish a client that has left from one that has shut down its sending side and
- * waits for the reply. */
+/* A read-only script whose client's input has ended is stopped only after it has run this long. TCP
+ * cannot distinguish a client that has left from one that has shut down its sending side and waits
+ * for the reply. */
 #define HALF_CLOSED_TIMEOUT_MS 500
 
 #define EXCHANGE(one, other)                                                                       \
@@ -171,8 +172,8 @@ bool coroutine_start(struct engine *engine, struct session *session, const struc
 {
     struct coroutine_runner *runner = &engine->runner;
     ensure(runner->coroutine.state == COROUTINE_NONE);
-    /* Short scripts share one time budget per turn. A request that must run at the end of the turn
-     * is exempt, since it would never find time left. */
+    /* Short scripts share one time budget per turn. A transaction with a CMD_LAST command is
+     * exempt: it always runs at the end of a turn, and would never find time left. */
     if (runner->spent_ns >= TURN_LIMIT_NS && !(session->queue_flags_any & CMD_LAST)) {
         busy_wait(engine, session);
         return false;
@@ -204,7 +205,7 @@ bool coroutine_start(struct engine *engine, struct session *session, const struc
 static void answer_cancelled(struct engine *engine, struct session *caller)
 {
     struct coroutine_runner *runner = &engine->runner;
-    caller->uncommitted_write = 0; /* the error does not wait for the AOF */
+    caller->uncommitted_write = 0; /* a cancelled script's error reply need not wait for the AOF */
     if (!(runner->item.entry->flags & CMD_IS_EXEC)) return;
     /* Under CLIENT REPLY OFF the transaction has written no reply, and gets no error either. */
     if (caller->output.size == runner->reply.size) return;
@@ -219,7 +220,9 @@ static void finish_long(struct engine *engine)
     if (runner->cancelled != NULL)
         answer_cancelled(engine, caller);
     else if (runner->coroutine.write_count > 0)
-        session_mark_write(engine, caller); /* this turn's lease check must cover the reply */
+        /* The script may have written in an earlier turn. Count it as a write of this turn, so that
+         * its reply is sent only if the lease still holds. */
+        session_mark_write(engine, caller);
     /* A script's reply starts to wait for the AOF at the current turn's time. The script's own
      * clock stood still while it ran, so by that clock the wait might have timed out already. */
     if (session_reply_may_wait(caller)) uncommitted_note_reply(engine, caller, runner->reply_from);
@@ -337,7 +340,8 @@ void coroutine_discard_aborted(struct engine *engine)
 {
     propagation_truncate(engine, engine->propagation.count - engine->propagation.held);
     engine->pubsub.publication_count -= engine->pubsub.publications_held;
-    /* The aborted script's propagation records are gone, so this call only resets the state. */
+    /* The aborted script's propagation records were just dropped, so coroutine_keep_aborted has
+     * nothing to keep, and only resets the coroutine's state. */
     coroutine_keep_aborted(engine);
 }
 

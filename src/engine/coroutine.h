@@ -60,8 +60,9 @@ static inline bool coroutine_is_unfinished(const struct script_coroutine *corout
 
 void coroutine_script_begin(struct engine *engine, struct running_script *script);
 void coroutine_script_end(struct engine *engine);
-/* To be called every few microseconds of a script. If the slice is used up, it yields and returns
- * in the next one. Returns false if the script must end; its `ending` says why. */
+/* Call this every few microseconds while a script runs. If the script's time slice is used up, the
+ * call yields to the event loop, and returns when the next slice starts. Returns false if the
+ * script must end; the script's `ending` says why. */
 bool coroutine_poll(struct engine *engine);
 /* Like coroutine_poll, but yields even if the script is ending, for work such as freeing memory. */
 void coroutine_yield_if_due(struct engine *engine);

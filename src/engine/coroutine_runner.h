@@ -5,7 +5,8 @@
 #include "engine/batch.h"
 #include "engine/coroutine.h"
 
-/* An event loop iteration costs a few microseconds, which is under 1 % of a slice. */
+/* How long a script runs before it yields to the event loop. A loop iteration costs a few
+ * microseconds, which is under 1 % of this time. */
 #define SLICE_NS 1000000
 
 /* The engine's per-request state, which is swapped whenever a script yields or resumes. Requests
@@ -61,7 +62,8 @@ static inline bool request_runs_script(const struct session *session,
 /* Runs the request's first slice. Returns false if the request must wait and has not run. */
 bool coroutine_start(struct engine *engine, struct session *session, const struct batch_item *item,
                      const struct bytes *argv);
-/* At the start of a turn: runs the next slice, and wakes the waiting clients after the last one. */
+/* At the start of a turn: runs the next slice of a suspended script. When the script has finished,
+ * wakes the clients that waited for it. */
 void coroutine_turn(struct engine *engine);
 void coroutine_fini(struct engine *engine);
 

@@ -42,7 +42,9 @@ static bool poll_at(struct engine *engine, uint64_t ticks)
 
 bool coroutine_poll(struct engine *engine)
 {
-    engine->ticks_last = engine->ticks(); /* Lua's time is not charged to the next command */
+    /* Restart the timer, so that time spent in Lua does not count in the next command's
+     * duration. */
+    engine->ticks_last = engine->ticks();
     return poll_at(engine, engine->ticks_last);
 }
 

@@ -29,8 +29,9 @@ struct engine_counters {
     uint64_t keys_tracked;
     uint64_t items_tracked; /* pairs of key and client */
     uint64_t prefixes_tracked;
-    uint64_t keys_awaited;      /* keys on which clients are blocked */
-    uint64_t keys_awaited_gone; /* awaited keys whose deletion wakes a client */
+    uint64_t keys_awaited; /* keys on which clients are blocked */
+    /* Keys on which a client is blocked that must also be woken if the key is deleted. */
+    uint64_t keys_awaited_gone;
     uint64_t channels;
     uint64_t patterns;
     uint64_t shard_channels;

@@ -47,7 +47,8 @@ static const char *const errors_of_arguments[] = {
     "ERR value is ", "ERR invalid expire time", "ERR min or max ", "ERR wrong number of arg", NULL,
 };
 
-/* A replayed script may have failed at its sender too, but not with these interpreter errors. */
+/* A replayed script may have failed on the server that first ran it too, but not with one of these
+ * errors. They mean that this node's interpreter could not run the script. */
 static const char *const errors_of_interpreter[] = {
     "NOSCRIPT", "ERR Function not found", "ERR Error compiling", "ERR not enough memory", NULL,
 };
@@ -66,7 +67,8 @@ static bool comes_from_data(const struct command *command, struct bytes error)
     if (command->group == GROUP_SCRIPTING && error.size >= exists.size)
         return bytes_equal(bytes_from(error, error.size - exists.size), exists);
     struct bytes name = bytes_text(command->name);
-    /* JSON.MSET has no options, so its syntax error means that a key is missing. */
+    /* JSON.MSET reports a missing key as a syntax error. It has no options, so that error cannot
+     * mean an unknown option. */
     if (bytes_equal(name, BYTES("json.mset")))
         return bytes_starts_with(error, BYTES("SYNTAXERR Command syntax"));
     bool counts = bytes_starts_with(name, BYTES("incr")) || bytes_starts_with(name, BYTES("decr"));

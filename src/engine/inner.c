@@ -57,7 +57,8 @@ static const char *refused_by_slot(struct engine *engine, struct call *call,
         !permit_has_lease(&engine->permit, engine->clock.now_ms))
         text = error_cluster_down;
     if (text != NULL && !inner->has_written) return text;
-    /* If the declared slot is being imported, the caller was admitted because it sent ASKING. */
+    /* Commands on the script's declared slot run as if after ASKING. If that slot is being
+     * imported, the client must have sent ASKING, or the script would not have started. */
     call->session->flags &= ~(uint32_t)SESSION_ASKING;
     if (keys.slot == call->slot) call->session->flags |= SESSION_ASKING;
     call->slot = keys.slot;
@@ -131,8 +132,9 @@ static bool is_replayed(const struct engine *engine)
     return engine->running->kind == SESSION_PRIMARY || engine->running->kind == SESSION_LOADING;
 }
 
-/* The commands that test suites call after DEBUG SET-DISABLE-DENY-SCRIPTS. Any other denied command
- * could destroy the data, the session or the interpreter while the script uses them. */
+/* Whether DEBUG SET-DISABLE-DENY-SCRIPTS lets scripts call this normally forbidden command. Only
+ * those that test suites need are allowed. Others could destroy the data, the session or the
+ * interpreter while the script uses them. */
 static bool is_for_tests(const struct call *call)
 {
     static const char *const debug_words[] = {
@@ -216,7 +218,8 @@ void inner_run(struct call *outer, struct inner_call *inner, const struct bytes 
     engine->propagation.spared = (inner->readers & INNER_AOF ? 0 : SPARES_LOG) |
                                  (inner->readers & INNER_REPLICAS ? 0 : SPARES_REPLICAS);
     size_t request_bytes = engine->request_bytes;
-    engine->request_bytes = 0; /* a large request is logged once, not for each call */
+    /* COMMANDLOG must record a large request once, not for each command that its script calls. */
+    engine->request_bytes = 0;
     offer_declared(&engine->runner, &call);
     engine_run_call(engine, &call);
     engine->request_bytes = request_bytes;

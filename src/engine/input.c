@@ -89,7 +89,8 @@ struct session *engine_take_flow(struct engine *engine)
     return session;
 }
 
-/* True if the next bytes begin a request, and nothing has to run before it. */
+/* Whether the session has no buffered input and no unfinished request, so that a new request can
+ * run at once. */
 static bool is_idle(const struct session *session)
 {
     return session->input.size == 0 && session->blocked.reason == BLOCK_NONE &&

@@ -5,10 +5,11 @@
 #include "engine/session.h"
 
 struct request_limits request_limits_of(const struct engine *engine, const struct session *session);
-/* Appends newly received bytes to the session's query buffer, as far as they must queue behind its
- * content or complete it. Returns the other bytes, which are parsed in place. */
+/* Copies received bytes into the session's query buffer if they must wait behind earlier requests,
+ * or complete a partial request. Returns the remaining bytes, which are parsed without a copy. */
 struct bytes input_keep(struct engine *engine, struct session *session, struct bytes bytes);
-/* Appends complete requests that must wait, or a partial request. */
+/* Appends to the session's query buffer either complete requests that cannot run yet, or a partial
+ * request. */
 void input_append(struct session *session, struct bytes bytes, bool is_partial);
 /* Drops `count` executed bytes. `is_partial`: what remains is a partial request. */
 void input_drop(struct session *session, size_t count, bool is_partial);

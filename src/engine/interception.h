@@ -28,8 +28,10 @@ struct interception {
     struct bytes keyspace; /* INFO's keyspace lines for all shards; borrowed for one request */
 
     /* Fields for the current request of a proxy's hop (ORIGIN_HOP). */
-    bool answers_ping; /* the proxy answers the `ping` of struct interceptor */
-    bool has_slot;     /* a request without keys runs only where `slot` is served */
+    /* The proxy at the other end can be asked for a sign of life, by `ping` in struct
+     * interceptor. */
+    bool answers_ping;
+    bool has_slot; /* a request without keys runs only where `slot` is served */
     uint16_t slot;
     time_ms waited_ms; /* how much of its timeout a blocking request has spent on other nodes */
 };

@@ -52,6 +52,7 @@ void engine_set_restore_mark(struct engine *engine, const struct restore_mark *m
     engine_permit_changed(engine);
     if (restore_mark_is_closed(mark) == was_closed) return;
     if (!was_closed) blocking_refuse_all(engine, error_restoring);
-    /* Treat all keys as replaced, because clients may have cached that a key is absent. */
+    /* A restore has begun or ended, so invalidate all keys. That includes absent keys, because
+     * clients may have cached their absence. */
     engine_keys_replaced(engine);
 }

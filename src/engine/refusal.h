@@ -12,7 +12,7 @@ struct refusal {
     time_ms until_ms;
     int32_t slot;
     bool is_crossing; /* the keys are in several slots */
-    bool is_redirect; /* sent unchanged, even in reply to EXEC */
+    bool is_redirect; /* the error is a redirect: it is sent unchanged, even for EXEC */
     char text[512];   /* the whole error; empty: permitted */
 };
 void refusal_find(struct engine *engine, const struct call *call, struct refusal *refusal);

@@ -32,8 +32,10 @@ struct table_progress {
     struct table shape;   /* the table at the start; only its bucket count is used */
     struct table dropped; /* the slot's former table, if the slot was dropped meanwhile */
     uint32_t ranges_left;
-    uint32_t next;   /* the next range of hashes to encode; all earlier ones are done */
-    uint16_t read[]; /* per range of hashes, a bit for each sixteenth that is encoded */
+    uint32_t next; /* the next range of hashes to encode; all earlier ones are done */
+    /* One entry for each range of key hashes. Each bit stands for a sixteenth of the range, and is
+     * set once the keys in it are encoded. */
+    uint16_t read[];
 };
 
 /* One database, as it was when the iterator opened. */
@@ -43,7 +45,7 @@ struct snapshot_view {
     struct database flushed;
     uint32_t slot; /* the snapshot has read all slots before this one */
     uint32_t tables_left;
-    uint64_t *unread;               /* owned; one bit per slot */
+    uint64_t *unread;               /* owned; a bitmap of the slots not yet fully encoded */
     struct table_progress **tables; /* progress by slot; owned; NULL: not begun, or finished */
     struct snapshot_view *next;
 };
@@ -55,7 +57,7 @@ struct snapshot_iterator {
     struct snapshot_view *views;  /* owned */
     struct snapshot_view *walked; /* the database being read; all earlier ones are done */
     struct snapshot_view *
-        *views_now; /* `views` by each database's current number; owned; NULL: nothing to read */
+        *views_now; /* owned; by current database number; a NULL item has no keys to read */
     struct preserved preserved;
     struct snapshot_iterator_progress progress; /* key counts, without large collections */
     size_t spent;                               /* bytes encoded in the current slice */
@@ -200,7 +202,8 @@ size_t snapshot_iterators_count(const struct keyspace *keyspace)
 
 /* ---- Encoding a range ---- */
 
-/* Returns the progress of an unread table, and creates it on first use. */
+/* Returns the record of how far the snapshot has read a slot's hash table, which must be
+ * unfinished. Creates the record on first use. */
 static struct table_progress *progress_of(struct snapshot_iterator *iterator,
                                           struct snapshot_view *view, uint32_t slot)
 {
@@ -208,7 +211,7 @@ static struct table_progress *progress_of(struct snapshot_iterator *iterator,
     const struct table *table = database_table(view->database, slot);
     ensure(table != NULL);
     struct table_progress *progress = memory_alloc_zero(progress_size(table));
-    /* The record of progress is counted as snapshot memory, so that it causes no eviction. */
+    /* Count the allocation of `progress` as snapshot memory, so that it causes no eviction. */
     memory_waits(MEMORY_SNAPSHOTS, (int64_t)progress_size(table));
     progress->shape = (struct table){ .bucket_count = table->bucket_count, .level = table->level };
     progress->ranges_left = table->bucket_count;
@@ -223,7 +226,8 @@ static struct table_progress *progress_of(struct snapshot_iterator *iterator,
     return progress;
 }
 
-/* Returns a slot's table, or NULL if it has no keys left; its unread parts were empty then. */
+/* Returns the hash table from which the snapshot reads a slot. NULL: the slot has no keys left, so
+ * the snapshot has nothing more to read there. */
 static const struct table *table_now(const struct snapshot_view *view, uint32_t slot)
 {
     const struct table_progress *progress = view->tables[slot];
@@ -257,8 +261,9 @@ static void encode_cell(void *context, const struct table_cell *cell)
     iterator->progress.keys_done++;
 }
 
-/* A table cell stores enough bits of its key's hash, unless the table has shrunk to about a
- * hundredth. Only then is the key hashed again. */
+/* Encodes the cell's key if its hash is in the range being visited. The hash bits stored in the
+ * cell are enough to tell, unless the table has shrunk to about a hundredth of its size during the
+ * snapshot. Only then is the key hashed again. */
 static void encode_cell_if_wanted(void *context, const struct table_cell *cell)
 {
     const struct range_visit *visit = context;
@@ -282,8 +287,9 @@ static void range_visit(const struct table *table, struct range_visit *visit)
     }
 }
 
-/* Encodes the keys of one range of hashes, in the sixteenths that the bitmap `parts` selects and
- * that are still unread. Frees the table's progress record after its last range. */
+/* Encodes keys whose hashes lie in one range. A range is divided into 16 parts; only those are
+ * encoded that the bitmap `parts` selects and that the snapshot has not read yet. Frees the table's
+ * progress record after its last range. */
 static void range_encode(struct snapshot_iterator *iterator, struct snapshot_view *view,
                          uint32_t slot, size_t range, uint16_t parts)
 {

@@ -55,7 +55,9 @@ struct snapshot_iterator_encoder {
 
 struct snapshot_iterator_options {
     struct snapshot_iterator_encoder *encoder; /* borrowed until the iterator is dropped */
-    const uint8_t *slots;            /* bit slot % 8 of byte slot / 8, copied; NULL: all keys */
+    /* A bitmap of the slots to include, which the iterator copies; NULL: all keys. A slot is bit
+     * slot % 8 of byte slot / 8. */
+    const uint8_t *slots;
     bool TEST_FIELD(misses_changes); /* a deliberate bug, which the simulator must find */
 };
 

@@ -12,7 +12,7 @@
 #define PARTS_SAMPLED 3
 
 struct shared_garbage {
-    struct garbage *garbage; /* owned; may be NULL */
+    struct garbage *garbage; /* owned; deleted data that snapshots may still read, or NULL */
     size_t references;
 };
 

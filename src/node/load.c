@@ -221,7 +221,8 @@ static void load_slice(struct node *node)
         node->next_cron_ms = MIN(node->next_cron_ms, node->load_resumes_ms);
         return;
     }
-    /* The time spent waiting for the lock must not enter the estimate of the time left. */
+    /* Restart the clock until the first byte is loaded, so that waiting for the AOF's lock does not
+     * distort the estimate of the time left. */
     if (load->offset == 0) begin_stage(node, node->load_stage, load->size);
     log_progress(node);
     enum err err = ERR_NONE;

@@ -14,7 +14,7 @@ struct load {
     time_ms started_ms;
     time_ms started_wall_ms;
     time_ms logged_ms; /* when progress was last logged */
-    time_ms ended_ms;  /* 0: there was nothing to load */
+    time_ms ended_ms;  /* when loading ended; 0: there was nothing to load */
 };
 
 /* Calls the services' `begin`, once, as soon as the data is loaded. */

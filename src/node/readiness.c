@@ -35,8 +35,9 @@
  * time the seeds are tried four times, and a replica takes over from a primary that restarted
  * without its data. */
 #define DISCOVERY_MS 3000
-/* A node that has lost its cluster is unready for this long, which is longer than a process takes
- * to restart without the orchestrator. */
+/* After its once healthy cluster has gone down, a node reports itself as not ready for this long.
+ * That is longer than a process takes to restart without help from the orchestrator, such as
+ * Kubernetes. */
 #define LOST_MS 60000
 
 static const char why_no_data[] = "the replica has not finished its sync with the primary";
@@ -59,10 +60,11 @@ static bool is_discovery_over(const struct node *node)
     return node->clock.now_ms - since_ms >= DISCOVERY_MS;
 }
 
-/* A peer that has accepted the connection is running, and its first answer may bring all that is
- * missing, so the discovery period starts again. This is bounded, since a proxy accepts connections
- * for nodes that are down. A period that has ended never restarts, or each node that starts later
- * would make this one unready. */
+/* Restarts the period in which this starting node looks for its cluster, while a peer has accepted
+ * a connection but not answered yet. That peer is running, and its answer may make this node ready.
+ * The extension is bounded, since a network proxy accepts connections for nodes that are down. A
+ * period that has ended never restarts, or each node that starts later would make this one
+ * unready. */
 static void await_answers(struct node *node)
 {
     if (is_discovery_over(node) || node->clock.now_ms - discovery_began_ms(node) >= LOST_MS) return;

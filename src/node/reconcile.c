@@ -81,8 +81,9 @@ void reconcile_slots(struct node *node)
         if (view.owner == 0 || view.state == SLOT_IMPORTING) continue;
         if (cluster_slot_is_in_transfer(node->cluster, slot)) continue;
         if (data_slot_key_count(node, slot) == 0) continue;
-        /* An unfinished import gives no claim to the slot, even if nodes.conf was saved before it
-         * named the source. The import job drops these keys when it ends. */
+        /* Do not claim an unassigned slot whose keys come from an unfinished import, even if
+         * nodes.conf was saved before it named the source as the owner. The import job drops those
+         * keys when it ends. */
         if (view.owner < 0 && slot_jobs_with_slot(&node->migrations->jobs.imports, slot) != NULL)
             continue;
         slot_set_add(view.owner < 0 ? &free : &foreign, slot);

@@ -6,7 +6,8 @@
 #include "base/err.h"
 #include "base/units.h"
 
-/* Pass the descriptor to loop_adopt. The bytes read from it have no meaning. */
+/* Creates an alarm as a descriptor that becomes readable at the set time. Pass `fd` to loop_adopt.
+ * The bytes read from it have no meaning. */
 NODISCARD enum err alarm_create(int *fd);
 /* `at_ns` is a value of clock_ticks. It replaces the previous alarm time. */
 void alarm_set(int fd, uint64_t at_ns);

@@ -50,7 +50,7 @@ uint64_t cgroup_number(const char *directory, const char *file, size_t index, si
     return seen == count && value > 0 ? value : CGROUP_NO_LIMIT;
 }
 
-/* The lowest limit of the group and all its parents. */
+/* Returns the lowest limit that `limit_of` reads from the cgroup or any of its ancestors. */
 static uint64_t limit_along(const char *mount, const char *group, bool is_v2,
                             cgroup_limit_fn *limit_of)
 {
@@ -93,7 +93,8 @@ uint64_t cgroup_lowest_limit(const char *root, const char *controller, cgroup_li
         if (line == NULL) continue;
         bool is_v2 = names[0] == '\0';
         if (!is_v2 && !has_controller(names, controller)) continue;
-        /* Controllers that share a hierarchy, as "cpu,cpuacct" do, each have a link to it. */
+        /* In cgroup v1 the controller's name always works as the directory: controllers that share
+         * a hierarchy, as "cpu,cpuacct" do, each have a symlink to the shared directory. */
         snprintf(mount, sizeof(mount), "%s/sys/fs/cgroup/%s", root, is_v2 ? "" : controller);
         uint64_t limit = limit_along(mount, line, is_v2, limit_of);
         lowest = MIN(lowest, limit);

@@ -22,9 +22,10 @@ struct channel {
     struct tls_link *link; /* owned; NULL: plain */
     struct buffer plain;   /* decrypted bytes */
     size_t taken;          /* the bytes of `plain` that were returned to the caller */
-    enum err end;          /* reported once `plain` is drained */
-    time_ms patience_ms;   /* idle timeout, reported as ERR_UNREACHABLE; 0: none */
-    char fault[100];       /* why TLS failed, also after channel_close; else empty */
+    /* The error that ended the input; reported once the caller has read all decrypted bytes. */
+    enum err end;
+    time_ms patience_ms; /* idle timeout, reported as ERR_UNREACHABLE; 0: none */
+    char fault[100];     /* why TLS failed, also after channel_close; else empty */
 };
 
 /* Performs the TLS handshake, unless `tls` is NULL or has no setup. `timeout_ms` applies to each

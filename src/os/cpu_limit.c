@@ -4,7 +4,8 @@
 #include "os/cgroup.h"
 #include <sched.h>
 
-/* The kernel refuses a set with less room than it has CPUs, and supports up to 8,192. */
+/* How many cpu_set_t make up the affinity mask. The kernel refuses a mask with fewer bits than it
+ * has CPUs, and supports up to 8,192 CPUs. */
 #define CPU_SETS (8192 / CPU_SETSIZE)
 
 /* Returns the CPU limit of a control group, which may run for `quota` microseconds in every

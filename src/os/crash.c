@@ -272,7 +272,8 @@ static void die_of(int signal_number)
     raise(signal_number);
 }
 
-/* Dies immediately, because returning would resume the report that crashed or hangs. */
+/* Kills the process at once, when writing the crash report has itself crashed or hung. Returning
+ * from the signal handler would resume that report. */
 static void die_now(const char *why)
 {
     write_text(why);

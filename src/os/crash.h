@@ -5,9 +5,11 @@
 #include "base/bytes.h"
 
 struct crash_watcher {
-    const char *program;        /* name and version, for the report; borrowed */
-    const char *log_path;       /* borrowed; empty: standard output */
-    struct os_spare *log_spare; /* borrowed; see os_append_line */
+    const char *program;  /* name and version, for the report; borrowed */
+    const char *log_path; /* borrowed; empty: standard output */
+    /* A reserved descriptor that os_append_line closes if none is left to open the log;
+     * borrowed. */
+    struct os_spare *log_spare;
     /* Whether a report is wanted now; without one the signal just kills. */
     bool (*is_wanted)(void *context);
     /* Adds the program's state to the report with crash_write. It need not be async-signal-safe: if

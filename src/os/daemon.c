@@ -27,7 +27,8 @@
 #define OUTPUT_SIZE_MAX (64 * KIB) /* later text is read and dropped */
 #define STATUS_OF_CRASH 1
 
-/* Returns false when the child has closed the pipe. Exits if it is ready or the time is up. */
+/* Reads startup output from the daemonized child. Returns false when the child has closed the pipe.
+ * Ends this parent process when the child reports that it is ready, or at the deadline. */
 static bool read_child(int pipe_fd, time_ms deadline_ms, struct buffer *output)
 {
     struct pollfd waiting = { .fd = pipe_fd, .events = POLLIN };

@@ -112,7 +112,8 @@ static enum err check_access(const char *path, int mode)
     return access(path, mode) == 0 ? ERR_NONE : err_from_errno(errno);
 }
 
-/* A file can be a mount point too, for example a single file that is given to a container. */
+/* Whether the path is a mount point, which cannot be removed or replaced. Even a regular file can
+ * be one, for example when it is mounted into a container. */
 static bool is_mount_point(const char *text)
 {
 #ifdef STATX_ATTR_MOUNT_ROOT

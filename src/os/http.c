@@ -32,7 +32,8 @@
 #define PAGE_TIMEOUT_MS    2000  /* the wait for a page to be built, if the client gave none */
 #define TAG_LISTENER       0 /* tags the listener's events; a client's tag is its index plus 1 */
 
-/* When the table is full, clients are evicted in the order of these states. */
+/* The states of an HTTP client. When there are too many clients, those in an earlier state of this
+ * list are closed first. */
 enum client_state {
     CLIENT_NONE,
     CLIENT_CLOSING, /* response sent; input is drained, or a reset might discard the response */
@@ -322,7 +323,8 @@ void http_destroy(struct http *http)
     worker_destroy(http->thread);
     for (size_t i = 0; i < CLIENTS_MAX; i++)
         if (http->clients[i].state != CLIENT_NONE) client_close(http, &http->clients[i]);
-    /* All clients are closed by now, so answering them only frees the delivered pages. */
+    /* Free the pages that other threads have delivered. answer_waiting sends nothing here, because
+     * all clients are closed. */
     answer_waiting(http);
     loop_destroy(http->loop);
     memory_free(http);

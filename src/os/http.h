@@ -34,11 +34,11 @@ struct http_pages {
     /* Fills in the response to a request. Returns false if it has asked another thread for the
      * page, which will call http_deliver for `answer->source`. */
     bool (*answer)(void *context, const struct http_request *request, struct http_answer *answer);
-    /* Fills in the response when the thread that builds a page has not delivered `answer->source`
-     * in time. */
+    /* Fills in the response when another thread has not built the page in time. `answer->source`
+     * identifies the page. */
     void (*overdue)(void *context, struct http_answer *answer);
-    /* Builds the response for all clients that wait for `answer->source` from the delivered
-     * object, and frees the object. */
+    /* Turns `what`, which another thread has passed to http_deliver, into the response for all
+     * clients that wait for the page `answer->source`. Frees `what`. */
     void (*delivered)(void *context, void *what, struct http_answer *answer);
     void *context;
 };
@@ -57,8 +57,9 @@ void http_set_spare_files(struct http *http, size_t count, size_t ceiling);
  * ERR_NONE. It is thread-safe. */
 enum err http_take_shortage(struct http *http);
 
-/* Thread-safe. Delivers the object that waiting clients need. Returns the previously delivered
- * object if it was not consumed yet, which the caller owns again; otherwise NULL. */
+/* Thread-safe. Hands the HTTP server `what`, the data of the page `source` that clients wait for.
+ * If the previously delivered data were not consumed yet, returns them, and the caller owns them
+ * again; otherwise returns NULL. */
 NODISCARD void *http_deliver(struct http *http, unsigned source, void *what);
 
 #endif

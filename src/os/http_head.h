@@ -15,7 +15,7 @@ struct http_head {
     struct bytes path; /* without host and query */
     struct bytes host; /* with its port, as it was sent; empty: none, or more than one */
     bool is_forwarded; /* the request has a field that proxies add */
-    size_t size;       /* including the final empty line */
+    size_t size;       /* the bytes of the request line, the headers and the final empty line */
     /* The client's timeout, from Prometheus's scrape timeout header; 0: not given. */
     time_ms timeout_ms;
 };

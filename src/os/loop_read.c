@@ -29,8 +29,8 @@ void read_init(struct loop *loop)
     };
     memcpy(loop->arena_size, sizes[loop->size], sizeof(loop->arena_size));
     size_t size = loop->arena_size[false] + loop->arena_size[true];
-    /* An I/O thread starts under load, and must not cause evictions then. So its arena is not
-     * counted as used memory. */
+    /* An I/O thread starts under load, and must not cause evictions then. So its buffer for socket
+     * reads is not counted as used memory. */
     loop->arena = loop->size == LOOP_FOR_THREAD ? memory_alloc_aligned(size, ARENA_ALIGNMENT)
                                                 : memory_alloc(size);
 }
@@ -63,8 +63,8 @@ bool read_is_wanted(const struct loop *loop)
     return line_length(&loop->lines[false]) + line_length(&loop->lines[true]) > 0;
 }
 
-/* Moves the remaining tickets to the front once they are no more than the consumed ones, so that
- * each ticket is moved once on average. */
+/* Compacts the queue of connections that wait to be read, once at least half of its entries are
+ * consumed. So each entry is moved once on average. */
 static void line_compact(struct line *line)
 {
     size_t left = line_length(line);
@@ -129,7 +129,8 @@ static size_t read_line(struct loop *loop, bool is_preferred, struct loop_event 
     char *into = loop->arena + (is_preferred ? 0 : loop->arena_size[true]);
     const char *end = into + loop->arena_size[is_preferred];
     size_t count = 0;
-    /* Connections that rejoin the queue during this pass wait for the next one. */
+    /* Read only the connections that are queued for reading now. Any that is queued again during
+     * this pass waits for the next pass. */
     for (size_t waiting = line_length(line); waiting > 0 && count < capacity; waiting--) {
         if (end - into < (ptrdiff_t)READ_SIZE) break;
         uint64_t ticket = line->tickets.items[line->next++];

@@ -54,7 +54,8 @@ static bool is_being_written(int directory, const char *name)
     int fd = openat(directory, name, O_RDWR | flags);
     int kind = fd >= 0 ? LOCK_EX : LOCK_SH;
     if (fd < 0) fd = openat(directory, name, O_RDONLY | flags);
-    /* An unreadable file counts as not being written, because it may still be removable. */
+    /* If the file cannot be opened to test its lock, assume that nobody is writing it, so that its
+     * removal is still tried: that needs no permission to read it. */
     if (fd < 0) return false;
     bool is_locked = flock(fd, kind | LOCK_NB) < 0 && (errno == EWOULDBLOCK || errno == EACCES);
     close(fd);

@@ -33,8 +33,8 @@ enum err owner_change(const char *name, unsigned user, unsigned group)
     return process_has_filter() ? process_try_in_child(change, &wanted) : change(&wanted);
 }
 
-/* The change of group is tried on a pipe, because the same rules apply to it as to a new file of
- * this process. */
+/* Tests whether this process may assign a new file to a Unix group. A pipe stands in for the file,
+ * because the same permission rules apply to it. */
 static enum err change_group_of_pipe(const void *context)
 {
     int ends[2];

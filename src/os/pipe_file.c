@@ -14,7 +14,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define COPY_SIZE_MAX (256 * MIB) /* the limit of the largest text file, the ACL file */
+/* The most bytes that are copied from a pipe. It equals the size limit of the ACL file, the largest
+ * text file that is read. */
+#define COPY_SIZE_MAX (256 * MIB)
 
 /* A pipe that was read. It is identified by its inode, since a pipe has many names, and also by its
  * name, which may refer to something else later: a daemon's standard input becomes /dev/null. */
@@ -23,7 +25,7 @@ struct read_pipe {
     char *name; /* owned */
     dev_t device;
     ino_t inode;
-    char copy_name[32]; /* empty: no copy was kept */
+    char copy_name[32]; /* the path of a copy of the pipe's content; empty: none was kept */
 };
 
 /* Global, because a pipe is consumed for the whole process, whichever `struct disk` read it. */

@@ -62,7 +62,7 @@ void program_prepare(void)
 
 struct program program_self(void)
 {
-    /* The /proc of another namespace has other processes under the same ids. */
+    /* Check that /proc belongs to this PID namespace. Otherwise its ids name other processes. */
     char target[32] = { 0 };
     int64_t pid;
     bool is_listed = readlink("/proc/self", target, sizeof(target) - 1) > 0 &&

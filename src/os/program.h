@@ -13,7 +13,8 @@ struct program {
 
 enum program_state { PROGRAM_ENDED, PROGRAM_RUNNING, PROGRAM_STOPPED };
 
-/* For a tool that starts programs: it can wait for them, and SIGPIPE does not end it half way. */
+/* Sets up signals for a tool that starts programs: resets SIGCHLD so that the tool can wait for
+ * them, and ignores SIGPIPE so that the tool is not killed half way. */
 void program_prepare(void);
 /* Without the /proc of its own process namespace, a process finds no program, not even itself. */
 struct program program_self(void);

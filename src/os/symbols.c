@@ -18,7 +18,8 @@
 extern const char program_start[] __asm__("__ehdr_start");
 extern const char program_code_end[] __asm__("etext");
 
-/* dladdr knows nothing of a static program. */
+/* Finds the program or shared library that contains `address`. dladdr fails in a statically linked
+ * program, so the program's own address range is the fallback. */
 static bool find_module(uintptr_t address, Dl_info *info)
 {
     if (dladdr((void *)address, info) != 0 && info->dli_fname != NULL) return true;

@@ -18,7 +18,7 @@ struct tls_link {
     struct bytes input; /* during tls_receive: the unread input */
     struct buffer wire;
     bool is_ready;
-    enum err end;        /* ERR_NONE while the link is open */
+    enum err end;        /* why the TLS link has ended; ERR_NONE while it is open */
     unsigned long fault; /* OpenSSL's error code */
 };
 

@@ -24,8 +24,8 @@ struct tls_setup {
     const char *check_errors[TLS_FIT_COUNT];
 };
 
-/* Runs a handshake in memory between the setup's two contexts, without verifying the issuers.
- * Returns why it failed (static text), or NULL. */
+/* Runs a TLS handshake in memory between the setup's client and server contexts, without verifying
+ * the certificates' issuers. Returns why it failed (static text), or NULL. */
 const char *tls_try_handshake(const struct tls_setup *setup, enum tls_demand demand);
 
 #endif

@@ -14,11 +14,13 @@
 
 #define WAIT_LONG_NS     1000000
 #define ALLOWANCE_MAX_NS 50000000
-#define ALLOWANCE_PART   4 /* the allowance refills at a quarter of elapsed time */
+/* The budget for long waits in sched_yield refills by a quarter of the elapsed time. */
+#define ALLOWANCE_PART 4
 
 void thread_yield(void)
 {
-    static _Thread_local uint64_t full_at_ns; /* when the allowance is full again */
+    /* When this thread's budget for time lost by yielding will have refilled completely. */
+    static _Thread_local uint64_t full_at_ns;
     uint64_t start_ns = clock_ticks();
     if (full_at_ns > start_ns + ALLOWANCE_MAX_NS * ALLOWANCE_PART) return;
     (void)sched_yield();

@@ -23,7 +23,7 @@ struct reference {
 struct chunk_block {
     struct chunk_block *next;
     size_t capacity;
-    size_t used; /* for the last block, valid only after block_close */
+    size_t used; /* bytes of `data` in use; in the last block, valid only after block_close */
     /* The size of the long strings that the block points to, minus that of the pointers' structs.
      * Added to `used`, it gives the snapshot bytes that the block stands for. */
     size_t referred;

@@ -375,7 +375,9 @@ bool entry_commands_next(struct entry_commands *cursor, struct buffer *into)
 void entry_commands_write(const struct entry *entry, struct buffer *into)
 {
     if (entry_type(entry) == VALUE_STRING && entry_expiry_ms(entry) == EXPIRY_NONE) {
-        struct scratch scratch; /* fast path for the common case: no cursor */
+        /* Fast path for the common case: a string without an expiry is one SET, and needs no
+         * cursor. */
+        struct scratch scratch;
         struct bytes argv[] = { BYTES("SET"), entry_key(entry), entry_string(entry, &scratch) };
         resp_write_command(into, COUNT_OF(argv), argv);
         return;

@@ -70,7 +70,8 @@ static enum rdb_token begin_element(struct rdb_skip *skip, struct rdb_cursor *cu
     return RDB_OK;
 }
 
-/* Skips one item of a module's data. The layout string advances only after the last item. */
+/* Skips one item of a module's data. `skip->layout`, the list of fields still to skip, has one
+ * entry for all the items, so it advances only at their end marker. */
 static enum rdb_token begin_module_item(struct rdb_skip *skip, struct rdb_cursor *cursor)
 {
     uint64_t tag, number;

@@ -9,7 +9,7 @@
 struct rdb_skip {
     const char *layout; /* describes the fields that remain to be skipped */
     uint64_t left;      /* remaining bytes of the string that is being skipped */
-    uint64_t size;      /* of the strings so far, uncompressed */
+    uint64_t size;      /* the uncompressed size of all strings skipped so far */
     unsigned depth;
     struct {
         const char *start;
@@ -17,7 +17,8 @@ struct rdb_skip {
     } loops[RDB_SKIP_DEPTH];
 };
 
-/* Layouts (rdb_skip.c) for skipping the parts of an RDB file that are not values. */
+/* Format strings that describe the parts of an RDB file other than values, so that these can be
+ * skipped. rdb_skip.c has the syntax. */
 #define RDB_LAYOUT_MODULE_AUX   "m"
 #define RDB_LAYOUT_KEY_METADATA "(4m)"
 

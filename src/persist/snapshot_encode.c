@@ -23,7 +23,7 @@
 /* Encoded chunks, and the database selected at their end. */
 struct track {
     struct chunks chunks;
-    int64_t db; /* -1: none */
+    int64_t db; /* the database selected at the end of `chunks`; -1: none */
 };
 
 struct database_size {

@@ -24,7 +24,8 @@ void snapshot_encoder_destroy(struct snapshot_encoder *encoder); /* NULL is allo
 bool snapshot_encoder_read(struct snapshot_encoder *encoder, size_t bytes);
 /* The finished chunks; take them from the front. Writes to the keyspace also add to them. */
 struct chunks *snapshot_encoder_chunks(struct snapshot_encoder *encoder);
-/* Bytes that are deferred until the large value being encoded is complete. */
+/* Returns how many encoded bytes of other keys are held back until the large value that is being
+ * encoded in pieces is complete. */
 size_t snapshot_encoder_deferred_size(const struct snapshot_encoder *encoder);
 /* Returns ERR_UNSUPPORTED once a value was found that the RDB version cannot represent. */
 NODISCARD enum err snapshot_encoder_check(const struct snapshot_encoder *encoder,
@@ -41,7 +42,8 @@ struct snapshot_writer *snapshot_writer_create(struct sink *sink,
 /* Sets a function that snapshot_writer_run calls every few kilobytes, unless its `is_urgent` is
  * true. */
 void snapshot_writer_set_yield(struct snapshot_writer *writer, void (*yield)(void));
-/* Lets the sink yield between the parts of a long write. */
+/* Calls the writer's yield function, so that the code that stores the snapshot can give up the CPU
+ * between the parts of a long write. */
 void snapshot_writer_yield(struct snapshot_writer *writer);
 void snapshot_writer_destroy(struct snapshot_writer *writer); /* NULL is allowed */
 /* Consumes the chunks and writes them to the sink. If urgent, strings are left uncompressed. */
@@ -55,11 +57,12 @@ NODISCARD enum err snapshot_writer_end(struct snapshot_writer *writer);
 /* A sink that writes a snapshot to a file. The first write creates the file. */
 struct snapshot_file {
     struct sink sink;
-    struct disk *disk;              /* borrowed */
-    char *name;                     /* owned; the name during writing */
-    char *final_name;               /* the finished file's name; owned; NULL: no rename */
-    struct file *file;              /* owned */
-    struct snapshot_writer *writer; /* borrowed, for yielding; may be NULL */
+    struct disk *disk; /* borrowed */
+    char *name;        /* the file's name while it is being written; owned */
+    char *final_name;  /* the finished file's name; owned; NULL: no rename */
+    struct file *file; /* owned */
+    /* Used only to yield the CPU during a long write; borrowed, and may be NULL. */
+    struct snapshot_writer *writer;
     uint64_t unsynced;
     bool syncs_at_end; /* if false, the file is also synced every few megabytes */
 };

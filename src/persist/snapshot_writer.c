@@ -5,14 +5,16 @@
 #include "persist/internal.h"
 #include "persist/snapshot_steps.h"
 
-#define PIECE_BYTES (4 * KIB) /* about 20 microseconds of compressing short strings */
+/* The writer yields the CPU after this many bytes, which take about 20 microseconds to compress if
+ * the strings are short. */
+#define PIECE_BYTES (4 * KIB)
 
 struct snapshot_writer {
     struct rdb_writer out;
     struct sink *packer; /* owned; NULL: the bytes go out as they are */
     bool is_rdb;
     bool is_urgent;      /* this run must hurry, because memory grows while chunks wait */
-    void (*yield)(void); /* may be NULL */
+    void (*yield)(void); /* called every few kilobytes to give up the CPU; may be NULL */
     size_t piece_bytes;
 };
 

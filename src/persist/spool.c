@@ -1,5 +1,6 @@
-/* The spool. A full or read-only disk must not make it fail, because that is when a replica is
- * needed most. It then keeps the bytes in memory, up to its limit. */
+/* The spool, which buffers a byte stream in memory and in a file for replicas that read at
+ * different speeds. A full or read-only disk must not make it fail, because that is when a replica
+ * is needed most. It then keeps the bytes in memory, up to its limit. */
 #include "persist/spool.h"
 
 #include "base/ensure.h"
@@ -83,7 +84,8 @@ void spool_release(struct spool *spool, uint64_t at)
 {
     ensure(at <= spool->end);
     if (at < spool->memory_start) return;
-    /* Allow a new spool file if the old file accepted data, but not if it accepted nothing. */
+    /* Try writing to disk again, in a new file, only if the old file took some data before it
+     * failed. */
     if (in_file(spool) > 0) spool->refusal = ERR_NONE;
     file_close(spool->file);
     spool->file = NULL;

@@ -22,7 +22,7 @@ struct spool_options {
 struct spool {
     struct sink sink;
     struct spool_options options;
-    struct file *file; /* owned; NULL while nothing is spilled */
+    struct file *file; /* owned; NULL while no bytes of the stream are on disk */
     struct buffer memory;
     size_t memory_reported;
     uint64_t file_start, memory_start, end;

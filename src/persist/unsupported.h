@@ -14,7 +14,7 @@
 
 struct unsupported_name {
     char start[UNSUPPORTED_NAME_SIZE];
-    size_t size; /* of the whole name */
+    size_t size; /* the full length of the key's name, which `start` may hold only in part */
 };
 
 struct unsupported_type {

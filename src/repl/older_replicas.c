@@ -33,8 +33,9 @@ bool older_replica_must_wait(const struct primary *primary, const struct followe
            now_ms < primary->older_pause.due_ms;
 }
 
-/* Redis may at once send another write that older replicas cannot run, and each such write costs a
- * snapshot. So the pause before their full sync grows. */
+/* Delays the next full sync of replicas that run Valkey or an older Eir, for longer each time. Each
+ * write from Redis that they cannot run costs a full sync, and Redis may send the next such write
+ * at once. */
 static void begin_pause(struct primary *primary, time_ms now_ms)
 {
     struct resync *pause = &primary->older_pause;

@@ -11,7 +11,7 @@ bool refusal_ends_handshake(struct bytes line);
 /* The answer to PSYNC if keys do not fit the replica's pinned databases; a number follows. */
 #define REFUSAL_FOR_PINNED "NOMASTERLINK cluster-pinned-databases differs in database"
 bool refusal_is_for_pinned(struct bytes line);
-/* What the operator can do about the primary's refusal, to be appended to the line; may be
+/* Returns advice for the operator, to be printed after `line`, the primary's error reply. It may be
  * empty. */
 const char *refusal_advice(struct bytes line);
 

@@ -13,11 +13,12 @@
 #define RESYNC_DELAY_MAX_MS   300000
 #define RESYNC_CALM_MS        600000 /* this long without an error resets the delay */
 
-/* All zero: nothing has failed yet. */
+/* The schedule of the full syncs that a replica requests after errors. It is all zero before the
+ * first error. */
 struct resync {
     time_ms due_ms;   /* when to request the next full sync; 0: none is planned */
     time_ms delay_ms; /* the back-off delay of the last planned full sync */
-    time_ms done_ms;  /* when the last planned sync ended */
+    time_ms done_ms;  /* when the last full sync that was scheduled after an error ended */
 };
 
 /* Schedules a full sync, and returns its delay. */

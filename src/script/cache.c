@@ -8,7 +8,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 
-#define RECENT_MAX 500 /* the most evictable scripts that are cached, as in Valkey */
+#define RECENT_MAX 500 /* the limit on cached scripts that came by EVAL, as in Valkey */
 /* Sources of evictable scripts may use this fraction of script-memory-limit. Their compiled form
  * takes a few times as much again. */
 #define RECENT_PART 16
@@ -111,8 +111,8 @@ void cache_limit(struct cache *cache, struct interpreter *interpreter, size_t by
 {
     bool is_lowered = bytes < cache->recent_memory_max;
     cache->recent_memory_max = bytes;
-    /* No script is evicted while one is suspended, which is when a shared option may still lower
-     * the cache's limit. The next cache_add then evicts. */
+    /* A shared option can lower the cache's limit even while a script is suspended. Evict no script
+     * then; the next cache_add will do it. */
     if (!is_lowered || interpreter->scripts->run != NULL) return;
     while (cache->recent_memory > bytes) evict(cache, interpreter);
 }

@@ -26,7 +26,7 @@ enum token {
 };
 
 struct decode_level {
-    uint32_t count; /* of an array's elements */
+    uint32_t count; /* in an array, the number of elements so far */
     uint32_t is_object;
 };
 
@@ -98,7 +98,7 @@ static bool read_unicode(struct decoder *decoder)
     return true;
 }
 
-/* Reads an escape sequence. Returns NULL, or an error message. */
+/* Decodes a backslash escape in a JSON string. Returns NULL on success, or an error message. */
 static const char *read_escape(struct decoder *decoder)
 {
     static const char letters[] = "\"\\/bfnrt";
@@ -142,8 +142,8 @@ static enum token read_string(struct decoder *decoder)
 
 /* --- Numbers --- */
 
-/* Whether this is a number that strtod accepts but JSON does not. It may begin with a minus
- * sign. */
+/* Whether the text at `at`, after an optional minus sign, is a number that strtod accepts but JSON
+ * does not. */
 static bool is_invalid_number(const char *at)
 {
     if (*at == '-') ++at;
@@ -165,8 +165,8 @@ static enum token read_number(struct decoder *decoder)
 {
     if (!decoder->options->decode_invalid && is_invalid_number(decoder->at))
         return found_problem(decoder, decoder->at, "invalid number");
-    /* Fast path for up to 15 digits. They and the power of ten are exact in a double, so the
-     * division rounds as strtod does. */
+    /* Fast path for up to 15 digits: read them as an integer, and divide by a power of ten. Both
+     * numbers are exact in a double, so the division rounds as strtod does. */
     const char *digits = decoder->at + (*decoder->at == '-');
     const char *at = digits;
     int64_t integer = 0, scale = 1;

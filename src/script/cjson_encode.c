@@ -105,7 +105,8 @@ static size_t print_short(double number, int precision, char *text)
         size_t size = number < 0;
         text[0] = '-';
         size += number_print(digits / unit, text + size);
-        /* Printing the fraction after a 1 keeps its leading zeros. The point replaces the 1. */
+        /* To keep the fraction's leading zeros, print it with a 1 in front, and overwrite the 1
+         * with the decimal point: 105 becomes .05. */
         char fraction[NUMBER_TEXT_MAX];
         number_print(unit + digits % unit, fraction);
         fraction[0] = '.';

@@ -19,8 +19,8 @@ static bool is_diverted(struct call *call, struct library_command command)
     return scripts->take_change != NULL && scripts->take_change(call, &command);
 }
 
-/* Loads function libraries. Returns false if the caller must not reply: loading has failed, or
- * `take_change` has taken over the command. */
+/* Loads function libraries. Returns false if the caller must not reply: loading has failed, or the
+ * callback that shares libraries across the cluster (`take_change`) has taken over the command. */
 static bool load(struct call *call, struct load_request *request)
 {
     struct scripts *scripts = call_scripts(call);
@@ -78,7 +78,8 @@ static bool read_policy(struct call *call, struct load_request *request)
     return true;
 }
 
-/* Replicas might refuse the payload's version, so they get the libraries as we would dump them. */
+/* Replicates FUNCTION RESTORE with a payload that this node dumps anew, because replicas might
+ * refuse the RDB version of the client's payload. */
 static void propagate_restore(struct call *call, const struct dump_libraries *libraries)
 {
     struct buffer payload = { 0 };

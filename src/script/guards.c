@@ -19,9 +19,9 @@ static int run_stock(lua_State *lua)
 
 /* --- functions whose time grows with a value's size ------------------------------------------- */
 
-/* Counts a value's size as steps. The hook counts a call as one instruction, however long it takes,
- * and a result that is already interned allocates nothing, so the allocator does not notice it
- * either. */
+/* Counts a value's size as steps, so that a script that works on large values can be interrupted.
+ * Nothing else would notice that work: Lua's instruction hook counts a call as one instruction,
+ * however long it takes, and the allocator is not called for a result that is already interned. */
 static void count_size(lua_State *lua, int index)
 {
     int type = lua_type(lua, index);
@@ -54,7 +54,8 @@ static int format(lua_State *lua)
     return script_format_plain(lua) ? 1 : by_both(lua);
 }
 
-/* Charges a fixed number of steps, since a table's number of entries is unknown. */
+/* Runs a stock function that walks a table, such as table.maxn. It counts a fixed number of steps
+ * for the call, since the table's number of entries is unknown. */
 static int by_call(lua_State *lua)
 {
     script_steps(lua, STEPS_BATCH);
@@ -231,7 +232,8 @@ static int load_string(lua_State *lua)
     return script_compile(lua, script_text_at(lua, 1), name) ? 1 : load_failed(lua);
 }
 
-/* Lua's `load` fetches all pieces of the source before the parser starts; compile.c says why. */
+/* Implements Lua's `load`. It collects the whole source from the script's reader function before
+ * parsing, because no script code may run while the parser does (see compile.c). */
 static int load_pieces(lua_State *lua)
 {
     const char *name = luaL_optstring(lua, 2, "=(load)");

@@ -23,7 +23,7 @@ struct script {
     size_t size;
     int function;   /* the compiled script, as a reference into Lua's registry */
     uint32_t flags; /* enum script_flag */
-    bool is_kept;   /* from SCRIPT LOAD: stays until SCRIPT FLUSH */
+    bool is_kept;   /* the script came from SCRIPT LOAD, so it is cached until SCRIPT FLUSH */
     struct list_link recent;
 };
 

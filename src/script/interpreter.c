@@ -114,8 +114,8 @@ void interpreter_open(struct interpreter *interpreter)
         [KEPT_STRING] = "string",
         [KEPT_MAP] = "map",
         [KEPT_SET] = "set",
-        /* Lua creates these messages where a memory error could not be caught. Interning them in
-         * advance avoids the allocation. */
+        /* Lua creates the next three error messages at points where it could not catch a failed
+         * allocation. Interning them in advance avoids the allocation. */
         [KEPT_END] = "error in error handling",
         [KEPT_END + 1] = "C stack overflow",
         [KEPT_END + 2] = "cannot resume non-suspended coroutine",
@@ -217,8 +217,8 @@ void interpreter_tidy(struct interpreter *interpreter)
         lua_gc(lua, LUA_GCRESTART, 0);
         interpreter->is_retuned = false;
     }
-    /* A full collection runs only once memory has tripled, because the incremental collector lets
-     * it slightly more than double. */
+    /* Run a full garbage collection only when Lua's memory has tripled since the last full
+     * collection, because the incremental collector normally lets it slightly more than double. */
     bool has_grown = interpreter->memory > 3 * interpreter->memory_settled + GARBAGE_TOLERATED;
     if (!has_grown && !scripts->has_lacked_memory) return;
     if (!interpreter->is_for_functions) drop_arguments(lua);

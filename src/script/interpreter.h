@@ -43,13 +43,16 @@ struct interpreter {
     bool is_for_functions;
     bool is_retuned; /* a script has changed the settings of the collector */
     struct spares spares;
-    size_t memory;         /* bytes in use, as Lua counts them */
-    size_t footprint;      /* `memory`, rounded up to size classes */
-    bool has_grown_array;  /* the last allocation may have grown a Lua table's array part */
+    size_t memory;    /* bytes in use, as Lua counts them */
+    size_t footprint; /* `memory`, rounded up to size classes */
+    /* The last allocation may have grown a Lua table's array part, so the next may exceed the
+     * memory limit to complete that rehash. */
+    bool has_grown_array;
     size_t memory_settled; /* bytes in use after the last full garbage collection */
 };
 
-/* Creates a Lua state that holds only the kept strings; sandbox_start prepares it for scripts. */
+/* Creates a Lua state that is empty except for the constant strings cached in its registry.
+ * sandbox_start then prepares it for scripts. */
 void interpreter_open(struct interpreter *interpreter);
 void interpreter_stop(struct interpreter *interpreter);
 /* Whether `size` more bytes fit within script-memory-limit. */
@@ -68,8 +71,8 @@ void interpreter_tidy(struct interpreter *interpreter);
 /* Yields to the event loop if the time slice is used up. It always returns: a killed script ends at
  * one of its next instructions. It changes only the hook's count, so the allocator may call it. */
 void interpreter_pause(lua_State *lua);
-/* Raises an error after `deadline_ticks`. It limits work outside of a run, which cannot be
- * killed. */
+/* Raises a Lua error once `deadline_ticks` has passed. This limits the time for compiling a script
+ * or loading a library, which unlike a running script cannot be killed. */
 void interpreter_check_deadline(lua_State *lua, uint32_t steps);
 
 static inline struct interpreter *interpreter_of(lua_State *lua)

@@ -1,7 +1,7 @@
 /* The `bit` library: the standard Lua BitOp, with a fix for tohex. */
 #include "script/libs.h"
 
-int luaopen_bit(lua_State *lua); /* only Debian has a header for it */
+int luaopen_bit(lua_State *lua); /* declared here, because only Debian ships a header for BitOp */
 
 /* The library's tohex negates the number of digits, and for -2^31 writes far outside its buffer
  * (CVE-2024-31449). Upvalues: the library's tohex and tobit. */

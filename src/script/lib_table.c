@@ -15,7 +15,7 @@
 /* Shifts the elements from `position` to `last` up by one. Never writes nil over nil. */
 static void move_up(lua_State *lua, int position, int last)
 {
-    bool is_empty = true; /* whether the destination is nil */
+    bool is_empty = true; /* whether the element at `at + 1`, to be overwritten next, is nil */
     for (int64_t at = last; at >= position; --at) {
         lua_rawgeti(lua, 1, (int)at);
         bool is_nil = lua_isnil(lua, -1);

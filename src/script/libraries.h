@@ -31,7 +31,7 @@ struct function {
 
 struct libraries {
     struct interpreter *interpreter; /* borrowed */
-    struct list all;                 /* owned; in the order of loading */
+    struct list all;                 /* the libraries in the order of loading; owned */
     struct table *by_name;           /* the libraries by name; owned */
     struct table *functions;         /* the functions by lower-case name; owned */
     struct table_rules library_rules, function_rules;

@@ -21,8 +21,8 @@ void script_open_cmsgpack(lua_State *lua);
 void script_open_struct(lua_State *lua);
 void script_open_bit(lua_State *lua);
 
-/* These put their functions into Lua's `string` or `table`, which is at the top of the stack and
- * stays there. */
+/* Each of the next three functions adds Lua functions to the `string` or `table` library, whose
+ * table is at the top of the stack and stays there. */
 void script_open_patterns(lua_State *lua);
 void script_open_repeat(lua_State *lua);
 void script_open_table(lua_State *lua);

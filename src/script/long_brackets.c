@@ -33,7 +33,9 @@ static void append_bracket(struct text *into, char bracket, size_t level)
 /* Copies the long string whose opening bracket of `size` bytes is at `at`. Returns its end. */
 static size_t copy_long(struct text *into, struct bytes code, size_t at, size_t size)
 {
-    size_t level = 1; /* the number of `=` in the new brackets: more than after any `]` inside */
+    /* The level is the number of `=` in the rewritten brackets. It exceeds the number after any `]`
+     * in the string, so that nothing in the string closes the brackets. */
+    size_t level = 1;
     size_t end = at + size;
     for (; end < code.size && bracket_size(code, end, ']') != size; end++)
         if (code.data[end] == ']') level = MAX(level, count_equals(code, end + 1) + 1);

@@ -13,7 +13,8 @@
 
 /* A search of fewer steps is fast enough without memoization. */
 #define MEMOIZE_AFTER_STEPS 1000
-/* The largest memoization bitmap. A search that would need more still counts its steps. */
+/* The largest memoization bitmap. A pattern search that would need more runs without one, but still
+ * counts its steps, so that the script can be interrupted. */
 #define VISITED_BYTES_MAX (4 * MIB)
 
 void match_init(struct pattern_match *match, lua_State *lua, const struct pattern *pattern,

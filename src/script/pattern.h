@@ -14,14 +14,14 @@
 enum item_kind {
     ITEM_END,
     ITEM_BYTE,           /* a literal */
-    ITEM_ANY,            /* . */
+    ITEM_ANY,            /* `.`, which matches any byte */
     ITEM_CLASS,          /* %a */
     ITEM_SET,            /* [^a-z%d] */
-    ITEM_OPEN,           /* ( */
+    ITEM_OPEN,           /* (, the start of a capture */
     ITEM_POSITION,       /* (), a position capture */
-    ITEM_CLOSE,          /* ) */
+    ITEM_CLOSE,          /* ), the end of a capture */
     ITEM_BACK_REFERENCE, /* %1 */
-    ITEM_BALANCE,        /* %b() */
+    ITEM_BALANCE,        /* %b(), text between balanced delimiters */
     ITEM_FRONTIER,       /* %f[a-z] */
     ITEM_TAIL,           /* $ at the end */
     ITEM_ERROR,          /* a syntax error */
@@ -70,7 +70,8 @@ struct choice {
 struct pattern {
     const struct pattern_item *items;
     const struct set *sets;
-    struct choice *choices; /* as many as one match can have open at a time */
+    /* The stack of backtracking points, with room for as many as one match can need at a time. */
+    struct choice *choices;
     size_t item_count;
     bool can_memoize; /* memoization is valid: the pattern has no %1 */
 };
@@ -82,8 +83,10 @@ struct pattern_match {
     const struct pattern *pattern;
     const char *start, *end; /* the subject, which is zero-terminated */
     struct steps steps;
-    size_t work;      /* steps since the last match */
-    uint8_t *visited; /* bitmap of the tried items and positions; on the Lua stack at `slot` */
+    size_t work; /* steps since the last match */
+    /* A bit for each pair of pattern item and subject position that was already tried. The bitmap's
+     * memory is held on the Lua stack, at index `slot`. */
+    uint8_t *visited;
     int slot;
     int capture_count;
     struct capture captures[CAPTURES_MAX];

@@ -1,7 +1,8 @@
 /* server.register_function, which a library calls to declare its functions. */
 #include "script/internal.h"
 
-/* Stack positions of the arguments, whether they were positional or named. */
+/* Where the arguments of server.register_function are on the Lua stack, whether they were passed by
+ * position or by name. */
 enum { AT_NAME = 1, AT_CALLBACK, AT_DESCRIPTION, AT_TABLE };
 
 static void require(lua_State *lua, bool is_so, const char *text)

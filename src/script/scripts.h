@@ -37,7 +37,8 @@ const struct bytes *scripts_libraries(struct scripts *scripts, size_t *count);
 bool scripts_load_libraries(struct scripts *scripts, const struct bytes *codes, size_t count,
                             char *reason, size_t capacity);
 void scripts_drop_libraries(struct scripts *scripts);
-/* Compares the code with the loaded library of its name, which it appends to `name`. */
+/* Compares a library's source `code` with the loaded library of the same name. Appends the name
+ * that `code` declares to `name`. */
 enum library_match { LIBRARY_ABSENT, LIBRARY_SAME, LIBRARY_DIFFERS };
 enum library_match scripts_match_library(struct scripts *scripts, struct bytes code,
                                          struct buffer *name);
@@ -51,7 +52,7 @@ enum library_action {
     LIBRARIES_LOAD_REPLACE,
     LIBRARIES_APPEND, /* FUNCTION RESTORE, with any number of libraries */
     LIBRARIES_REPLACE,
-    LIBRARIES_FLUSH,  /* replaces all libraries; FUNCTION FLUSH gives no new ones */
+    LIBRARIES_FLUSH,  /* replaces all libraries with `words`, which FUNCTION FLUSH leaves empty */
     LIBRARIES_DELETE, /* `words` has the library's name */
 };
 
@@ -80,7 +81,7 @@ bool scripts_delete_library(struct scripts *scripts, struct bytes name); /* fals
 struct scripts_view {
     size_t eval_memory; /* memory of the Lua interpreter that runs EVAL */
     size_t functions_memory;
-    size_t texts_memory; /* of the cached sources */
+    size_t texts_memory; /* memory of the source code of cached scripts */
     size_t libraries_memory;
     size_t memory_max;
     size_t script_count;

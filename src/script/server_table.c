@@ -230,7 +230,7 @@ static int acl_check_cmd(lua_State *lua)
 
 static const struct {
     const char *name;
-    unsigned uses;          /* enum server_use */
+    unsigned uses;          /* where Lua code sees this name: a mask of enum server_use */
     lua_CFunction function; /* NULL: the member is a number */
     int number;
 } members[] = {

@@ -3,7 +3,8 @@
 
 #include "script/internal.h"
 
-/* This many instructions take a few microseconds; reading the clock adds about 1 %. */
+/* The number of Lua instructions between two checks of a script's running time. They take a few
+ * microseconds, so reading the clock adds about 1 %. */
 #define HOOK_INSTRUCTIONS 1000
 
 static void hook(lua_State *lua, lua_Debug *place);

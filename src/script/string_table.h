@@ -15,7 +15,7 @@
 
 /* The header of a Lua string. Its bytes and a terminating zero follow. */
 struct interned {
-    _Alignas(double) struct interned *next; /* in its bucket */
+    _Alignas(double) struct interned *next; /* the next string in the same hash bucket */
     uint8_t type;
     uint8_t color;     /* the collector's mark */
     uint8_t keyword;   /* set by the lexer; 0: none */

@@ -206,7 +206,8 @@ static void write_boolean(const struct reply_writing *writing, bool value)
         resp_null(writing->writer);
 }
 
-/* Writes the top value and pops it. An aggregate stays on the stack and gets a frame. */
+/* Writes the value on top of the Lua stack as RESP, and pops it. An array, map or set is only
+ * begun: it stays on the stack, and a new frame in `writing` tracks its remaining elements. */
 static void write_top(struct reply_writing *writing)
 {
     lua_State *lua = writing->lua;

@@ -11,7 +11,7 @@
 #define FILES_KEPT 16
 /* Each peer needs a bus link and a heartbeat link, in each direction. */
 #define LINKS_EACH_PEER 2
-/* Beside the bus, a node opens links to its primary and to the target of a migration. */
+/* Descriptors for outbound links besides the bus: to the primary, and to a migration's target. */
 #define OTHER_LINKS 2
 /* These inbound bus connections are reserved for nodes that are about to join. */
 #define OTHER_CALLERS 8
@@ -34,16 +34,18 @@ static size_t callers_needed(const struct budget_needs *needs)
     return needs->has_bus ? LINKS_EACH_PEER * needs->peer_count + OTHER_CALLERS : 0;
 }
 
-/* Links between nodes are counted twice, because open links mostly have low descriptors, and leave
- * unused the high descriptors that are reserved for them. */
+/* Returns the wanted limit of open files. It counts each link between nodes twice: a range of high
+ * descriptors is reserved for links, but open links mostly have low descriptors and leave that
+ * range unused. */
 size_t budget_wanted(const struct budget_needs *needs)
 {
     size_t links = links_needed(needs) + callers_needed(needs);
     return needs->maxclients + MAX(SPARE_WANTED, 2 * links);
 }
 
-/* However low the limit of open files is, clients and what is already open get half of it. Below
- * the wanted limit, few descriptors are reserved for new links, since open links need room too. */
+/* Divides the limit of open files among its uses. At least half is always left for clients and for
+ * descriptors that are already open. If the limit is below budget_wanted, fewer descriptors are
+ * reserved for new links between nodes, since open links need descriptors too. */
 struct budget budget_divide(const struct budget_needs *needs, size_t limit)
 {
     size_t files = FILES_KEPT + BUDGET_EACH_THREAD * needs->threads_to_start;

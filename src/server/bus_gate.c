@@ -11,8 +11,9 @@
 
 /* A peer is remembered as requiring TLS for this long, which is more than a reconnect takes. */
 #define REQUIRES_TLS_MS 10000
-/* Closed plaintext links get this long to return with TLS before the next ones are closed, so that
- * a hung peer cannot stop the switch. */
+/* While the bus switches to TLS, plaintext links are closed in batches. A batch gets at most this
+ * long to reconnect with TLS before the next is closed, so that a hung peer cannot stop the
+ * switch. */
 #define REPLACEMENT_MS 2000
 
 struct tls_only_peer {
@@ -20,7 +21,8 @@ struct tls_only_peer {
     time_ms until_ms;
 };
 
-/* A hash collision is harmless: it only encrypts a link that did not need it. */
+/* Hashes a peer's address, to look it up among the peers that accept only TLS. A collision is
+ * harmless: it only encrypts a link that did not need it. */
 uint32_t bus_gate_peer(const char *host, uint16_t port)
 {
     return (uint32_t)crc64(port, bytes_text(host));

@@ -58,7 +58,8 @@ void descriptors_review(struct server *server)
         .peer_count = limits_peer_count(server->node),
         .threads_to_start = io != NULL ? io->limit - MIN(io->limit, io->started_count) : 0,
     };
-    /* Only a greater need raises the limit: an operator who has lowered it is not overruled. */
+    /* Raise the limit of open files only when more are needed than were ever asked for, so that an
+     * operator who has lowered the limit is not overruled. */
     size_t wanted = budget_wanted(&needs);
     size_t limit =
         wanted > descriptors->asked ? process_raise_file_limit(wanted) : process_file_limit();
@@ -75,8 +76,8 @@ void descriptors_review(struct server *server)
 
 /* ---- the surplus ---- */
 
-/* Finds a connection that maxclients does not limit. Returns NULL if it has ended, or has turned
- * out to be a peer's. */
+/* Looks up a connection that was noted as not counting toward maxclients. Returns NULL if it has
+ * ended since, or has turned out to belong to a peer. */
 static struct connection *surplus_find(struct server *server, connection_number number)
 {
     struct connection *connection = connection_find(server, number);

@@ -30,7 +30,8 @@ void descriptors_after_turn(struct server *server);
 bool descriptors_admit(struct server *server, enum budget_use use, struct bytes refusal, int *fd);
 /* Whether a connection may be opened now. */
 bool descriptors_make_room(struct server *server, enum budget_use use);
-/* Notes a connection that maxclients does not limit: of the bus port, or a refused client. */
+/* Records a connection that maxclients does not limit, so that it can be closed when descriptors
+ * run short: an inbound bus connection, or a refused client. */
 void descriptors_add_surplus(struct server *server, const struct connection *connection);
 
 #endif

@@ -51,8 +51,9 @@ void encryption_after_turn(struct server *server)
         keyring_watch(&encryption->keyring, node_config(server->node), server->clock,
                       encryption->queues);
         secure_end_overdue(server);
-        /* If no certificates are loaded, tls-cluster can only be set by a failed CONFIG SET that is
-         * being rolled back, so plaintext links stay open. */
+        /* Close the plaintext bus links that tls-cluster forbids, but only if certificates are
+         * loaded. Without certificates, tls-cluster can only be on because of a failed CONFIG SET
+         * that is being rolled back. */
         if (encryption->keyring.setup != NULL) bus_gate_end_plain(server);
     }
     for (size_t i = 0; i < encryption->ending.count; i++)

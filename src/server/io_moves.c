@@ -1,9 +1,9 @@
 /* Moving connections between the main thread and the I/O threads.
  *
- * Only connections that have just sent something move for balance, so nothing scans the idle ones.
- * A connection moves when nothing of it is on its way in the loop that it leaves; its unread bytes
- * stay in the socket. Between two I/O threads there is no direct way: some come back to the main
- * thread, and as many leave it. */
+ * Load balancing moves only connections that have just sent something, so idle ones are never
+ * scanned. A connection moves when it has no I/O in progress on its old thread; its unread bytes
+ * stay in the socket. Connections never move directly between two I/O threads: the main thread
+ * takes some from one thread, and gives the same number to the other. */
 #include "server/internal.h"
 
 #include "base/ensure.h"

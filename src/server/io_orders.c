@@ -41,7 +41,8 @@ static size_t sendable_size(struct server *server, const struct connection *conn
     return MIN(MIN(output->size, most), node_sendable(server->node, connection->number));
 }
 
-/* Copies at most `most` bytes of the output. False: there is no room. */
+/* Copies at most `most` bytes of the output into an I/O thread's queue, for sending. Returns false
+ * if the queue is full. */
 static bool copy_output(struct io_peer *peer, connection_number number, const struct output *output,
                         size_t most)
 {
@@ -79,15 +80,16 @@ void io_order_send(struct server *server, struct connection *connection)
     if (connection->is_sending || connection->is_moving) return;
     struct io_peer *peer = peer_of(server, connection);
     if (peer->overflow.size == 0 && try_next(server, peer, connection)) return;
-    /* Mark the connection as sending, so that its send is postponed only once. */
+    /* The I/O thread's queue is full, so postpone the send. Marking the connection as sending keeps
+     * later calls from postponing it a second time. */
     connection->is_sending = true;
     postpone(peer, (struct io_message){ .connection = connection->number, .type = IO_SEND });
 }
 
 void io_order_hold(struct server *server, const struct connection *connection)
 {
-    /* A connection that is returning to the main thread is not read meanwhile, and the main loop
-     * learns on its arrival whether reading is suspended. */
+    /* Send no order for a connection that is moving back to the main thread. It is not read during
+     * the move, and when it arrives the main loop learns whether reading is suspended. */
     if (!connection->is_moving) order(server, connection, IO_HOLD, connection->is_held);
 }
 

@@ -12,7 +12,8 @@
 /* The input from all I/O threads in one iteration is bounded, as the main loop bounds its own
  * input. */
 #define INPUT_BYTES_MAX (2 * MIB)
-/* Each report counts for this many bytes beside its data, which bounds the number of reports. */
+/* Each message from an I/O thread counts for this many bytes plus its data against the input limit
+ * of one iteration. So that limit also bounds the number of messages. */
 #define REPORT_BYTES_EACH 512
 /* The process aborts when an I/O thread hangs for this long. Heartbeats are still answered
  * meanwhile, so no other node would replace this one. */
@@ -94,8 +95,9 @@ int io_threads_before_wait(struct server *server, int wait_ms)
     struct io_threads *io = server->io;
     if (io->leaving.size > 0) wait_ms = MIN(wait_ms, 1);
     for (unsigned i = 1; i < io->started_count && wait_ms > 0; i++) {
-        /* A full queue of orders is polled: an I/O thread may make room, as after IO_CLOSE, without
-         * a report that would wake the main thread. */
+        /* While the queue to an I/O thread is full, wake up every millisecond to retry. The thread
+         * may take messages, such as IO_CLOSE, without sending anything back that would wake the
+         * main thread. */
         if (io->peers[i].overflow.size > 0) wait_ms = 1;
         if (!io_queue_may_sleep(io->peers[i].reports)) wait_ms = 0;
     }
@@ -203,8 +205,9 @@ void io_threads_after_turn(struct server *server)
         io_queue_release(peer->reports);
         if (peer->overflow.size > 0) io_orders_retry(server, peer);
         if (!io_queue_has_unpublished(peer->orders)) continue;
-        /* Replicas get a write before its reply leaves. With io_uring their sends are only queued
-         * so far, and a thread could overtake them. */
+        /* Submit the main thread's sends first, because a write must go to the replicas before its
+         * reply goes to the client. With io_uring those sends are only queued so far, and an I/O
+         * thread could send the reply ahead of them. */
         loop_flush(server->loop);
         io_queue_publish(peer->orders);
     }

@@ -19,7 +19,7 @@ struct server;
 /* One thread as the main thread sees it. The first is the main thread itself. */
 struct io_peer {
     struct io_thread *thread;          /* owned; NULL: the main thread, or not started yet */
-    struct io_queue *orders, *reports; /* borrowed from `thread` */
+    struct io_queue *orders, *reports; /* the queues to and from the I/O thread, which owns them */
     struct buffer overflow; /* orders, without their data, that await queue space; oldest first */
     size_t connection_count;
     unsigned active_count; /* connections that sent something in this period of load balancing */
@@ -38,7 +38,8 @@ struct io_threads {
 
     /* The remaining fields belong to io_moves.c. */
     struct io_balance balance;
-    struct io_move move;     /* the connections that have yet to change threads in this period */
+    /* The connections that have yet to change threads in the current load-balancing period. */
+    struct io_move move;
     unsigned recalled_count; /* connections of `move` that were called back to the main thread */
     unsigned next_in_turn;   /* picks threads round-robin, with io-threads-always-active */
     struct buffer leaving;
@@ -53,7 +54,8 @@ struct io_threads {
 void io_threads_configure(struct server *server);
 /* The I/O threads send what they have, close their connections, and end. */
 void io_threads_destroy(struct server *server);
-/* How long the main loop may wait, if the node allows `wait_ms`. */
+/* Returns how long the main event loop may sleep: `wait_ms`, or less if the I/O threads need it
+ * sooner. */
 int io_threads_before_wait(struct server *server, int wait_ms);
 /* Takes the I/O threads' reports. Call it after the events of the main loop. */
 void io_threads_before_turn(struct server *server);

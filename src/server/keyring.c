@@ -58,7 +58,9 @@ struct keyring_reload {
     /* The job gets the digest of the loaded certificate files, or 0 to force a load, and stores the
      * digest of the files that it finds. */
     uint64_t digest;
-    struct tls_setup *setup; /* owned; NULL: nothing has changed, or see `why` */
+    /* The new TLS setup; owned. NULL if the certificate files are unchanged, or were rejected for
+     * the reason in `why`. */
+    struct tls_setup *setup;
     struct buffer why;
 };
 
@@ -118,8 +120,9 @@ static void reload_destroy(struct node_job *job)
     memory_free(reload);
 }
 
-/* The bus always verifies both ends. A primary is assumed to have the same tls-auth-clients as its
- * replicas, since they swap roles. */
+/* Whether peers are expected to verify this node's certificate when it connects as a TLS client. On
+ * the bus they always do. For replication, the primary is assumed to have this node's
+ * tls-auth-clients, since the two may swap roles. */
 static bool is_verified_as_client(const struct config *config)
 {
     return config->tls_client_cert_file[0] != 0 ||
@@ -137,8 +140,9 @@ static struct keyring_reload *reload_create(const struct keyring *keyring,
         .generation = keyring->generation,
         .now_s = clock.wall_ms / 1000,
     };
-    /* New certificates must pass only the checks that the current ones pass. Some servers have a
-     * public certificate and a CA only for their clients, and never pass the CA check. */
+    /* When reloading certificates, skip any check that the current certificates fail. Some servers
+     * have a publicly issued certificate and configure a CA only to verify their clients, so they
+     * never pass the CA check. */
     for (enum tls_fit fit = 0; fit < TLS_FIT_COUNT; fit++)
         reload->must_fit[fit] =
             keyring->setup != NULL && tls_setup_check(keyring->setup, fit) == NULL;
@@ -181,8 +185,9 @@ bool keyring_configure(struct keyring *keyring, const struct config *config,
     /* Accept a certificate that the configured CA has not issued, since the operator may intend
      * that, unless the cluster bus would reject it. */
     reload->must_fit[TLS_FIT_CA] &= config->cluster_enabled && config->tls_cluster;
-    /* Ciphers may be set before the matching certificate, so only new files get a trial
-     * handshake. */
+    /* Require a successful trial handshake only if the TLS files have changed. An operator may set
+     * new ciphers before the certificate that matches them, and the trial would refuse that first
+     * step. */
     struct tls_options options = options_of(config);
     if (keyring->setup != NULL && tls_files_digest(&options) == keyring->digest)
         reload->must_fit[TLS_FIT_SERVER_HANDSHAKE] = reload->must_fit[TLS_FIT_CLIENT_HANDSHAKE] =

@@ -7,7 +7,7 @@
 
 struct worker_queues;
 
-/* All zero: TLS is off. */
+/* The loaded TLS certificates, and the state of their reload. All zero means that TLS is off. */
 struct keyring {
     struct tls_setup *setup;   /* owned; NULL: TLS is off */
     struct certificates shown; /* what INFO shows about the loaded certificates */

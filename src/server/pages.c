@@ -42,10 +42,12 @@ struct pages {
     _Atomic enum status_audience audience;
     struct buffer status_json; /* the cached /status.json; only the HTTP thread uses the cache */
     time_ms status_until_ms;
-    pthread_mutex_t mutex; /* for readiness; held only to copy it */
+    pthread_mutex_t mutex; /* protects `readiness`, and is held only to copy that field */
     struct readiness readiness;
     _Atomic time_ms turned_ms; /* when the loop last ran */
-    time_ms facts_due_ms;      /* used only by the loop */
+    /* When the event loop next updates `readiness`, `audience` and `turned_ms`. No other thread
+     * uses this field. */
+    time_ms facts_due_ms;
 };
 
 /* ---- on the HTTP thread ------------------------------------------------------------------ */

@@ -39,9 +39,11 @@ struct handshake {
 };
 
 struct secure {
-    struct handshake *handshake; /* owned, unless a worker has it; NULL: done */
-    struct tls_link *link;       /* owned; NULL until the handshake is done */
-    struct buffer sending;       /* must not move until sent: io_uring reads it later */
+    /* The TLS handshake in progress, or NULL once it is done; owned, except while a worker runs
+     * it. */
+    struct handshake *handshake;
+    struct tls_link *link; /* owned; NULL until the handshake is done */
+    struct buffer sending; /* must not move until sent: io_uring reads it later */
     size_t sent;
 };
 
@@ -168,7 +170,8 @@ static void decrypt(struct server *server, struct connection *connection, struct
     if (err) number_list_add(&server->encryption.ending, connection->number);
     connection->has_said_goodbye = err == ERR_CLOSED;
     if (plain->size == start || connection->closes_when_sent) return;
-    /* The buffer may still move, so this stores an offset; secure_lend makes it a pointer. */
+    /* The plaintext buffer may still be reallocated, so the input stores an offset into it.
+     * secure_lend later turns the offset into a pointer. */
     struct node_input *input = server_add_input(server, NODE_RECEIVED);
     input->connection = connection->number;
     input->count = start;

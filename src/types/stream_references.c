@@ -48,7 +48,8 @@ void stream_references_fini(struct stream_references *references)
     memory_free(references->heap);
 }
 
-/* Moves the lowest cursor to its group's first pending id that is not below `id`. */
+/* The heap holds cursors into the consumer groups' pending lists. Moves the cursor with the lowest
+ * id to its group's first pending id that is not below `id`. */
 static void advance_lowest(struct stream_references *references, struct stream_id id)
 {
     struct stream_reference_cursor *lowest = &references->heap[0];
@@ -62,7 +63,8 @@ static void advance_lowest(struct stream_references *references, struct stream_i
     sift_down(references, 0);
 }
 
-/* Whether the id is pending in any consumer group. If so, the heap's lowest cursor stands at it. */
+/* Whether the id is pending in any consumer group. If so, `references->heap[0]` is then the cursor
+ * of such a group, positioned at the id. */
 static bool is_pending(struct stream_references *references, struct stream_id id)
 {
     while (references->count > 0) {

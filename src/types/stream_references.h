@@ -8,8 +8,9 @@
 
 #include "types/stream_groups.h"
 
-/* Until stream_references_fini, pending entries change only through these functions, and no id
- * that they are given is below an earlier one. */
+/* Finds the consumer groups that still refer to a stream's entries. Until stream_references_fini,
+ * the caller must change pending entries only through stream_references_* functions, and must never
+ * pass them a lower id than before. */
 struct stream_references {
     const struct stream *stream;          /* borrowed */
     struct stream_reference_cursor *heap; /* owned */
@@ -21,7 +22,8 @@ void stream_references_fini(struct stream_references *references);
 
 /* Whether the id is pending in some consumer group, or some group has not yet read up to it. */
 bool stream_references_exist(struct stream_references *references, struct stream_id id);
-/* Acknowledges the id in one group, and tells its index; false when it is pending in none. */
+/* Acknowledges the entry in one consumer group in which it is pending, and stores that group's
+ * index. Returns false if it is pending in no group. */
 bool stream_references_remove_one(struct stream_references *references, struct stream_id id,
                                   size_t *group_index);
 

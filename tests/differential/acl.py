@@ -106,7 +106,8 @@ def requests_of(generator: streams.Generator) -> list[Words]:
 
 
 def play(server: Any, parts: list[tuple[Words, list[Words]]], dry: list[Words]) -> list[Any]:
-    """Pairs of what was asked and what came of it."""
+    """Applies the ACL rules and runs the requests on the server. Returns (request, result)
+    pairs."""
     seen: list[Any] = []
     with server.client() as admin:
         admin.pipeline([("FLUSHALL",), ("ACL", "LOG", "RESET"),

@@ -41,7 +41,9 @@ FUNCTION_CHANGES = {"function|load", "function|delete", "function|flush", "funct
 NOT_QUEUED = FUNCTION_CHANGES | {"select", "flushall", "readonly", "readwrite", "script|flush"}
 HOW_KEPT = {"dump", "object|encoding", "object|refcount"}
 SORT_REFUSAL = "denied in Cluster mode"  # in the error for SORT with BY or GET
-NO_COMMAND = [b"refused"]  # has no effect, and aborts a transaction as a refusal does
+# An unknown command, which the reference server gets in place of a request that the proxy has
+# refused. Like the refusal, it changes no data and aborts a transaction.
+NO_COMMAND = [b"refused"]
 
 
 class Mover:
@@ -98,7 +100,8 @@ class Comparison(differential.Comparison):
         if kind == PINNED:
             slots = map(proxies.pinned_slot, range(self.databases))
         self.mover = Mover(cluster, set(slots), seed)
-        self.database, self.queued = 0, None  # the requests since MULTI, by Eir's replies
+        # `queued` holds the requests since MULTI, as far as Eir's replies show them to be queued.
+        self.database, self.queued = 0, None
         # The slots of the watched keys, and the index of the latest slot move at the first WATCH.
         self.watched, self.watched_at = set(), 0
 
@@ -125,7 +128,7 @@ class Comparison(differential.Comparison):
             generator.story = [("keys", [b"KEYS", b"*"])]
         return generator.next()
 
-    # Refusals.
+    # The following methods decide which commands the proxy may refuse.
 
     def slots_of(self, words):
         """Returns the slots of a command's keys, or None if its arguments are so wrong that the
@@ -197,7 +200,7 @@ class Comparison(differential.Comparison):
         elif self.queued is not None and (name == "exec" or name == "discard" and reply == "OK"):
             self.queued, self.watched = None, set()
 
-    # Comparing.
+    # The following methods compare the proxy's replies with those of the reference server.
 
     def note(self, name, words, theirs, ours):
         if name in HOW_KEPT and replies.kind_of(theirs) == replies.kind_of(ours) != "error":
@@ -301,7 +304,8 @@ def main():
     if not eirtest.peer("valkey-server"):
         print("there is no Valkey")
         return eirtest.SKIPPED
-    # A stalled machine must not look like a failure.
+    # The timeouts are long or off, so that a stall of the test machine does not look like a failed
+    # node.
     cluster = proxies.add_ports(eirtest.Cluster(
         shards=3, replicas=0, node_timeout_ms=600000, cluster_silence_timeout=0, hz=100,
         proxy_timeout=100000, cluster_databases=16, **OPTIONS[arguments.kind]))

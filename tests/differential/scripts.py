@@ -22,7 +22,8 @@ import streams
 UNSTEADY = (replies.ANY_VALUE | replies.DRAWS | set(replies.TIMES) | set(replies.SCANS)
             | {"dump", "spop", "object|encoding", "object|refcount", "sort", "sort_ro", "xpending",
                "xinfo|stream", "xinfo|consumers"})
-UNORDERED = replies.SORTED | {"lcs", "xinfo|groups", "xread", "xreadgroup"}  # maps, in RESP3
+# Commands whose replies have no fixed order. Those added here reply with maps in RESP3.
+UNORDERED = replies.SORTED | {"lcs", "xinfo|groups", "xread", "xreadgroup"}
 ATOMS = ["nil", "true", "false", "0", "1", "-1", "2", "3", "255", "1.5", "-2.75", "1e15", "2^53",
          "1/3", "1e-7", "''", "'a'", "'12'", "'hello world'", "'%a+'", "'(l)(.)'", "'[1,[2]]'",
          "'MY error'", "{}", "{1,2,3}", "{'b','a'}", "KEYS", "KEYS[1]", "cjson.null"]

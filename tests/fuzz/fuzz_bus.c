@@ -9,7 +9,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define NOW_MS 5000
-#define TOKEN  77 /* as in the corpus */
+#define TOKEN  77 /* the tenure token that heartbeats in the fuzz corpus carry */
 
 static void check_written(const struct cluster_message *message)
 {
@@ -27,7 +27,7 @@ static void check_written(const struct cluster_message *message)
 struct tally {
     size_t heartbeats;
     size_t for_no_tenure;
-    size_t for_token; /* questions that name TOKEN */
+    size_t for_token; /* heartbeats whose `tenure_token` is the constant TOKEN */
     size_t promises, tenure_grants;
 };
 
@@ -58,7 +58,8 @@ static struct tally read_all(struct bytes input)
     return tally;
 }
 
-/* The voter grants to the tenure with this token; with 0 it gives classic promises. */
+/* Answers the heartbeats in `input` as a voter would. The lease grants are for the tenure that
+ * `token` identifies, or for classic mode if `token` is 0. */
 static struct tally answer_all(struct bytes input, size_t piece_size, uint64_t token)
 {
     struct lease_grant *grant = lease_grant_create();

@@ -31,7 +31,8 @@ static void check_metadata(struct bytes input)
     metadata_destroy(metadata);
 }
 
-/* Saves end at once, and a new leader proposes. */
+/* Gives the consensus core an event. Completes each save that the core asks for at once, and
+ * proposes a value if the core has become the leader. */
 static void step(struct consensus *core, struct consensus_event event)
 {
     for (bool is_saving = true; is_saving; event.type = CONSENSUS_SAVED) {

@@ -62,7 +62,7 @@ static struct entry *find(struct world *world, const char *name)
     return keyspace_peek(world->keyspace, &(struct access){ 0 }, &key);
 }
 
-/* Appends the texts of both keys. */
+/* Appends the JSON text of both test documents to `into`. */
 static void print_documents(struct world *world, struct buffer *into)
 {
     for (size_t i = 0; i < COUNT_OF(keys); i++) {

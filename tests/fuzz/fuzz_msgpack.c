@@ -8,7 +8,8 @@ static const char check[] =
     "local values = {pcall(cmsgpack.unpack, (...))}\n"
     "pcall(cmsgpack.unpack_limit, (...), 2, 1)\n"
     "local packed = cmsgpack.pack(unpack(values, 1, 20))\n"
-    /* A table that is nested too deeply is packed as nil, even where it is a key. */
+    /* Skip data that cannot be unpacked because of a nil key: cmsgpack packs a table that is nested
+     * too deeply as nil, even where it is a key. */
     "if select(2, pcall(cmsgpack.unpack, packed)) == 'table index is nil' then return end\n"
     "packed = cmsgpack.pack(cmsgpack.unpack(packed))\n" /* this round trip drops nils in tables */
     "local again = cmsgpack.pack(cmsgpack.unpack(packed))\n"

@@ -24,7 +24,9 @@ static void check_step(struct bytes body)
     buffer_fini(&again);
 }
 
-/* The bytes of `release` stand in for what a node knows from gossip. */
+/* Checks that a member's report survives a round trip, and makes the planner's input from it. Facts
+ * that normally come from gossip, such as health and zone, are taken from the bits of the report's
+ * `release` field. */
 static struct planner_member check_report(struct bytes body, uint32_t *slot_sizes)
 {
     struct member_report report;

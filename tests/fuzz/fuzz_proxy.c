@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* ---- the pure parts ------------------------------------------------------------------------ */
 
-/* The words are separated by spaces. */
+/* Splits the input at spaces, and parses the words as a proxy's message to a member. */
 static void check_message(struct bytes input)
 {
     struct bytes argv[VALUES_MAX] = { BYTES("\xfe") };
@@ -89,7 +89,8 @@ static void check_replies(struct bytes input)
 
 /* ---- the nodes ----------------------------------------------------------------------------- */
 
-/* Key a is at the second node and b at the first. Database 1 is split, and 2 is pinned. */
+/* The requests that the fuzzer chooses from. Key a is on the second node and b on the first.
+ * Database 1 is in proxy-split-databases, and database 2 is pinned. */
 static const char *const requests[] = {
     "GET a",
     "SET a 1",

@@ -13,7 +13,7 @@ struct network {
     size_t cut_count;
     size_t piece_count;
     size_t carried;
-    size_t damaged_at; /* SIZE_MAX: nowhere */
+    size_t damaged_at; /* the offset of the transmitted byte to corrupt; SIZE_MAX: none */
 };
 
 static void carry(struct network *network, struct tls_link *from, struct tls_link *to,

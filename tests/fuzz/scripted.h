@@ -37,8 +37,8 @@ static void scripted_end(void)
     keyspace_destroy(world->keyspace);
 }
 
-/* One world serves all inputs, because creating an interpreter takes longer than running one
- * input. */
+/* Returns the keyspace, engine and Lua interpreter. All fuzz inputs share them, because creating an
+ * interpreter takes longer than running one input. */
 static struct scripted *scripted_world(void)
 {
     static struct scripted world;

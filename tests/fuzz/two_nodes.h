@@ -19,7 +19,7 @@ static void check_node(const struct node *node);
 
 /* A node's end of a connection. */
 struct end {
-    int side;                 /* which node */
+    int side;                 /* the node that has this end of the connection: 0 or 1 */
     connection_number number; /* 0: free */
     struct end *peer;         /* the other end; NULL if the fuzzer plays it, or it is closed */
     struct buffer inbox;

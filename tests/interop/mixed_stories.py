@@ -69,7 +69,8 @@ class InPlace(TestCase):
         wait_agreed(nodes, len(nodes))
 
     def change_all(self, nodes, kind):
-        """Shard by shard: the replicas, a planned failover, and the former primary."""
+        """Restarts all nodes as servers of `kind`, shard by shard: first the replicas, and then,
+        after a planned failover, the former primary."""
         pairs = primaries_and_replicas(nodes)
         for primary, replica in dict(pairs).items():
             for node in (node for other, node in pairs if other is primary):

@@ -7,11 +7,12 @@ from typing import Any
 from resp_client import Client, ReplyError
 
 DATABASES = 2
-SHORT_MS = 3  # every expiry is either this near, or far away
+SHORT_MS = 3  # every TTL is either this short, or very long
 
-# (a|b) is one of them, [a] may be left out. A lower-case letter behind $ is a key that is meant for
-# one type ($k: any), a capital is a value of VALUES. BITFIELD has no OVERFLOW FAIL, with which
-# Redis grows a string and replicates nothing. HSETEX names no field twice, which can crash 8.6.
+# Templates of random writes. (a|b) means a or b, and [a] is optional. $ with a lower-case letter is
+# a key that is meant for one type ($k: any type), and with a capital a value from VALUES. BITFIELD
+# has no OVERFLOW FAIL, with which Redis grows a string and replicates nothing. HSETEX names no
+# field twice, because that can crash Redis 8.6.
 FORMS = """
 SET $k $V [(NX|XX|IFEQ $V|IFNE $V|IFDEQ $D|IFDNE $D)] [GET] [($E|KEEPTTL)]
 SET $s $V [($E|KEEPTTL)] [GET] (IFEQ $V|IFNE $V|IFDEQ $D|IFDNE $D)
@@ -133,7 +134,7 @@ def expand(form: str, draw: random.Random) -> list[str]:
 def _value(client: Client, key: bytes, kind: str) -> Any:
     if kind == "string":
         value = client.call("GET", key)
-        # Equal registers can be encoded in several ways.
+        # Compare a HyperLogLog by its count, since equal contents can be encoded in several ways.
         return client.ask("PFCOUNT", key) if value.startswith(b"HYLL") else value
     if kind == "list":
         return client.call("LRANGE", key, 0, -1)

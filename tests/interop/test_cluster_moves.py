@@ -10,7 +10,8 @@ from eirtest import key_slot, owned_slots, wait_until
 from mixed import EIR, VALKEY, Writer, program_of, wait_agreed, wait_same_view
 from slot_moves import BY_KEYS, jobs
 
-# One key of each type and form that a server can hold, in any slot: the tag is put in for {}.
+# Commands that create a key of each type and encoding. A hash tag replaces the {} in their names,
+# to choose the slot.
 WRITES = [
     ("SET", "string{}", "text"), ("SET", "number{}", 12345), ("SET", "binary{}", bytes(range(256))),
     ("SET", "long{}", "x" * 100000), ("SET", "expires{}", "v", "PX", 9000000),
@@ -25,7 +26,8 @@ KEYS = sorted({name for write in WRITES for name in write if "{}" in str(name)})
 
 
 def tags_of(slots):
-    """A tag for each slot: the keys of eirtest have none."""
+    """Returns a hash tag for each slot, made by putting braces around a key from eirtest, whose
+    keys have no hash tag."""
     return {slot: "{%s}" % key for slot, key in eirtest.keys_of_slots(slots).items()}
 
 
@@ -205,7 +207,7 @@ def hide(node, key, value):
 
 @eirtest.needs_peer
 class Interruptions(TestCase):
-    """A slot with many keys is on its way when something happens."""
+    """Tests interruptions while eir-cli moves a slot with many keys."""
 
     def setUp(self):
         super().setUp()
@@ -245,7 +247,8 @@ class Interruptions(TestCase):
         """Turns the AOF on, so that the node restarts with all the data that it had when it was
         killed."""
         node.options["appendonly"] = "yes"
-        # Under everysec, Valkey answers before it writes while a slow sync is under way.
+        # Avoid `appendfsync everysec`: during a slow fsync, Valkey would acknowledge writes that
+        # are not in the AOF yet.
         node.call("CONFIG", "SET", "appendfsync", "no", "appendonly", "yes")
         wait_until(lambda: node.client().info("persistence")["aof_rewrite_in_progress"] == "0")
 

@@ -10,7 +10,8 @@ from mixed_stories import primaries_and_replicas
 
 
 class WithOlder(mixed_stories.InPlace):
-    """What holds for Valkey and for every release; a subclass names one."""
+    """Upgrade tests that apply to Valkey and to every earlier Eir release. A subclass sets `old` to
+    the server to test with."""
     old = None
 
     def form(self, shards, size, kind):
@@ -58,7 +59,9 @@ class WithRelease(WithOlder):
             voters.wait_voters(cluster, 3)
             self.replace_a_primary(cluster)
             voters.wait_voters(cluster, 3)
-            primary = cluster.primary_of(0)  # it hands over by itself when it is stopped
+            # No CLUSTER FAILOVER is needed: this primary hands over to a replica when it is
+            # stopped.
+            primary = cluster.primary_of(0)
             self.change(cluster.nodes, primary, self.old)
             self.wait_off([node for node in cluster.nodes if node is not primary])
             self.change_all(cluster.nodes, self.old)

@@ -28,7 +28,8 @@ class Upgrade(mixed_stories.InPlace):
         wait_acknowledged(replica)
 
     def upgrade_shard(self, nodes, old, new):
-        """Functions come into use half way, while the replica is still of the first release."""
+        """Upgrades one shard, and loads a function library when only its primary is upgraded. The
+        replica then still runs release 0.1, which has no functions."""
         key = eirtest.key_in_slot(min(eirtest.owned_slots(old.client())))
         self.change(nodes, new, EIR)
         self.promote(new, old)

@@ -149,7 +149,8 @@ class WithConsensus(WithAtomicMoves):
     has_consensus = True
 
     def roll_with_a_crash(self, shards, replicas):
-        """In each direction a primary crashes when only the replicas have been changed."""
+        """Does a rolling upgrade and then a downgrade. In each, a primary crashes when only the
+        replicas have changed their release."""
         cluster = self.start_cluster(shards=shards, replicas=replicas, repl_diskless_sync_delay=0,
                                      programs=[program_of(self.old)])
         nodes = cluster.nodes

@@ -12,7 +12,8 @@ SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "pinned")
 
 
 class Older:
-    """The other program has 16 ordinary databases, so only the checks keep keys from it."""
+    """Tests with a server that lacks pinned databases. It has 16 ordinary databases, so it would
+    accept a pinned database's keys if Eir's checks did not prevent that."""
 
     def form(self, programs, **options):
         cluster = eirtest.Cluster(form="commands", programs=programs, repl_diskless_sync_delay=0,

@@ -13,7 +13,8 @@ ONLY_IN_REDIS = ("DELEX", "BITOP", "ZUNIONSTORE", "XNACK")
 
 
 def writes_of(tag, number):
-    """The writes with this number to the keys of one tag. Each may be repeated without harm."""
+    """Returns the write commands of round `number`, for the keys with the hash tag `tag`. Each may
+    be repeated without harm."""
     def key(name):
         return "{%s}%s" % (tag, name)
     entry, old, older = ("%d-1" % max(number - back, 1) for back in (0, 1, 2))

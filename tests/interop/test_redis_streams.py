@@ -20,11 +20,10 @@ NEVER_IDLE = 10 ** 9  # a minimum idle time in ms that only released entries rea
 
 
 class Writes:
-    """Makes commands for a version of Redis; with None, those of Eir's clients.
+    """Generates random stream commands for a version of Redis, or for Eir if `version` is None.
 
-    A primary does not replicate all that some commands do. `lossy` includes those, and a consumer
-    with the empty name.
-    """
+    With `lossy`, it also uses commands whose effects a primary does not fully replicate, and a
+    consumer with the empty name."""
 
     def __init__(self, seed, version, lossy=False):
         self.random = random.Random(seed)
@@ -81,7 +80,9 @@ class Writes:
             else:
                 is_by_id, limit = False, ["LIMIT", self.pick(0, 8, 100)]
         if operator == ["~"] and mode == ["DELREF"] and not self.lossy:
-            is_by_id = False  # MINID arrives as the id of the first node, not of the first entry
+            # Avoid MINID: Redis replicates it with the id of the stream's first remaining node, not
+            # of its first remaining entry.
+            is_by_id = False
         threshold = self.id(key) if is_by_id else self.pick(0, 3, 7, 12, 20, 30)
         strategy = ["MINID" if is_by_id else "MAXLEN", *operator, threshold]
         return [strategy, limit, mode]
@@ -189,7 +190,8 @@ def is_named(consumer):
 
 
 def is_named_and_busy(consumer):
-    """A primary does not replicate a new consumer that has got nothing."""
+    """Whether the consumer has a name and pending entries. Others may be missing on a replica: a
+    primary does not replicate a new consumer that has received no entry."""
     return is_named(consumer) and consumer[b"pending"]
 
 

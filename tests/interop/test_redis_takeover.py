@@ -33,7 +33,8 @@ def wait_rewritten(server):
 
 
 def fail_over(redis, heir):
-    """Redis calls a replica online only after its first acknowledgement."""
+    """Makes Redis fail over to `heir`. First waits until Redis lists that replica as online, which
+    it does only after the replica's first acknowledgement."""
     online = "port=%d,state=online" % heir.port
     wait_until(lambda: online in str(redis.client().info("replication")))
     redis.call("FAILOVER", "TO", "127.0.0.1", heir.port)

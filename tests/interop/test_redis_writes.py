@@ -69,7 +69,8 @@ class RandomWrites(Following):
         self.check(FORMS)
 
     def test_skipped_keys_leave_all_others_as_in_redis(self):
-        # The expiry of a skipped key is not known, so it cannot be kept.
+        # Leave out KEEPTTL: Eir does not know the expiry of a key that it has skipped for its
+        # unsupported type, so it cannot keep that expiry.
         forms = [form.replace("|KEEPTTL", "") if "SET" in form else form for form in FORMS]
         self.check(forms + UNSUPPORTED_FORMS * 2, skip_unsupported_keys="yes")
 

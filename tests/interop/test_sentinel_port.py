@@ -112,7 +112,8 @@ class Compared(sentinels.TestCase):
         self.assertEqual(ours["server_mode"], theirs["server_mode"])
 
         ours, theirs = eir.events_of_a_crash(), valkey.events_of_a_crash()
-        # A Sentinel may hear of the failover before it has seen the primary fail by itself.
+        # Compare the order of events only from +switch-master on. The earlier events vary, because
+        # a Sentinel may hear of the failover before it has itself seen the primary fail.
         switch = ("+switch-master", NAME + " 127.0.0.1 PRIMARY 127.0.0.1 SUCCESSOR")
         self.assertEqual(ours[ours.index(switch):][:3], theirs[theirs.index(switch):][:3])
         self.assertIn(("+sdown", "master %s 127.0.0.1 PRIMARY" % NAME), ours[:ours.index(switch)])

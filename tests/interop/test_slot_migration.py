@@ -88,7 +88,8 @@ class WithValkey(Mixed):
             target.call("CLUSTER", "SETSLOT", slot, "IMPORTING", source.id)
             wait_until(lambda: b"-<-" in replica.call("CLUSTER", "NODES"))
             replica.kill()
-            # SETSLOT waits for every replica that is connected, and a link outlives its process.
+            # Wait until the target has noticed that its replica is dead, because SETSLOT waits for
+            # every replica that still seems connected.
             wait_until(lambda: int(target.client().info("replication")["connected_slaves"]) == 0)
             target.call("CLUSTER", "SETSLOT", slot, "STABLE")
             target.call("CLUSTER", "SETSLOT", slot + 1, "IMPORTING", source.id)

@@ -25,7 +25,7 @@ class Valkey(eirtest.Server):
 
 
 class Writer(threading.Thread):
-    """Adds numbers to a set at whichever of the servers takes them, and keeps the confirmed."""
+    """Adds numbers to a set, on whichever server accepts writes, and records those acknowledged."""
 
     def __init__(self, *servers):
         super().__init__(daemon=True)

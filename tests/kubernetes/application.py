@@ -16,7 +16,8 @@ TRANSIENT = ("CLUSTERDOWN", "TRYAGAIN", "LOADING", "MASTERDOWN", "READONLY", "MO
 
 @dataclasses.dataclass
 class Login:
-    """How to reach a release. A rotation changes the password while the writer runs."""
+    """How to connect to the cluster of a Helm release. A test may change `password` while the
+    writing client runs."""
     service: str
     password: Optional[str]
     tls: Optional[ssl.SSLContext]

@@ -15,7 +15,7 @@ CHART = os.path.normpath(os.path.join(os.path.dirname(__file__), "..", "..", "pa
 IMAGE = {"image.repository": "localhost/eir", "image.tag": "test", "image.pullPolicy": "Never"}
 # Ten pods must fit on a small node.
 SIZE = {"resources.requests.cpu": "10m", "resources.limits.memory": "256Mi", "maxmemoryPercent": 25}
-# Shorter than the default, to keep the scenario short.
+# minReadySeconds is lower than the chart's default, to keep the scenario short.
 PACE = {"minReadySeconds": 5}
 PATIENCE_SECONDS = 300
 
@@ -120,7 +120,8 @@ class Release:
                     self.namespace.kubectl("logs", "job/" + name))
 
     def sync(self) -> None:
-        """As Argo CD does it: from `helm template`, with all hooks but those of a rollback."""
+        """Deploys the chart as Argo CD does: applies the output of `helm template`, and runs all
+        hooks except those for a rollback."""
         progress("sync " + self.name)
         values = [f"--set={name}={value}" for name, value in self.values.items()]
         text = self.namespace.run("helm", "template", self.name, CHART, *values)
@@ -184,7 +185,8 @@ class Release:
         return f"{pod} lists the dead nodes {dead}" if dead else ""
 
     def obstacle(self) -> str:
-        """Empty if the pods are ready, and each lists just these pods, in the wanted shape."""
+        """Returns why the cluster has not settled. The text is empty if all pods are ready, and
+        each lists exactly these pods as members, in the wanted shape."""
         pods = self.pods()
         if sorted(pods) != self.wanted_pods():
             return f"the pods are {sorted(pods)}"

@@ -189,7 +189,9 @@ def pending_pod(site: Site) -> None:
         site.release.deploy("upgrade", {**change, "checks.lastCopy": "false"}, wait=False)
         wait_for(lambda: "" if "deletionTimestamp" in site.release.pods()[last]["metadata"]
                  else "the rollout has not reached " + last)
-        time.sleep(10)  # longer than any other pod runs after its deletion
+        # The deleted pod has its shard's last copy, so it must keep serving. Any other pod would
+        # have stopped within this time.
+        time.sleep(10)
         site.await_writes()
     finally:
         kubectl("uncordon", "node")
@@ -223,7 +225,8 @@ def delete_pods(site: Site) -> None:
     site.namespace.kubectl("delete", "pods", site.release.selector)
     if site.kind == "cache":
         site.release.settle()
-        # This also shows that the check after each step can see a loss.
+        # A cache must have lost its keys. Checking that also proves that lost_keys, which runs
+        # after each step, can detect a loss.
         require(lost_keys(site.release.login, range(1)) == [0], "the cache has kept its first key")
         site.first_key = site.writer.acknowledged + 1
 
@@ -377,7 +380,9 @@ def rotate_secret(site: Site) -> None:
             wait_for(lambda: "" if digest in site.namespace.kubectl(
                 "exec", pod, "--", "sha256sum", "/secrets/auth/cluster-secret"
             ) else pod + " has the former file")
-        time.sleep(3)  # nodes read the file every two seconds, and do not show when they have
+        # Nodes read the cluster secret's file every two seconds, and do not show when they have
+        # read it.
+        time.sleep(3)
         site.check()
     site.namespace.kubectl("delete", "pod", "eir-1")
 

@@ -38,7 +38,7 @@ def read_directory(path: str) -> dict[str, bytes]:
 
 
 def lines(manifest: bytes, kind: str) -> list[list[str]]:
-    """The words of each line of this kind, without the first."""
+    """For each line of the manifest whose first word is `kind`, returns the remaining words."""
     rows = [line.split(" ") for line in manifest.decode().splitlines()]
     return [row[1:] for row in rows if row[0] == kind]
 

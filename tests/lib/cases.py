@@ -84,8 +84,9 @@ def flatten(suite):
 
 
 def only_ran_out_of_time(case, error):
-    """Asked before the case cleans up. A server that has died also makes its test wait in vain, and
-    a timeout during the handling of a failure must not hide that failure."""
+    """Whether a timeout is the only reason why the case failed. Call it before the case cleans up.
+    It is false if a server has died, which also makes a test time out, and if the timeout came
+    while another failure was being handled."""
     if not isinstance(error, TIMEOUTS):
         return False
     if isinstance(error, TimeoutError) and resp_client.sent.was_last_for_data:
@@ -96,7 +97,8 @@ def only_ran_out_of_time(case, error):
     if any(server.process and not server.is_running() and not server.was_ended
            for server in getattr(case, "_servers", [])):
         return False
-    logs = pathlib.Path(tempfile.gettempdir()).rglob("*.log")  # also of servers that tools started
+    # This also finds the logs of servers that were started by a tool.
+    logs = pathlib.Path(tempfile.gettempdir()).rglob("*.log")
     return not any(CRASH.search(log.read_text(errors="replace")) for log in logs if log.is_file())
 
 
@@ -169,7 +171,8 @@ def watch_threads():
 
 
 def choose(patterns):
-    """A case that is asked for by its class, its name or both runs at any depth."""
+    """Returns the test cases to run. Without patterns, EIR_DEPTH (usual, all or soak) selects them.
+    A case that a pattern matches, by class, name or both, runs whatever EIR_DEPTH says."""
     cases = list(flatten(unittest.defaultTestLoader.loadTestsFromModule(sys.modules["__main__"])))
     if not patterns:
         return [case for case in cases if depth_of(case) <= DEPTH]
@@ -191,7 +194,7 @@ def main():
     thread_failures = watch_threads()
     result = unittest.TextTestRunner(verbosity=2, resultclass=Result).run(
         unittest.TestSuite(case for case in cases if case not in deferred))
-    for case, reason in result.skipped:  # for summary.py
+    for case, reason in result.skipped:  # summary.py reads the lines printed here
         print("\nSkipped %s: %s" % (name_of(case), reason))
     if order:
         with open(order["report"], "w", encoding="utf-8") as file:

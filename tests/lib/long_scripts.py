@@ -50,7 +50,8 @@ def waiting(server, *words):
 
 
 def written(server):
-    """The values of the two keys, as soon as this primary or replica answers."""
+    """Returns the values of KEYS, which the test scripts write, as soon as this primary or replica
+    answers."""
     with server.client() as client:
         client.ask("READONLY")
         return wait_until(lambda: client.call("MGET", *KEYS))

@@ -36,7 +36,7 @@ class MockPrimary:
         self.link.flush()
 
     def accept(self) -> Any:
-        """The arguments of the replica's PSYNC."""
+        """Accepts a replica, answers its handshake, and returns the arguments of its PSYNC."""
         self.hang_up()
         with self.listener.accept()[0] as connection:
             connection.settimeout(60)

@@ -35,7 +35,8 @@ def connect(node: Server, database: int = 0, **options: Any) -> Client:
 
 
 def ask_anew(node: Server, *words: Any, database: int = 0) -> Any:
-    """The reply on a new connection, or CLOSED."""
+    """Sends a command on a new connection to the node's proxy port. Returns the reply, or CLOSED if
+    the connection fails."""
     try:
         with connect(node, database) as client:
             return client.ask(*words)
@@ -102,7 +103,7 @@ class Appender(threading.Thread):
         assert self.failure is None, self.failure
 
     def audit(self) -> None:
-        """Each number is there once, and in order."""
+        """Checks that the lists hold each appended number exactly once, and in order."""
         assert self.failure is None, self.failure
         for index, key in enumerate(self.keys):
             found = [int(word) for word in self.client.call("LRANGE", key, 0, -1)]

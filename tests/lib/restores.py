@@ -13,7 +13,8 @@ FAR_MS = 4000000000000
 
 
 def _requests(tag):
-    """Each type in its small encoding, and for some tags in its large one too."""
+    """Yields commands that create keys of each type, prefixed with the hash tag `tag`: in the small
+    encoding, and for some tags in the large encoding too."""
     yield "SET", tag + "number", 12345
     yield "SET", tag + "text", "text " * 500, "PXAT", FAR_MS
     yield "PFADD", tag + "counter", "a", "b"

@@ -12,7 +12,7 @@ from waiting import NotYet, wait_until
 VOTERS_MAX = 7
 MIGRATION_ENDS = (b"success", b"failed", b"cancelled")
 
-# A line of CLUSTER NODES, less what may differ from node to node for good.
+# A line of CLUSTER NODES, without the fields on which nodes may disagree permanently.
 Member = collections.namedtuple("Member", "flags primary epoch link slots")
 
 

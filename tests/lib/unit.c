@@ -11,11 +11,12 @@
 #undef main
 
 #define FILES_MAX 128
-/* tools/test has limits of its own. This one ends a case that hangs in a run by hand. */
+/* This timeout ends a hanging test case when the program is run by hand. tools/test has its own
+ * timeouts. */
 #define CASE_SECONDS_MAX 600
 
 struct unit_file {
-    const char *path; /* as the compiler got it */
+    const char *path; /* the test file's path, as it was passed to the compiler */
     int (*run)(void); /* the test file's own main function, if it has one */
     TCase *cases;     /* the cases that the file has registered, if it has no main */
     bool has_cases;

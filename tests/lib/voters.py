@@ -127,7 +127,8 @@ class VotersCase(eirtest.TestCase):
         return cluster
 
     def settle(self, cluster):
-        """Waits for the most voters that the running nodes allow, and writes "before"."""
+        """Waits until the cluster has as many voters as its running nodes allow, and writes the
+        value "before" to every shard."""
         wait_voters(cluster, min(7, (len(cluster.running()) - 1) | 1))
         write_everywhere(cluster, "before")
         return cluster

@@ -41,7 +41,8 @@ def wait_until(condition, seconds=15.0, what=None, patience=PATIENCE, pause=0.01
             raise (AssertionError if reads_data else OutOfTime)(
                 "not within %.1f s: %s (last: %r)"
                 % (seconds, what() if callable(what) else what or condition, last))
-        # Whoever has waited long can wait a little longer; other tests need the processor.
+        # Poll less often as the wait gets longer: a little more delay then hardly matters, and
+        # other tests need the processor.
         time.sleep(max(min(waited / 20, 0.1), pause))
 
 

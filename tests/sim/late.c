@@ -79,11 +79,13 @@ void late_on_retime(struct sim *sim)
                (long long)timeouts.silence_ms, (long long)timeouts.manual_ms);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         bool is_chosen = only == NOBODY || only == i;
-        if (sim->nodes[i].state == NODE_FROZEN) continue; /* it takes no command */
+        /* A frozen node runs no commands, so its timeouts cannot be changed. */
+        if (sim->nodes[i].state == NODE_FROZEN) continue;
         set_timeouts(sim, &sim->nodes[i], is_chosen ? timeouts : usual_timeouts(sim));
     }
     (void)sim_failover(sim, any_member(sim), FAILOVER_PLAIN);
-    /* Pings follow the node timeout, so a short one is costly to simulate for long. */
+    /* Change the timeouts again sooner if the node timeout is short: it causes frequent PINGs,
+     * which are costly to simulate. */
     time_ms longest_ms = MIN(RETIME_APART_MS, 30 * timeouts.node_ms);
     time_us apart_us = prng_between(&sim->prng, 1, longest_ms * MS);
     sim_put(sim, EVENT_RETIME, NOBODY, sim->now_us + apart_us, 0);

@@ -1,4 +1,5 @@
-/* Outages in the wide simulator: which worlds they strike, and how their actions are done here. */
+/* Outages in the simulator of the cluster core (the wide simulator): which cluster configurations
+ * are tested, and how an outage's actions on nodes are carried out. */
 #include "sim/outage_history.h"
 
 #include "sim/group/faults.h"
@@ -6,7 +7,7 @@
 
 #include <stdio.h>
 
-#define HANG_MS 3600000 /* longer than any outage */
+#define HANG_MS 3600000 /* how long a hanging node is frozen: longer than any simulated outage */
 
 /* The cluster shapes to draw from. Classic mode uses only the first three. */
 static const struct {

@@ -63,7 +63,8 @@ START_TEST(no_node_says_ok_for_long_after_a_crash)
 }
 END_TEST
 
-/* A firewall resets and refuses too, but the primary's replica still has its stream. */
+/* A firewall that resets and refuses connections makes a primary look crashed. But the primary's
+ * replica still gets the replication stream, which shows that it runs. */
 START_TEST(a_node_that_a_firewall_rejects_goes_on_saying_ok)
 {
     struct sim *sim = world_without_failover(3, 1, _i);

@@ -74,7 +74,9 @@ START_TEST(a_winner_whose_save_takes_long_writes_nothing_that_a_later_one_discar
     wait_for(sim, first_has_votes, 2000, PRIMARY(1));
     unsigned first = voted_for(sim, 1);
     sim_set_disk(sim, first, false, 500);
-    if (!sim_run_until(sim, second_has_votes, 1000)) { /* that save had already finished */
+    /* Without a second election there is nothing to test: the first winner had finished its save
+     * before its disk became slow. */
+    if (!sim_run_until(sim, second_has_votes, 1000)) {
         sim_destroy(sim);
         return;
     }
@@ -93,9 +95,9 @@ START_TEST(a_winner_whose_save_takes_long_writes_nothing_that_a_later_one_discar
 }
 END_TEST
 
-/* The later winner died before any node learned of its win. It may return and own the slots by its
- * newer epoch. So the first winner must accept no write that would then be lost, until its own
- * epoch is the newer one. */
+/* Two replicas of a shard win elections in turn, and the second dies before any node learns of its
+ * win. It may return and own the slots by its newer epoch. So until the first winner has the newer
+ * epoch, it must accept no write that would then be lost. */
 START_TEST(a_winner_that_a_dead_one_may_overrule_waits_for_it_or_for_an_operator)
 {
     struct sim *sim = healthy_world((struct sim_options){ .primaries = 3,
@@ -155,7 +157,8 @@ START_TEST(a_forced_failover_has_no_two_owners_that_write)
 {
     struct sim *sim = healthy_world((struct sim_options){
         .primaries = 3, .replicas = 1, .seed = (uint64_t)_i, .node_timeout_ms = 15000 });
-    ck_assert(sim_failover(sim, REPLICA(0, 0), FAILOVER_FORCE)); /* the checker sees every write */
+    /* No assertion about two writers is needed here: the simulator's checker sees every write. */
+    ck_assert(sim_failover(sim, REPLICA(0, 0), FAILOVER_FORCE));
     wait_for(sim, first_shard_has_a_new_primary, 1000, REPLICA(0, 0));
     wait_for(sim, sim_is_healthy, 10000, PRIMARY(0));
     ck_assert(!sim_is_primary(sim, PRIMARY(0)));

@@ -7,7 +7,8 @@
 
 #include <string.h>
 
-/* Unlike shape_in_classic, this world has the checkers of classic mode. */
+/* Creates a healthy cluster in classic mode. Unlike a cluster from shape_in_classic(), it runs with
+ * the simulator's checkers for classic mode. */
 static struct sim *healthy_world(unsigned primaries, unsigned replicas, int seed)
 {
     struct sim *sim = sim_create(&(struct sim_options){
@@ -44,7 +45,8 @@ static void expect_in_no_trace(struct sim *sim, const char *text)
 
 /* --- the product --- */
 
-/* nodes.conf keeps no capabilities, and a fresh node ignores the flags of a formed cluster. */
+/* A restarted empty node must repeat its MEET without knowing its peers' capabilities: nodes.conf
+ * does not keep them, and an empty node ignores the flags that a formed cluster sends. */
 START_TEST(a_fresh_node_that_has_moved_meets_those_who_formed_without_it)
 {
     struct sim *sim = sim_create(&(struct sim_options){
@@ -58,7 +60,8 @@ START_TEST(a_fresh_node_that_has_moved_meets_those_who_formed_without_it)
     ck_assert_int_lt(cluster_peer_find(sim_core(sim, 0), &sim_node(sim, fresh)->id), 0);
     sim_readdress(sim, fresh);
     sim_restart(sim, fresh, RESTART_WITH_DATA);
-    /* A seed may get an ordinary MEET, if its name is resolved before the link to it is up. */
+    /* Cut the fresh node off from the seeds. If it resolved a seed's name before its link to that
+     * seed was up, it would join by an ordinary MEET, and miss the case under test. */
     for (unsigned i = 0; i < sim->seed_count; i++) cut_both_ways(sim, fresh, i);
     expect_within(sim, sim_core(sim, fresh)->cluster_id == sim_core(sim, 0)->cluster_id, 5000);
     expect_reached("fresh-node-meets-again");
@@ -105,7 +108,8 @@ START_TEST(a_forced_election_ends_when_the_replica_follows_another_primary)
 }
 END_TEST
 
-/* The former primary names its successor, but not the slots that the successor has won. */
+/* The former primary tells a waiting replica who its successor is, but not which slots the
+ * successor has won. That must be enough to keep the replica from starting an election. */
 START_TEST(a_waiting_replica_does_not_stand_against_the_successor_that_its_primary_names)
 {
     struct sim *sim = healthy_world(3, 2, _i);
@@ -133,7 +137,8 @@ START_TEST(a_waiting_replica_does_not_stand_against_the_successor_that_its_prima
 }
 END_TEST
 
-/* Two candidates that told each other of the failure again would keep it alive for ever. */
+/* If two candidates kept telling each other that their primary has failed, its FAIL mark would
+ * never be cleared. */
 START_TEST(a_candidate_that_hears_its_primary_again_does_not_call_it_failed)
 {
     struct sim *sim = healthy_world(3, 2, _i);
@@ -141,7 +146,8 @@ START_TEST(a_candidate_that_hears_its_primary_again_does_not_call_it_failed)
     expect_within(sim, election_of(sim, REPLICA(0, 0)) != ELECTION_IDLE, 5000);
     /* A restarted voter abstains, so no candidate wins before the primary is back. */
     sim_restart(sim, PRIMARY(1), RESTART_WITH_DATA);
-    /* The candidates do not hear that the voters withdraw their reports. */
+    /* Cut the replicas off from the voters, so that they do not hear the voters withdraw their
+     * failure reports about the primary. */
     for (unsigned i = 0; i < 2; i++) {
         sim_cut(sim, PRIMARY(1), REPLICA(0, i));
         sim_cut(sim, PRIMARY(2), REPLICA(0, i));
@@ -201,12 +207,15 @@ START_TEST(replicas_that_were_blocked_stand_by_rank_again)
 }
 END_TEST
 
-/* The links of the former process stay open until something is sent on each. */
+/* A power loss closes no connection: each link to the old process stays open until something is
+ * sent on it. So two processes seem to use the primary's id. */
 START_TEST(a_primary_that_returns_from_a_power_loss_is_not_taken_for_a_duplicate)
 {
     struct sim *sim = healthy_world(3, 0, _i);
     sim_power_off(sim, PRIMARY(0));
-    sim_run(sim, 700); /* a voter sends on its own link meanwhile, and will connect anew */
+    /* Long enough for a voter to send on its outbound link to the dead primary, so that it will
+     * reconnect. */
+    sim_run(sim, 700);
     sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
     expect_within(sim, sim_may_write(sim, PRIMARY(0)), 8000);
     expect_reached("first-process-has-another-link");

@@ -168,7 +168,8 @@ START_TEST(a_primary_without_a_successor_has_the_node_timeout_for_failure_and_le
     sim_restart(sim, REPLICA(0, 0), RESTART_WITH_DATA);
     sim_run(sim, 3000);
     ck_assert_ptr_nonnull(sim_trace_lacks(sim, PRIMARY(1), "Primary node 0 marked FAIL"));
-    /* The long lease grants must not delay the failover that is possible now. */
+    /* The replica is back, so a failover is possible. The longer leases that the primary was
+     * granted while it had no replica must not delay that failover. */
     sim_power_off(sim, PRIMARY(0));
     expect_successor(sim, 0, 2500);
     end(sim);
@@ -198,7 +199,8 @@ START_TEST(a_replica_that_is_behind_takes_over_only_after_the_node_timeout)
 }
 END_TEST
 
-/* The checker of writes fails if the successor starts while the long lease holds. */
+/* A primary without an up-to-date replica has a lease as long as the node timeout. The simulator's
+ * checker of writes fails this test if the successor starts before that lease ends. */
 START_TEST(a_forced_failover_waits_for_a_long_lease_also_at_voters_that_restarted)
 {
     struct sim *sim = world_of(_i, 3, 0);

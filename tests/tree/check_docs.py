@@ -27,7 +27,8 @@ REASON_FILES = ("src/cluster/placement/formation_report.c", "src/cluster/group/s
 STRING = r'"(?:\\.|[^"\\\n])*"'
 STRINGS = r"%s(?:[\s\\]*%s)*" % (STRING, STRING)
 C_TOKEN = re.compile(r"/\*.*?\*/|#include[^\n]*|'(?:\\.|[^'\\])'|(%s)" % STRINGS, re.S)
-# The other reasons are assigned to *why_not, directly or from a constant named why_something.
+# Finds the CLUSTERDOWN reasons outside REASON_FILES. The C code assigns them to *why_not, directly
+# or from a constant named why_something.
 WHY_NOT = re.compile(r"(?:\*why_not|const char why_\w+\[\]) =[^;\"]*(%s)" % STRINGS)
 
 
@@ -136,7 +137,8 @@ def check_errors(tree: Tree) -> Iterator[str]:
 
 
 def check_quotes(tree: Tree) -> Iterator[str]:
-    """A quote may have placeholders, such as <address>."""
+    """Checks that each message quoted in the troubleshooting guide occurs in src/. A quoted message
+    may have placeholders, such as <address>."""
     source = "\n".join(literals(tree.sources("src/")))
     for quote in first_cells(tree.texts[TROUBLESHOOTING], "Message"):
         if not all(piece.strip() in source for piece in re.split(r"<\w+>", quote)):

@@ -12,7 +12,8 @@ from typing import Dict, Iterator, List, Set
 TABLE = "src/base/event_table.def"
 RELEASED_KINDS = "tests/data/released/events/kinds.txt"  # users' scripts know these names
 STRING = r'"(?:[^"\\]|\\.)*"'
-# The placeholders that are not the name of a field; {s} needs none.
+# Maps placeholders in event texts to the fields that they print, where the names differ. The plural
+# ending {s} needs no field.
 FIELD_OF = {"id": "node", "address": "node", "Role": "node"}
 
 

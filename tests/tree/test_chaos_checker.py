@@ -246,7 +246,8 @@ class Service(Case):
 
 
 class ServiceWithAMajority(Case):
-    """No write is accepted from second 1 to second 20."""
+    """Tests when an outage counts as a violation, on a history in which no write is accepted from
+    second 1 to second 20."""
 
     def setUp(self):
         super().setUp()
@@ -306,7 +307,8 @@ class Report(Case):
 
 class Soundness(Case):
     def test_a_correct_store_with_slow_clients_and_lossy_failovers_has_no_violation(self):
-        """Two nodes take turns, each with the list that it last had or received."""
+        """Two nodes alternate as the primary. Each serves its own copy of a list, as it last wrote
+        or replicated it."""
         for seed in range(300):
             self.setUp()
             chance = random.Random(seed)

@@ -101,7 +101,7 @@ def apply(is_list, state, value):
 
 
 def has_order(is_list, operations, state=()):
-    """Tries every order."""
+    """Whether the operations are linearizable, decided by trying every order of them."""
     answered = [one for one in operations if isinstance(one, Read) or one.outcome == ACKNOWLEDGED]
     if not answered:
         return True

@@ -6,7 +6,8 @@ import unittest
 import check_docs
 
 TREE = check_docs.Tree(pathlib.Path(__file__).resolve().parents[2])
-NO_PAGE = "docs/" + "none.md"  # in two parts, because this file is checked too
+# The path of this missing page is split, or check_docs would report it in this very file.
+NO_PAGE = "docs/" + "none.md"
 
 
 class Faults(unittest.TestCase):

@@ -30,7 +30,7 @@ class Lint(unittest.TestCase):
                               cwd=self.root, check=True, capture_output=True).stdout
 
     def lint(self, *words):
-        """(status, lines)"""
+        """Runs the linter, and returns its exit status and its lines of output."""
         done = subprocess.run([LINT, "--root", self.root, *words], capture_output=True, text=True,
                               check=False)
         self.assertEqual(done.stderr, "")

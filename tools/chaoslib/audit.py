@@ -12,8 +12,8 @@ from .history import UNKNOWN, Audit, Copies, Values, Write
 from .nodes import Node
 from .topology import NotYet, Shard, acknowledged_offsets, replica_offset
 
-SPREAD_KEYS = 200  # over all slots
-KEYS_PER_SLOT = 20  # in the slots that are moved
+SPREAD_KEYS = 200  # how many keys the auditor writes across all slots, to check that they survive
+KEYS_PER_SLOT = 20  # extra keys for the audit in each slot that is moved
 BATCH = 200
 
 
@@ -27,8 +27,8 @@ class Auditor:
         self.writes_audited = 0
 
     def audit(self, is_last: bool = False) -> list[Shard]:
-        """Reads the older keys and those written since the last audit; the final audit reads
-        all."""
+        """Reads the preloaded keys that no client touches, and the keys written since the last
+        audit. The final audit reads all keys."""
         count = len(self.history.writes)
         keys = {write.key for write in self.history.writes[0 if is_last else self.writes_audited:]}
         self.writes_audited = count
@@ -42,7 +42,8 @@ class Auditor:
 
     def write_older(self, keys: Iterable[str]) -> None:
         for shard in self.cluster.healthy_shards():
-            # Only audits check these keys, so the replies are not recorded.
+            # No client uses the keys written here, and only audits read them. So the writes are
+            # recorded without their replies.
             now = self.workload.now()
             writes = [Write(key, next(self.workload.values), shard.primary.index, now, now, UNKNOWN)
                       for key in sorted(keys) if shard.owns(key_slot(key))]
@@ -78,7 +79,7 @@ class Auditor:
         def check_caught_up() -> None:
             info = shard.primary.info("replication")
             if info["role"] != "master":
-                return  # `record` will see the change
+                return  # the primary was replaced; record() detects that and rejects this audit
             for replica in shard.replicas:
                 if replica_offset(replica, shard.primary) < offset:
                     raise NotYet("%s does not catch up with %s" % (replica, shard.primary))

@@ -33,7 +33,8 @@ class Outage(NamedTuple):
 class Key:
     """Everything that the history records about one key."""
     name: str
-    writes: dict[int, Write] = dataclasses.field(default_factory=dict)  # by value
+    # The writes to this key, indexed by the value that each wrote.
+    writes: dict[int, Write] = dataclasses.field(default_factory=dict)
     reads: list[Read] = dataclasses.field(default_factory=list)
     audits: list[tuple[float, Copies]] = dataclasses.field(default_factory=list)
 
@@ -147,9 +148,9 @@ def reordered_writes(key: Key) -> Found:
     found = {}
     for time, values in key.lists():
         latest_start = float("-inf")
-        latest_of: dict[int, int] = {}  # by pipeline
+        latest_of: dict[int, int] = {}  # for each pipeline, its last value seen in the list
         if len(set(values)) < len(values):
-            continue  # a duplicate shifts all that follows
+            continue  # a duplicate value would make all later positions in the list look wrong
         for position, value in enumerate(values, 1):
             write = key.writes.get(value)
             if write is None:
@@ -199,7 +200,9 @@ def stale_reads(key: Key) -> Found:
     for read in key.reads:
         count = bisect.bisect_left(ends, read.start)
         if count == 0 or furthest[count - 1].value in read.values:
-            continue  # the usual case, which avoids a scan of all earlier writes
+            # Usually the read shows the last write that preceded it, so the earlier writes need no
+            # scan.
+            continue
         for write in surviving[:count]:
             if has_to_show(read, write) and write.value not in read.values:
                 yield read.start, "was read at node %d (epoch %d) without %s" % (
@@ -306,8 +309,9 @@ def has_to_serve(sample: Sample, tag: str, copies: int) -> bool:
 
 
 def needs_node_timeout(sample: Sample, tag: str) -> bool:
-    """A primary that is cut from its replicas and from most voters, but reaches another voter,
-    tells that one that it has no successor. The first node of a shard is its primary."""
+    """Whether the shard's failover may take the node timeout. That happens if the primary is cut
+    off from its replicas and from most voters, but reaches another voter, and tells it that no
+    replica can take over. A shard's first node is its primary."""
     for primary, *replicas in filter(None, sample.fit.get(tag, [])):
         linked = {node for node in sample.up
                   if (min(node, primary), max(node, primary)) not in sample.cut}
@@ -337,7 +341,8 @@ def shards_without_service(history: History) -> Found:
 
 
 def nonlinearizable(history: History) -> Iterator[Anomaly]:
-    """Audits are left out: their reads are asynchronous."""
+    """Finds violations of linearizability. The reads that audit the data after a fault are not
+    checked, because they are asynchronous."""
     lists = History(writes=history.writes, reads=history.reads)
     registers = History(writes=history.register_writes, reads=history.register_reads)
     for check, part in (check_list, lists), (check_register, registers):
@@ -377,7 +382,8 @@ KINDS = [
 
 
 def find_anomalies(history: History) -> list[Anomaly]:
-    # Linearizability has a stricter rule for stale reads, and none is to be counted twice.
+    # Skip the check for stale reads if the history is checked for linearizability. That check is
+    # stricter, and a stale read must not be counted twice.
     kinds = [kind for kind in KINDS if not (history.copies and kind.name == STALE_READS)]
     found = [Anomaly(kind.name, time, "%s %s" % (key.name, text))
              for key in keys_of(history) for kind in kinds if kind.find

@@ -28,19 +28,22 @@ WRITES_PER_KEY = 60  # roughly; then a slot gets a new key, so that reads stay s
 TIMEOUT_SECONDS = 0.5
 PATIENT_SECONDS = 15.0  # a server withholds a synchronous reply for up to 10 s
 WAIT_MS = 100
-REQUIRED_WAIT_MS = 400  # where a write that WAIT does not confirm has an unknown outcome
+# The timeout of WAIT in runs where every write needs its confirmation; without that, the write's
+# outcome counts as unknown.
+REQUIRED_WAIT_MS = 400
 REDIRECTS_MAX = 3
 REFUSALS = ("MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "READONLY",
             "NOREPLICAS", "MISCONF", "OOM", "EXECABORT")
 
-# How writes are confirmed where the history has to be linearizable.
+# How a client confirms its writes in a run that is checked for linearizability: by CLIENT SYNC ON,
+# by WAIT, or not at all.
 BY_SYNC, BY_WAIT, BY_NOTHING = "sync", "wait", "none"
 
 Request = tuple[object, ...]
 Operation = Callable[[Node, str, bool], Exception | None]
 
 
-@functools.lru_cache(maxsize=65536)  # so the reads of a history share their numbers in memory
+@functools.lru_cache(maxsize=65536)  # to save memory, recorded reads share their int objects
 def value_of(word: bytes) -> int:
     """-1 stands for a value that is not a number, which no client has sent."""
     return int(word) if word.isdigit() else -1
@@ -64,14 +67,17 @@ class Workload:
     def __init__(self, cluster: Cluster, history: History, rate: float, began: float,
                  confirmation: str | None) -> None:
         self.cluster, self.history, self.began = cluster, history, began
-        self.confirmation = confirmation  # None: the history need not be linearizable
+        # How clients confirm their writes, such as BY_WAIT. None: the history need not be
+        # linearizable.
+        self.confirmation = confirmation
         count = self.slots_per_shard * cluster.shards_max
         self.slots = [(2 * index + 1) * SLOT_COUNT // (2 * count) for index in range(count)]
         self.pause_seconds = count * len(cluster.nodes) / rate
         self.key_seconds = 2 * WRITES_PER_KEY * count / rate
         # With this pause, all PinnedWriter clients together add half of `rate`.
         self.pinned_pause_seconds = 2 * len(cluster.nodes) / rate
-        self.pinned: dict[Node, int] = {}  # the slot for each pinned writer
+        # For each node, the slot used by the client that writes only to that node (PinnedWriter).
+        self.pinned: dict[Node, int] = {}
         self.values = itertools.count(1)
         self.is_over = threading.Event()
         self.errors: list[Exception] = []
@@ -114,7 +120,8 @@ class Workload:
 
 
 def with_epoch(reply: Any, info: Any) -> tuple[Any, int]:
-    """A reply counts only with the epoch from the CLUSTER INFO that followed it."""
+    """Pairs a reply with the node's epoch, from the CLUSTER INFO that followed it. If that has no
+    epoch, a successful reply is replaced by an error."""
     epoch = re.search(rb"cluster_my_epoch:(\d+)", info) if isinstance(info, bytes) else None
     if epoch:
         return reply, int(epoch[1])
@@ -122,7 +129,7 @@ def with_epoch(reply: Any, info: Any) -> tuple[Any, int]:
 
 
 class LaneClient(threading.Thread):
-    route = ""  # see Write
+    route = ""  # how this client reaches the primary; recorded as Write.route
     timeout_seconds = TIMEOUT_SECONDS
 
     def __init__(self, workload: Workload, home: Node, slot: int, seed: int) -> None:
@@ -241,7 +248,8 @@ class LaneClient(threading.Thread):
         return self.wait(node, needed, WAIT_MS) >= max(needed, cluster.replicas_max)
 
     def confirm_by_all(self, node: Node) -> bool:
-        """The planner adds a replica before it removes one, so their number has to be asked for."""
+        """Whether WAIT counts all replicas of the node. Their number is read from CLUSTER NODES,
+        because it varies: the planner adds a replica before it removes one."""
         first = self.send(node, [("CLUSTER", "NODES")])
         if isinstance(first, OSError) or not isinstance(first[0], bytes):
             return False
@@ -272,8 +280,9 @@ class LaneClient(threading.Thread):
 
 
 class PinnedWriter(LaneClient):
-    """Writes to the node on its own host, whatever that answers. Where the history has to be
-    linearizable it also reads, and waits for replies that other clients give up on."""
+    """A client that keeps writing to the node on its own host, even after errors and redirects.
+    Where the history has to be linearizable it also reads, and waits for replies that other clients
+    give up on."""
 
     def __init__(self, workload: Workload, home: Node, seed: int) -> None:
         super().__init__(workload, home, -1, seed)

@@ -28,7 +28,7 @@ class Scene:
     network: Network
     observer: Observer
     shards: list[Shard]  # as they were before the fault
-    slots: list[int]  # that clients use
+    slots: list[int]  # the hash slots that the workload's clients use
     node_timeout: float
     silence_timeout: float
     random: random.Random
@@ -162,8 +162,9 @@ def partly_cut(scene: Scene, node: Node) -> ContextManager[None]:
 
 
 def bridged(scene: Scene, node: Node) -> ContextManager[None]:
-    """Two groups are cut from each other, and the remaining nodes reach both. The rest of the
-    node's shard is in the other group, so that a successor cannot tell it of the failover."""
+    """Partitions two sets of nodes from each other, while the remaining nodes reach both. `node`
+    and the rest of its shard are on opposite sides, so that a successor cannot tell `node` of the
+    failover."""
     mates = [other.index for other in scene.shard_of(node).nodes if other is not node]
     free = [index for index in scene.others(node) if index not in mates]
     scene.random.shuffle(free)
@@ -177,8 +178,9 @@ def bridged(scene: Scene, node: Node) -> ContextManager[None]:
 
 
 def cornered(scene: Scene, node: Node) -> ContextManager[None]:
-    """The node reaches only as many primaries as it needs for a lease in classic mode. The first of
-    them reaches no other node, so it may be replaced and go on voting, unaware of that."""
+    """Cuts the network so that `node` reaches only as many primaries as it needs for a lease in
+    classic mode. One of those primaries reaches only `node`, so it may be replaced without
+    noticing, and go on voting."""
     shard = scene.shard_of(node)
     primaries = [other.primary for other in scene.shards if other != shard]
     first, *rest = scene.random.sample(primaries, len(scene.shards) // 2)
@@ -234,9 +236,10 @@ def kill_primaries(scene: Scene) -> None:
 
 
 def cascade(scene: Scene) -> None:
-    """Nodes fail one after another, so that the leader replaces voters in between, or is just
-    doing so: it waits for 2.5 silence timeouts. One node of each shard keeps its data. An
-    in-sync set may shrink to any `sync_copies` nodes meanwhile, so fewer than that lose theirs."""
+    """Nodes fail one after another, about 2.5 heartbeat timeouts apart. The leader replaces a voter
+    after that time, so failures come during or between replacements. One node of each shard keeps
+    its data. An in-sync set may shrink to any `sync_copies` nodes meanwhile, so fewer than
+    `sync_copies` nodes of a shard lose their data."""
     nodes = scene.cluster.nodes
     keepers = [scene.random.choice(shard.nodes) for shard in scene.shards]
     if copies := scene.cluster.sync_copies:
@@ -258,9 +261,10 @@ def failover(scene: Scene) -> None:
 
 
 def lose_write(scene: Scene) -> None:
-    """A primary acknowledges and shows a write that no replica gets. Its successor shows the list
-    without it, and gives its position to another. The cluster bus stays whole, so the primary keeps
-    its lease until the failover, and no step has to be faster than a timeout."""
+    """Loses a write on purpose. A primary acknowledges an append to a list, and shows it to a
+    reader, but no replica gets it. The successor shows the list without that element, and appends
+    another at the same index. The cluster bus is not cut, so the primary keeps its lease until the
+    failover, and no step has to be faster than a timeout."""
     workload, retry = scene.observer.workload, scene.cluster.retry
     slot = scene.random.choice(scene.slots)
     shard = owner_of(scene.shards, slot)
@@ -277,7 +281,8 @@ def lose_write(scene: Scene) -> None:
     with (contextlib.closing(workload.pinned_writer(old, seed=0)) as client,
           cut(scene, "cut the replicas from " + scene.name(old),
               packets([node.index for node in shard.replicas], [old.index], [PORT]))):
-        # The cut drops only what the replicas send, so an open link would still carry the write.
+        # Close the replication links. The network cut drops only what the replicas send, so the
+        # next write would still reach them on an open link.
         retry(lambda: old.call("CLIENT", "KILL", "TYPE", "replica"))
         retry(lambda: perform(client.write, old))
         retry(lambda: perform(client.read, old))
@@ -344,7 +349,9 @@ def migrate(scene: Scene, disturbances: tuple[Disturbance, ...] = ()) -> None:
     victim = scene.random.choice([source, target, target]).primary
     disturbance = scene.random.choice(disturbances) if disturbances else None
     with contextlib.ExitStack() as stack:
-        if disturbance is bus_cut:  # data still flow, but the new owner's claim does not arrive
+        # Cut the bus before the migration starts: the keys still move, but the new owner's claim to
+        # the slot does not arrive.
+        if disturbance is bus_cut:
             stack.enter_context(bus_cut(scene, victim))
         scene.command(source.primary, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot,
                       "NODE", target_id)
@@ -408,7 +415,8 @@ def reshape(scene: Scene, *words: object) -> None:
     is_before = scene.random.random() < 0.75
     if is_before:
         scene.command(entry, *words)
-        for _ in range(scene.random.randint(1, 8)):  # scaling takes several steps
+        # Wait for a random time, so that the fault can hit any of the several steps of scaling.
+        for _ in range(scene.random.randint(1, 8)):
             scene.moment()
     with disturbance(scene, victim):
         if not is_before:

@@ -14,7 +14,9 @@ ACKNOWLEDGED = "acknowledged"
 REFUSED = "refused"  # an error reply said that the command was not executed
 UNKNOWN = "unknown"  # no reply, or no confirmation: it may be executed at any later time, or never
 
-NO_EPOCH = -1  # on proxy-port: `node` is the one that the client reached, not the primary
+# The epoch recorded for a request through proxy-port, whose `node` is the node that the client
+# reached, not the primary.
+NO_EPOCH = -1
 
 
 class Write(NamedTuple):
@@ -26,9 +28,13 @@ class Write(NamedTuple):
     outcome: str = ACKNOWLEDGED
     position: int = 0  # the length of the list that the reply gave
     epoch: int = 0  # the node's config epoch, asked between the command and `end`
-    is_confirmed: bool = False  # WAIT counted every replica, or the history has to be linearizable
+    # The write must not be lost: WAIT counted every replica, or the run is checked for
+    # linearizability.
+    is_confirmed: bool = False
     is_asking: bool = False  # sent after ASK, to a node that does not own the slot yet
-    route: str = ""  # of a stand-alone client: "relayed", "sentinel", or the kind of its database
+    # How a client without cluster support sent the write: "relayed", "sentinel", or, through the
+    # proxy, to a "pinned" or "ordinary" database.
+    route: str = ""
     error: str = ""  # the first word of an error reply
     # The first value of this write's pipeline, whose values were sent at once in rising order.
     pipeline: int = 0
@@ -60,9 +66,9 @@ class Audit(NamedTuple):
 
 
 class Sample(NamedTuple):
-    """The conditions at one moment, in consensus mode."""
+    """The state of the nodes and the network at one moment, sampled in consensus mode."""
     time: float
-    voters: tuple[int, ...]  # -1: a voter whose files were deleted
+    voters: tuple[int, ...]  # the voters' node indexes; -1: a voter whose files were deleted
     up: tuple[int, ...]  # the nodes that are neither ended, ending nor paused
     cut: tuple[tuple[int, int], ...]  # pairs that lose packets, in either direction, on any port
     # By hash tag: for each shard that the tag's keys depend on, the nodes that could serve that
@@ -80,7 +86,9 @@ class Episode(NamedTuple):
 
 
 class Incident(NamedTuple):
-    kind: str  # a row of the checker's KINDS that has no function
+    # The name of a kind in checker.KINDS that the run records itself, so that it has no search
+    # function.
+    kind: str
     time: float
     text: str
 

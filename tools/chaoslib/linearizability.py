@@ -111,8 +111,9 @@ def positions_shown(operation: Operation) -> Iterable[tuple[int, int]]:
 
 
 def fill_gaps(position_of: dict[int, int], writes: list[Write]) -> float:
-    """Gives the positions that no reply showed to writes with an unknown outcome. The earliest fit
-    best. Returns the first position for which there is none."""
+    """Assigns writes with an unknown outcome to the list positions that no reply has shown. The
+    writes that started earliest fit best, and are used first. Returns the first position for which
+    no write is left."""
     taken = set(position_of.values())
     unseen = collections.deque(sorted(
         (one for one in writes if one.outcome == UNKNOWN and one.value not in position_of),

@@ -100,7 +100,7 @@ class Network:
             self._apply()
 
     def drop_only(self, rules: list[Rule]) -> None:
-        """Replaces all rules in one step."""
+        """Replaces all rules for dropping packets with `rules`, in one step."""
         if rules != self.rules:
             self.rules = rules
             self._apply()

@@ -60,7 +60,7 @@ class Node:
         self.log_path = self.directory + ".log"
         self.process: subprocess.Popen[bytes] | None = None  # None: ended on purpose
         self.is_halted = False  # the process is paused, or is being ended
-        self.crashes: list[str] = []  # not yet recorded in the history
+        self.crashes: list[str] = []  # this node's crashes that the run's history does not have yet
 
     def __str__(self) -> str:
         return "node %d" % self.index

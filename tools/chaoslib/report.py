@@ -46,7 +46,8 @@ def summarize(histories: list[History]) -> dict[str, Any]:
     outages: dict[str, list[float]] = collections.defaultdict(list)
     for history in histories:
         for outage in find_outages(history):
-            # A write may have begun just before the fault that delayed it.
+            # Find the fault by the middle of the outage, not its start: a write may have begun just
+            # before the fault that delayed it.
             episode = episode_at(history, (outage.start + outage.end) / 2)
             outages[episode.kind if episode else "none"].append(outage.end - outage.start)
     writes = [write for history in histories for write in history.writes if tag_of(write.key)]

@@ -26,11 +26,11 @@ OUTAGE_SILENCES = 3  # a failover takes little more than one silence timeout
 
 
 class Settings(NamedTuple):
-    servers: list[str]  # given to the nodes in turn
+    servers: list[str]  # the server programs, assigned to the nodes round-robin
     shards: int
     replicas: int
     spares: int
-    options: list[str]  # NAME=VALUE
+    options: list[str]  # server options, each as NAME=VALUE
     by_seeds: bool
     faults: list[Fault]  # empty: all faults that suit the cluster
     seed: int
@@ -38,7 +38,8 @@ class Settings(NamedTuple):
     rounds: int | None  # how many times to run all the faults; replaces `seconds`
     rate: float
     recovery_seconds: float
-    outage_seconds: float | None  # None: by the silence timeout
+    # The longest outage allowed; None: a multiple of the heartbeat timeout.
+    outage_seconds: float | None
     is_standalone: bool = False  # the client mode
     copies: int = 0  # nodes that confirm each write; if not 0, the history has to be linearizable
     confirmation: str | None = None  # how writes are confirmed: BY_SYNC, BY_WAIT or BY_NOTHING
@@ -62,7 +63,8 @@ def words_of(options: list[str]) -> list[str]:
 
 
 def command_of(settings: Settings, index: int) -> list[str]:
-    # Replicas must stay where they are put: a write is confirmed by the number of its replicas.
+    # Replica migration is off, because a write counts as confirmed when WAIT returns the number of
+    # its shard's replicas, so replicas must not change shards.
     words = [settings.servers[index % len(settings.servers)], "--port", str(PORT),
              "--bind", address_of(index), "--protected-mode", "no", "--save", "",
              "--cluster-enabled", "yes", "--cluster-allow-replica-migration", "no"]

@@ -19,14 +19,14 @@ class NotYet(Exception):
 
 
 class NoRecovery(Exception):
-    """The last NotYet, raised at the deadline."""
+    """The cluster has not recovered by the deadline. The text is the last reason found (NotYet)."""
 
 
 class Member(NamedTuple):
     """A line of CLUSTER NODES, less what differs from node to node in a healthy cluster."""
-    primary: str  # "-" for a primary
+    primary: str  # the id of the node's primary; "-" for a primary
     ranges: tuple[tuple[int, int], ...]
-    epoch: int  # 0 for a replica
+    epoch: int  # the node's config epoch; 0 for a replica
     troubles: tuple[str, ...]
 
 
@@ -61,7 +61,7 @@ def shards_max_of(shards: int, replicas: int, spares: int) -> int:
 
 
 def group_of(node: Node, seconds: float = REPLY_SECONDS) -> Group | None:
-    """None unless the node is in consensus mode."""
+    """Returns the node's view of the consensus group, or None unless it is in consensus mode."""
     with node.connect(seconds) as client:
         reply = client.ask("CLUSTER", "CONSENSUS")
     fields = fields_of(reply) if isinstance(reply, list) else {}
@@ -125,11 +125,13 @@ class Cluster:
         self.shards_max = shards_max_of(shard_count, replica_count,
                                         len(nodes) - shard_count * (1 + replica_count))
         self.is_declared = False  # the cluster keeps its shape itself
-        # No shard has more replicas than this. Clients read it: it is what WAIT has to count.
+        # No shard has more replicas than this. The test's clients use it as the number of replicas
+        # that WAIT must count.
         self.replicas_max = self.replica_count
         self.restarts_crashed = False
         self.poll_seconds = POLL_SECONDS
-        self.needs_consensus = False  # once it was asked for or seen, no fault may end it
+        # Set once consensus mode was asked for or seen. From then on, no fault may end that mode.
+        self.needs_consensus = False
         self.sync_copies = 0  # the nodes' cluster-sync-copies
 
     def retry(self, attempt: Callable[[], Result]) -> Result:
@@ -181,7 +183,8 @@ class Cluster:
         return sorted(shards, key=lambda shard: shard.ranges)
 
     def healthy_shards(self) -> list[Shard]:
-        """Like `shards`, and the cluster has its shape."""
+        """Returns the shards as shards() does, but also raises NotYet unless the cluster has the
+        wanted numbers of shards and replicas."""
         shards = self.shards()
         counts = [len(shard.replicas) for shard in shards]
         if counts != [self.replica_count] * self.shard_count:
@@ -207,9 +210,9 @@ class Cluster:
         self.is_declared = True
 
     def check_voters(self) -> None:
-        """In consensus mode, a healthy cluster has a leader, and voters that survive a loss if it
-        has the nodes for that. More than three return only after a calm minute, which is not
-        awaited."""
+        """In consensus mode, checks that the cluster has a leader, and three voters if it has that
+        many nodes, so that it survives the loss of one. More voters are not awaited, because they
+        are added back only after a minute without changes."""
         groups = [group_of(node) for node in self.nodes]
         self.needs_consensus |= any(groups)
         if not self.needs_consensus:

@@ -4,4 +4,5 @@ import os
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "tests", "lib"))  # servers as processes, and a client
+# Use the tests' library to start servers and to connect to them.
+sys.path.insert(0, os.path.join(ROOT, "tests", "lib"))

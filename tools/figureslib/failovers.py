@@ -93,7 +93,8 @@ def _prepare(case: Case, cluster: Cluster) -> Shard:
 
 def _side_by_side(case: Case, count: int) -> list[float]:
     def fail(index: int, shard: Shard) -> float:
-        time.sleep((index + 1 + random.random() / 2) * APART_S)  # anywhere between heartbeats
+        # Stagger the faults. The random part lets each fall at any moment between two heartbeats.
+        time.sleep((index + 1 + random.random() / 2) * APART_S)
         return time_failover(shard, case.fault)
 
     with contextlib.ExitStack() as stack:

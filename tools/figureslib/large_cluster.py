@@ -31,7 +31,8 @@ def _wait_each(cluster: Cluster, check: Callable[[Cluster, Server], None], secon
 
 
 def _serves(cluster: Cluster, node: Server) -> None:
-    """It knows all nodes, and is a primary with its replica online, or such a replica."""
+    """Raises NotYet unless the node knows all nodes, and is either a primary whose replica is
+    online or an online replica."""
     fields, replication = voters.info(node), info(node, "replication")
     if (fields["cluster_state"], fields["cluster_known_nodes"]) != ("ok", str(len(cluster.nodes))):
         raise NotYet("its state is %(cluster_state)s, with %(cluster_known_nodes)s nodes" % fields)
@@ -97,5 +98,5 @@ def large_cluster(side: str, sizes: Sizes) -> Figures:
 
         for fault in FAULTS:
             shard = ready_shard(side, cluster, a_primary(side, cluster))
-            time.sleep(sizes.idle_s / 5)  # the news of what came before reaches all nodes
+            time.sleep(sizes.idle_s / 5)  # let gossip about earlier changes reach all nodes
             yield Figure("large-" + fault, side, [time_failover(shard, fault)])

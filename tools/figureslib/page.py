@@ -50,7 +50,7 @@ class Row(NamedTuple):
     unit: Unit
     has_highest: bool = False
     has_valkey: bool = True
-    latency: str = ""  # a second figure, which stands in brackets
+    latency: str = ""  # the name of a latency figure, shown in parentheses after `figure`
 
 
 class Section(NamedTuple):
@@ -74,7 +74,7 @@ def cell(results: Results, row: Row, side: str) -> str:
 
 
 def _wrapped(text: str) -> str:
-    """Links and code stay on one line."""
+    """Wraps a Markdown paragraph, without breaking a line inside a link or a code span."""
     text = re.sub(r"\[.*?\]|`.*?`", lambda span: span[0].replace(" ", "\0"), " ".join(text.split()))
     return textwrap.fill(text, WIDTH, break_on_hyphens=False).replace("\0", " ")
 

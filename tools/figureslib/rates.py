@@ -58,7 +58,7 @@ def _primary(side: str, has_aof: bool, has_replica: bool) -> Iterator[Server]:
 
 
 def _round(node: Server, load: Load, sizes: Sizes) -> tuple[float, float]:
-    """The rate, and the 99th percentile in seconds."""
+    """Runs the benchmark once. Returns requests per second, and the p99 latency in seconds."""
     tool = eirtest.eir_benchmark() if load.pipeline > 1 else eirtest.peer("valkey-benchmark")
     # Scale the number of requests so that all rounds take about equally long: pipelining raises the
     # rate, and a single client lowers it.

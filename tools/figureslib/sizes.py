@@ -8,7 +8,9 @@ class Sizes(NamedTuple):
     cpu_rounds: int = 11
     sweep_rows: str = ""  # as for eir-benchmark -t; empty for all
     rate_rounds: int = 21  # many short rounds, as a virtual machine's speed changes within seconds
-    rate_requests: int = 4000  # of one round
+    # The requests in one round of a throughput measurement, before scaling for pipeline depth and
+    # clients.
+    rate_requests: int = 4000
     keys: int = 1_000_000
     snapshot_keys: int = 4_000_000
     backup_keys: int = 1_500_000

@@ -36,7 +36,8 @@ def _is_saving(node: Server) -> bool:
 
 
 def _read_while_saving(node: Server, keys: int) -> Any:
-    """The first seconds of a save are its worst: the fork, or every write meets an unread key."""
+    """Measures GETs in the first seconds of a BGSAVE, when it delays clients most: a server either
+    forks then, or finds at every write that the key has not been saved yet."""
     with _writers(node, keys, "-c 10 --rps 10000"), ThreadPoolExecutor() as pool:
         readers = pool.submit(benchmark, *_target(node, keys), "-t", "get", "-c", 20,
                               "--rps", 20000, "--duration", WINDOW_S)
@@ -52,7 +53,8 @@ def _read_while_saving(node: Server, keys: int) -> Any:
 
 
 def _save_under_writes(node: Server, keys: int) -> tuple[float, float]:
-    """Seconds, and the growth of resident memory in percent."""
+    """Runs BGSAVE under a write load. Returns its duration in seconds, and the growth of resident
+    memory in percent."""
     before = most = memory_bytes(node, "VmRSS")
     with _writers(node, keys, "-c 50 -P 16"):
         start = time.monotonic()
@@ -63,7 +65,8 @@ def _save_under_writes(node: Server, keys: int) -> tuple[float, float]:
         seconds = time.monotonic() - start
     persistence = info(node, "persistence")
     assert persistence["rdb_last_bgsave_status"] == "ok", "the save has failed"
-    if info(node, "stats")["total_forks"] != "0":  # a child's copies are counted apart
+    # The server's RSS lacks the copy-on-write memory of a forked child.
+    if info(node, "stats")["total_forks"] != "0":
         most += int(persistence["rdb_last_cow_size"])
     return seconds, 100 * (most - before) / before
 

@@ -17,7 +17,8 @@ def _stop(side: str) -> tuple[float, int, int]:
         time.sleep(LOAD_S)
         start = time.monotonic()
         primary.process.terminate()
-        primary.process.wait()  # with a timeout, Python would look only every 50 ms
+        # Wait without a timeout: with one, Python would poll for the exit only every 50 ms.
+        primary.process.wait()
         seconds = time.monotonic() - start
         for counter in counters:
             counter.join()

@@ -19,7 +19,8 @@ def _alternate(primaries: dict[str, Server], clients: int, rounds: int) -> dict[
     for side in SIDES * rounds:
         runs[side].append(benchmark("-p", primaries[side].port, "-r", 100000, "-c", clients,
                                     "--duration", 1, *WRITE[side])["tests"][0])
-    # With a replica out of the set, Eir would have waited for one and Valkey for two.
+    # The comparison is fair only if both replicas are in Eir's in-sync set. Otherwise Eir has
+    # waited for one replica, and Valkey for two.
     assert voters.info(primaries[EIR])["eir_in_sync_copies"] == "3", "a replica fell out of sync"
     return runs
 

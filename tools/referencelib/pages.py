@@ -158,7 +158,8 @@ def alert_cells(rule: str) -> list[str]:
 def metrics_page(sources: Sources) -> str:
     page = METRICS
     sections_of = info.rows_by_section(sources)
-    # A metric of several rows is listed once, where it comes last: see print_lease().
+    # A metric whose field is in several sections is listed only under the last. For example, the
+    # fields of print_lease() are in both INFO and CLUSTER INFO.
     last = {row.metrics[0]: title for title, rows in sections_of.items() for row in rows
             if row.metrics}
     for title, rows in sections_of.items():

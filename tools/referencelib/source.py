@@ -24,7 +24,8 @@ def read(root: pathlib.Path) -> Sources:
 
 
 def without_comments(code: str) -> str:
-    """A comment that begins with `as "` spells a computed name, and becomes that literal."""
+    """Strips the comments from C code. A comment of the form `as "name"` documents a name that the
+    code computes, and is replaced by that string literal."""
     def replace(token: re.Match[str]) -> str:
         if not token[0].startswith("/*"):
             return token[0]

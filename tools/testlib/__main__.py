@@ -34,7 +34,8 @@ def parse() -> argparse.Namespace:
     options = parser.parse_intermixed_args()
     options.build = os.path.realpath(options.build)
     if options.jobs is None:
-        # A cluster takes about a tenth of a core, and twice that under sanitizers.
+        # Run several tests per CPU core: a test's cluster takes about a tenth of a core, and twice
+        # that under sanitizers.
         options.jobs = min((3 if catalog.is_sanitized(options.build) else 6) * schedule.CORES, 24)
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
@@ -76,7 +77,9 @@ def plan(known: list[Test], options: argparse.Namespace) -> list[Test]:
                    EIR_LOOP=options.loop, EIR_SERVER=options.server,
                    EIR_IO_THREADS=str(options.io_threads or ""))
     integration = [test for test in tests if test.suites == ("integration",)]
-    if options.depth != "usual" and not options.loop:  # by itself a server chooses io_uring
+    # Deeper runs repeat the integration tests with epoll, because a server uses io_uring by
+    # default.
+    if options.depth != "usual" and not options.loop:
         tests += varied(integration, "epoll", EIR_DEPTH="usual", EIR_LOOP="epoll")
     if options.depth == "soak" and not options.io_threads:
         threads = {"EIR_DEPTH": "usual", "EIR_IO_THREADS": str(SOAK_IO_THREADS)}

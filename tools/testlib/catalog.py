@@ -11,7 +11,8 @@ from . import ROOT, UsageError
 
 QUICK_SUITES = {"unit", "sim", "tree"}
 PROCESS_SUITES = {"integration", "interop"}
-# Further suites of a test are marks, which tests/meson.build explains.
+# For each depth of testing, the labels of the tests that it skips. A test's labels are its Meson
+# suites after the first; tests/meson.build explains them.
 LEFT_OUT = {"usual": {"long", "soak"}, "all": {"short", "soak"}, "soak": {"short"}}
 
 
@@ -22,7 +23,7 @@ class Test:
     command: tuple[str, ...]
     environment: dict[str, str]
     seconds_max: float  # the time limit; it applies to each case, if the test has cases
-    sources: tuple[str, ...] = ()  # absolute
+    sources: tuple[str, ...] = ()  # the absolute paths of the test's source files
     targets: tuple[str, ...] = ()  # for ninja
     has_cases: bool = False  # the test has cases, which it runs by tests/lib/cases.py
     cases: tuple[str, ...] = ()  # patterns of cases to run; empty: all at the chosen test depth

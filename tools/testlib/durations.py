@@ -16,7 +16,8 @@ HEADING = "# Seconds, depth and name of the slower tests. `tools/test --record` 
 SECONDS_MIN = 1.5
 PART_SECONDS = 60
 
-Durations = dict[tuple[str, str], float]  # by depth and name
+# Seconds by the depth of the test run ("usual" or "all") and the name of the test.
+Durations = dict[tuple[str, str], float]
 
 
 def read() -> Durations:
@@ -25,7 +26,8 @@ def read() -> Durations:
 
 
 def record(measured: Durations, known: list[Test]) -> None:
-    """Keeps the figures of known tests that have not run."""
+    """Saves the measured test durations. Tests in `known` that have not run keep their earlier
+    durations."""
     seconds_min = {test.name: 0 if test.waits else SECONDS_MIN for test in known}
     with_old = {**read(), **measured}
     with open(PATH, "w", encoding="utf-8") as file:
@@ -41,7 +43,8 @@ def key_of(test: Test) -> tuple[str, str]:
 
 
 def longest_first(tests: list[Test], durations: Durations) -> list[Test]:
-    """A long file is divided, or the run would end with it alone."""
+    """Sorts the tests by expected duration, longest first. A slow test file is split into parts
+    that run in parallel, or it would still be running after all others have ended."""
     timed = []
     for test in tests:
         guess = durations.get(("usual", test.name), PART_SECONDS if test.waits else 1)

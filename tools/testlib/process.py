@@ -56,7 +56,8 @@ def environment_of(test: Test, build: str, directory: str, defers: bool) -> dict
                    "CK_TIMEOUT_MULTIPLIER": "0"}
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
     environment.setdefault("PYTHONPYCACHEPREFIX", os.path.join(build, "pycache"))
-    # A test does not notice the report of a program that it kills anyway, so reports go to files.
+    # Write sanitizer reports to files: a test would not notice a report from a program that it
+    # kills anyway.
     for name, options in SANITIZER_OPTIONS.items():
         environment[name + "_OPTIONS"] = "%s:%s:log_path=%s/sanitizer" % (
             options, environment.get(name + "_OPTIONS", ""), directory)
@@ -82,7 +83,9 @@ def supervise(process: subprocess.Popen[bytes], must_end: Callable[[], bool]) ->
         watcher.join(0.5)
     has_ended = not watcher.is_alive()
     if not has_ended:
-        signal_group(process, signal.SIGTERM)  # ninja and Check pass it on to their own groups
+        # Send SIGTERM first: ninja and the Check test framework pass it on to the process groups
+        # that they have created.
+        signal_group(process, signal.SIGTERM)
         watcher.join(GRACE_SECONDS)
     signal_group(process, signal.SIGKILL)
     watcher.join()

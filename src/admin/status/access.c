@@ -1,9 +1,10 @@
 /* The access rule of the status page.
  *
- * The port has no TLS, so the page takes no password. Where the data are protected it is shown only
- * to this machine instead. A loopback peer is not enough for that: a web site can make its own name
- * resolve to 127.0.0.1 (DNS rebinding), and a proxy on this machine speaks for strangers. The first
- * shows in the Host field. A proxy may rewrite that field, but most add others. */
+ * The HTTP port has no TLS, so the page takes no password. If the node has a password or protected
+ * mode, the page is shown only to this machine instead. A loopback connection does not prove that:
+ * a web site can make its own name resolve to 127.0.0.1 (DNS rebinding), and an HTTP proxy on this
+ * machine forwards remote requests. The Host header reveals DNS rebinding. A proxy may rewrite
+ * Host, but most add other headers that reveal them. */
 #include "admin/status/access.h"
 
 #include "engine/acl/acl.h"
@@ -31,8 +32,8 @@ static bool listens_everywhere(const struct config *config)
     return false;
 }
 
-/* Names of keys are data. The page knows no user, so it has the rights of a client that does not
- * log in, and has no certificate. */
+/* Whether the status page may show the names of hot keys, which are user data. The page has no
+ * login, so it shows them only if a client without a password or certificate could read them. */
 bool status_may_show_keys(const struct node *node)
 {
     const struct config *config = node->config;

@@ -1,5 +1,5 @@
-/* Capturing a status on the event loop: it copies, and leaves all else to the thread that prints.
- */
+/* Captures the data of the status page. The event loop only copies them, and leaves all other work
+ * to the thread that prints the page. */
 #include "admin/status/internal.h"
 
 #include "admin/status/access.h"
@@ -149,7 +149,8 @@ static void take_plan(struct status *status, const struct node *node,
     plan_destroy(plan);
 }
 
-/* eir-cli can start from any node, so the page puts this node's address into the remedy. */
+/* Stores the advice for a health problem, with this node's address in place of HEALTH_ANY_ADDRESS.
+ * The address is for an eir-cli command, which can start from any node. */
 static status_text keep_remedy(struct status *status, const char *remedy)
 {
     const char *blank = strstr(remedy, HEALTH_ANY_ADDRESS);

@@ -21,7 +21,7 @@ struct status_file {
     const struct bytes *content;
 };
 
-/* NULL: no file has this path. */
+/* Returns the status page's embedded file with this URL path, or NULL. */
 const struct status_file *status_file_find(struct bytes path);
 
 extern const struct bytes embedded_icon_svg, embedded_index_html, embedded_status_css,

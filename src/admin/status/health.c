@@ -108,8 +108,8 @@ static bool say_risk(const struct status *status, struct buffer *summary)
     return say_verdict(status, HEALTH_AT_RISK, summary);
 }
 
-/* Finds a node that refuses requests and that clients need. A replica or a spare that does not
- * serve yet is no outage. */
+/* Finds a primary that refuses requests and, in a cluster, owns slots. A replica or a spare that
+ * does not serve yet is no outage. */
 static const struct status_node *find_refusing(const struct status *status)
 {
     for (size_t i = 0; i < status->node_count; i++) {
@@ -177,7 +177,8 @@ static const char start_node[] = "Start what has stopped, or repair the network"
 static const char check_disk[] = "Check the disk and the directory; the log has the error";
 static const char make_room[] = "Raise maxmemory, or delete keys";
 
-/* A remedy is chosen by a part of the text with which the node refuses requests. */
+/* The status page's advice for a node that refuses requests. A row applies if its `text` occurs in
+ * the node's reason for refusing. */
 static const struct {
     const char *text, *remedy;
 } refusals[] = {
@@ -202,8 +203,8 @@ static const struct finding {
     enum health_level level;
     const char *remedy; /* advice for the operator; NULL: the verdict or the refusal gives it */
     bool (*say)(const struct status *status, struct buffer *summary);
-    /* A finding without a `say` function applies this test to each node, and has one wording for a
-     * single match and another for several. */
+    /* If `say` is NULL, this test is applied to each node. The status page then describes the
+     * matching nodes by the text `one` or `several`, depending on their number. */
     node_test test;
     const char *one, *several;
 } findings[] = {

@@ -35,11 +35,14 @@ struct status_node {
     ptrdiff_t primary; /* the index of a replica's primary; -1: none or unknown */
     unsigned slot_count;
     bool is_eir, is_voter, is_leader, is_draining;
-    /* The node is only an address that is being tried. It keeps its index, but is not shown. */
+    /* The node has not finished its bus handshake, so only its address is known. It keeps its
+     * index, but the status page does not show it. */
     bool is_handshake;
-    bool refuses_slots, refuses_writes; /* what the health verdict says of this node */
-    time_ms refusing_wall_ms;           /* since when the node refuses writes; 0: unknown */
-    time_ms missing_wall_ms; /* since when the node does not answer; 0: it does, or unknown */
+    /* Whether the health verdict says that requests for this node's slots are refused, and that the
+     * node refuses writes. */
+    bool refuses_slots, refuses_writes;
+    time_ms refusing_wall_ms; /* since when the node refuses writes; 0: unknown */
+    time_ms missing_wall_ms;  /* since when the node does not answer; 0: it does, or unknown */
     bool has_lag;
     struct replica_stats lag;
     bool has_stats;
@@ -58,7 +61,7 @@ struct status_verdict {
 };
 
 struct status_cluster {
-    const char *mode; /* static */
+    const char *mode; /* the name of the cluster's mode; a static string */
     bool hides_cluster, reads_when_down;
     status_text name;
     struct status_verdict verdict;

@@ -219,8 +219,8 @@ bool auth_take_ticket(struct auth *auth, struct bytes ticket)
     return true;
 }
 
-/* The text's digest is signed. A digest is longer than the number in a login ticket (auth.h), so no
- * signature can pass for a ticket's HMAC. */
+/* Signs `text` by an HMAC of its SHA-256 digest. A login ticket (auth.h) is an HMAC of a number,
+ * which is shorter than a digest, so no signature can be used as a ticket. */
 void auth_sign(const struct auth *auth, struct bytes text, uint8_t signature[SHA256_SIZE])
 {
     ensure(auth->is_proved);

@@ -75,8 +75,9 @@ enum auth_result { AUTH_CONTINUES, AUTH_ACCEPTED, AUTH_WRONG, AUTH_REFUSED };
 enum auth_result auth_receive(struct auth *auth, struct authenticator *authenticator,
                               struct bytes message, struct buffer *out);
 
-/* A ticket lets the caller of an authenticated link prove its identity on another connection. It is
- * text and valid once. Connections race, so the last 64 tickets may arrive in any order. */
+/* A login ticket lets the node that opened an authenticated link prove its identity on another
+ * connection. A ticket is text, and valid once. Connections can overtake each other, so the last 64
+ * tickets are accepted in any order. */
 void auth_make_ticket(struct auth *auth, char ticket[AUTH_TICKET_SIZE]);
 bool auth_take_ticket(struct auth *auth, struct bytes ticket);
 

@@ -27,7 +27,7 @@ enum problem_kind {
     PROBLEM_DATA_LOST,
     PROBLEM_NO_FAILOVER,
     PROBLEM_PROMOTES,
-    PROBLEM_NOT_REPLACED, /* a primary is not replaced; its replica's report says why */
+    PROBLEM_NOT_REPLACED, /* no failover replaces a primary; its replica's health report says why */
     PROBLEM_REFUSES_WRITES,
     PROBLEM_CANNOT_SAVE,
     PROBLEM_REPORTED_COUNT,
@@ -68,11 +68,13 @@ struct health_report {
     enum problem_kind kind;
     struct node_id awaited; /* the node that the sender waits for, or none */
     time_ms since_ms;
-    time_ms until_ms; /* TIME_NEVER: no bound */
+    time_ms until_ms; /* when the problem will end at the latest; TIME_NEVER: unknown */
     char text[HEALTH_TEXT_MAX];
-    bool cannot_save; /* set with any kind, because it may explain why a refusal lasts */
-    /* A report of any kind may list replicas that acknowledge nothing. Release 0.4 drops a report
-     * that lists any. */
+    /* The sender cannot save its cluster state. This is reported with any kind of problem, because
+     * it may explain why requests are still refused. */
+    bool cannot_save;
+    /* The sender's replicas that do not acknowledge its replication stream. A health report of any
+     * kind may list them. A receiver of release 0.4 drops a report that lists any. */
     struct unacked_replicas unacked;
 };
 

@@ -11,7 +11,9 @@
 #include "cluster/codec/cursor.h"
 
 #define RECORD_SIZE_MIN (NODE_ID_SIZE + 8 + 4 + 4 + 1 + 8 + 1 + 2)
-#define WALL_MS_MAX     ((uint64_t)1 << 62) /* so that sums and differences do not overflow */
+/* The highest valid time in a loss record, so that sums and differences of times do not
+ * overflow. */
+#define WALL_MS_MAX ((uint64_t)1 << 62)
 
 void loss_records_write(const struct loss_records *records, struct buffer *into)
 {

@@ -9,14 +9,16 @@
 
 /* The versions of two tenures of a shard, of which the later has all writes of the earlier. */
 struct planned_failover {
-    uint64_t from, to; /* both 0: there was no planned failover */
+    uint64_t from, to; /* the tenure versions before and after a planned failover; both 0: none */
 };
 
 struct proxy_report {
-    uint64_t run;             /* names the sender's process; never 0 */
-    uint64_t elsewhere_count; /* the sender's PUBLISH messages that were not put on this link */
+    uint64_t run; /* names the sender's process; never 0 */
+    /* How many PUBLISH messages the sender has published without putting them on this link. The
+     * receiver uses this to detect lost messages. */
+    uint64_t elsewhere_count;
     struct planned_failover failover; /* the failover that has made the sender the primary */
-    bool is_last;                     /* the process ends, and has published all that it will */
+    bool is_last; /* The sender is exiting, and will publish no more Pub/Sub messages. */
 };
 
 /* Proxy reports are written and read as whole messages, including the bus header. */

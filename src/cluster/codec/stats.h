@@ -20,7 +20,7 @@
 enum stream_phase {
     STREAM_NONE, /* the node is not a replica */
     STREAM_DOWN,
-    STREAM_SYNCING, /* a full sync */
+    STREAM_SYNCING, /* the replica is in a full sync */
     STREAM_UP,
     STREAM_PHASE_COUNT
 };
@@ -53,20 +53,22 @@ struct move_stats {
     } ranges[STATS_RANGES_MAX];
 };
 
-/* The further statistics that nodes exchange since release 0.4. */
+/* The part of a node's statistics that was added in release 0.4. Peers get it on request. */
 struct node_details {
     char version[STATS_VERSION_MAX];
     uint64_t errors_per_s;
     uint64_t command_ns;    /* the mean duration of recent commands; 0: there were none */
     uint64_t last_backup_s; /* Unix time; 0: none is known */
     bool has_aof, has_save_points;
-    /* The sender's status page has this port, or 0. Release 0.4 drops an answer with a port. */
+    /* The port of the sender's status page, or 0. Release 0.4 drops statistics that include this
+     * port. */
     uint16_t page_port;
 };
 
 struct stats_question {
     bool wants_details;
-    uint64_t known_event_id; /* with the details: the asker has the events up to this one */
+    /* With `wants_details`: the id of the newest event that the asking node already has. */
+    uint64_t known_event_id;
 };
 
 struct node_stats {

@@ -65,7 +65,8 @@ void candidate_on_saved(struct consensus *consensus)
 
 /* --- giving votes --- */
 
-/* Tells a refused candidate what it has missed. */
+/* Sends the committed value to a candidate that was refused a vote, if the candidate's accepted
+ * value is older. */
 static void correct(struct consensus *consensus, const struct consensus_message *message)
 {
     if (stamp_compare(consensus_value_stamp(consensus->store.committed), message->accepted) > 0)
@@ -75,7 +76,8 @@ static void correct(struct consensus *consensus, const struct consensus_message 
 void candidate_on_prevote(struct consensus *consensus, const struct consensus_message *message)
 {
     ensure(message->term >= consensus->store.term);
-    /* A leader that asks for votes has restarted or resigned. */
+    /* If the leader itself asks for votes, it has restarted or resigned, so stop treating it as the
+     * leader. */
     if (voter_identity_equal(&message->sender, &consensus->leader))
         consensus->leader = (struct voter_identity){ 0 };
     /* A follower's trust in its leader is no reason to refuse a pre-vote from a later term, because
@@ -187,7 +189,8 @@ void candidate_review(struct consensus *consensus)
         consensus->election_ms =
             consensus->now_ms + (time_ms)rank(consensus, (unsigned)my_index) * STAGGER_MS;
     if (consensus->now_ms >= consensus->election_ms) {
-        /* An election attempt that waits for this node's own disk has not begun yet. */
+        /* Do not start another election attempt while the last one still waits for this node's own
+         * save: that attempt has not really begun yet. */
         if (consensus_is_saved(consensus) ||
             (consensus->role == ROLE_FOLLOWER && !is_saving_vote(consensus)))
             start_prevote(consensus, false);

@@ -53,7 +53,8 @@ static void end_step(struct consensus *consensus)
 /* False: the message belongs to a term that is over, and its sender has been told so. */
 static bool compare_terms(struct consensus *consensus, const struct consensus_message *message)
 {
-    /* A CONSENSUS_RELAY carries no term, and a pre-vote may be granted from an earlier term. */
+    /* Two messages skip the comparison of terms: a relayed value carries no term, and a voter may
+     * grant a pre-vote while it is still in an earlier term. */
     if (message->type == CONSENSUS_RELAY || message->type == CONSENSUS_PREVOTE_GRANT) return true;
     if (message->term > consensus->store.term && message->type != CONSENSUS_PREVOTE)
         consensus_enter_term(consensus, message->term);

@@ -41,7 +41,8 @@ struct consensus_event {
     enum consensus_event_type type;
     time_ms now_ms;
     const struct consensus_message *message; /* borrowed */
-    const struct voter_identity *suspects;   /* borrowed; at most VOTERS_MAX */
+    /* The voters that seem to have failed, at most VOTERS_MAX; borrowed. */
+    const struct voter_identity *suspects;
     size_t suspect_count;
 };
 
@@ -114,7 +115,9 @@ enum proposal_verdict {
     PROPOSAL_LAST_UNCOMMITTED,
     PROPOSAL_CHANGE_TOO_EARLY, /* the first proposal of a term keeps the configuration */
     PROPOSAL_CHANGE_TOO_LARGE, /* with three or more voters, one is added or removed at a time */
-    PROPOSAL_REMOVES_LEADER,   /* refused with three or more voters; see consensus_hand_over */
+    /* With three or more voters, the leader may not remove itself; it must first pass the
+     * leadership on with consensus_hand_over. */
+    PROPOSAL_REMOVES_LEADER,
 };
 
 /* Proposes `data`, which the caller has derived from the accepted value. `config` is the new

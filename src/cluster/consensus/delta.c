@@ -11,19 +11,23 @@
 #include "base/hash.h"
 #include "base/memory.h"
 
-/* A delta copies at least one block from its base. A block saves more than the 12 bytes of its
- * instruction, so no delta is longer than its value's encoding by more than a header and one
- * instruction. */
+/* The shortest range that a delta copies from the older value. That saves more than the 12 bytes of
+ * a copy instruction, so no delta exceeds the new value's full encoding by more than a header and
+ * one instruction. */
 #define BLOCK_SIZE 16
-/* Stamps and the largest configuration take 430 bytes before the data. */
+/* The size limit of an encoded consensus value: its data, plus at most 430 bytes for its stamps and
+ * its configuration of voters. */
 #define ENCODING_MAX (CONSENSUS_DATA_MAX + 512)
 
 /* --- writing --- */
 
-/* A hash table of offsets in the base. A collision only loses a match. */
+/* A hash table that finds a block's offset in `base`, the old encoding from which a delta copies. A
+ * collision only loses a match, which makes the delta larger. */
 struct block_index {
     struct bytes base;
-    uint32_t *offsets; /* owned; an unused entry names the first block */
+    /* Offsets of blocks in `base`, by hash; owned. An unused entry is 0, the first block's
+     * offset. */
+    uint32_t *offsets;
     size_t mask;
 };
 
@@ -51,8 +55,8 @@ static bool has_block_at(struct bytes base, size_t offset, const char *block)
     return offset + BLOCK_SIZE <= base.size && memcmp(base.data + offset, block, BLOCK_SIZE) == 0;
 }
 
-/* Finds a block in the base. The offset `expected` is tried first, because overwriting a field does
- * not move what follows it. */
+/* Finds a block of the new value's bytes in the earlier value that the delta is based on. The
+ * offset `expected` is tried first, because overwriting a field does not move what follows it. */
 static bool index_find(const struct block_index *index, const char *block, size_t expected,
                        size_t *offset)
 {
@@ -73,8 +77,8 @@ static void put_instruction(struct buffer *into, struct bytes inserted, size_t o
 static void put_instructions(struct buffer *into, struct bytes base, struct bytes result)
 {
     struct block_index index = index_build(base);
-    size_t done = 0;      /* bytes of the result that instructions cover */
-    size_t base_done = 0; /* where the last copy ended in the base */
+    size_t done = 0;      /* how many bytes of `result` the delta encodes so far */
+    size_t base_done = 0; /* the end of the range of `base` that the last instruction copies */
     for (size_t at = 0, offset; at + BLOCK_SIZE <= result.size;) {
         if (!index_find(&index, result.data + at, base_done + (at - done), &offset)) {
             at++;
@@ -142,7 +146,8 @@ static bool instructions_make(struct cursor cursor, size_t size)
     return size == 0;
 }
 
-/* False if a copy reaches beyond the base: the writer's base had other bytes. */
+/* Applies a delta's instructions to `base`. Returns false if one copies bytes from beyond the end
+ * of `base`, which means that the delta was made from a different base. */
 static bool instructions_apply(struct cursor cursor, struct bytes base, struct buffer *result)
 {
     while (cursor.left.size > 0) {

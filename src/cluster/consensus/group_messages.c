@@ -14,14 +14,15 @@ enum field {
     FIELD_STATUS = 1 << 0,
     FIELD_NODE = 1 << 1,   /* an optional id */
     FIELD_SHARD = 1 << 2,  /* an optional shard id, then 8 bytes of revision */
-    FIELD_TOKEN = 1 << 3,  /* 8 bytes */
-    FIELD_OFFSET = 1 << 4, /* 8 bytes */
+    FIELD_TOKEN = 1 << 3,  /* the message's `token`, in 8 bytes */
+    FIELD_OFFSET = 1 << 4, /* the message's `offset`, in 8 bytes */
     FIELD_TIMES = 1 << 5,  /* 8 bytes of `asked_ms`, then 4 bytes of `length_ms` */
     FIELD_SLOTS = 1 << 6,
     FIELD_REQUEST = 1 << 7,
     FIELD_STAMP = 1 << 8,
     FIELD_BODY = 1 << 9, /* all remaining bytes of the message */
-    /* The sender's member name and an 8-byte hash of the cluster name; absent without a name. */
+    /* The sender's member name and an 8-byte hash of the cluster name. A sender without a member
+     * name omits this field. */
     FIELD_NAME = 1 << 15,
 };
 

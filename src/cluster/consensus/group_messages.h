@@ -40,7 +40,8 @@ enum group_message_type {
     /* Tells the highest rescue ballot that the sender has voted for (`token`), and that ballot's
      * candidate (`node`). */
     GROUP_RESCUE_VOTE,
-    /* Asks a member for its report to the planner. `token` is 1 if the load is wanted too. */
+    /* Asks a member for its report to the planner. The message's `token` field is 1 if the report
+     * should include the member's load: how full and how busy it is. */
     GROUP_REPORT_ASK,
     /* Carries a member's report to the planner (planner/messages.h) in `body`. */
     GROUP_REPORT,
@@ -82,9 +83,10 @@ enum group_flag {
     GROUP_IS_READY = 1 << 6,     /* the node is prepared, and agrees that the group begins */
     GROUP_IS_APPLICANT = 1 << 7, /* the node keeps its role until a commit admits it */
     GROUP_IS_REPLICA = 1 << 8,
-    GROUP_HAS_LEADER = 1 << 9,       /* the node is a voter, and trusts a leader */
-    GROUP_KNOWS_INCAPABLE = 1 << 10, /* a Valkey or an older Eir node answers the node */
-    GROUP_IS_RESETTING = 1 << 11,    /* CLUSTER RESET waits until the node votes no more */
+    GROUP_HAS_LEADER = 1 << 9, /* the node is a voter, and trusts a leader */
+    /* The node hears a peer that lacks consensus mode: Valkey or an older Eir. */
+    GROUP_KNOWS_INCAPABLE = 1 << 10,
+    GROUP_IS_RESETTING = 1 << 11,   /* CLUSTER RESET waits until the node votes no more */
     GROUP_IS_UNSYNCED = 1 << 12,    /* a replica whose data are of unknown age, or being replaced */
     GROUP_IS_IN_MINORITY = 1 << 13, /* a primary with slots that hears no majority of voters */
     GROUP_HEARS_ALL = 1 << 14,      /* a voter to which no voter is silent */
@@ -96,10 +98,14 @@ enum group_flag {
 
 struct group_status {
     uint64_t store_id;
-    uint64_t answered; /* the highest group number that the node has prepared for or refused */
-    uint64_t digest;   /* outside a group: of the node's view of members, roles, epochs and slots */
-    uint32_t flags;    /* enum group_flag; others are ignored */
-    uint8_t standing;  /* enum group_standing */
+    /* The number of the latest consensus group that the node has prepared to enter, or has
+     * refused. */
+    uint64_t answered;
+    /* A hash of the node's view of members, roles, epochs and slots; used while it is in no
+     * group. */
+    uint64_t digest;
+    uint32_t flags;   /* enum group_flag; others are ignored */
+    uint8_t standing; /* enum group_standing */
 };
 
 struct group_message {
@@ -120,7 +126,7 @@ struct group_message {
     uint64_t token;
     uint64_t offset;
     struct stamp stamp;
-    time_ms asked_ms; /* by the asker's clock */
+    time_ms asked_ms; /* when the primary asked for a lease grant, by its own clock */
     uint32_t length_ms;
     struct slot_set slots;
 };

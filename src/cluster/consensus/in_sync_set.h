@@ -37,8 +37,8 @@ const char *in_sync_set_obstacle(const struct metadata *metadata,
                                  const struct metadata_shard *shard,
                                  const struct processes *wanted);
 
-/* The functions that change an in-sync set leave revisions alone. Each process of `set` must be a
- * member of the shard. */
+/* Makes `set` the shard's in-sync set. Each of its processes must be a member of the shard. No
+ * function that changes an in-sync set updates the shard's revision. */
 void in_sync_set_write(struct metadata *metadata, struct metadata_shard *shard,
                        const struct processes *set);
 /* Updates the in-sync set after the shard's new primary has replaced the node `former`. */

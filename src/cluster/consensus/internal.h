@@ -36,17 +36,19 @@ struct voter_progress {
 struct unsent_message {
     struct node_id receiver;
     struct consensus_message message;
-    uint64_t change; /* the message is sent when the change with this number is saved */
+    /* The message is sent once the change of term, vote or value with this number is on disk. */
+    uint64_t change;
 };
 
 #define UNSENT_MAX (4 * VOTERS_MAX)
 
-/* Changes of the term, the vote and the accepted value are numbered. */
+/* The progress of saving the consensus state. Each change of the term, the vote or the accepted
+ * value gets a number, so that a message can wait until that change is on disk. */
 struct saving {
     uint64_t last_change;
     uint64_t saving_change; /* the last change in the save that is under way */
     uint64_t saved_change;
-    uint64_t vote_change;      /* the last change that was a vote */
+    uint64_t vote_change; /* the sequence number of the store's last change that recorded a vote */
     struct stamp saving_stamp; /* of the accepted value in the save that is under way */
     struct stamp saved_stamp;
     bool is_needed; /* the store has unsaved changes; a new commit alone counts as a change */

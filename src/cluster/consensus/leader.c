@@ -86,8 +86,8 @@ static bool may_send(const struct consensus *consensus)
     return leader_has_proposed(consensus) && consensus->commits_when_saved == NULL;
 }
 
-/* A proposal need not wait for the leader's own save: the term was saved before the election, and
- * the leader counts itself only when the value is saved too. */
+/* A proposal may be sent before the leader has saved it: the term was saved before the election,
+ * and the leader counts itself towards the majority only once it has saved the proposal too. */
 static void send_proposal(struct consensus *consensus, const struct voter_progress *progress)
 {
     ensure(may_send(consensus));
@@ -217,7 +217,8 @@ static void commit_by_majority(struct consensus *consensus)
     send_to_voters(consensus, false);
 }
 
-/* The new voters know no leader among them, so they elect one at once. */
+/* Steps down as leader, and sends the committed value to the new voters. They see that none of them
+ * is the leader, and elect one at once. */
 static void leave_to_others(struct consensus *consensus)
 {
     const struct voter_config *config = accepted_config(consensus);
@@ -243,8 +244,9 @@ static void commit_by_own_save(struct consensus *consensus)
 
 /* --- resigning --- */
 
-/* The leader resigns half a heartbeat timeout after it began to suspect most voters. Suspicion
- * takes the other half, so those voters have been silent for a whole timeout. */
+/* Returns when a leader that suspects most voters resigns: after half a heartbeat timeout. A voter
+ * is suspected after half a timeout of silence, so by then they have been silent for a whole
+ * timeout. */
 static time_ms resignation_ms(const struct consensus *consensus)
 {
     if (consensus->minority_ms == TIME_NEVER) return TIME_NEVER;
@@ -285,7 +287,8 @@ static bool has_voter_to_remind(const struct consensus *consensus)
     return false;
 }
 
-/* When proposals are repeated, or a leader with a slow disk asks again to be replaced. */
+/* Returns when the leader next resends its proposal or, if its disk is slow, asks again to be
+ * replaced. */
 static time_ms repeat_ms(const struct consensus *consensus)
 {
     if (!may_send(consensus)) return TIME_NEVER;

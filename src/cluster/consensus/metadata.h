@@ -35,12 +35,14 @@ struct metadata_member {
     bool is_draining;               /* after CLUSTER DRAIN: the member gives up its data and vote */
     char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: the member has none */
     bool is_succeeded; /* a successor has taken the name; this member waits to be removed */
-    uint64_t in_sync_incarnation; /* of the member's process in the in-sync set; 0: none is */
+    /* The incarnation with which this member is in its shard's in-sync set; 0: it is not in the
+     * set. */
+    uint64_t in_sync_incarnation;
 };
 
 /* One period in which one process is the primary of a shard. */
 struct tenure {
-    struct node_id node;  /* none: there is no such tenure */
+    struct node_id node;  /* the primary's id; none: this struct holds no tenure */
     uint64_t incarnation; /* identifies the primary's process */
     uint64_t version;     /* the metadata version that promoted the process */
 };
@@ -52,7 +54,8 @@ enum shard_state {
     SHARD_STATE_COUNT
 };
 
-/* How far data are in the history of their shard. All zero is below every position. */
+/* A position in a shard's history of writes, which tells how new a copy of its data is. All zero is
+ * below every position. */
 struct shard_position {
     uint64_t epoch, offset;
 };
@@ -63,7 +66,8 @@ struct metadata_shard {
     uint64_t revision;
     uint64_t config_epoch;
     enum shard_state state;
-    /* The last tenure that started; never none. Its node is a member unless the shard is vacant. */
+    /* The shard's last tenure that has started; always set. The node of that tenure is a member of
+     * the cluster, unless the shard is vacant (has no primary). */
     struct tenure primary;
     /* In SHARD_FENCING, the tenure that starts when the fence is complete, or none. The successor
      * has never served, so another can replace it without a further fence. */
@@ -128,7 +132,7 @@ void take_member_name(struct cursor *cursor, char name[MEMBER_NAME_MAX + 1]);
 void put_names(struct buffer *into, const struct metadata *metadata);
 void take_names(struct cursor *cursor, struct metadata *metadata);
 
-/* metadata_codec.c */
+/* metadata_codec.c: encodes and decodes the metadata. */
 void metadata_write(const struct metadata *metadata, struct buffer *into);
 /* Returns ERR_UNSUPPORTED if the metadata have a later format. */
 NODISCARD enum err metadata_read(struct bytes bytes, struct metadata **metadata);

@@ -24,7 +24,8 @@
 #define SHARD_SIZE_MIN (NODE_ID_SIZE + 8 + 8 + 1 + TENURE_SIZE + 1 + 16)
 #define RUN_SIZE       4
 
-/* The tag of a section is its index. `put` writes nothing where the section is left out. */
+/* The encoder (`put`) and decoder (`take`) of each optional section of the metadata, indexed by the
+ * section's tag. `put` writes nothing if its section is to be left out. */
 static const struct {
     void (*put)(struct buffer *into, const struct metadata *metadata);
     void (*take)(struct cursor *cursor, struct metadata *metadata);

@@ -23,7 +23,7 @@ struct processes {
 const struct process *processes_find_node(const struct processes *set, const struct node_id *node);
 bool processes_have(const struct processes *set, const struct process *process);
 bool processes_equal(const struct processes *a, const struct processes *b);
-/* Does nothing if the process is in the set. There must be room. */
+/* Adds the process to the set, unless it is there already. The set must not be full. */
 void processes_add(struct processes *set, const struct process *process);
 void processes_remove_node(struct processes *set, const struct node_id *node);
 

@@ -149,8 +149,9 @@ static void keep_shape(const struct metadata_change *change)
     shape->resting_version = change->context->version;
 }
 
-/* Slots may leave a serving shard, whose primary holds them at the named revision, or a vacant
- * shard, which cannot write. Neither is certain while a shard is being fenced. */
+/* Moves slots to another shard in the metadata. The source must be unable to write to them: either
+ * its primary has blocked them at the revision that the request names, or it has no primary.
+ * Neither is certain while the source is being fenced, so the move is then refused. */
 static bool apply_move_slots(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;
@@ -204,7 +205,8 @@ static bool apply_new_shard(const struct metadata_change *change)
     return true;
 }
 
-/* The slots of a shard without members are free to be taken, so their primary is fenced first. */
+/* Removes a member from the metadata. A primary with slots must have been fenced first, because
+ * other shards may take the slots of a shard that is left without members. */
 static bool apply_remove_member(const struct metadata_change *change)
 {
     if (!names_member(change)) return false;

@@ -9,7 +9,8 @@
 
 #include "cluster/consensus/in_sync_set.h"
 
-/* The comments name the fields that each type uses. */
+/* The types of requests to change the metadata. Each type's comment names the fields of struct
+ * metadata_request that it uses. */
 enum metadata_request_type {
     /* Only gives `shard` a new revision, so that no pending request for that shard can apply. */
     REQUEST_CANCEL = 1,
@@ -28,8 +29,8 @@ enum metadata_request_type {
     REQUEST_NEW_SHARD,
     /* Removes the member `node`. Uses `members_revision`, and `shard` if the node is in one. */
     REQUEST_REMOVE_MEMBER,
-    /* Changes the shape as `reshape` says. Uses `node`, `slots` and `members_revision`, which is
-     * the revision of the shape too. */
+    /* Changes the cluster's shape as the request's field `reshape` says. Uses `node`, `slots` and
+     * `members_revision`; the shape shares that revision with the list of members. */
     REQUEST_RESHAPE,
     /* Applies the encoded items in `change` to the shared settings, whose revision must be
      * `shared_base`. Uses `change_id` too. */
@@ -60,7 +61,7 @@ enum promotion_kind {
 };
 
 struct shard_revision {
-    struct node_id id; /* none: the request names no such shard */
+    struct node_id id; /* the shard's id; none if the request names no shard in this field */
     uint64_t revision;
 };
 
@@ -84,12 +85,13 @@ struct metadata_request {
 /* The facts that the leader supplies when it applies a request. */
 struct request_context {
     uint64_t version;       /* the metadata version of the proposal that is being prepared */
-    uint64_t current_epoch; /* the highest that the leader has seen on the bus */
+    uint64_t current_epoch; /* the highest epoch that the leader has seen on the bus */
 };
 
 enum request_verdict {
     REQUEST_APPLIED,
-    REQUEST_OUTDATED,   /* a revision differs, or the group is another or has ended */
+    /* The request names a revision or a group that is not current, or its group has ended. */
+    REQUEST_OUTDATED,
     REQUEST_IMPOSSIBLE, /* the request contradicts the state that it names, or exceeds a limit */
 };
 
@@ -109,7 +111,8 @@ bool request_is_settled(const struct metadata *committed, const struct metadata_
 bool reshape_holds(const struct metadata *metadata, const struct metadata_request *request,
                    uint64_t old_version);
 
-/* Changes that the leader makes by itself. Each gives what it touches a new revision. */
+/* The next two functions are changes of the metadata that the leader makes without a request. Each
+ * gives the changed shard a new revision. */
 
 /* The fence of the shard is complete: its successor starts, or it becomes vacant. */
 void metadata_complete_fence(struct metadata *metadata, struct metadata_shard *shard,

@@ -29,8 +29,9 @@ static inline bool shape_size_equal(struct shape_size a, struct shape_size b)
 struct metadata_shape {
     /* If zero shards are wanted, no shape is declared, and the planner does nothing. */
     struct shape_size wanted;
-    /* The highest cluster-shards and cluster-replicas-per-shard that have had their effect. Options
-     * up to these values do not undo a later CLUSTER SCALE. */
+    /* The highest values of cluster-shards and cluster-replicas-per-shard that have already been
+     * applied to the shape. Values up to these are not applied again, so they do not undo a later
+     * CLUSTER SCALE. */
     struct shape_size spent_options;
     bool rebalances; /* most members have cluster-rebalance yes */
     /* Two periods are timed: the planner's pause, and the time for which moved slots are not moved

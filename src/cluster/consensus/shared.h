@@ -38,17 +38,23 @@ struct shared_guarantee {
     const char *name;
     const char *preset; /* the value for a file that does not name the option */
     const char *absent; /* the option's value while the metadata do not contain it */
-    bool omits_absent;  /* `absent` is never stored, because an earlier release refuses it */
-    bool ignores_files; /* the option is in the first metadata, and only a command changes it */
+    /* If the option has the value in `absent`, it is left out of the metadata, because an earlier
+     * release refuses that value there. */
+    bool omits_absent;
+    /* The option is stored when the group is founded. After that, only a command changes it, not
+     * the members' configuration files. */
+    bool ignores_files;
 };
 extern const struct shared_guarantee shared_guarantees[];
 extern const size_t shared_guarantee_count;
-const struct shared_guarantee *shared_guarantee_find(struct bytes name); /* or NULL */
+/* Finds an always-shared option by its name. Returns NULL for any other name. */
+const struct shared_guarantee *shared_guarantee_find(struct bytes name);
 
 struct metadata_shared {
-    uint64_t revision; /* counts the changes */
-    /* The id of the change from revision r is at r % SHARED_HISTORY. A node may learn of several
-     * commits at once, and must not compute a change again that is among them. */
+    uint64_t revision; /* counts the changes of the shared settings */
+    /* The ids of the latest changes of the shared settings; the change from revision r is at r %
+     * SHARED_HISTORY. A node may learn of several commits at once. It looks here for its own
+     * change, so as not to repeat a change that is already committed. */
     uint64_t change_ids[SHARED_HISTORY];
     struct shared_items items;
 };

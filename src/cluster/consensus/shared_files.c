@@ -144,8 +144,9 @@ static bool has_changed(const struct shared_items *items, struct bytes before,
            shared_items_find(items, SHARED_OPTION, entry->setting) == NULL;
 }
 
-/* Checks whether most members' files now agree on a setting. Returns true if an update from the
- * files has become due, or was due and has another digest now. */
+/* Checks whether most members' files now agree on a setting. Returns true if the shared setting now
+ * has to be updated from the files, or if such an update was pending and the files now agree on
+ * another value. */
 static bool review_setting(struct metadata *metadata, struct bytes before,
                            const struct note_entry *entry)
 {

@@ -18,7 +18,7 @@ enum shared_kind {
 struct shared_item {
     enum shared_kind kind;
     bool is_removed;          /* only in a change; it has no value then */
-    struct bytes name, value; /* owned, in one block that `name` begins */
+    struct bytes name, value; /* owned; both are in one allocation, with `name` first */
 };
 
 /* All zero is a valid empty set. */
@@ -66,7 +66,8 @@ struct shared_items shared_change_apply(const struct shared_items *change,
                                         const struct shared_items *items);
 
 void put_shared_items(struct buffer *into, const struct shared_items *items);
-/* `items` must be empty. The caller must call shared_items_fini even if the cursor fails. */
+/* Decodes shared settings from the cursor into `items`, which must be empty. The caller must call
+ * shared_items_fini even if decoding fails. */
 void take_shared_items(struct cursor *cursor, bool is_change, struct shared_items *items);
 
 #endif

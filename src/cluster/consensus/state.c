@@ -7,7 +7,8 @@
 #include "cluster/consensus/internal.h"
 
 #define SAVE_RETRY_MS 100
-/* A save that took longer than this has hung, which says nothing about the next save. */
+/* The cap on a save's measured duration, from which the duration of later saves is estimated. A
+ * save that took longer has hung, which says nothing about the next one. */
 #define SAVE_AGE_MAX_MS 10000
 
 /* --- effects --- */

@@ -29,7 +29,7 @@ struct voter_identity {
 bool voter_identity_equal(const struct voter_identity *a, const struct voter_identity *b);
 
 struct voter_config {
-    struct stamp id;     /* of the value that introduced this configuration */
+    struct stamp id;     /* the stamp of the value that introduced this configuration */
     uint32_t silence_ms; /* the heartbeat timeout, and the length of a lease grant */
     uint32_t lease_ms;   /* the longest lease that may still run; at least silence_ms */
     unsigned count;      /* 1 to VOTERS_MAX */

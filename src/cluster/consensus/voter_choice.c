@@ -1,14 +1,16 @@
 /* The choice of voters: the largest odd number of healthy members, at most seven, placed so that
- * one failure takes as few as possible.
+ * one failure takes as few voters as possible.
  *
- * Failures never take them below three: a sole voter that dies leaves the others without a quorum,
- * however many of them return. So one of three voters may be absent for long.
+ * Failed voters are never removed if fewer than three voters would remain: a sole voter that dies
+ * leaves the other members without a quorum, however many of them return. So one of three voters
+ * may be absent for long.
  *
- * Spares are a minority if possible, since their machines are the ones that are switched off.
+ * Spares are a minority of the voters if possible, since their machines are the first to be
+ * switched off.
  *
- * Failed voters are removed before others are added. Adding to {A, B, failed} would need three of
- * four, and a proposal cannot be withdrawn: if the new voter failed too, nothing could commit.
- * Healthy voters are removed only after their replacement was added. */
+ * Failed voters are removed before others are added. Adding a voter to {A, B, failed} would need
+ * three votes of four, and a proposal cannot be withdrawn: if the new voter failed too, nothing
+ * could commit. Healthy voters are removed only after their replacement was added. */
 #include "cluster/consensus/voter_choice.h"
 
 /* The criteria for choosing voters, in their order of importance. Lower is better in each. */
@@ -81,8 +83,9 @@ static struct cost cost_of(const struct voter_choice *choice, const struct selec
     return cost;
 }
 
-/* A node that stops is usually back within seconds. It keeps its vote if the others are a majority
- * without it; if not, it must give it up while it can still vote for that. */
+/* A node that is stopping is usually back within seconds, so it stays a voter if the others are a
+ * majority without it. Otherwise it must be removed from the voters while it can still vote for its
+ * own removal. */
 static bool may_vote(const struct voter_choice *choice, const struct voter_prospect *member,
                      bool has_running_majority)
 {
@@ -102,13 +105,13 @@ static bool has_running_majority(const struct voter_choice *choice)
     return running >= voter_config_majority(choice->config);
 }
 
-/* Whether there are to be three voters even if fewer members are healthy. That needs two members
- * that answer. A stopping member counts as answering, unless its vote lets the last node serve
- * alone.
+/* Whether to have three voters even if fewer members are healthy. That needs two members that
+ * answer. A stopping voter counts as answering, except in a single shard, where giving up its vote
+ * lets the last node serve alone.
  *
- * By growing to three, a sole voter makes the second member indispensable. So it waits for a member
- * that is there to stay: no spare, and no replica that may yet fail in its load or its first
- * sync. */
+ * Once a sole voter has added two more, it needs one of them for every quorum. So it first waits
+ * for a member that is likely to stay: not a spare, and not a replica that may yet fail while
+ * loading or in its first sync. */
 static bool keeps_floor(const struct voter_choice *choice)
 {
     unsigned members = 0, spares = 0, answering = 0, steady = 0;
@@ -254,8 +257,8 @@ static struct voter_step next_single_change(const struct voter_choice *choice,
         const struct voter_prospect *worst = remove_worst(choice, &current, wanted);
         return remove_voter(choice, &worst->identity, &current);
     }
-    /* Adding a voter to an odd number raises the majority, which must not then depend on the new
-     * voter. */
+    /* Add a voter to an odd number of voters only if all of them run. The addition raises the size
+     * of a majority, which must not then depend on the new voter. */
     bool may_add = do_all_run || current.count % 2 == 0;
     if (may_add && (current.count < wanted || can_improve(choice, &current)))
         add_best(choice, &current, wanted);
@@ -290,8 +293,8 @@ struct voter_step voter_choice_next(const struct voter_choice *choice)
     if (keeps_floor(choice)) wanted = MAX(wanted, VOTERS_FLOOR);
     if (config->count > 2) return next_single_change(choice, current, available, wanted);
 
-    /* With one or two voters, the leader alone commits any change of voters. This first change goes
-     * to at most three; later changes add the rest. */
+    /* With one or two voters, the leader can commit any change of voters alone. Choose at most
+     * three voters now; later changes add the rest. */
     struct selection chosen = { 0 };
     wanted = MIN(wanted, VOTERS_FLOOR);
     while (chosen.count < wanted) add_best(choice, &chosen, wanted);

@@ -1,4 +1,5 @@
-/* Which members should vote, and the next safe step towards that: a pure function of the leader. */
+/* A pure function with which the leader chooses the members that should vote, and the next safe
+ * change towards that set of voters. */
 #ifndef EIR_CLUSTER_CONSENSUS_VOTER_CHOICE_H
 #define EIR_CLUSTER_CONSENSUS_VOTER_CHOICE_H
 
@@ -23,8 +24,8 @@ struct voter_prospect {
     struct voter_identity identity;
     enum member_health health;
     uint32_t zone, host; /* equal numbers for equal zones and hosts */
-    bool is_silent;      /* suspected right now, whatever its health */
-    bool is_unsynced;    /* a replica that could not take over yet */
+    bool is_silent;      /* the member seems down right now, even if `health` is good */
+    bool is_unsynced;    /* the member is a replica that has not synced, so it cannot take over */
     bool is_witness;
     bool is_primary;
     /* The declared shape does not need this member, so it may be removed at any time. */
@@ -38,7 +39,7 @@ struct voter_choice {
     size_t member_count;
     time_ms stable_for_ms; /* time since the members, their health or the leader last changed */
     bool has_one_owner;    /* one shard owns all slots, so one node could serve alone */
-    bool prefers_replicas; /* cluster-voter-preference */
+    bool prefers_replicas; /* cluster-voter-preference prefers replicas as voters */
     bool TEST_FIELD(sole_voter_stays);
 };
 

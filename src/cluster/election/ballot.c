@@ -122,7 +122,8 @@ enum ballot_verdict ballot_judge(struct cluster *cluster, const struct peer *ask
     if (!peer_is_primary(asker) || asker->lease.is_opposed) return BALLOT_REFUSED;
     if (has_vote_outstanding(cluster, source) || has_vote_outstanding(cluster, target))
         return BALLOT_REFUSED;
-    /* A voter without a lease refuses the ballot, because that voter may have been replaced. */
+    /* A primary without a lease refuses to vote on a slot transfer: it may have been replaced, and
+     * would then no longer be a voter. */
     bool needs_lease = peer_is_voter(cluster->me) && ballot_counts(cluster, cluster->me, ballot);
     if (needs_lease && !lease_holds(cluster)) return BALLOT_REFUSED;
 

@@ -43,7 +43,8 @@ bool recovery_may_have_more(const struct copy *copy, const struct copy *winner)
     return position_compare(&copy->position, &winner->position) > 0;
 }
 
-/* Of equal copies the primary's wins, which spares the clients a failover. */
+/* Sets `*best` to `copy` if that is the better copy of the shard's data. In a tie the primary's
+ * copy wins, which spares the clients a failover. */
 static void keep_best(const struct recovery_case *shard, const struct copy **best,
                       const struct copy *copy)
 {
@@ -54,15 +55,19 @@ static void keep_best(const struct recovery_case *shard, const struct copy **bes
     if (order > 0) *best = copy;
 }
 
-/* The copies of a shard's data that matter to its recovery; each is NULL if there is none.
- * `standing` and `eligible` are the best copies with `may_stand` and `is_eligible`. */
+/* The nodes of a shard that matter to its recovery; each is NULL if there is none. `standing` has
+ * the newest data of those that can be promoted automatically, and `eligible` of those that may
+ * stand in an ordinary election. */
 struct copy_census {
     const struct copy *primary;
-    /* An absent node: preferably one that is loading, then the primary, then any other. */
+    /* One of the shard's absent nodes. If there are several, a loading node is chosen first, then
+     * the primary, then any other. */
     const struct copy *absent;
-    const struct copy *complete; /* the complete copy with the lowest position */
+    /* Of the nodes that still have every write that they acknowledged, the one with the lowest
+     * position. */
+    const struct copy *complete;
     const struct copy *best, *standing, *eligible;
-    bool has_data; /* a copy reaches the minimum position */
+    bool has_data; /* some node's data are at or beyond the shard's minimum position */
 };
 
 static struct copy_census take_census(const struct recovery_case *shard)
@@ -130,7 +135,8 @@ static enum recovery_row find_row(const struct recovery_case *shard,
         return is_current ? ROW_CURRENT_REPLICA : ROW_RECENT_COPY;
     }
     if (is_back && has_data) return primary->has_aof ? ROW_RECENT_COPY : ROW_OLD_COPY;
-    /* A primary that is merely silent may be cut off, with all keys in its memory. */
+    /* A silent primary's data do not count as lost, even without files: it may only be partitioned,
+     * with all keys still in memory. */
     bool is_silent = primary->presence == COPY_UNHEARD && !primary->has_left_address;
     return !has_data && !shard->keeps_files && !is_silent ? ROW_OLD_COPY : ROW_OTHER;
 }
@@ -190,8 +196,9 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct copy
                                               : TIME_NEVER;
     if (row == ROW_RECENT_COPY || row == ROW_OLD_COPY) {
         if (census->absent->presence == COPY_LOADING) return TIME_NEVER;
-        /* With an eligible replica, even cluster-accept-loss no does not wait for ever: the best
-         * copy has no less data than an ordinary failover would keep. */
+        /* If a replica is eligible for failover, the wait for absent nodes is limited even with
+         * cluster-accept-loss no: the best copy has no less data than an ordinary failover would
+         * keep. */
         COVERAGE_MARK("restarted-primary-equals-running-replica", shard->policy == LOSS_NO &&
                                                                       census->eligible != NULL &&
                                                                       census->best->is_primary);
@@ -219,9 +226,9 @@ static bool awaits_volume(const struct recovery_case *shard, const struct copy_c
     return shard->policy == LOSS_NO || (shard->policy == LOSS_AUTO && shard->keeps_files);
 }
 
-/* Decides how long to wait for the node with the most data when a recovery cannot promote it.
- * Either that is a Valkey node, which the voters must elect, or it was asked in vain to take over
- * and no other replica has more than the primary. */
+/* Decides how long to wait for the node with the most data when a recovery cannot promote it. There
+ * are two such cases. The node runs Valkey, so it must win an election itself. Or it did not take
+ * over when asked to, and no other replica has more data than the primary. */
 static struct recovery_verdict defer_to_best(const struct recovery_case *shard,
                                              const struct copy_census *census,
                                              struct recovery_verdict verdict)
@@ -278,7 +285,8 @@ static bool has_forked(const struct copy *copy, const struct copy *complete)
 
 struct set_census {
     const struct copy *newest; /* the best copy that continues the in-sync set's history */
-    /* The best copy that continues the in-sync set's history and may be promoted. */
+    /* The node with the newest data among those that may be promoted, and whose data continue the
+     * in-sync set's replication history. */
     const struct copy *successor;
     /* The best running process of the in-sync set that may be promoted. */
     const struct copy *process;
@@ -324,8 +332,9 @@ static struct recovery_verdict choose_complete(const struct recovery_case *shard
         if (!lacks_writes) return verdict_of(ROW_SET_COMPLETE, RECOVERY_NO_FAILOVER, set->newest);
         winner = set->newest;
     }
-    /* After a power cut the nodes find the voters at different times. A node that may have more
-     * asynchronous writes than the winner gets a heartbeat timeout to find them. */
+    /* After a power cut, the nodes reconnect to the voters at different times. So wait up to one
+     * heartbeat timeout for a node that may have more asynchronous writes than the node chosen for
+     * promotion. */
     bool is_first_choice = winner->may_stand && compare(shard, set->newest, winner) <= 0;
     const struct copy *better = is_first_choice ? census->absent : set->newest;
     time_ms left_ms = shard->silence_ms - MIN(shard->waited_ms, shard->quiet_ms);
@@ -382,8 +391,8 @@ static struct recovery_verdict choose_beside_process(const struct recovery_case 
     COVERAGE_MARK("stopped-primary-has-more", primary->is_complete && primary->may_stand);
     COVERAGE_MARK("crashed-primary-has-more", !primary->is_complete && primary->may_stand);
     if (primary->may_stand) return verdict_of(ROW_SET_COMPLETE, RECOVERY_PROMOTES, primary);
-    /* The restarted primary has not found the voters yet. Since it may have more data, it is
-     * awaited for a node timeout. */
+    /* The restarted primary cannot be promoted yet, because it has not found the voters. Since it
+     * may have more data, the recovery waits for it for up to a node timeout. */
     left_ms = shard->node_timeout_ms - shard->waited_ms;
     if (left_ms > 0) return await(ROW_SET_PROCESS, primary, left_ms);
     return verdict_of(ROW_SET_PROCESS, RECOVERY_PROMOTES, set->process);
@@ -420,7 +429,8 @@ static struct recovery_verdict decide_with_set(const struct recovery_case *shard
                                           : choose_without_process(shard, census, &set);
     if (verdict.reason == RECOVERY_PROMOTES)
         verdict.gives_up |= compare(shard, census->best, verdict.node) > 0;
-    /* An ordinary election may lose writes too, if the replica is not up to date. */
+    /* Even if an ordinary election takes the place of a recovery, writes may be lost when the
+     * elected replica is not up to date. */
     if (verdict.reason == RECOVERY_NONE)
         verdict.gives_up = census->primary->presence != COPY_GONE && !set.process->is_up_to_date;
     return verdict;

@@ -45,7 +45,8 @@ struct copy {
 struct voter_answers {
     unsigned count, majority;
     struct tenure_report reports[VOTERS_MAX]; /* each voter's report on the absent primary */
-    /* The age of one node's data: the highest that any voter has counted. */
+    /* How far out of date the data of the node in question are. Each voter measures this time, and
+     * the highest value is taken. */
     time_ms age_ms;
 };
 
@@ -68,7 +69,7 @@ struct recovery_case {
      * deadline. */
     time_ms waited_ms;
     time_ms deferred_ms; /* time spent waiting for the node with most data to take over */
-    time_ms quiet_ms;    /* since the number of heard nodes last rose */
+    time_ms quiet_ms;    /* the time since the number of nodes that answer last rose */
     time_ms absent_ms;   /* the shortest absence among the shard's unheard nodes */
     time_ms node_timeout_ms, silence_ms;
     enum cluster_plant TEST_FIELD(plant);

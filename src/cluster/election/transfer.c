@@ -26,11 +26,12 @@
  * neither. */
 #define VOTES_AWAITED_MS 2000
 #define CLAIM_AWAITED_MS 2500
-/* These limits bound the pause between two attempts at one request. */
+/* The bounds of the backoff before a slot transfer repeats a request to other nodes. */
 #define PAUSE_MIN_MS 10
 #define PAUSE_MAX_MS 500
 
-/* The slots move together, so any of them stands for all. */
+/* Returns the owner of a transfer's slots. They move together, so looking at the first is
+ * enough. */
 static struct peer *owner_of(const struct cluster *cluster, const struct slot_set *slots)
 {
     unsigned slot = 0, first, last;
@@ -88,7 +89,8 @@ static enum ballot_verdict judge_own(struct cluster *cluster, const struct eir_b
     return ballot_judge(cluster, cluster->me, peer_slots(cluster, cluster->me), ballot);
 }
 
-/* This node's own verdict is computed last, so it reflects everything heard since the request. */
+/* Whether most voters agree to the slot transfer's ballot. This node's own vote is computed last,
+ * so it reflects everything heard since the other voters were asked. */
 static bool has_majority(struct cluster *cluster)
 {
     if (cluster->transfer.round == 0 || cluster->save_failed) return false;
@@ -100,8 +102,8 @@ static bool has_majority(struct cluster *cluster)
         voters++;
         agreed += peer == cluster->me || peer->transfer.agreed_round == ballot.round;
     }
-    /* If voters without ballot support have become the majority meanwhile, Valkey's rule
-     * applies. */
+    /* If most voters now run a version that cannot vote on slot transfers, no votes are needed, as
+     * in Valkey. */
     bool is_enough = agreed > voters / 2 || voters == 0 || !epochs_can_be_voted(cluster);
     return is_enough && judge_own(cluster, &ballot) == BALLOT_AGREED;
 }
@@ -149,7 +151,8 @@ static void claim(struct cluster *cluster)
     cluster_save_first(cluster);
     cluster_changed(cluster);
     cluster_emit(cluster, EVENT_EPOCH_RAISED, .epoch = transfer->epoch);
-    /* Broadcast now, so that on each link the claim precedes the next request. */
+    /* Broadcast this node's slots and new config epoch now, so that each voter gets them before the
+     * next request of the slot transfer. */
     cluster->pong_to_all = true;
     gossip_broadcast_pong(cluster);
     cluster->pong_to_all = false;
@@ -206,10 +209,10 @@ static enum transfer_phase phase_of_replica(const struct cluster *cluster,
     return owner == NULL || owner == partner ? TRANSFER_INQUIRING : TRANSFER_IDLE;
 }
 
-/* When a transfer of a primary's last slots fails, only that primary or its successor can take them
- * back, but a primary without slots gets no successor. So once the target is replaced without the
- * slots, the source's replica assigns them to its primary again. The voters judge that assignment
- * in the election. */
+/* On a replica, undoes a failed transfer of its primary's last slots. Only that primary or its
+ * successor can take them back, but a primary without slots gets no successor. So once the
+ * transfer's target has been replaced by a node without those slots, this replica assigns them to
+ * its own primary again. The voters check that assignment when the replica asks for their votes. */
 static void return_last_slots(struct cluster *cluster)
 {
     const struct transfer *transfer = &cluster->transfer;
@@ -343,13 +346,13 @@ static void on_settled(struct cluster *cluster, struct peer *sender,
     const struct transfer *transfer = &cluster->transfer;
     if (!transfer->is_in_doubt || !node_id_equal(&transfer->partner, &sender->id)) return;
     if (memcmp(&transfer->slots, &ballot->slots, sizeof(ballot->slots)) != 0) return;
-    /* If a slot move was requested in a group that was then abandoned, the source needs no higher
-     * epoch to keep the slots. So its answer has its old epoch, and comes only when it has left the
-     * group too. */
+    /* If a slot move was requested in consensus mode, and that group was then abandoned, the source
+     * needs no higher epoch to keep the slots. So when the target asks how the move has ended, the
+     * source answers with its old epoch, but only after it has left the group too. */
     bool is_abandoned =
         transfer->role == TRANSFER_TARGET && ballot->epoch == transfer->source_epoch;
-    /* Unless the move was abandoned, an answer whose epoch is not above the source's is about an
-     * earlier move of the same slots. */
+    /* Ignore a message whose epoch is not above the source's epoch in this slot move: it is about
+     * an earlier move of the same slots. The exception is a move whose group was abandoned. */
     if (ballot->epoch <= transfer->source_epoch && !is_abandoned) return;
     if (owner_of(cluster, &transfer->slots) == sender) settle(cluster);
 }
@@ -399,7 +402,8 @@ void transfer_on_order(struct cluster *cluster, const struct cluster_order *orde
     ensure(transfer->role == TRANSFER_NONE);
     ensure(peer_is_primary(cluster->me) && !slot_set_is_empty(order->slots));
     bool is_source = order->type == ORDER_GRANT_SLOTS;
-    /* End any ballot for a collision of config epochs: its new epoch would claim the slots back. */
+    /* End any ballot that this node runs to resolve a collision of config epochs: the new epoch
+     * would claim the transferred slots back. */
     transfer_forget(cluster);
     transfer->role = is_source ? TRANSFER_SOURCE : TRANSFER_TARGET;
     transfer->partner = order->id;
@@ -417,8 +421,8 @@ void transfer_on_role_changed(struct cluster *cluster)
     /* A successor inherits the undecided transfer. A node that becomes a replica leaves it to its
      * new primary. */
     if (!peer_has_slots(cluster->me) || !cluster->transfer.is_in_doubt) transfer_forget(cluster);
-    /* Even a primary whose shard is importing its first slot records the epoch of its promotion.
-     * Without that it would yield to its predecessor. */
+    /* Record the epoch of a promotion even without slots, as when the shard is importing its first
+     * slot. Otherwise an old message from the former primary would make this node step down. */
     if (peer_is_primary(cluster->me)) cluster->transfer.promoted_epoch = cluster->me->config_epoch;
     if (!peer_has_slots(cluster->me)) return;
     /* The former primary may have voted in ballots up to this epoch. */

@@ -14,7 +14,8 @@ struct peer;
 
 /* Transfer state for each peer. */
 struct transfer_peer {
-    uint64_t ballot_epoch; /* the highest epoch voted for with this peer as the target */
+    /* The highest epoch at which this node has voted on a transfer of slots to the peer. */
+    uint64_t ballot_epoch;
     uint32_t agreed_round; /* the last request of this node that the peer agreed to */
 };
 

@@ -55,8 +55,9 @@ void announce_on_deadline(struct cluster *cluster)
         /* Skip a peer without a link: it gets a PING as soon as it is connected. */
         if (peer == cluster->me || !peer_is_connected(peer)) continue;
         peer_ping_soon(cluster, peer);
-        /* A PONG with the old addresses may be under way on the peer's own link, and arrive after
-         * the PING. So the last message on that link must have the new addresses too. */
+        /* Also send the new addresses on the link that the peer has opened. A PONG with the old
+         * addresses may be under way there, and arrive after the PING that announces the new ones
+         * on this node's outbound link. */
         if (peer->is_eir && peer->inbound != NULL && peer_is_healthy(peer))
             peer->wants_inbound_ping = true;
     }

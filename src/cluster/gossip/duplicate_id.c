@@ -15,8 +15,9 @@
 #include "base/error_text.h"
 #include "cluster/gossip/rules.h"
 
-/* Silence is measured per link. A light message names no process, so the second process's answers
- * on its own link would otherwise keep a powered-off first process alive for ever. */
+/* Whether this is a live link to the first of two processes that use the peer's id. Silence is
+ * measured per link, because a light message names no process: otherwise the second process's
+ * answers would make a powered-off first process seem alive for ever. */
 static bool is_first(const struct cluster *cluster, const struct peer *peer,
                      const struct link *link)
 {
@@ -52,8 +53,8 @@ static void refuse(struct cluster *cluster, const struct peer *peer, struct link
     buffer_fini(&payload);
 }
 
-/* Refuses the second process with the peer's id. The first process has answered a PING that was
- * sent after the second appeared. */
+/* When two processes use the same node id, refuses the one that appeared second. The first is known
+ * to be alive: it has answered a PING that was sent after the second appeared. */
 static void decide(struct cluster *cluster, struct peer *peer)
 {
     struct contest *contest = peer->contest;
@@ -126,7 +127,7 @@ void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
     struct link *link = links_find(cluster, peer->contest->link);
     contest_end(peer);
     if (link != NULL && link->peer != peer) link_close(cluster, link);
-    /* The peer's PONG was ignored while two processes used its id, so it is asked again. */
+    /* The peer's PONG was ignored while two processes used its id, so send it another PING. */
     if (peer_is_connected(peer)) peer_ping_soon(cluster, peer);
 }
 

@@ -39,15 +39,15 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
 {
     ensure(sender != cluster->me);
     if (IS_CLASSIC(cluster) || !peer_is_primary(sender)) return;
-    /* ASK must name the successor of a slot move's target. Once the successor has slots, slots.c
-     * updates the move. */
+    /* If the sender has replaced the target of a slot move, make it the new target, so that ASK
+     * redirects name it. For a sender that has slots, slots.c does this. */
     for (uint32_t i = 0; sender->slot_count == 0 && i < cluster->move_count; i++) {
         const struct slot_move *move = &cluster->moves[i];
         if (has_replaced(sender, move->partner)) move_set(cluster, move->slot, move->state, sender);
     }
     const struct peer *mine = peer_shard_primary(cluster->me);
-    /* Only a primary can have been replaced. A replica shows the epoch of its primary, and that
-     * epoch stays with it for a while. */
+    /* Check for a replacement only if the node that leads this shard is really a primary. A replica
+     * shows its primary's epoch, and keeps it for a while, so its epoch would mislead. */
     if (!peer_is_primary(mine) || !has_replaced(sender, mine)) return;
     /* The election may have ended the import of the shard's first slot. A sender that runs Eir
      * counts as this shard's elected primary even then, because unlike other servers, Eir never

@@ -127,8 +127,9 @@ static void send_records(struct cluster *cluster, struct link *link, uint32_t ca
     send_message(cluster, link, losses->version, &losses->records);
 }
 
-/* A node that was removed while it was away is unknown here, and may sync all the same. So an
- * unknown node gets the loss records too, if they name it. */
+/* Sends the loss records to the sender of a PING. An unknown sender gets them too if they name it:
+ * it may have been removed while it was away, and must learn that its data were given up before it
+ * syncs from a primary. */
 void losses_on_ping(struct cluster *cluster, struct link *link, const struct peer *sender,
                     const struct cluster_message *ping)
 {

@@ -24,7 +24,8 @@ struct losses {
  * only the nodes `given_up` (at most LOSS_NODES_MAX) have may be lost. With a count of 0, data are
  * known to be lost. */
 void losses_record(struct cluster *cluster, const struct node_id *given_up, size_t count);
-/* Like losses_record, but for the shard of `primary`, whose slots this node is about to serve. */
+/* Records a loss of data in the shard of `primary`, whose slots this node is about to serve. Writes
+ * that only the nodes `given_up` have may be lost; with a count of 0, data are known to be lost. */
 void losses_record_shard(struct cluster *cluster, struct peer *primary,
                          const struct node_id *given_up, size_t count, bool is_acknowledged);
 /* Marks the losses that this node knows as seen by an operator, and tells all nodes. */

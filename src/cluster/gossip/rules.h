@@ -78,8 +78,9 @@ void ban_expire(struct cluster *cluster);
 
 /* Adds a placeholder peer for this address; false if there is one already. */
 bool handshake_start(struct cluster *cluster, const struct address *address, uint16_t flags);
-/* The reply on a placeholder's outbound link gives the node's id. True: the placeholder has become
- * that node. False: it was removed, because the node was known. */
+/* Ends a handshake when the reply has given the node's real id. Returns true if `placeholder`, the
+ * temporary peer for the address, has become that node. Returns false if the node was already
+ * known, and `placeholder` was removed. */
 bool handshake_finish(struct cluster *cluster, struct peer *placeholder,
                       const struct cluster_message *message);
 /* Sends MEET to a node that a seed probe (seeds.c) has only PINGed so far. */

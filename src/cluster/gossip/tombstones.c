@@ -42,8 +42,9 @@ static void take_out(struct tombstones *tombstones, uint32_t at)
     tombstones->count--;
 }
 
-/* Evicts the oldest FORGET first: that node is unlikely to be still connecting. Evicting a MEET
- * while another member still holds the earlier FORGET would remove a live node. */
+/* If the table of tombstones is full, evicts the oldest record of a FORGET first: that node is
+ * unlikely to be still connecting. Evicting the record of a MEET while another member still holds
+ * the earlier FORGET would remove a live node. */
 static void make_room(struct tombstones *tombstones)
 {
     if (tombstones->count < EIR_TOMBSTONES_MAX) return;

@@ -8,7 +8,8 @@ struct cluster;
 struct cluster_message;
 struct peer;
 
-/* A blacklist entry, which expires as it does between Valkey nodes (extensions.c). */
+/* A blacklist entry, which keeps gossip from adding a forgotten node again. It expires as in Valkey
+ * (extensions.c). */
 struct banned {
     struct node_id id;
     time_ms until_ms;

@@ -10,10 +10,11 @@
 
 struct application {
     const struct metadata *metadata;
-    const struct metadata_shard *mine; /* NULL for a witness, and a node that was removed */
-    struct peer **primaries;           /* owned; by shard. NULL: the primary was forgotten */
-    struct slot_set lost;              /* slots of this node that another shard has now */
-    struct peer *taker;                /* the primary that now owns the slots this node has lost */
+    /* This node's shard; NULL if it is a witness or was removed. */
+    const struct metadata_shard *mine;
+    struct peer **primaries; /* owned; by shard. NULL: the primary was forgotten */
+    struct slot_set lost;    /* slots of this node that another shard has now */
+    struct peer *taker;      /* the primary that now owns the slots this node has lost */
 };
 
 /* --- members --- */
@@ -45,8 +46,9 @@ static void apply_members(struct cluster *cluster, const struct metadata *metada
 }
 
 /* Returns why the cluster has removed the peer automatically, or NULL. The metadata do not say why,
- * so this is inferred; half the removal timeout suffices, since this node may have restarted. After
- * CLUSTER FORGET of a dead member, the node that took the command makes the tombstone. */
+ * so the reason is inferred. The peer counts as removed for silence after only half the removal
+ * timeout, since this node may have restarted and missed part of the silence. If such a peer was in
+ * fact removed by CLUSTER FORGET, the node that took the command makes the tombstone. */
 static const char *why_removed_by_itself(const struct cluster *cluster, const struct peer *peer)
 {
     if (tombstone_exists(cluster, &peer->id)) return NULL;

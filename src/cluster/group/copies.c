@@ -1,8 +1,9 @@
-/* The copies of a shard: what its nodes tell each other of their data while it has no primary, and
- * the input that this makes for election/recovery_rules.h.
+/* While a shard has no primary, its nodes tell each other what data they have. This file handles
+ * those reports, and turns them into the input of election/recovery_rules.h.
  *
- * A restarted primary asks its replicas, and the replicas of a failed one have the reports of their
- * election. With an in-sync set every node tells every other, for one revision of the shard. */
+ * A restarted primary asks its replicas. The replicas of a failed primary use the reports that they
+ * exchange for their election. With an in-sync set every node reports to every other, and a report
+ * is valid for one revision of the shard. */
 #include "cluster/group/recovery.h"
 
 #include "cluster/liveness/rules.h"
@@ -149,8 +150,8 @@ static void ask_for_positions(struct cluster *cluster)
 void copies_exchange(struct cluster *cluster, const struct copy *mine)
 {
     struct recovery *recovery = &cluster->group->recovery;
-    /* Messages are repeated faster at first: links come up within milliseconds, and a long pause
-     * would delay every ordinary restart. */
+    /* A recovery repeats its messages to other nodes faster at first: bus links come up within
+     * milliseconds, and a long pause would delay every ordinary restart. */
     time_ms pause_ms = cluster->now_ms - recovery->since_ms < TICK_MS ? REPEAT_MS / 2 : TICK_MS;
     if (cluster->now_ms - recovery->told_ms >= pause_ms) {
         recovery->told_ms = cluster->now_ms;
@@ -174,11 +175,13 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
     if (is_of_shard) group_review_at(cluster, cluster->now_ms);
     if (told->purpose == POSITION_QUESTION) {
         bool is_my_primary = is_of_shard && sender == cluster->me->primary;
-        /* A replica that is still applying received writes does not report its position, or its
-         * restarted primary would serve without those writes. The primary asks again. */
+        /* A replica that is still applying received writes does not report its position yet. The
+         * position would be too low, and its restarted primary would serve without those writes.
+         * The primary asks again. */
         COVERAGE_MARK("draining-replica-is-asked", is_my_primary && election_is_draining(cluster));
         if (is_my_primary && election_is_draining(cluster)) return;
-        /* To a primary of an earlier release, a missing answer means that this node is loading. */
+        /* While loading, do not report a position to a primary of an earlier release: only the
+         * missing answer tells it that this node is loading. */
         if (told->is_extended || (is_my_primary && cluster->positions.has_facts))
             position_send(cluster, sender, POSITION_ANSWER, cluster->facts.link_active_ms > 0);
     }
@@ -197,8 +200,9 @@ bool copies_is_stopped(const struct peer *primary)
     return watch->tenure != 0 && watch->report.state == TENURE_STOPPED;
 }
 
-/* Whether another replica has reported more data, or has reported nothing although it was healthy
- * for as long as the primary. */
+/* Whether another replica of `primary` may have more data than this node. That is so if it has
+ * reported a higher position, or if it has reported none and was not yet marked FAIL when the
+ * primary was last heard. */
 static bool may_sibling_have_more(const struct cluster *cluster, const struct peer *primary)
 {
     struct position mine = position_of_me(cluster);
@@ -213,9 +217,9 @@ static bool may_sibling_have_more(const struct cluster *cluster, const struct pe
     return false;
 }
 
-/* Whether the voters seem to delay this replica's promotion because it lags. They delay such a
- * replica for the node timeout, so the sign is a long wait while another replica may have more
- * data. */
+/* Whether the voters seem to delay this replica's promotion because it lags, which they do for the
+ * node timeout. This is assumed when it has waited for half that time while another replica may
+ * have more data. */
 static bool is_kept_waiting(const struct cluster *cluster, const struct peer *primary)
 {
     if (!peer_is_failed(primary)) return false;
@@ -243,8 +247,8 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
     time_ms timeout_ms = cluster->options.node_timeout_ms;
     time_ms silent_ms = primary->failed_ms - primary->data_received_ms;
     bool has_failed_early = silent_ms < timeout_ms;
-    /* The primary's last messages may have waited in a socket, so it may have been silent for
-     * longer than it seems. */
+    /* Add the time for which the primary's last messages may have waited in a socket while this
+     * process was paused: the primary may have been silent for that much longer. */
     bool is_stale =
         silent_ms + failure_input_delay_ms(cluster, primary->data_received_ms) >= timeout_ms;
     COVERAGE_MARK("paused-replica-misjudges-failure",
@@ -253,7 +257,8 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
         return !is_kept_waiting(cluster, primary);
     bool is_fast = cluster->terms.silence_ms > 0 && 2 * cluster->terms.silence_ms < timeout_ms;
     if (is_fast || position->offset < primary->offset) return false;
-    /* The primary's last known offset may be seconds old, so check the other replicas too. */
+    /* The primary's last known offset may be seconds old. So this replica counts as up to date only
+     * if no other replica may have more data. */
     return !may_sibling_have_more(cluster, primary);
 }
 
@@ -336,7 +341,8 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
                                  prefers_valkeys_aof(cluster, &mine->position, report)))
             copy->position = (struct position){ 0 };
         copy->needs_election = mine->is_primary && !peer->is_eir;
-        /* A replica that has not reported its position may have restarted from old files. */
+        /* A replica that has sent no report of its position may have restarted from old files. So
+         * it is eligible only if this node is its primary, and is not ahead of it. */
         bool seems_running = mine->is_primary && !lineage_is_ahead_of(cluster, &copy->position);
         copy->is_eligible =
             copy->position.exists && (report != NULL ? report->is_eligible : seems_running);

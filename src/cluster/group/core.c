@@ -103,7 +103,8 @@ void core_perform(struct cluster *cluster, struct consensus_effects *effects)
         switch (effect->type) {
         case CONSENSUS_SAVE: save(cluster, &effect->file); break;
         case CONSENSUS_SEND: send(cluster, effect); break;
-        /* A commit needs no action here, because switch_absorb finds the value in the store. */
+        /* A commit needs no action here: switch_absorb later reads the committed metadata from the
+         * consensus store. */
         case CONSENSUS_COMMITTED: break;
         case CONSENSUS_STORE_IS_STALE: group->is_stale = true; break;
         case CONSENSUS_FORKED:
@@ -189,7 +190,7 @@ void core_receive(struct cluster *cluster, const struct consensus_message *messa
     core_step(cluster, (struct consensus_event){ .type = CONSENSUS_RECEIVED, .message = message });
 }
 
-/* Tells the core which voters are suspected, if they are others than before. */
+/* Tells the consensus core which voters are suspected to be down, if that set has changed. */
 static void watch_voters(struct cluster *cluster, const struct voter_config *config)
 {
     struct group *group = cluster->group;

@@ -57,9 +57,9 @@ static void review_primary(struct cluster *cluster, struct peer *primary)
         group_review_at(cluster, due_ms);
 }
 
-/* The quorum may need the report of a voter whose load keeps crashing, and whose process may never
- * last for a node timeout. So this voter seconds another's report about a primary that has not
- * answered it for a heartbeat timeout. */
+/* A voter that keeps crashing while it loads its data may never run for a whole node timeout, yet a
+ * quorum may need its failure report. So it suspects a primary after only a heartbeat timeout
+ * without an answer, if another voter has reported that primary. */
 static void second_reports(struct cluster *cluster)
 {
     PEERS_EACH(cluster, peer)

@@ -8,8 +8,8 @@
 /* The version of a group's first value. */
 #define FIRST_VERSION 1
 
-/* An abandoned group's metadata are kept apart from `last_value`, which a cancelled attempt to
- * found the next group would replace. */
+/* When a group is abandoned, keeps its last metadata for the next group. They need a field of their
+ * own, because a cancelled attempt to found that group would overwrite `last_value`. */
 void declarations_keep(struct cluster *cluster, enum group_standing standing)
 {
     struct group *group = cluster->group;
@@ -67,8 +67,8 @@ void declarations_inherit(const struct cluster *cluster, struct metadata *metada
         struct metadata_member *member = metadata_find_member(metadata, &former->identity.node);
         if (member != NULL) member->is_draining = former->is_draining;
     }
-    /* Shards stay marked as filling or leaving. Otherwise a new shard with half of its slots would
-     * count as complete. */
+    /* Copy the shards' marks, filling or leaving, from the abandoned group's metadata. Otherwise a
+     * new shard with half of its slots would count as complete. */
     for (size_t i = 0; i < old->shard_count; i++) {
         struct metadata_shard *shard = metadata_find_shard(metadata, &old->shards[i].id);
         if (shard != NULL) shard->mark = old->shards[i].mark;

@@ -54,8 +54,9 @@ void durability_on_facts(struct cluster *cluster)
     if (durability->is_checked || cluster->facts.is_loading) return;
     durability->is_checked = true;
     if (record->last != 0) group_review_soon(cluster);
-    /* Trust the record of earlier processes only if their incarnations are below this one's, which
-     * may not hold after the clock has been set back. */
+    /* nodes.conf records which earlier processes left all their acknowledged writes on disk. Trust
+     * that record only if their incarnations are below this process's, which may not hold after the
+     * clock has been set back. */
     if (record->last == 0 || record->last >= cluster->incarnation) return;
     if (!has_loaded_all(cluster, record)) return;
     durability->first = record->first;

@@ -6,7 +6,8 @@
 
 #define LOOK_MS 250
 
-/* The pause between replies also keeps two nodes from answering each other for ever. */
+/* Tells the sender that its group has ended. These replies are rate-limited, which also keeps two
+ * nodes from answering each other for ever. */
 void ending_on_message(struct cluster *cluster, struct peer *sender,
                        const struct group_message *message)
 {
@@ -48,7 +49,7 @@ void ending_on_status(struct cluster *cluster, const struct peer *sender)
 /* --- a group without a quorum --- */
 
 struct outlook {
-    bool has_hope; /* a node knows a leader, or has a newer value */
+    bool has_hope; /* a quorum may return: a node knows a leader, or has newer metadata */
     bool is_off;   /* a node says that the group has ended by a commit, or is in a later one */
     bool are_all_heard;
     bool has_any_value;
@@ -81,7 +82,8 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
     bool is_leader = consensus_view(group->core).is_leader ||
                      (committed != NULL && node_id_equal(&committed->leader, &cluster->me->id));
     bool trusts_others = !is_leader && !group_is_closed(cluster);
-    /* Without metadata any node may be a voter, also one that has failed. */
+    /* If this node has no metadata, all known nodes count as members, because any of them may be a
+     * voter, even a failed one. */
     bool knows_members = group_metadata(cluster) != NULL && group->standing == STANDING_IN;
     PEERS_EACH(cluster, peer)
     {

@@ -1,9 +1,10 @@
-/* Switching consensus on: an atomic commit that needs a yes from every node.
+/* Switching to consensus mode: a two-phase commit that needs a yes from every node.
  *
- * The slot owner with the smallest id founds a group when all nodes have the same view and nothing
- * runs. Its first value is that view. Each node checks it, and then either prepares, which stops
- * every classic change of an owner there, or refuses for good. The new voters commit the outcome
- * (survey.c). Only that, or a refusal, releases a prepared node; never a timeout. */
+ * The slot owner with the smallest id founds a group when all nodes have the same view, and no
+ * failover, slot move or restart is under way. That view is the group's first value. Each node
+ * checks it, and then either prepares or refuses for good. A prepared node changes no slot's owner
+ * by the rules of classic mode. The new voters commit the outcome (survey.c). Only that commit, or
+ * a refusal, releases a prepared node; never a timeout. */
 #include "cluster/group/internal.h"
 
 #define UNCHANGED_MS 1000
@@ -301,8 +302,9 @@ static bool has_refused(const struct cluster *cluster, const struct metadata_mem
     if (status->store_id != member->identity.store_id &&
         !IS_PLANTED(cluster, PLANT_REFUSAL_BY_NEW_STORE))
         return false;
-    /* A node can be in only one group, so being in another counts as refusing this one. The other
-     * group's number is lower if its founder never heard of this group. */
+    /* A node can be in only one group, so being in another counts as refusing this one. Comparing
+     * group numbers is not enough: the other group's number can be lower, if the node that founded
+     * it never heard of this group. */
     bool is_taken = status->standing == STANDING_PREPARED || status->standing == STANDING_IN;
     return peer->group.status_number != cluster->group->number &&
            (status->answered >= cluster->group->number || is_taken);

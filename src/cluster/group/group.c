@@ -63,7 +63,8 @@ void group_load(struct cluster *cluster, struct bytes file)
         may_have_successor(cluster, file)) {
         lineage_await_replicas(cluster);
         COVERAGE_MARK("only-primary-returns-from-downgrade", true);
-        /* Record the store id in nodes.conf, or every later start would look like a downgrade. */
+        /* Record the store id in nodes.conf. Without it, every later start would again conclude
+         * that an older release had run in between and rewritten that file. */
         group->is_store_saved = true;
     }
     if (group->standing == STANDING_NONE) return;
@@ -325,7 +326,8 @@ void group_on_message(struct cluster *cluster, struct peer *sender, struct bytes
     switch_absorb(cluster);
     if (!group_is_active(group) || message.type == GROUP_CONSENSUS) return;
     fetch_if_behind(cluster, sender);
-    /* A sender with older metadata learns of the newer version from any reply. */
+    /* Tell a sender with older metadata of the newer version. Any reply carries the version, so
+     * send a status only if the message gets no other reply. */
     bool is_behind = message.version < group_version(cluster);
     bool has_reply = message.wants_reply || message.type == GROUP_LEASE_ASK ||
                      message.type == GROUP_FETCH || message.type == GROUP_DELTA;
@@ -380,8 +382,8 @@ void group_on_formed(struct cluster *cluster)
     if (group_is_active(group)) return;
     group->is_self_formed = true;
     cluster_save_later(cluster);
-    /* The number of peers includes seeds that are only being probed, so slots and replicas show
-     * whether this node has formed a cluster alone. */
+    /* This node has formed a cluster alone if it has all slots and no replica. The number of peers
+     * cannot show that, because it includes seeds that are only being probed. */
     bool is_alone = cluster->me->slot_count == SLOT_COUNT && cluster->me->replica_count == 0;
     if (cluster->options.consensus != CONSENSUS_NO && !is_alone)
         group->awaited_until_ms = cluster->now_ms + AWAITED_MS + 4 * (time_ms)cluster->peer_count;

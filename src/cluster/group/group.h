@@ -7,10 +7,11 @@
 #include "cluster/state/rules.h"
 
 /* --- group.c --- */
-void group_create(struct cluster *cluster); /* before nodes.conf is read */
-void group_init(struct cluster *cluster);   /* after nodes.conf is read */
+/* Creates the state of consensus mode. Call it before nodes.conf is read. */
+void group_create(struct cluster *cluster);
+void group_init(struct cluster *cluster); /* after nodes.conf is read */
 void group_load(struct cluster *cluster, struct bytes file);
-void group_begin(struct cluster *cluster); /* in the first step */
+void group_begin(struct cluster *cluster); /* called in the cluster core's first step */
 void group_destroy(struct cluster *cluster);
 void group_on_deadline(struct cluster *cluster);
 void group_on_message(struct cluster *cluster, struct peer *sender, struct bytes payload);
@@ -18,7 +19,8 @@ void group_on_saved(struct cluster *cluster, const struct cluster_event *event);
 void group_on_facts(struct cluster *cluster, const struct cluster_facts *before);
 void group_on_configure(struct cluster *cluster);
 void group_on_formed(struct cluster *cluster);
-bool group_note_exit(struct cluster *cluster); /* see cluster_note_exit */
+/* Notes that the process exits cleanly. Returns true if nodes.conf must be saved once more. */
+bool group_note_exit(struct cluster *cluster);
 /* The peer has become known, or was first seen to be Eir. */
 void group_on_peer(struct cluster *cluster, struct peer *peer);
 void group_on_peer_restarted(struct cluster *cluster, struct peer *peer);
@@ -54,7 +56,9 @@ void group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer
 /* --- in_sync.c and durability.c --- */
 void group_on_in_sync_order(struct cluster *cluster, const struct cluster_order *order,
                             struct cluster_answer *answer);
-bool group_note_clean_stop(struct cluster *cluster); /* see cluster_note_exit */
+/* At a clean exit, records this node's position if cluster-sync-copies is in use. Returns true if
+ * nodes.conf must be saved again (see cluster_note_exit). */
+bool group_note_clean_stop(struct cluster *cluster);
 void group_write_durable(const struct cluster *cluster, struct buffer *into);
 NODISCARD bool group_read_durable(struct cluster *cluster, struct bytes text);
 
@@ -75,8 +79,8 @@ void group_reset(struct cluster *cluster);
 struct group_order {
     struct cluster_order order; /* `order.slots` points to this struct's own `slots` */
     struct slot_set slots;
-    time_ms began_ms;     /* when the order's turn came; 0: not yet */
-    time_ms quorum_ms;    /* when the order last saw a quorum */
+    time_ms began_ms;     /* when the order reached the head of the queue; 0: not yet */
+    time_ms quorum_ms;    /* when this node last had a quorum while the order waited */
     time_ms asked_ms;     /* when the voters were asked for their versions; 0: not yet */
     time_ms passed_ms;    /* when the order was last passed to the owner of its slots */
     bool came_in_group;   /* the order was given in consensus mode */
@@ -85,13 +89,14 @@ struct group_order {
     uint64_t old_version; /* the metadata's version when a change of shape was first requested */
     struct node_id new_shard; /* REPLICATE NO ONE: the id of this node's new shard */
 
-    uint64_t committed_version; /* SHARE: the first version seen to hold the change; 0: none */
+    /* For a change of shared settings: the first metadata version seen to hold it; 0: none yet. */
+    uint64_t committed_version;
     time_ms committed_ms;
 };
 
 enum order_progress {
     ORDER_WAITS,
-    ORDER_IS_DONE,    /* `answer` is final */
+    ORDER_IS_DONE,    /* the order has finished, and its answer is filled in */
     ORDER_IS_CLASSIC, /* the handler of classic mode carries the order out */
 };
 

@@ -72,7 +72,7 @@ struct voter_identity group_identity(const struct cluster *cluster);
 struct metadata *group_metadata(const struct cluster *cluster);
 /* Returns this node's shard in the committed metadata, or NULL. */
 struct metadata_shard *group_my_shard(const struct cluster *cluster);
-/* Returns this node's shard like group_my_shard, but NULL while the group only prepares. */
+/* This node's shard in the committed metadata, or NULL; always NULL until consensus mode is on. */
 const struct metadata_shard *group_my_active_shard(const struct cluster *cluster);
 const struct voter_config *group_config(const struct cluster *cluster); /* committed, or NULL */
 time_ms group_silence_ms(const struct cluster *cluster);
@@ -98,7 +98,7 @@ time_ms group_peer_absent_ms(const struct cluster *cluster, const struct peer *p
 bool group_peer_is_dead(const struct cluster *cluster, const struct peer *peer, time_ms for_ms);
 /* The process that has the voter's store; NULL if there is none, as far as is known. */
 struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter);
-/* Whether the node is among the voters of `known`, with whichever store id. */
+/* Whether this consensus value lists the node as a voter. The store id is not compared. */
 bool group_names_voter(const struct known_value *known, const struct node_id *node);
 bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer);
 bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enum group_flag flag);
@@ -117,7 +117,7 @@ void core_destroy(struct cluster *cluster);
 void core_step(struct cluster *cluster, struct consensus_event event);
 void core_perform(struct cluster *cluster, struct consensus_effects *effects); /* frees `effects` */
 bool core_is_of_group(const struct cluster *cluster, const struct consensus_value *value);
-/* Drops a message whose value is no metadata of this group. */
+/* Gives a message to the consensus core, unless its value is not valid metadata of this group. */
 void core_receive(struct cluster *cluster, const struct consensus_message *message);
 void core_hand_over(struct cluster *cluster, const struct voter_identity *preferred);
 void core_review(struct cluster *cluster);
@@ -157,10 +157,10 @@ bool names_member_has_vanished(const struct cluster *cluster, const struct metad
 /* --- requests.c --- */
 /* Returns the id and revision by which a request names `shard`, which may be NULL. */
 struct shard_revision request_name(const struct metadata_shard *shard);
-/* Repeats the request until it is settled, or replaced by another with the same purpose. */
+/* Resends a metadata request until its outcome is known or another for `purpose` replaces it. */
 void request_submit(struct cluster *cluster, enum request_purpose purpose,
                     const struct metadata_request *request);
-/* Submits a request for an order, and returns ORDER_WAITS. */
+/* Requests the metadata change that an operator's order needs, and returns ORDER_WAITS. */
 enum order_progress request_for_order(struct cluster *cluster, struct group_order *pending,
                                       const struct metadata_request *request);
 void request_join(struct cluster *cluster, const struct metadata_shard *target);
@@ -203,7 +203,7 @@ void moves_on_message(struct cluster *cluster, struct peer *sender,
                       const struct group_message *message);
 void moves_drop_keys(struct cluster *cluster, const struct slot_set *slots);
 void moves_review(struct cluster *cluster);
-void moves_end(struct cluster *cluster, bool is_outcome_known); /* when the group ends */
+void moves_end(struct cluster *cluster, bool is_outcome_known); /* ends a move as the group ends */
 void stopping_begin(struct cluster *cluster);
 /* Whether a CLUSTER RESET that began at `began_ms` must still wait before it erases the store. */
 bool stopping_holds_reset(struct cluster *cluster, time_ms began_ms);
@@ -217,10 +217,10 @@ bool joining_is_awaited(const struct cluster *cluster);
 void joining_review(struct cluster *cluster);
 
 /* --- in_sync.c and durability.c --- */
-unsigned in_sync_copies(const struct cluster *cluster); /* as committed; 0 in classic mode */
+unsigned in_sync_copies(const struct cluster *cluster); /* committed sync copies; classic mode: 0 */
 bool in_sync_is_changing(const struct cluster *cluster);
 bool in_sync_may_add(const struct cluster *cluster, const struct process *process);
-bool in_sync_can_be_left(const struct cluster *cluster); /* whether this replica may leave now */
+bool in_sync_can_be_left(const struct cluster *cluster); /* may this replica leave the set now? */
 void in_sync_on_commit(struct cluster *cluster);
 void in_sync_review(struct cluster *cluster);
 /* Whether this node's data, if any, hold all that its process `incarnation` has acknowledged. */
@@ -249,7 +249,7 @@ void apply_metadata(struct cluster *cluster);
 void switch_set_mode(struct cluster *cluster);
 void switch_enter(struct cluster *cluster, uint64_t number, enum group_standing standing);
 void switch_leave(struct cluster *cluster, enum group_standing standing, const char *cause);
-/* Makes what the core has accepted and committed take effect. The group may end. */
+/* Applies the metadata that the consensus core has accepted or committed; may end the group. */
 void switch_absorb(struct cluster *cluster);
 
 /* --- declarations.c --- */

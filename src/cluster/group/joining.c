@@ -67,7 +67,8 @@ bool joining_is_awaited(const struct cluster *cluster)
     return cluster->me->slot_count == 0 && !formation_is_open(cluster) && sees_group(cluster);
 }
 
-/* The leader admits a node with the role that it shows, so the node keeps that role meanwhile. */
+/* Decides whether this node applies to join a group. The leader admits a node with the role that
+ * the node announces, so the node keeps that role while it waits for admission. */
 static void review_application(struct cluster *cluster)
 {
     struct group *group = cluster->group;

@@ -12,8 +12,9 @@
 
 /* --- requests --- */
 
-/* A replica that was paused passes on a FAIL that may have ended long ago, and it lacks all writes
- * since. The primary's next answer clears that FAIL, so the leader waits for it. */
+/* Whether a primary marked FAIL is likely to answer soon, which would clear the mark. The leader
+ * waits for that answer before it promotes a replica: a replica that was paused may spread a FAIL
+ * that ended long ago, and lacks all writes since. */
 static bool is_about_to_answer(const struct cluster *cluster, const struct peer *primary)
 {
     if (!peer_is_connected(primary) || primary->evidence.closed_ms != 0) return false;
@@ -38,8 +39,9 @@ static struct failover_verdict verdict_on(const struct cluster *cluster, const s
         request->type == REQUEST_PROMOTE &&
         failover_awaits_sibling(cluster, primary, &request->node, request->position.offset);
     if (needs_offset) (void)promise_last_grant(primary, &facts.named);
-    /* A leader that still hears the primary clears its FAIL flag, even if the primary can get no
-     * lease. So the voters' failure reports are counted too. */
+    /* The primary counts as failed if a quorum of voters reports it. Its FAIL flag alone would not
+     * do: a leader that still hears the primary clears the flag, even if the primary can get no
+     * lease. */
     facts.is_failed =
         facts.is_suspected && reports_count(cluster, primary) >= cluster_quorum(cluster);
     return failover_decide(&facts);
@@ -189,8 +191,9 @@ void leading_review(struct cluster *cluster)
     if (!view.must_propose && is_survey_due(cluster)) {
         if (is_on) survey_members(cluster, &draft);
         survey_phase(cluster, &draft);
-        /* A fence counts confirmations under one configuration, and voters are chosen by committed
-         * roles. So the voters change in a proposal of their own. */
+        /* Change the voters only in a proposal that changes nothing else. A fence's confirmations
+         * count under one set of voters only, and voters must be chosen by roles that are already
+         * committed. */
         if (is_on && !draft.has_changed)
             step = survey_voters(cluster, draft.base, &accepted->config);
     }

@@ -33,7 +33,8 @@ static void note_period(struct period *period, uint64_t version, time_ms now_ms)
     if (period->version != version) *period = (struct period){ version, now_ms };
 }
 
-/* The rows and the members are both sorted by node id. */
+/* Rebuilds the table of members' reports with one row for each present member. One pass is enough,
+ * since the old rows and the members are both sorted by node id. */
 static void align_rows(struct planning *planning, const struct metadata *metadata)
 {
     struct report_row *rows = memory_alloc_zero((metadata->member_count + 1) * sizeof(*rows));
@@ -98,8 +99,8 @@ static uint64_t incarnation_of(const struct cluster *cluster, const struct peer 
     return peer == cluster->me ? cluster->incarnation : peer->incarnation;
 }
 
-/* Returns the member's row, or NULL if it describes an earlier process or is more than 2.5 report
- * periods old. */
+/* Returns what a member last reported for the planner. Returns NULL if there is no report, or if it
+ * predates the member's restart or is more than 2.5 report periods old. */
 static const struct report_row *find_row(const struct cluster *cluster, size_t index,
                                          const struct peer *peer)
 {

@@ -31,7 +31,8 @@ static void follow_unless_applying(struct cluster *cluster, struct peer *primary
     if (cluster->group->is_applicant)
         joining_follow(cluster, primary, why);
     else if (why == EVENT_FOLLOWS_AS_SPARE && may_be_successor(cluster, primary))
-        /* Only ask for the primary's status now. This spare chooses a primary again later. */
+        /* This spare may have to replace a member with its name, and so must not sync yet. Ask for
+         * the primary's status to find out; the spare chooses a primary again later. */
         status_ask(cluster, primary, 0);
     else
         role_follow(cluster, primary, why);
@@ -65,7 +66,8 @@ static void renew_tenure_lease(struct cluster *cluster)
     struct lease *lease = &cluster->lease;
     lease->guarantee = GUARANTEE_LEASE;
     lease->until_ms = peer_is_owner(cluster->me) ? tenure_lease_until_ms(cluster) : 0;
-    /* A planned failover that has timed out may still be committed (promotion.c). */
+    /* While a planned failover is undecided, the primary's lease ends with its pause of writes,
+     * because the failover may still be committed after it has timed out (promotion.c). */
     if (group->pause_revision != 0) {
         bool is_paused = cluster->manual.state == MANUAL_PAUSED;
         lease->until_ms = is_paused ? MIN(lease->until_ms, cluster->manual.timeout_ms) : 0;

@@ -202,7 +202,8 @@ void moves_review(struct cluster *cluster)
     const struct metadata_shard *mine = group_my_shard(cluster);
     group_review_at(cluster, cluster->now_ms + REPEAT_MS);
     if (mine == NULL) return;
-    /* A slot move from before a restart is decided once this process has its own tenure. */
+    /* Finish a slot move that began before a restart once this process has its own tenure, because
+     * the move's outcome is final by then. */
     if (move->hold == HOLD_NONE) {
         if (group_is_started(cluster) || peer_is_replica(cluster->me)) finish(cluster);
         return;

@@ -44,8 +44,9 @@ static bool is_fresh_with_name(const struct cluster *cluster, const struct peer 
            !group_peer_is_silent(cluster, peer);
 }
 
-/* Returns the latest fresh node with this name, since an earlier node's process may have ended
- * unnoticed. */
+/* Returns a node that has this member name, is not a member yet and has no data to lose; NULL if
+ * there is none. Of several, it picks the last to appear, since an earlier node's process may have
+ * ended unnoticed. */
 static struct peer *find_fresh_with_name(const struct cluster *cluster, const char *name)
 {
     struct peer *found = NULL;
@@ -91,7 +92,8 @@ struct peer *group_find_successor(const struct cluster *cluster,
                    ? peers_find(cluster, &holder->identity.node)
                    : NULL;
     }
-    /* The cheap test comes first: in a healthy cluster no member needs a walk over all nodes. */
+    /* Search all nodes for a fresh one with this member's name only if the member is silent. A
+     * healthy cluster then never pays for the search. */
     if (member->name[0] != 0 && is_unheard(cluster, peer, 0)) {
         struct peer *fresh = find_fresh_with_name(cluster, member->name);
         if (fresh != NULL && fresh != peer &&

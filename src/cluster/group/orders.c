@@ -99,7 +99,7 @@ static enum order_progress replicate(struct cluster *cluster, struct group_order
         return REFUSE(answer,
                       "ERR To set a master the node must be empty and without assigned slots.");
     if (target == mine) return ORDER_IS_DONE;
-    /* The order waits until a commit has admitted the named primary as a member. */
+    /* CLUSTER REPLICATE waits until the committed metadata list the new primary as a member. */
     if (target == NULL) return ORDER_WAITS;
     if (!in_sync_set_can_spare(group_metadata(cluster), &me->id))
         return REFUSE(answer, TOO_FEW_COPIES);
@@ -246,8 +246,8 @@ static enum order_progress add_slots(struct cluster *cluster, struct group_order
     return move_slots(cluster, pending, mine, answer);
 }
 
-/* DELSLOTS leaves slots of other shards where they are, but a later ADDSLOTS on this node may ask
- * their owner for them. */
+/* Handles CLUSTER DELSLOTS and FLUSHSLOTS. Slots of other shards keep their owner, but are noted,
+ * so that a later ADDSLOTS on this node may ask that owner to hand them over. */
 static enum order_progress delete_slots(struct cluster *cluster, struct group_order *pending,
                                         struct cluster_answer *answer)
 {
@@ -341,7 +341,8 @@ bool group_refuses_order(const struct cluster *cluster, const struct cluster_ord
         order_refuse(answer, error_becoming_replica);
     else if (is_active && order->type == ORDER_TAKE_SLOTS)
         order_refuse(answer, "ERR The cluster has switched to consensus mode");
-    /* A replicated SETSLOT NODE changes nothing: the commit moves the slot and closes it. */
+    /* In consensus mode, ignore a SETSLOT NODE from the primary's stream: the metadata commit moves
+     * the slot, and ends its migrating or importing state. */
     return answer->is_error || (is_active && order->type == ORDER_SET_SLOT &&
                                 order->set_slot == SET_SLOT_NODE && order->is_replicated);
 }

@@ -9,8 +9,9 @@
 struct peer_name {
     char text[MEMBER_NAME_MAX + 1];
     bool has_my_cluster_name;
-    bool is_refusal_logged; /* the log has said that a running member has this name */
-    time_ms heard_ms;       /* when the name was first heard */
+    /* The log has said that this peer is refused because a running member has the same name. */
+    bool is_refusal_logged;
+    time_ms heard_ms; /* when this node first heard the peer's member name */
 };
 
 /* What this node remembers of a member, across the restarts of both: tenure_watch.c. */
@@ -28,17 +29,20 @@ struct member_watch {
 struct group_peer {
     struct group_status status;
     struct member_watch watch;
-    struct peer_name *name;   /* owned; NULL: the peer has shown no name */
-    uint64_t status_number;   /* the group that this status is about */
-    uint64_t number, version; /* from the peer's last group message */
-    time_ms status_ms;        /* when the last status arrived; 0: none has */
-    time_ms asked_ms;         /* when the peer was last asked for its status */
-    time_ms waiting_ms;       /* since when a request for status is unanswered; 0: none is */
-    time_ms silent_ms;        /* a voter: since when it is suspected; 0: it is not */
-    time_ms relayed_ms;       /* when the peer was last sent a whole value unasked */
-    time_ms lease_asked_ms;   /* when the unanswered GROUP_LEASE_ASK was sent; 0: none */
-    bool is_succeeded;        /* as the metadata say; kept when the peer restarts */
-    bool is_being_forgotten;  /* this voter has seen a CLUSTER FORGET request for the peer */
+    struct peer_name *name; /* owned; NULL: the peer has shown no name */
+    uint64_t status_number; /* the group that this status is about */
+    /* The group number and metadata version in the peer's last group message. */
+    uint64_t number, version;
+    time_ms status_ms;      /* when the last status arrived; 0: none has */
+    time_ms asked_ms;       /* when the peer was last asked for its status */
+    time_ms waiting_ms;     /* since when a request for status is unanswered; 0: none is */
+    time_ms silent_ms;      /* a voter: since when it is suspected; 0: it is not */
+    time_ms relayed_ms;     /* when the peer was last sent a whole value unasked */
+    time_ms lease_asked_ms; /* when the unanswered GROUP_LEASE_ASK was sent; 0: none */
+    /* The metadata say that a fresh node with the peer's cluster-member-name has replaced the peer.
+     * The flag is kept when the peer restarts. */
+    bool is_succeeded;
+    bool is_being_forgotten; /* this voter has seen a CLUSTER FORGET request for the peer */
     bool is_removed; /* the peer is no member now, and is kept only as this node's primary */
 };
 

@@ -9,8 +9,9 @@ struct voter_identity group_identity(const struct cluster *cluster)
     return (struct voter_identity){ cluster->me->id, cluster->group->store_id };
 }
 
-/* After a restart nodes.conf may be newer than the metadata file, which is saved in the background.
- * An older value must not undo a role that this node has acted on. */
+/* Returns the committed metadata, or NULL if there are none or this node has already applied a
+ * newer version. After a restart nodes.conf may be newer than the metadata file, which is saved in
+ * the background. The older metadata must not undo a role that this node has acted on. */
 struct metadata *group_metadata(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -180,8 +181,9 @@ static time_ms earlier_ms(time_ms a_ms, time_ms b_ms)
     return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
 }
 
-/* A suspicion only makes voters elect another leader or choose another voter, which is safe
- * whenever it happens. So it needs less than a failure does: closed links are enough. */
+/* Whether the consensus should suspect the peer of being down. That only makes voters elect another
+ * leader or choose another voter, which is always safe. So it needs less evidence than marking a
+ * node FAIL: closed links are enough. */
 bool group_peer_is_silent(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer == cluster->me) return false;
@@ -253,7 +255,8 @@ const struct voter_config *group_electing_config(const struct cluster *cluster)
     return accepted != NULL ? &accepted->config : group_config(cluster);
 }
 
-/* A voter knows whether there is a leader. Other nodes go by the voters that they hear. */
+/* A node assumes a quorum if it hears a majority of the voters. A voter also knows whether there is
+ * a leader, so for a voter it is enough to hear that leader. */
 bool group_has_quorum(const struct cluster *cluster)
 {
     if (group_config(cluster) == NULL || cluster->group->is_forked || group_is_closed(cluster))

@@ -1,6 +1,6 @@
-/* The leader plans: it keeps the shape in step with the members' options, asks for the reports that
- * the planner needs, and begins the steps. The leader itself proposes the marks of shards; members
- * carry out all other steps. */
+/* The leader's part in planning: it updates the shape from the members' options, asks for the
+ * reports that the planner needs, and begins the planned steps. The leader itself proposes the
+ * steps that mark a shard as being added or removed; members carry out all other steps. */
 #include "cluster/group/planning.h"
 
 /* The pause between two plans, while nothing is known to have changed. */
@@ -13,8 +13,10 @@
 
 /* What the members have reported of one option. */
 struct tally {
-    unsigned candidate, lead; /* the only value that can have a majority (Boyer and Moore) */
-    unsigned votes;           /* how many members have reported the value `candidate` */
+    /* The state of a Boyer-Moore majority vote: the only value of the option that most members may
+     * have reported, and its counter. */
+    unsigned candidate, lead;
+    unsigned votes; /* how many members have reported the value `candidate` */
     unsigned highest, highest_reached;
 };
 
@@ -128,8 +130,8 @@ static void set_mark(struct draft *draft, const struct plan_step *step)
     draft->has_changed = true;
 }
 
-/* Reserves a node, which must get no other step until its report shows this step. Returns the
- * revision of its shard. */
+/* Reserves a node for one step of the planner. The node must get no other step until its report to
+ * the leader shows this step. Returns the revision of its shard. */
 static uint64_t reserve(struct cluster *cluster, const struct node_id *node)
 {
     struct report_row *row = member_reports_row(cluster, node);
@@ -193,8 +195,8 @@ static void emit_step(struct cluster *cluster, const struct plan_step *step)
     cluster_emit_event(cluster, &event);
 }
 
-/* Logs each lasting state of the plan once. While the shape changes, the steps are logged
- * instead. */
+/* Logs the plan's state, such as "paused", once each time it changes. SHAPE_CHANGING is left out,
+ * because the planner's steps are logged instead. */
 static void emit_state(struct cluster *cluster, const struct plan *plan)
 {
     struct planning *planning = cluster->group->planning;
@@ -202,7 +204,8 @@ static void emit_state(struct cluster *cluster, const struct plan *plan)
         if (plan->step_count > 0) planning->logged_digest = 0;
         return;
     }
-    /* Only the start of a reason is compared, because the sizes in it change all the time. */
+    /* The plan's state is logged only when it changes. Only the start of the reason for waiting
+     * counts for that, because the sizes in that text change all the time. */
     size_t size = plan->state == SHAPE_PAUSED ? 0 : MIN(strlen(plan->reason), 60u);
     uint64_t digest = hash_bytes(&cluster->hash_key, bytes_of(plan->reason, size)) + plan->state +
                       ((uint64_t)plan->wanted.shards << 16) +
@@ -251,7 +254,9 @@ void planning_review(struct cluster *cluster, struct draft *draft)
     if (draft->has_changed || draft->base->shape.wanted.shards == 0) return;
     /* Do not plan without a quorum: a leader that is cut off sees all other nodes as failed. */
     if (!group_has_quorum(cluster)) return;
-    planning->rotation += 37; /* any increment that is coprime to most counts will do */
+    /* Vary the shard at which the planner starts its searches. Any increment that is coprime to
+     * most shard counts will do. */
+    planning->rotation += 37;
     struct plan *plan = member_reports_plan(cluster, true);
     emit_state(cluster, plan);
     for (size_t i = 0; i < plan->step_count && plan->state != SHAPE_PAUSED; i++) {

@@ -41,7 +41,7 @@ struct period {
 struct planning {
     struct report_row *rows; /* owned; NULL, or in the order of the committed members */
     size_t row_count;
-    uint32_t *slot_sizes; /* owned; NULL until a load is reported */
+    uint32_t *slot_sizes; /* each slot's data size; owned; NULL until a member reports its load */
     struct period pause, resting;
     /* The time since a shard last changed, or this leader last tried a planned failover. */
     struct period calm;
@@ -49,10 +49,11 @@ struct planning {
     /* The next fields track this node's reports of its own state and load to the planner. */
     struct member_state told;
     struct node_id told_leader;
-    time_ms told_ms;                   /* when the last report was sent; 0: nothing to report */
+    /* When this node last reported its state to the planner; 0: nothing to report. */
+    time_ms told_ms;
     struct node_id askers[ASKERS_MAX]; /* the nodes that wait for this node's load */
     unsigned asker_count;
-    uint64_t measured_revision;        /* the shard's revision when measuring began */
+    uint64_t measured_revision; /* The shard's revision when this node began to measure its load. */
     uint64_t measured_maxmemory_bytes; /* maxmemory when the load was last sent */
 
     /* The fields that only the leader uses. */

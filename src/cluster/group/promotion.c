@@ -5,8 +5,9 @@
  * requests. */
 #include "cluster/group/recovery.h"
 
-/* The leader alone can have a replica promoted, but it cannot give it a lease. An automatic
- * failover to such a replica would drop the primary's last writes, and serve nobody. */
+/* Whether this replica reaches enough voters to ask for promotion. A replica that reaches only the
+ * leader could be promoted, but would get no lease. An automatic failover to it would drop the
+ * primary's last writes, and serve nobody. */
 static bool reaches_voters(const struct cluster *cluster, bool is_automatic)
 {
     return group_has_quorum(cluster) &&
@@ -82,8 +83,9 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
         group->promotion_revision != shard->revision)
         role_note_takeover(cluster, false);
     if (is_wanted) group->promotion_revision = shard->revision;
-    /* A request cannot be taken back, and a full sync would discard the data that it was made for.
-     * So the replica opens no new stream until it knows the outcome. */
+    /* A request for promotion cannot be taken back, and a full sync would discard the data with
+     * which this replica asked to be promoted. So the replica opens no new replication stream until
+     * it knows the outcome. */
     bool is_in_doubt = group->promotion_revision == shard->revision;
     cluster->terms.may_be_promoted =
         is_in_doubt || group_tenure_is_mine(cluster, &shard->successor);

@@ -80,8 +80,9 @@ static bool has_lost_asked(const struct cluster *cluster)
     return peer != NULL && (!peer_is_heard(peer) || peer->incarnation != asked->incarnation);
 }
 
-/* A primary that stays silent so that a Valkey replica takes over would never learn what data a
- * returning replica has. So the primary ends its silence, once for each process that returns. */
+/* A restarted primary may stay silent on the bus so that a Valkey replica takes over. But then it
+ * would never learn what data a returning replica has. So it ends its silence, once for each
+ * replica process that returns. */
 static bool wakes_for_replica(struct cluster *cluster)
 {
     struct process *woken_by = &cluster->group->recovery.woken_by;
@@ -215,7 +216,7 @@ static void show_wait(struct cluster *cluster, const struct recovery_verdict *ve
     log_wait(cluster, &wait, verdict->left_ms);
 }
 
-/* Notes the nodes whose data would be given up if `winner` served. */
+/* Records which nodes may have data that would be lost if `winner` became the shard's primary. */
 static void note_stakes(struct recovery *recovery, const struct recovery_case *shard,
                         const struct copy *winner)
 {
@@ -227,8 +228,8 @@ static void note_stakes(struct recovery *recovery, const struct recovery_case *s
         recovery->lacks_report |= copy->presence == COPY_LOADING;
         if (!recovery_may_have_more(copy, winner)) continue;
         struct node_id id = copy->id;
-        /* The last primary goes first: reports name the first node, and the primary is likely to
-         * have the most data. */
+        /* Put the last primary first in the list of nodes whose data are given up: reports of the
+         * loss name the first node, and the primary is likely to have the most data. */
         if (copy->is_primary && recovery->given_up_count > 0) {
             id = recovery->given_up[0];
             recovery->given_up[0] = copy->id;
@@ -269,8 +270,9 @@ static void ask_to_take_over(struct cluster *cluster, struct peer *replica)
     lineage_send_request(cluster, replica);
 }
 
-/* A primary asks a Valkey replica to take over by going silent. Recording the replica as asked lets
- * the wait for it begin anew, a limited number of times. */
+/* Records that this primary has asked a Valkey replica to take over, which it does by going silent
+ * on the bus. The recovery's wait for a takeover may then restart, at most VALKEY_RENEWALS_MAX
+ * times. */
 static void note_valkey_asked(struct recovery *recovery, const struct peer *replica)
 {
     if (node_id_equal(&recovery->asked.node, &replica->id)) return;
@@ -304,9 +306,10 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     struct peer *peer = verdict->node != NULL ? peers_find(cluster, &verdict->node->id) : NULL;
     bool is_valkey = peer != NULL && peer != cluster->me && !peer->is_eir && !peer_is_failed(peer);
     bool promotes = verdict->reason == RECOVERY_PROMOTES, was_mute = cluster->shown.is_mute;
-    /* A Valkey replica takes over only from a failed primary, so this primary goes silent, and
-     * stays so while the replica drops its links. In consensus mode it does not: no Valkey replica
-     * is promoted there, and the voters may need this node to end their group. */
+    /* A Valkey replica takes over only from a failed primary, so this primary goes silent on the
+     * bus, and stays so while the replica drops its links. In consensus mode the primary keeps
+     * answering: no Valkey replica is promoted there, and the voters may need this node to end
+     * their group. */
     bool is_in_group = group_is_active(cluster->group);
     COVERAGE_MARK("primary-of-group-awaits-valkey", is_valkey && promotes && is_in_group);
     cluster->shown.is_mute = is_valkey && (promotes || was_mute) && !is_in_group;

@@ -34,7 +34,8 @@ void tenure_watch_note_ask(struct peer *primary, time_ms asked_ms);
 void tenure_watch_forget(struct cluster *cluster);
 
 /* --- voter_answers.c --- */
-void voter_answers_ask(struct cluster *cluster); /* asks only when a question is due */
+/* Asks the voters what they know of this shard's last tenure, at most once in ASK_MS. */
+void voter_answers_ask(struct cluster *cluster);
 void voter_answers_on_message(struct cluster *cluster, struct peer *sender,
                               const struct group_message *message);
 /* Returns what the voters say of the shard's last tenure, and of the copy at `node`. */

@@ -15,7 +15,7 @@ struct shard_revision request_name(const struct metadata_shard *shard)
     return (struct shard_revision){ shard->id, shard->revision };
 }
 
-/* The requests in this file's lists own the bytes of their change. */
+/* Frees a stored request's own copy of `change`, the encoded data about shared settings. */
 static void request_fini(const struct metadata_request *request)
 {
     memory_free((char *)request->change.data);

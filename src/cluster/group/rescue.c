@@ -250,7 +250,8 @@ static void on_vote(struct cluster *cluster, const struct peer *sender,
 
 /* --- a voter --- */
 
-/* Of two candidates with the same value, the candidate with the smaller id goes on. */
+/* Whether this node may vote for a candidate to lead a rescue. If this node is a candidate too and
+ * has the same version of the metadata, the smaller node id wins. */
 static bool is_fit(const struct cluster *cluster, const struct peer *candidate, struct stamp stamp)
 {
     const struct group *group = cluster->group;

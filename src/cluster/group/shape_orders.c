@@ -1,7 +1,7 @@
-/* Operators' commands about the shape. Each is one request.
+/* Operators' commands about the cluster's shape. Each becomes one request to the voters.
  *
- * The request is made even if this node's metadata show its effect already: they may be a commit
- * behind, and the later of two commands must win. */
+ * The request is made even if this node's metadata show its effect already: the metadata may be a
+ * commit behind, and the later of two commands must win. */
 #include "cluster/group/planning.h"
 
 bool shape_is_order(const struct cluster_order *order)

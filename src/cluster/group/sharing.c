@@ -39,9 +39,9 @@ static bool begins_copies(const struct metadata *metadata, struct bytes change)
     return has_copies && metadata_sync_copies(metadata) == 0;
 }
 
-/* Only a primary knows its open slots, so all members are asked. An open slot that is missed here
- * keeps its shard without an in-sync set until it is closed. Returns true if the change may be
- * requested. */
+/* Returns true if cluster-sync-copies may be switched on, for which no slot may be migrating or
+ * importing. Only a primary knows that of its slots, so all members are asked. If such a slot is
+ * missed here, its shard gets no in-sync set until the migration ends. */
 static bool are_slots_closed(struct cluster *cluster, const struct group_order *pending,
                              struct cluster_answer *answer)
 {

@@ -15,7 +15,7 @@ struct known_value {
     struct metadata *metadata;
 };
 
-/* This node has at most one request of each purpose. */
+/* Why this node asks the leader to change the metadata; at most one request each is pending. */
 enum request_purpose {
     PURPOSE_PROMOTION,
     PURPOSE_CANCEL,
@@ -27,7 +27,8 @@ enum request_purpose {
 };
 
 struct own_request {
-    struct metadata_request *request; /* owned; NULL: none */
+    /* This node's pending request to change the metadata; owned; NULL: none. */
+    struct metadata_request *request;
     time_ms due_ms, pause_ms;
 };
 
@@ -58,7 +59,7 @@ struct tenure_lease {
     uint64_t token;       /* a hash of this node's tenure and the committed voters; 0: no tenure */
     uint64_t version;     /* of this node's tenure */
     uint64_t first_epoch; /* the config epoch with which the tenure started */
-    time_ms token_ms;     /* when `token` last changed */
+    time_ms token_ms;     /* when this node's tenure or the voters last changed */
     time_ms until_ms;     /* the lease's end, by this tenure's grants so far; it never falls */
     time_ms floor_ms;     /* the last seen lease.floor_ms: older grants do not count */
     time_ms ask_ms, pause_ms; /* when to ask for a lease again, and the backoff (0: at once) */
@@ -69,23 +70,30 @@ enum slot_hold { HOLD_NONE, HOLD_OFFERS, HOLD_CHECKS, HOLD_RELEASES, HOLD_CLAIMS
 /* What consensus mode keeps of a slot move, in addition to cluster->transfer. */
 struct slot_move_state {
     enum slot_hold hold;
-    uint64_t revision;        /* this shard's revision as last sent for the move; 0: none */
-    uint64_t offset;          /* on the target: the stream offset after the imported keys */
-    time_ms told_ms;          /* on the source: when GROUP_OFFER was last sent */
-    struct node_id asker;     /* the node to tell if the slots to be released have keys */
-    struct offer offer;       /* the last offer from a source */
-    bool is_refused;          /* an order of this node failed because the slots have keys */
-    struct slot_set disowned; /* slots of other shards that DELSLOTS has named here */
-    struct slot_set stray;    /* slots whose keys are deleted when this node starts as primary */
+    /* This shard's revision in the last offer or request sent for the slot move; 0: none. */
+    uint64_t revision;
+    uint64_t offset; /* on the target: the stream offset after the imported keys */
+    time_ms told_ms; /* on the source: when GROUP_OFFER was last sent */
+    /* The node that has asked this one to give up slots. It is told if they still have keys. */
+    struct node_id asker;
+    /* The last notice from the source of a slot move that it has paused for that move. */
+    struct offer offer;
+    /* This node's order to reassign slots failed, because their owner still has keys in them. */
+    bool is_refused;
+    /* Other shards' slots for which this node got DELSLOTS. ADDSLOTS does not refuse them as
+     * busy. */
+    struct slot_set disowned;
+    struct slot_set stray; /* slots whose keys are deleted when this node starts as primary */
 };
 
 struct rescue {
     uint64_t promised;        /* in nodes.conf: the highest ballot that this node has voted for */
     struct node_id candidate; /* the owner of the promised ballot; none after a restart */
-    time_ms patient_until_ms; /* until when this node leaves the rescue to the candidate */
-    struct known_value base;  /* the accepted metadata that a rescue would go on from */
-    uint64_t ballot;          /* this node's own ballot; 0: it is no candidate */
-    bool *votes;              /* owned; the votes for `ballot`, by member of `base` */
+    /* Until when this node leaves the rescue to the node that it has voted for. */
+    time_ms patient_until_ms;
+    struct known_value base; /* the accepted metadata that a rescue would go on from */
+    uint64_t ballot;         /* this node's own ballot; 0: it is no candidate */
+    bool *votes;             /* owned; the votes for `ballot`, by member of `base` */
     time_ms asked_ms;
     uint64_t needed_version; /* a rescue needs this version, since a member has acted on it */
     /* Since when all members are heard, but none has metadata new enough for a rescue; or 0. */
@@ -110,12 +118,12 @@ struct in_sync_state {
     uint64_t wanted_revision;
 };
 
-/* The record in nodes.conf by which a process vouches for its files (durability.c). */
+/* The record in nodes.conf that the data files hold all acknowledged writes (durability.c). */
 struct durable_record {
-    uint64_t first, last; /* incarnations; 0: there is no record */
+    uint64_t first, last; /* the range of incarnations covered; 0: there is no record */
     struct shard_position floor;
     bool needs_aof;               /* no clean stop was recorded, so only the AOF is trusted */
-    struct shard_position synced; /* with `needs_aof`: what the AOF held a moment ago */
+    struct shard_position synced; /* if `needs_aof`: a position that the AOF had recently synced */
 };
 
 struct durability {
@@ -138,8 +146,8 @@ struct copy_report {
 /* A voter's last answer about this shard: voter_answers.c. */
 struct voter_answer {
     struct node_id voter;
-    struct shard_revision
-        tenure; /* the shard, and the version of the tenure that was asked about */
+    /* The shard and tenure version about which this node asked the voter. */
+    struct shard_revision tenure;
     time_ms heard_ms;
     struct buffer body; /* owned */
 };
@@ -163,9 +171,10 @@ struct recovery {
     time_ms no_quorum_ms; /* when this node last lacked a quorum */
     time_ms waited_ms;
     unsigned heard_count_max;
-    time_ms heard_ms; /* when `heard_count_max` last rose */
+    time_ms heard_ms; /* when the number of the shard's heard nodes last reached a new maximum */
 
-    /* The fields of a restarted primary without an in-sync set. */
+    /* The next fields are used while this node is a restarted primary whose shard has no in-sync
+     * set. */
     uint64_t needed_offset; /* the offset that makes a replica up to date; 0: unknown */
     struct process asked;   /* the replica that was asked to take over */
     time_ms first_asked_ms, asked_ms;
@@ -187,7 +196,6 @@ struct recovery {
     bool is_wanted;    /* this node is to request a promotion of `kind` */
     enum promotion_kind kind;
 
-    /* The data that may be lost when a recovery promotes a node. */
     /* The shard waits for better data, so a promotion by an operator counts as a data loss. */
     bool is_waiting;
     uint64_t orders_before; /* how often operators have promoted this node so far */
@@ -211,8 +219,10 @@ struct group {
     enum load_mark load_mark;
     bool has_exited; /* this process exits cleanly, so nodes.conf must show no crash */
 
-    struct consensus *core;                 /* owned; NULL in classic mode */
-    struct known_value committed, accepted; /* `accepted` only while it names this node as voter */
+    struct consensus *core; /* owned; NULL in classic mode */
+    /* The last committed and the last accepted consensus value. `accepted` is kept only while it
+     * names this node as a voter. */
+    struct known_value committed, accepted;
     /* Owned; the last value of a group that has ended, or NULL. */
     struct consensus_value *last_value;
     struct consensus_value *abandoned; /* owned; an abandoned group's metadata, or NULL */
@@ -231,22 +241,26 @@ struct group {
     struct voter_identity suspects[VOTERS_MAX];
     unsigned suspect_count;
     time_ms quorum_ms; /* when there was last a quorum */
-    time_ms looked_ms; /* when ending.c last walked over the nodes */
+    time_ms looked_ms; /* when the last check for downgraded nodes or a lost quorum ran */
     bool is_quorum_loss_logged;
     struct rescue rescue;
 
-    /* The value of facts.set_aside_count once this node's data are set aside; 0: not requested. */
+    /* A removed node saves a copy of its data before they are replaced. That is done when
+     * facts.set_aside_count reaches this value; 0: no copy was requested. */
     unsigned set_aside_awaited;
     bool is_name_refused; /* another member has this node's name; that is logged */
 
     uint32_t told_flags; /* the status flags that were last announced */
     bool is_applicant, knows_incapable;
-    bool has_said_yes; /* this node has agreed to the prepared group, for good */
+    /* This node has agreed to the pending switch to consensus mode, and cannot withdraw that. */
+    bool has_said_yes;
     uint64_t digest;
     time_ms digest_ms;
 
     struct tenure_lease lease;
-    time_ms confirmed_ms; /* when `confirmed_count` fences of `confirmed_version` were confirmed */
+    /* When this voter last sent confirmations of fences. The next two fields say how many, and for
+     * which version of the metadata. */
+    time_ms confirmed_ms;
     unsigned confirmed_count;
     uint64_t confirmed_version;
     struct own_request own[PURPOSE_COUNT];
@@ -254,7 +268,9 @@ struct group {
     size_t kept_count;
     struct slot_move_state move;
     struct offer pause_offer; /* the primary's notice that it has paused for a failover */
-    uint64_t pause_revision;  /* the revision offered for an undecided planned failover, or 0 */
+    /* The shard's revision that this primary sent to its replica when it paused for a planned
+     * failover; 0 unless that failover is still undecided. */
+    uint64_t pause_revision;
     time_ms pause_told_ms;
     uint64_t promotion_revision; /* the revision in this replica's last promotion request */
     enum takeover_reason takeover;
@@ -272,10 +288,12 @@ struct group {
     /* Why this node has asked to follow the primary `place`: an EVENT_FOLLOWS_*. */
     enum event_kind place_cause;
     time_ms place_until_ms;
-    time_ms resetting_until_ms; /* until when CLUSTER RESET waits to give up the vote */
+    /* Until when CLUSTER RESET waits for this node to be removed from the voters and the in-sync
+     * set. */
+    time_ms resetting_until_ms;
     /* Since when this stopping node stays only because its vote is needed; 0: it does not. */
     time_ms leaving_ms;
-    struct planning *planning; /* owned; planning.h */
+    struct planning *planning; /* this node's state for the planner (planning.h); owned */
 
     /* The fields that only the leader uses. */
     struct fence_confirmation *confirmations; /* owned */
@@ -288,9 +306,10 @@ struct group {
     /* Until then, a new cluster does not serve while it waits for consensus mode. */
     time_ms awaited_until_ms;
     time_ms founding_ms; /* the earliest time to found a group */
-    time_ms agreed_ms;   /* since when all nodes are ready and have one view; 0: not now */
+    time_ms agreed_ms;   /* since when all agree on the view and can switch modes; or 0 */
     uint64_t agreed_digest;
-    uint64_t announced_epoch; /* this node's epoch in its last broadcast for the switch */
+    /* The epoch that this node last broadcast for itself, in preparation for consensus mode. */
+    uint64_t announced_epoch;
     unsigned cancellations;
     time_ms refusal_logged_ms;
     const char *reason; /* why the cluster is in classic mode; static */

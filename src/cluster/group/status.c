@@ -28,7 +28,8 @@ static uint64_t hash_id(const struct node_id *id)
     return hash_bytes(&(struct hash_key){ { 0 } }, bytes_of(id->hex, NODE_ID_SIZE));
 }
 
-/* A digest is the sum of these hashes, so the order of the nodes does not matter. */
+/* Hashes one node's role. Such hashes are added up to the digest by which nodes compare their views
+ * of the cluster, so the order of the nodes does not matter. */
 static uint64_t hash_role(const struct node_id *node, const struct node_id *primary, uint64_t epoch)
 {
     return hash_integer(hash_id(node) + 3 * hash_id(primary) + hash_integer(epoch));
@@ -80,8 +81,9 @@ uint64_t status_digest_of_metadata(const struct metadata *metadata)
     return digest | 1;
 }
 
-/* A large cluster asks for the digest too often to compute it each time. An old digest only delays
- * the switch to consensus mode. */
+/* Returns the digest of this node's view of the cluster. In a large cluster it is needed too often
+ * to compute each time, so it is cached. A stale digest only delays the switch to consensus
+ * mode. */
 static uint64_t own_digest(struct cluster *cluster)
 {
     struct group *group = cluster->group;
@@ -95,7 +97,8 @@ static uint64_t own_digest(struct cluster *cluster)
 
 /* --- this node's status --- */
 
-/* Whether nothing runs that could change a slot's owner the classic way. */
+/* Whether this node has nothing in progress, such as an election or a slot move, that could change
+ * a slot's owner by the rules of classic mode. */
 bool status_is_quiet(const struct cluster *cluster)
 {
     const struct cluster_facts *facts = &cluster->facts;
@@ -258,7 +261,8 @@ void status_review(struct cluster *cluster)
 
 /* --- the status of others --- */
 
-/* Neither the member name nor the cluster name can change while a process runs. */
+/* Records the sender's member name, and whether it has this node's cluster name. Once is enough,
+ * because neither name can change while a process runs. */
 static void take_name(struct cluster *cluster, struct peer *sender,
                       const struct group_message *message)
 {

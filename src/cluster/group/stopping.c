@@ -88,8 +88,8 @@ static bool is_needed(struct cluster *cluster)
     return true;
 }
 
-/* A reset destroys the store, so the node gives up its vote first, whoever else runs. A replica
- * also leaves the in-sync set. */
+/* Whether CLUSTER RESET must still wait. A reset destroys the store, so the node first stops being
+ * a voter, no matter which other voters run. A replica also leaves the in-sync set. */
 bool stopping_holds_reset(struct cluster *cluster, time_ms began_ms)
 {
     struct group *group = cluster->group;

@@ -102,8 +102,9 @@ static bool is_needed(const struct cluster *cluster, const struct metadata *meta
     return node_id_equal(&metadata->shards[member->shard].primary.node, &member->identity.node);
 }
 
-/* A succeeded member that returns may have the only copy of its shard's data. If its successor was
- * stopped to make way for it, the two change places. Otherwise two processes run with one name. */
+/* Takes back a member that returns after a successor has taken its name, since it may have the only
+ * copy of its shard's data. If the successor was stopped to make way for it, the two change places.
+ * If not, two processes run with one name, and the returning member loses the name. */
 static void reinstate(struct cluster *cluster, struct draft *draft, const struct peer *peer)
 {
     struct metadata_member *member = metadata_find_member(draft_edit(draft), &peer->id);

@@ -2,7 +2,8 @@
  * or ends. */
 #include "cluster/group/internal.h"
 
-/* The time for all nodes to prepare. It doubles with each cancellation, in case a disk is slow. */
+/* The time that all nodes have to agree to a switch to consensus mode, before the leader cancels
+ * it. It doubles with each of the first three cancellations, in case a disk is slow. */
 #define PREPARING_MS 1000
 
 static const struct metadata *draft_read(const struct draft *draft)
@@ -19,7 +20,8 @@ static bool is_in_other_group(const struct cluster *cluster, const struct peer *
            peer->group.status_number != cluster->group->number;
 }
 
-/* A forgotten primary is still the last primary of its vacant shard, and returns in that role. */
+/* Returns the shard that a joining peer belongs to, or NULL. A forgotten primary rejoins its vacant
+ * shard as the primary, since the metadata still name it as that shard's last primary. */
 static struct metadata_shard *find_shard_to_join(const struct metadata *metadata,
                                                  const struct peer *peer)
 {
@@ -485,7 +487,8 @@ struct voter_step survey_voters(struct cluster *cluster, const struct metadata *
     return step;
 }
 
-/* The founder leads the first term, so it must be among the first voters. */
+/* Chooses the voters of a new group. This node, which founds the group, leads the first term, so it
+ * must be among them. */
 struct voter_config survey_first_voters(struct cluster *cluster, const struct metadata *metadata)
 {
     struct voter_config config = { .silence_ms = (uint32_t)group_silence_wanted_ms(cluster) };

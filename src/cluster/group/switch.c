@@ -213,7 +213,8 @@ static void send_commit(struct cluster *cluster, const struct metadata_member *m
     bool is_voter = voter_config_find(group_config(cluster), &member->identity) >= 0;
     if (peer == NULL || peer == cluster->me) return;
     bool is_in = peer->group.number == group->number && peer->group.version > 0;
-    if (is_voter && is_in) return; /* the consensus core tells the voters */
+    /* The consensus core itself tells the group's voters of a commit. */
+    if (is_voter && is_in) return;
     if (is_in && delta.size > 0) {
         group_send(cluster, peer, &(struct group_message){ .type = GROUP_DELTA, .body = delta });
         return;
@@ -280,7 +281,7 @@ static void take_effect(struct cluster *cluster, bool was_started)
     if (group->standing == STANDING_PREPARED) {
         group->is_named = true;
         change_standing(cluster, STANDING_IN);
-        /* The save can wait: after a restart the node would learn again that the group has
+        /* Saving nodes.conf can wait: after a restart the node would learn again that the group has
          * begun. */
         cluster_save_later(cluster);
     }

@@ -13,8 +13,9 @@ struct sync_settings {
     bool is_default;
 };
 
-/* Returns cluster-sync-copies and cluster-sync-default of this node's last group. A later group
- * replaces them only once its own are at least as high; until then the node must propose them. */
+/* Returns cluster-sync-copies and cluster-sync-default as this node has kept them from its last
+ * group. The values of a later group replace the kept values only once they are at least as high;
+ * until then the node must propose the kept values. */
 struct sync_settings cluster_sync_settings(const struct cluster *cluster);
 bool cluster_owes_sync_settings(const struct cluster *cluster);
 /* Lowers the cluster-sync-* values that nodes.conf keeps to `limit`, when a command lowers those

@@ -1,13 +1,13 @@
-/* Leases in consensus mode: voters grant them to a tenure, and the primary counts them.
+/* Leases in consensus mode: voters grant them to a tenure, and the primary counts the grants.
  *
- * A voter grants the heartbeat timeout to the tenure that its accepted value names. The primary may
- * serve for 0.8 of that from its question, once a majority has granted; the margin is the one of
- * liveness/lease.c. Both sides make a token from the group, the configuration and the tenure, and a
- * question gets a grant only if the tokens are equal. So a grant counts only for one tenure, and
- * only towards a majority of the voters that both ends have in mind.
+ * A voter grants a lease of one heartbeat timeout to the tenure in the metadata that it has
+ * accepted. Once a majority has granted, the primary may serve for 0.8 of that time, counted from
+ * when it asked; liveness/lease.c uses the same margin. Primary and voter each hash the group, the
+ * voter configuration and the tenure into a token, and the voter grants only if the tokens are
+ * equal. So a grant counts only for one tenure, and only if both agree on who the voters are.
  *
- * Heartbeats carry the token and renew the lease. While it is missing or about to end, the primary
- * also asks the voters' event loops, on the ordinary links. */
+ * Heartbeats carry the token and renew the lease. While the lease is missing or about to end, the
+ * primary also asks the voters' event loops, on the ordinary links. */
 #include "cluster/group/recovery.h"
 
 #define ASK_AGAIN_MS 10
@@ -32,12 +32,14 @@ static uint64_t token_of(const struct cluster *cluster, const struct known_value
 
 /* --- the voter --- */
 
-/* Sets the tenures to which this voter grants leases. The responder thread obeys that before the
- * step ends (liveness/promise.c), and so before the acceptance is even saved. */
+/* Sets the tenures to which this voter grants leases, from the metadata that it has just accepted.
+ * The responder thread applies the change before the core's step ends (liveness/promise.c), and so
+ * before those metadata are even saved. */
 void tenure_on_accepted(struct cluster *cluster)
 {
     const struct known_value *accepted = &cluster->group->accepted;
-    /* Extend this voter's lease grant to itself up to now, before the granted tenures change. */
+    /* A voter that is a primary also grants a lease to itself. Computing the lease renews that
+     * grant, which must happen before the code below changes which tenures get grants. */
     (void)tenure_lease_until_ms(cluster);
     PEERS_EACH(cluster, peer) peer->lease.tenure_token = 0;
     bool grants = accepted->value != NULL && !group_is_closed(cluster);
@@ -153,8 +155,9 @@ time_ms tenure_lease_until_ms(struct cluster *cluster)
     return config->count == 1 && grants_itself ? TIME_NEVER : lease->until_ms;
 }
 
-/* A voter that has not answered is asked again only when something else has come from it. Otherwise
- * a primary that can send but not receive would keep the voters bound for ever. */
+/* Asks a voter for a lease grant. A voter that has not answered is asked again only after some
+ * other message has come from it. Otherwise a primary that can send but not receive would renew the
+ * grants for ever, and could never be replaced. */
 static void ask(struct cluster *cluster, struct peer *voter)
 {
     if (voter == NULL || voter == cluster->me) return;

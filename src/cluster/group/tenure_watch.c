@@ -97,7 +97,8 @@ static bool grants_lease(const struct cluster *cluster, const struct peer *prima
            !group_peer_is_silent(cluster, primary);
 }
 
-/* Save only when an age crosses the limit. Every other save of nodes.conf includes the ages. */
+/* Updates how stale the peer's data are. This triggers a save of nodes.conf only when that age
+ * crosses the limit for elections; saves for other reasons include the ages anyway. */
 static void count_age(struct cluster *cluster, struct peer *peer, time_ms elapsed_ms)
 {
     uint32_t *age_ms = &peer->group.watch.age_ms;
@@ -123,7 +124,9 @@ void tenure_watch_review(struct cluster *cluster)
     watch->looked_ms = cluster->now_ms;
     watch->version = group_version(cluster);
     for (size_t i = 0; i < metadata->shard_count; i++) watch_tenure(cluster, &metadata->shards[i]);
-    watch->crashed_version = 0; /* the crash is now noted for each tenure that ran then */
+    /* If this node's previous process crashed, that is now noted for each tenure that was running
+     * at the crash. */
+    watch->crashed_version = 0;
     PEERS_EACH(cluster, peer)
     {
         /* Assume that a newly known peer has very stale data. It may be a member that was removed

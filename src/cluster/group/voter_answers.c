@@ -8,8 +8,10 @@
 #include "cluster/codec/cursor.h"
 #include "cluster/group/recovery.h"
 
-#define ASK_MS    250
-#define ANSWER_MS 1000 /* how long an answer counts: the voter may hear the primary again */
+#define ASK_MS 250
+/* How long a voter's answer about this shard's primary stays valid. It expires because the voter
+ * may hear the primary again. */
+#define ANSWER_MS 1000
 
 /* --- the voter --- */
 

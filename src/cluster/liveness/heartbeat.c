@@ -11,10 +11,11 @@
 #include "cluster/liveness/rules.h"
 #include "cluster/state/lease_grant.h"
 
-#define CHECKS         40 /* checks per timeout while an answer is missing */
-#define CHECK_MIN_MS   5
-#define CHECK_MAX_MS   1000
-#define DIAL_MIN_MS    200 /* TCP's minimum retransmission timeout */
+#define CHECKS       40 /* checks per timeout while an answer is missing */
+#define CHECK_MIN_MS 5
+#define CHECK_MAX_MS 1000
+/* The shortest connect timeout of a heartbeat link: TCP's minimum retransmission timeout. */
+#define DIAL_MIN_MS    200
 #define DIAL_MAX_MS    1000
 #define WARN_PERIOD_MS 10000
 
@@ -80,8 +81,9 @@ void heartbeats_forget(struct cluster *cluster, struct peer *peer)
     peer->heartbeat = (struct heartbeat_peer){ 0 };
 }
 
-/* The ordinary link stalled together with the heartbeat link. It would be replaced only after a
- * node timeout, which is too late if the next election needs it. */
+/* Reconnects the peer's ordinary bus link if that has stalled together with the heartbeat link.
+ * Otherwise the link would be replaced only after a node timeout, which is too late if the next
+ * election needs it. */
 static void renew_ordinary_link(struct cluster *cluster, struct peer *peer)
 {
     if (peer->outbound == NULL || peer->ping_sent_ms == 0 || late_ms(cluster) == 0) return;
@@ -306,7 +308,8 @@ void heartbeats_on_deadline(struct cluster *cluster)
      * just at the timeout, voters answer one by one, and this node would otherwise suspect the last
      * of them. */
     if (!failure_hears_majority(cluster, late_ms(cluster))) heartbeats->deaf_ms = cluster->now_ms;
-    /* Voters are told at once when this primary gains or loses its successor. */
+    /* Send heartbeats at once when this primary begins or ceases to have a replica that could take
+     * over, so that the voters know. */
     bool is_round = successor_review(cluster) || cluster->now_ms >= heartbeats->round_ms;
     if (is_round) {
         heartbeats->round_ms = next_round_ms(cluster);
@@ -334,7 +337,8 @@ void heartbeats_tell_last_offset(struct cluster *cluster)
     ensure(cluster->facts.is_stopping && peer_is_owner(cluster->me));
     if (!cluster_has_heartbeats(cluster)) return;
     successor_review(cluster);
-    /* Without a successor, this stopping primary also sends a PONG, for voters of release 0.3. */
+    /* If no replica can take over from this stopping primary, send the voters a PONG too. Voters of
+     * release 0.3 judge replicas by the offset in the primary's last bus header. */
     if (cluster_lacks_successor(cluster)) cluster->pong_to_voters = true;
     PEERS_EACH(cluster, peer)
     if (is_asked(cluster, peer) && peer->heartbeat.link != NULL) ask(cluster, peer);

@@ -24,8 +24,8 @@ struct heartbeats {
  * the primaries. */
 bool heartbeats_link_primaries(const struct cluster *cluster, const struct peer *peer);
 bool heartbeats_link_voters(const struct cluster *cluster, const struct peer *peer);
-/* A primary that stops may exit before its next round of heartbeats, so it sends a round within
- * this step. */
+/* Sends heartbeats with a stopping primary's last offset at once, because the process may exit
+ * before the next regular heartbeats. */
 void heartbeats_tell_last_offset(struct cluster *cluster);
 /* Schedules a check of the heartbeats. Call it when options, roles or health have changed. */
 void heartbeats_review_soon(struct cluster *cluster);

@@ -17,9 +17,10 @@
 #include "cluster/state/lease_grant.h"
 #include "cluster/state/rules.h"
 
-/* Lease grants are withheld for longer than a forced candidate's gap between two requests: an
- * attempt of 200 ms, half a second in which a voter holds the request, and a pause of at most a
- * second (election.c, vote.c). */
+/* After a vote request of a forced failover, a voter gives the old primary no new lease grant for
+ * this long. That exceeds the candidate's gap between two requests: an attempt of 200 ms, half a
+ * second in which a voter holds the request, and a pause of at most a second (election.c,
+ * vote.c). */
 #define WITHHELD_MS 2000
 
 /* --- lengths --- */
@@ -162,8 +163,8 @@ time_ms promise_give(struct cluster *cluster, struct peer *peer)
     time_ms length_ms = length_for_ms(cluster, peer);
     record_at_least(cluster, length_ms);
     promise_note(cluster, length_ms);
-    /* The end of a lease grant never moves back: the timeout may have been lowered, and the primary
-     * relies on the older answer until this one arrives. */
+    /* A new lease grant never shortens the previous grant, even if the timeout was lowered: the
+     * primary relies on the previous grant until the new one arrives. */
     peer->lease.promised_until_ms = MAX(peer->lease.promised_until_ms, cluster->now_ms + length_ms);
     return length_ms;
 }
@@ -228,7 +229,8 @@ bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, 
     struct heartbeat_offsets named;
     time_ms granted_ms = promise_last_grant(peer, &named);
     uint64_t needed = named.successor;
-    /* Heartbeats from before this node's promotion do not count: it was no voter then. */
+    /* Ignore what the peer's heartbeats said of its successor before this node's promotion: this
+     * node was no voter then. */
     bool is_told = granted_ms != 0 && granted_ms >= promises->past_ms;
     if (is_told && needed != HEARTBEAT_NO_SUCCESSOR && offset >= needed) return false;
     if (granted_ms != 0 && cluster->now_ms < granted_ms + promises->long_ms) return true;
@@ -264,7 +266,8 @@ void promise_close_grant(struct cluster *cluster, struct peer *peer)
 }
 
 /* nodes.conf holds an upper bound on the length of lease grants. The heartbeat thread does not wait
- * for saves, so it may use a higher bound only in the step after that was saved. */
+ * for saves, so it may use a raised bound only from the core's next step on, when nodes.conf has
+ * been saved with that bound. */
 void promises_on_step_begin(struct cluster *cluster)
 {
     if (!cluster->save_failed) cluster->promises.durable_ms = on_record_ms(cluster);

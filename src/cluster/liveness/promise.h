@@ -23,7 +23,8 @@ struct promises {
     time_ms long_ms;
     time_ms lowered_until_ms; /* until when grants from before a lowered node timeout run */
     time_ms recorded_ms; /* the longest possible lease grant, for nodes.conf; 0: the node timeout */
-    time_ms durable_ms;  /* the bound on promises that is known to be on disk */
+    /* The upper bound on the length of lease grants that is known to be on disk. */
+    time_ms durable_ms;
     uint32_t grant_count;
 };
 
@@ -54,7 +55,8 @@ time_ms promise_end_ms(const struct peer *peer);
 bool promise_can_be_long(const struct peer *peer);
 /* When the heartbeat thread last granted the peer a lease; 0: never. */
 time_ms promise_granted_ms(const struct peer *peer);
-/* Like promise_granted_ms, but also stores the offsets of the peer's last heartbeat in `named`. */
+/* Returns when the heartbeat thread last granted the peer a lease (0: never), and stores the
+ * replication offsets from the peer's last heartbeat in `named`. */
 time_ms promise_last_grant(const struct peer *peer, struct heartbeat_offsets *named);
 /* A primary without an up-to-date replica gets a longer lease grant. Returns whether such a grant
  * to `peer` forbids a vote for its replica at this offset. Call promise_binds first. */
@@ -67,7 +69,8 @@ struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *pee
 /* Closes the peer's lease grant, if it has one. */
 void promise_close_grant(struct cluster *cluster, struct peer *peer);
 
-/* The longest promise known to be in use among voters. It is sent with each vote. */
+/* Returns the longest duration of a lease grant that any voter is known to use. This node sends it
+ * with each vote. */
 time_ms promises_longest_ms(const struct cluster *cluster);
 /* Makes this node honour the lease grants, of up to `length_ms`, that the voter which it replaces
  * may have given until now. */

@@ -7,11 +7,13 @@
 
 /* --- failure.c --- */
 
-/* Whether a majority of the voters has left no question unanswered for `within_ms`. */
+/* Whether this node hears a majority of the voters. A voter does not count if it is PFAIL or FAIL,
+ * or has been silent for more than `within_ms` after a PING or heartbeat. */
 bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms);
 /* The peer is marked FAIL but has answered since: only the timer keeps the mark. */
 bool failure_is_answered(const struct peer *peer);
-/* Whether a failed peer was marked FAIL recently, on fresh input, and has not answered since. */
+/* Whether the peer was marked FAIL recently, and has not answered since. A FAIL that this process
+ * read just after being paused does not count, because it may be old. */
 bool failure_is_news(const struct cluster *cluster, const struct peer *peer);
 /* Call this before the core's time moves on to `now_ms`. A deadline that is long overdue shows that
  * the process was paused. */
@@ -36,12 +38,14 @@ uint16_t failure_flags_told(const struct cluster *cluster, const struct peer *pe
 void failure_on_silence(struct cluster *cluster, struct peer *peer);
 /* The peer answered a PING. */
 void failure_on_answer(struct cluster *cluster, struct peer *peer);
-/* Broadcasts a failure that other nodes should have broadcast by now. */
+/* Broadcasts FAIL for the peer, when other nodes should have done so by now. */
 void failure_tell(struct cluster *cluster, struct peer *peer);
-time_ms failure_tell_ms(const struct peer *peer); /* when failure_tell is due */
+/* When this node is to broadcast the peer's failure itself, by failure_tell. */
+time_ms failure_tell_ms(const struct peer *peer);
 /* Sends FAIL to a replica whose header flags show that it has missed the failure of its primary. */
 void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags);
-/* Sends this voter's report to a node whose gossip shows that it only suspects a failed node. */
+/* Sends this voter's failure report about `subject` to the node `to`, whose gossip still shows the
+ * failed `subject` as only PFAIL. */
 void failure_repeat_report(struct cluster *cluster, struct peer *to, const struct peer *subject);
 /* Passes the FAIL of a candidate's primary on to the leader. A leader that does not hear the
  * candidate has also missed the FAIL that preceded the candidate's request. */
@@ -64,7 +68,8 @@ void failure_declare(struct cluster *cluster, struct peer *peer);
 /* The peer sent something: discards the evidence of a crash. */
 void failure_on_life(struct cluster *cluster, struct peer *peer);
 
-/* Whether the peer's process has crashed, or most likely has. Only reports may use this. */
+/* Whether the peer's process has crashed, or most likely has. Use this only to report health and
+ * status, never to decide a failover. */
 bool failure_is_down(const struct cluster *cluster, const struct peer *peer);
 
 /* --- evidence.c --- */

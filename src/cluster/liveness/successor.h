@@ -9,14 +9,17 @@ struct cluster;
 
 #define OFFSET_SAMPLES 12
 
-/* The primary's side: its recent offsets, oldest first. */
+/* A primary's recent replication offsets, oldest first. They show whether a replica is current
+ * enough to be its successor. */
 struct successor {
     struct offset_sample {
         uint64_t offset;
         time_ms at_ms;
     } samples[OFFSET_SAMPLES];
     unsigned sample_count;
-    uint64_t offset; /* the offset that heartbeats now demand of a successor */
+    /* The offset that a replica needs to replace this primary, as the primary's heartbeats now
+     * announce it. */
+    uint64_t offset;
 };
 
 /* Call it at startup, and again after this node's role has changed. */

@@ -40,8 +40,9 @@ struct failover_verdict failover_decide(const struct failover_facts *facts)
     uint64_t needed = facts->has_crashed ? failover_offset_needed(facts) : facts->named.successor;
     if (needed == HEARTBEAT_NO_SUCCESSOR) return verdict(FAILOVER_NO_SUCCESSOR, due_ms);
     if (facts->replica_offset < needed) return verdict(FAILOVER_REPLICA_BEHIND, due_ms);
-    /* The replication link closes only after the writes since the last heartbeat have arrived.
-     * While the link is open, those writes may still be missing. */
+    /* Delay the failover until the replication link from the crashed primary has closed. While it
+     * is open, the writes since the primary's last heartbeat may still be on their way to the
+     * replica. */
     if (facts->has_crashed && facts->named.present != 0 && facts->is_link_open)
         return verdict(FAILOVER_LINK_OPEN, due_ms);
     if (!facts->has_crashed && facts->now_ms <= facts->silence_due_ms)
@@ -71,7 +72,8 @@ static void add_replica(const struct cluster *cluster, const struct peer *replic
     if (!is_eligible(cluster, replica) || (facts->is_silent && !is_me && !is_fresh)) return;
     uint64_t offset = is_me ? position_offset_shown(cluster) : replica->offset;
     bool is_open = is_me ? cluster->facts.link_is_up : (replica->eir_flags & EIR_LINK_UP) != 0;
-    /* Between equal offsets, a replica whose link has closed is preferred. */
+    /* Of two replicas with equal offsets, prefer the replica whose link to the primary has closed,
+     * because an open link can delay the failover. */
     if (facts->has_replica && offset < facts->replica_offset + is_open) return;
     facts->has_replica = true;
     facts->replica_offset = offset;

@@ -115,7 +115,8 @@ static bool is_worth_naming(const struct cluster *cluster, const struct seed_pro
                             enum seed_state state)
 {
     if (seeds_state(cluster, probe) != state) return false;
-    /* A failed guess of a bus port is left out, because the report names its seed already. */
+    /* Do not report a failure at a bus port that was only guessed for a seed, because the report
+     * names that seed already. */
     if (probe->is_guess && state < SEED_SILENT) return false;
     if (state != SEED_REFUSES && state != SEED_UNREACHABLE) return true;
     return !seeds_is_other_family(cluster, probe);

@@ -1,14 +1,16 @@
 /* Sending formation messages, so that the bytes for each peer do not grow with the cluster.
  *
- * A message has the sender's phase, the number of its set and its refusals. Every peer gets that
- * when it changes, and again before the peer would take the sender for silent. A message may also
+ * The nodes agree on a set of members: each node locks (commits itself to) one proposed set, and
+ * may refuse others (agreement.c).
+ *
+ * A message has the sender's phase, the number of its set and its refusals. Every peer gets these
+ * when they change, and again before the peer would consider the sender silent. A message may also
  * have two lists, each as long as the cluster: the nodes that the sender hears, and the members of
- * its set with their known locks. Those spread by gossip, to FANOUT peers a round. Locks never grow
- * stale (agreement.c), so the way and the order in which they arrive decide only how soon the set
- * is formed.
+ * its set with their known locks. The lists spread by gossip, to FANOUT peers a round. Locks never
+ * grow stale, so their route and order decide only how soon the set is formed.
  *
  * Gossip alone would take several rounds to bring all locks to everybody. So each member also sends
- * its lists to the first member of the set, and that one tells everybody when it has all locks. */
+ * its lists to the first member of the set, which tells everybody when it has all locks. */
 #include "cluster/placement/formation_send.h"
 
 #include "cluster/placement/rules.h"
@@ -28,8 +30,8 @@ static time_ms scaled_ms(time_ms ms, uint32_t member_count)
     return ms * (1 + member_count / MEMBERS_PER_STEP);
 }
 
-/* The formation's timeout for silent peers scales with the wanted shape, because all nodes agree on
- * that. */
+/* Returns the formation's timeout for silent peers. It grows with the number of nodes in the wanted
+ * shape. All nodes agree on that number, so they get the same timeout. */
 time_ms formation_silent_ms(const struct cluster *cluster)
 {
     return scaled_ms(SILENT_MS, plan_size(&cluster->formation.agreement.shape));
@@ -200,8 +202,9 @@ void formation_send_answer(struct cluster *cluster, struct peer *sender,
 {
     bool has_lists = heard->heard_count > 0 || heard->member_count > 0;
     if (!formation_is_open(cluster)) {
-        /* A formation message without lists is not answered with the list of members, because a
-         * member that has just formed still receives such a message from every other. */
+        /* Answer with the list of members only if the sender's message lists nodes too. A member
+         * that has just formed a cluster still receives a message without such lists from every
+         * other member. */
         bool is_short = find_first_member(cluster) == NULL;
         if (heard->phase < FORMATION_FORMED && (has_lists || is_short))
             send_to_one(cluster, sender, true);
@@ -212,8 +215,8 @@ void formation_send_answer(struct cluster *cluster, struct peer *sender,
     link_number link = sender->inbound != NULL ? sender->inbound->number : 0;
     is_new |= link != sender->formation.heard_link;
     sender->formation.heard_link = link;
-    /* A sender that knows few nodes gets this node's lists. That is how a new node learns of all
-     * others from its seed. */
+    /* A sender that knows few nodes gets the lists of the nodes that this node hears, and of the
+     * proposed members. That is how a new node learns of all others from its seed. */
     uint32_t count = count_reached(cluster);
     bool knows_few = heard->heard_count > 0 && heard->heard_count + FANOUT < count;
     if (knows_few || is_new) send_to_one(cluster, sender, knows_few || count <= FANOUT);

@@ -15,7 +15,8 @@ void formation_send_change(struct cluster *cluster);
 void formation_send_due(struct cluster *cluster);
 /* Sends a formation message to a peer that has just become known, or has restarted. */
 void formation_send_greeting(struct cluster *cluster, struct peer *peer);
-/* Answers `heard` if its sender lacks something. `is_new`: the sender was not heard before. */
+/* Answers the formation message `heard` if its sender lacks this node's formation state or lists of
+ * nodes. `is_new` says that the sender was not heard before. */
 void formation_send_answer(struct cluster *cluster, struct peer *sender,
                            const struct formation_message *heard, bool is_new);
 

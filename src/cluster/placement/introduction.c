@@ -29,8 +29,8 @@ static void describe_me(const struct cluster *cluster, struct eir_introduction *
     bool is_whole = bytes_to_text(bytes_text(has_set ? shape->name : options->name), me->name,
                                   sizeof(me->name));
     ensure(is_whole);
-    /* A witness that has joined by its options has checked the cluster's name, even if it has no
-     * shape. */
+    /* A witness that has joined by its options has checked the cluster's name. So it does not
+     * report that name as unknown, even if it has no shape. */
     bool has_compared = options->is_witness && formation->membership == MEMBERSHIP_JOINED;
     if (options->is_witness) me->flags |= INTRODUCTION_WITNESS;
     if (formation_is_open(cluster))
@@ -53,8 +53,8 @@ static bool is_needed(const struct cluster *cluster, const struct peer *sender,
     ensure(ping->type == MESSAGE_PING || ping->type == MESSAGE_MEET);
     if (IS_CLASSIC(cluster) || !ping->eir.is_present) return false;
     if (!(ping->eir.capabilities & EIR_CAN_INTRODUCTION)) return false;
-    /* Known nodes need no introduction, because this node's formation messages carry the same
-     * facts. */
+    /* While forming, send the cluster's name, shape and state only to unknown nodes. Known nodes
+     * get the same facts in formation messages. */
     if (formation_is_open(cluster)) return sender == NULL;
     if (cluster->formation.membership == MEMBERSHIP_REMOVED) return true;
     if (!introduction_shows_past(ping)) return true;

@@ -8,7 +8,8 @@ struct cluster;
 struct link;
 struct peer;
 
-/* A peer's last introduction. It is all zero while the peer has sent none. */
+/* What a peer last said about its cluster's name, shape and state. It is all zero until the peer
+ * has sent such an introduction. */
 struct introduction {
     uint32_t shards;
     uint32_t replicas_per_shard;
@@ -17,8 +18,8 @@ struct introduction {
     bool has_other_name;
 };
 
-/* Sends this node's introduction, if the sender of this PING or MEET needs it. `sender` is NULL
- * when that node is unknown. */
+/* Describes this node in an EIR_INTRODUCTION message, if the sender of this PING or MEET needs that
+ * to find its cluster or shard. `sender` is NULL when that node is unknown. */
 void introduction_send(struct cluster *cluster, struct link *link, const struct peer *sender,
                        const struct cluster_message *ping);
 /* Tells a node that is still forming, unasked, that this one has found a cluster. */
@@ -26,7 +27,8 @@ void introduction_announce(struct cluster *cluster, struct peer *peer);
 /* Handles EIR_INTRODUCTION. The sender need not be known. */
 void introduction_on_message(struct cluster *cluster, struct link *link,
                              const struct cluster_message *message);
-/* Whether this header shows slots, an epoch or a cluster id. */
+/* Whether the sender has been part of a cluster: its message's header shows slots, an epoch or a
+ * cluster id. */
 bool introduction_shows_past(const struct cluster_message *message);
 
 #endif

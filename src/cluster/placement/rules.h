@@ -27,7 +27,7 @@ bool spare_is_me(const struct cluster *cluster);
 bool spare_ask_round(struct cluster *cluster);
 /* Notes which primaries have gained slots since the last call. */
 void spare_watch_slots(struct cluster *cluster);
-/* The primary that lacks this node as a replica, or NULL. */
+/* Returns a primary that has too few replicas and that this spare should replicate, or NULL. */
 struct peer *spare_find_place(struct cluster *cluster);
 /* Asks primaries whether they import slots, where that would keep this spare from following
  * `primary`. Returns true while an answer is pending. */

@@ -15,10 +15,12 @@
 
 #define FIRST_PAUSE_MS 200
 #define PAUSE_MAX_MS   2000
-#define SEARCH_MS      5000 /* a member's search tries the seeds twice, in case a look-up fails */
-#define ANSWER_MS      1000 /* the time that a seed gets to answer again before it is silent */
-#define CHECK_MS       2000 /* a check of a client port is given up after so long */
-#define UNRESOLVED_MS  60000
+/* How long a member probes the seeds after losing a node's address. It allows two attempts, in case
+ * a DNS look-up fails. */
+#define SEARCH_MS     5000
+#define ANSWER_MS     1000 /* the time that a seed gets to answer again before it is silent */
+#define CHECK_MS      2000 /* a check of a client port is given up after so long */
+#define UNRESOLVED_MS 60000
 
 static bool is_same_place(const struct address *a, const struct address *b)
 {
@@ -44,8 +46,8 @@ static void probe_add(struct cluster *cluster, size_t seed_index, const struct a
     };
 }
 
-/* A node may learn its own address while it probes it. From then on the address is not probed
- * (peer_at), so the state of that probe would never change. */
+/* Whether the seed's address is this node's own. A node may learn that only during the probe, and
+ * then stops probing (peer_at), so the probe's state would never show an answer. */
 static bool is_myself(const struct cluster *cluster, const struct seed_probe *probe)
 {
     return probe->address.ip[0] != 0 && is_same_place(&probe->address, &cluster->me->address);
@@ -61,8 +63,8 @@ static void check_client_port(struct cluster *cluster, struct seed_probe *probe)
     probe->check_link = link_check_client_port(cluster, &probe->address);
 }
 
-/* Overdue checks of client ports are found through the links, because a check may outlive its
- * probe. */
+/* Closes the connections that test a seed's client port and have timed out. All links are searched,
+ * because such a connection may outlive the seed_probe that opened it. */
 static void close_overdue_checks(struct cluster *cluster)
 {
     for (uint32_t i = 0; i < cluster->links.capacity; i++) {
@@ -197,9 +199,10 @@ static bool is_among(const struct cluster_event *event, const char *ip)
     return false;
 }
 
-/* A seed's known addresses are dropped only if the look-up has returned others. The probe without
- * an address goes in any case, because it shows the outcome of the last look-up. Returns whether
- * the seed has an address left. */
+/* Drops a seed's outdated probes (one for each of its addresses) after a DNS look-up. Known
+ * addresses are dropped only if the look-up has returned others. A probe without an address is
+ * always dropped, because it only records the outcome of the previous look-up. Returns whether the
+ * seed has an address left. */
 static bool drop_old_probes(struct seeds *seeds, const struct cluster_event *event)
 {
     size_t kept = 0;
@@ -309,7 +312,8 @@ static void probe_refused(struct cluster *cluster, struct seed_probe *probe, enu
          * proves that its process is gone. */
         probe->state = SEED_UNREACHABLE;
     }
-    /* This is the first check of the seed's client port; each try of the seeds repeats it. */
+    /* Check whether the seed's client port is open, unless that was tried before. Later checks come
+     * with each new attempt to reach the seeds. */
     if (probe->check_link == 0) check_client_port(cluster, probe);
 }
 
@@ -368,16 +372,17 @@ static enum seed_state judge_stranger(const struct cluster *cluster, const struc
         return SEED_OTHER_NAME;
     if (!placeholder->is_own_idea) return SEED_ANSWERED;
     if (said->flags & INTRODUCTION_REMOVED) return SEED_REMOVED;
-    /* A member meets no seed with another cluster id. A cluster that was built by hand has no id,
-     * and its spares would adopt that of any other cluster. */
+    /* A cluster member must not MEET a seed whose cluster id differs from its own. A cluster that
+     * was built by hand has no id, and its spares would otherwise adopt the other cluster's id. */
     bool is_member = !is_open && cluster->slots_assigned > 0;
     if (is_member && message->eir.is_present && message->eir.cluster_id != cluster->cluster_id &&
         introduction_shows_past(message))
         return SEED_OTHER_NAME;
-    /* Between Eir nodes, identity_is_foreign keeps two clusters from merging. */
+    /* A seed that runs Eir needs no further check here, because identity_is_foreign keeps two Eir
+     * clusters from merging. */
     if (message->eir.is_present) return SEED_ANSWERED;
-    /* A Valkey seed is not met once a cluster has formed, or is about to form, without it: nothing
-     * would keep that node from believing the new cluster's slot claims. */
+    /* Send no MEET to a Valkey seed once a cluster has formed, or is about to form, without it. The
+     * Valkey node would accept the new cluster's slot claims unchecked. */
     if (is_set_locked(formation) || cluster->cluster_id != 0) return SEED_NOT_EIR;
     return is_open && !introduction_shows_past(message) && message->gossip_count == 0
                ? SEED_NOT_EIR

@@ -43,7 +43,9 @@ struct seed_probe {
 };
 
 struct seeds {
-    struct seed_probe *probes; /* owned; kept only while the formation is open */
+    /* The state of each seed address that is being tried; owned, and kept only until the formation
+     * ends. */
+    struct seed_probe *probes;
     size_t probe_count;
     time_ms due_ms; /* when the seeds are tried next */
     unsigned tries;
@@ -51,7 +53,9 @@ struct seeds {
     time_ms search_until_ms;    /* a member tries its seeds until then, even if it has peers */
     /* The IP address of the last node that connected to the bus and was not admitted. */
     char unproved_ip[ADDRESS_IP_SIZE];
-    const char *unproved; /* the credential that the last refused caller did not prove; static */
+    /* The name of the credential that the last node refused on the bus failed to prove; a static
+     * string. */
+    const char *unproved;
     time_ms unproved_ms;
 };
 
@@ -67,13 +71,14 @@ void seeds_probe(struct cluster *cluster, const struct address *address);
 /* Handles CLUSTER_LINK_UP, CLUSTER_LINK_DOWN or CLUSTER_LINK_REFUSED. Call it while the link is
  * still known. */
 void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *event);
-/* A PONG on the outbound link of `peer`. False: `peer` is a placeholder, and the node that has
- * answered must not become known. */
+/* Handles a PONG on the outbound link of `peer`. Returns false if `peer` is only a placeholder for
+ * a handshake, and the node that has answered must not be added to the known nodes. */
 bool seeds_on_answer(struct cluster *cluster, const struct peer *peer,
                      const struct cluster_message *message);
-/* The state of a probe, with the time that it has had to answer taken into account. */
+/* Returns the state of the attempt to contact one address of a seed. Unlike `probe->state`, the
+ * result takes into account whether the answer is overdue. */
 enum seed_state seeds_state(const struct cluster *cluster, const struct seed_probe *probe);
-/* Whether the probe's seed has answered at an address of the other IP version. */
+/* Whether the seed whose address `probe` tries has answered over the other IP version. */
 bool seeds_is_other_family(const struct cluster *cluster, const struct seed_probe *probe);
 /* Whether this node has a cluster-member-name, and an address of a seed has not answered. */
 bool seeds_hold_named_node(const struct cluster *cluster);

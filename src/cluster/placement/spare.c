@@ -5,8 +5,9 @@
  * one primary. That works only if each knows the roles of all running nodes. */
 #include "cluster/placement/rules.h"
 
-/* A Valkey node names three other nodes in a packet, so one round of answers misses a given replica
- * with a chance of up to e^-3. Two further rounds make that negligible. */
+/* How long a spare keeps pinging Valkey nodes to learn of all replicas. Each answer gossips about
+ * three other nodes, so one round of pings misses a given replica with a chance of up to e^-3. Two
+ * further rounds make that negligible. */
 #define GOSSIP_ROUNDS_MS 3000
 /* Spares take turns to pick a primary, in the order of their own ids. A spare that has not picked
  * for this long is skipped: it may be an empty primary that was added by hand. */
@@ -143,8 +144,8 @@ struct peer *spare_find_place(struct cluster *cluster)
     return find_place(cluster, place - (unsigned)MIN(skipped, (time_ms)place));
 }
 
-/* Only a node that was a primary before counts as receiving moved slots: a promoted replica gains
- * slots too. */
+/* Notes when each primary last received slots by a migration. A node must have been a primary at
+ * the previous call too, because a promoted replica also gains slots. */
 void spare_watch_slots(struct cluster *cluster)
 {
     ensure(spare_is_me(cluster));
@@ -201,8 +202,9 @@ bool spare_must_wait(struct cluster *cluster, const struct peer *primary)
     return is_filled;
 }
 
-/* A replica that is silent but not yet FAIL may leave a vacancy; often it is this very node before
- * it lost its files. FAIL takes a node timeout and some gossip, so the wait is bounded. */
+/* A spare waits while a replica is silent but not yet FAIL, since that may leave a vacancy; often
+ * that replica is this very node before it lost its files. FAIL takes a node timeout and some
+ * gossip, so the spare waits at most three node timeouts. */
 bool spare_may_place_open(const struct cluster *cluster)
 {
     time_ms waited_ms = cluster->now_ms - cluster->formation.started_ms;

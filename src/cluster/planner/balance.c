@@ -8,7 +8,8 @@
 #define BEGIN_PERCENT 10 /* how far above the mean a shard's memory starts the balancing */
 #define STOP_PERCENT  3
 #define EXCESS_MIN    ((uint64_t)256 << 10) /* a smaller imbalance of memory is only noise */
-#define GAP_MAX       16  /* empty slots that move along, so that a range stays whole */
+/* Empty slots between two moving slots up to this far apart move too, to keep the range whole. */
+#define GAP_MAX       16
 #define HOT_PER_S_MIN 100 /* a slot with fewer requests per second is never called hot */
 
 struct totals {
@@ -70,7 +71,8 @@ static uint64_t choose_slots(const struct census *census, const struct census_sh
 {
     uint64_t bytes = 0, smallest = most;
     unsigned smallest_slot = SLOT_COUNT, count = 0;
-    unsigned last = 0; /* the last chosen slot, while only empty slots have followed it */
+    /* The slot last chosen to move, if only empty slots were passed since; otherwise 0. */
+    unsigned last = 0;
     for (unsigned slot = SLOT_COUNT; slot-- > 0;) {
         bool is_free = may_move(census, source, slot);
         uint64_t size = is_free ? census_slot_bytes(census, slot) : 0;

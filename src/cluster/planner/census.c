@@ -8,7 +8,9 @@
 #define WORK_MAX  40000
 #define ZONES_MAX 16 /* the most zones whose spares are counted to break ties */
 
-/* Each placement cost outweighs any sum of the next lower cost, in a shard of any size. */
+/* The costs of having a member in a shard if it should be a spare, shares a zone with another
+ * member, or shares a host. Each outweighs any sum of the next lower cost, in a shard of any
+ * size. */
 #define COST_UNWANTED ((int64_t)1 << 40)
 #define COST_ZONE     ((int64_t)1 << 20)
 #define COST_HOST     1
@@ -31,7 +33,8 @@ int member_compare(const struct census_member *a, const struct census_member *b)
 {
     const char *left = a->entry->name, *right = b->entry->name;
     while (*left != 0 && *left == *right) left++, right++;
-    /* Of two numbers that begin alike, the one with more digits is the larger. */
+    /* Numbers in member names sort by value, so "node-9" precedes "node-10": after the common
+     * prefix, more digits mean a larger number. */
     size_t left_digits = count_digits(left), right_digits = count_digits(right);
     if (left_digits != right_digits) return left_digits < right_digits ? -1 : 1;
     if (*left != *right) return (unsigned char)*left < (unsigned char)*right ? -1 : 1;

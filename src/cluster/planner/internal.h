@@ -31,7 +31,7 @@ struct census_member {
 
 struct census_shard {
     const struct metadata_shard *entry;
-    struct census_member *members; /* a list */
+    struct census_member *members; /* the head of a linked list of the shard's members */
     struct census_member *primary; /* NULL: no primary serves and is up */
     unsigned slots, pinned;
     uint64_t bytes;
@@ -41,8 +41,8 @@ struct census_shard {
     bool is_busy;
     bool has_keys;
     bool has_loads; /* the memory use of all running members is known */
-    /* A member that is down, or not synced. Until it is up and synced, the shard loses no copy and
-     * no slot. */
+    /* A member that is down, or not synced. Until it is up and synced, the planner takes neither a
+     * node with data nor a slot away from its shard. */
     const struct census_member *awaited;
     /* A step of this plan touches the shard, or the shard is reserved for a step that will soon be
      * possible. */
@@ -123,15 +123,17 @@ const struct census_member *shard_find_differing(const struct census_shard *shar
                                                  const struct census_member *other);
 /* Orders members by name, with numbers in their order ("a-9" before "a-10"); then by id. */
 int member_compare(const struct census_member *a, const struct census_member *b);
-/* Returns the cost of having `member` in `shard`, next to the kept members other than `without`
- * (may be NULL). A name so high that the member should be a spare costs most, then each member in
- * the same zone, then each on the same host. */
+/* Returns the cost of having `member` in `shard`. It costs most if the member should be a spare,
+ * because enough members for the shape have names that sort before its own. Each shard member in
+ * the same zone adds a smaller cost, and each on the same host a still smaller one. Lost and
+ * draining members do not count, nor does `without` (may be NULL). */
 int64_t member_cost(struct census *census, const struct census_member *member,
                     const struct census_shard *shard, const struct census_member *without);
 
 /* --- steps.c --- */
-/* Adds a step to the plan, and reserves the shards of both nodes. Returns NULL if the plan is full.
- * `target` is NULL for a step that only marks or unmarks a shard. */
+/* Adds a step to the plan, and reserves the shards of `node` and `target` for it. Returns NULL if
+ * the plan is full. `target` is NULL for a step that only sets or clears a shard's mark, such as
+ * "leaving". */
 struct plan_step *step_add(struct census *census, enum step_action action, enum step_reason reason,
                            const struct census_member *node, const struct census_member *target);
 static inline bool steps_are_full(const struct census *census)
@@ -144,7 +146,8 @@ void plan_wait(struct census *census, const char *format, ...)
 void plan_note(struct census *census, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void plan_await_loads(struct census *census);
-/* Waits for an operator to give both members the same cluster-pinned-databases. */
+/* Records that the plan waits for an operator to give `member` and `other` the same
+ * cluster-pinned-databases. */
 void plan_await_pinned_databases(struct census *census, const struct census_member *member,
                                  const struct census_member *other);
 

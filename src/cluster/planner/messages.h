@@ -14,12 +14,14 @@
 enum report_flag {
     REPORT_IS_SYNCED = 1 << 0,
     REPORT_IS_BUSY = 1 << 1,
-    REPORT_HAS_KEYS = 1 << 2,       /* the member has keys although its shard has no slots */
-    REPORT_REBALANCES = 1 << 3,     /* cluster-rebalance */
-    REPORT_HAS_OPEN_SLOT = 1 << 4,  /* by CLUSTER SETSLOT; REPORT_IS_BUSY is set too */
-    REPORT_HAS_NEW_LIMIT = 1 << 5,  /* maxmemory has changed since the last reported load */
-    REPORT_SAVES_IMPORTS = 1 << 6,  /* imported slots are not in its snapshot yet */
-    REPORT_HAS_DISK_ALARM = 1 << 7, /* sent only to nodes with the capability EIR_CAN_AGE */
+    REPORT_HAS_KEYS = 1 << 2,      /* the member has keys although its shard has no slots */
+    REPORT_REBALANCES = 1 << 3,    /* cluster-rebalance */
+    REPORT_HAS_OPEN_SLOT = 1 << 4, /* by CLUSTER SETSLOT; REPORT_IS_BUSY is set too */
+    REPORT_HAS_NEW_LIMIT = 1 << 5, /* maxmemory has changed since the last reported load */
+    REPORT_SAVES_IMPORTS = 1 << 6, /* imported slots are not in its snapshot yet */
+    /* The member's disk is failing. This flag is sent only to nodes with the capability
+     * EIR_CAN_AGE. */
+    REPORT_HAS_DISK_ALARM = 1 << 7,
 };
 
 struct member_state {

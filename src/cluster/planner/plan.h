@@ -40,7 +40,9 @@ enum step_reason {
     REASON_DRAIN,
     REASON_GROW,
     REASON_SHRINK,
-    REASON_NAMES, /* the spares shall be the members with the highest names */
+    /* The members whose names sort last are to become the spares, because a shrinking Kubernetes
+     * StatefulSet removes those pods. */
+    REASON_NAMES,
     REASON_SPREAD,
     REASON_BALANCE,
     REASON_PRIMARIES, /* the primaries are to be spread over the hosts */

@@ -162,7 +162,8 @@ static void conclude(struct census *census)
     census->is_changing |= plan->is_declared && plan->shards > 0 && plan->degraded_shards == 0 &&
                            do_spares_outvote(census);
     census->is_changing |= plan->is_declared && is_any_saving(census);
-    /* A shard's mark as filling or leaving ends only when no node is busy. */
+    /* A shard stays marked as being added or removed while any node is busy, for example moving
+     * slots. Until then the shape counts as changing. */
     census->is_changing |= census->has_marks && census->is_any_busy && plan->reason[0] == 0;
     if (plan->is_declared && !has_steps && !census->is_changing && plan->reason[0] == 0 &&
         !is_reached(census))

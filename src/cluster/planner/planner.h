@@ -20,8 +20,9 @@ struct planner_member {
     enum planner_health health;
     uint32_t zone, host; /* equal numbers for equal zones and hosts; zone 0: it has none */
     bool is_voter;
-    bool is_synced;     /* a replica that has its primary's data, and follows its stream */
-    bool is_busy;       /* the member moves slots, fails over, or has not said otherwise */
+    bool is_synced; /* a replica that has its primary's data, and follows its stream */
+    /* The member is moving slots or failing over, or has yet to report that it is not. */
+    bool is_busy;
     bool has_open_slot; /* the member is busy until an operator ends a CLUSTER SETSLOT */
     /* The member is saving imported slots; that delays the planner's state "ok", but none of its
      * steps. */
@@ -30,7 +31,7 @@ struct planner_member {
     bool refuses_failover; /* cluster-replica-no-failover */
     bool has_disk_alarm;   /* the member's disk fails, so it would not stay a primary */
     bool has_load;         /* `load` is current, and for a primary so are the sizes of its slots */
-    uint32_t pinned;       /* a hash of its cluster-pinned-databases; 0: it has none */
+    uint32_t pinned;       /* a hash of the member's cluster-pinned-databases; 0: it pins none */
     struct member_load load;
 };
 
@@ -51,7 +52,8 @@ struct planner_input {
     bool TEST_FIELD(primaries_swing);
 };
 
-/* The caller destroys the plan. No two steps touch one shard. */
+/* Plans the next steps towards the wanted shape. No two steps touch the same shard. The caller
+ * destroys the plan. */
 struct plan *planner_plan(const struct planner_input *input);
 
 /* Returns the wanted numbers of shards and replicas. If none were declared, returns the number of

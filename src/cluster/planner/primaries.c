@@ -19,7 +19,8 @@ struct primary_search {
     const struct census_member **sorted; /* owned; the members of shards with slots, by host */
     struct host *hosts;                  /* owned */
     struct host **host_of;               /* owned; by the index of the member */
-    struct host **queue;                 /* owned; the hosts that are reached, in that order */
+    /* Owned; the hosts in the order in which the breadth-first search has reached them. */
+    struct host **queue;
     size_t host_count, queue_first, queue_end;
     unsigned most; /* the highest number of primaries on one host */
 };
@@ -117,7 +118,7 @@ static const struct census_member *find_successor(struct primary_search *search)
     return NULL;
 }
 
-/* The cluster has its shape, and no other rule has anything to do. */
+/* Whether the cluster has its wanted shape, and no other rule of the planner has work to do. */
 static bool is_healthy(const struct census *census)
 {
     const struct plan *plan = census->plan;

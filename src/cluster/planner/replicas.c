@@ -52,8 +52,8 @@ bool member_is_preferred(const struct census_member *member, const struct census
     return member_compare(member, other) < 0;
 }
 
-/* The kept member that the shard needs least. In a tie a replica is chosen, which avoids a
- * failover. */
+/* Returns the member that the shard needs least, among those that are neither lost nor draining. In
+ * a tie a replica is chosen, because removing it needs no failover. */
 static struct census_member *find_worst(struct census *census, const struct census_shard *shard,
                                         int64_t *worst_cost)
 {
@@ -76,7 +76,8 @@ static struct census_member *find_worst(struct census *census, const struct cens
 struct replica_choice {
     struct census_member *member; /* the best choice so far, or NULL */
     int64_t cost;
-    bool has_misfit;                       /* a node was passed over for its memory */
+    /* A node was rejected as a replica because the shard's data would not fit in its memory. */
+    bool has_misfit;
     const struct census_member *differing; /* a node skipped for its cluster-pinned-databases */
 };
 
@@ -97,8 +98,9 @@ static void consider(struct census *census, struct replica_choice *choice,
         choice->has_misfit = true;
 }
 
-/* Considers taking a replica from shards that have more than `least` members. Such a shard would
- * lose its worst-placed member anyway, so taking another adds the difference in placement cost. */
+/* Looks for a replica for `shard` in donor shards, which have more than `least` members. A donor
+ * would give up its worst-placed member anyway. So choosing a better-placed member is charged the
+ * difference between their placement costs in the donor. */
 static void consider_replicas(struct census *census, struct replica_choice *choice,
                               const struct census_shard *shard, unsigned least)
 {
@@ -263,7 +265,8 @@ void replicas_remove(struct census *census)
     {
         if (steps_are_full(census)) return;
         if (!shard_stays(shard) || !shard_is_settled(shard)) continue;
-        /* Remove no replica here from a shard without slots whose primary is draining. */
+        /* A shard without slots is skipped, and keeps its replicas, if its primary is being drained
+         * (prepared for removal from the cluster). */
         if (shard->slots == 0 && shard->primary->entry->is_draining) continue;
         if (drain(census, shard) || shard->kept <= census->size) continue;
         int64_t cost;

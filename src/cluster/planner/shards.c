@@ -36,7 +36,8 @@ static struct census_member *find_new_primary(const struct census *census, bool 
     return best;
 }
 
-/* A replica with other pinned databases would make the shard refuse slots, so it leaves first. */
+/* Plans the first step of adding a shard. A replica whose pinned databases differ from its
+ * primary's would make the shard refuse slots, so that replica is removed first. */
 static void begin_shard(struct census *census, const struct census_member *primary)
 {
     const struct census_member *differing = shard_find_differing(primary->shard, primary);
@@ -88,7 +89,8 @@ static void grow(struct census *census, unsigned missing)
 
 /* --- shrinking --- */
 
-/* When the cluster shrinks, the shard with the highest rank leaves first. */
+/* Scores a shard for removal: when the cluster shrinks, the shard with the highest score leaves
+ * first. */
 static uint64_t rank_for_leaving(const struct census_shard *shard)
 {
     uint64_t going = 0;
@@ -193,9 +195,10 @@ static bool pass_mark_on(struct census *census)
     return false;
 }
 
-/* While any node is busy a move may be on its way to a shard that does not know of it yet. If that
- * shard were no longer marked as filling by then, the move would count as an operator's, and change
- * the wanted number of shards. */
+/* Finishes adding and removing shards. A new shard stays marked as being filled while any node is
+ * busy, for example moving slots: a move may be on its way that the shard does not know of yet.
+ * Without the mark, that move would count as an operator's, and change the wanted number of
+ * shards. */
 void shards_finish(struct census *census, enum slots_progress progress)
 {
     bool may_end = (progress != SLOTS_MOVE || pass_mark_on(census)) && !census->is_any_busy;

@@ -27,8 +27,8 @@ bool slot_is_movable(const struct census *census, const struct census_shard *sha
 
 /* --- quotas --- */
 
-/* Each shard's quota is an equal part of the slots. The remainder goes to shards that have had
- * slots all along. */
+/* Sets how many slots each shard is to own: an equal share. The remainder of the division goes
+ * first to shards that are not being filled as new shards. */
 static void set_quotas(struct census *census)
 {
     unsigned total = 0, count = 0;
@@ -109,8 +109,10 @@ static bool move(struct census *census, struct census_shard *source, struct cens
 struct round {
     /* Slots may move between any shards. If false, shards that stay give slots only to new ones. */
     bool evens_all;
-    const struct census_shard *full;  /* a shard that had no room */
-    const struct census_shard *stuck; /* a shard that waits for something outside this plan */
+    const struct census_shard *full; /* a shard with too little memory for more slots */
+    /* A shard that cannot move slots for a reason that this plan does not fix, such as a missing
+     * primary or replica. */
+    const struct census_shard *stuck;
     /* Two nodes whose pinned databases differ: a member of a slot move's target shard, and the
      * primary of its source shard. */
     const struct census_member *differing, *source;
@@ -196,7 +198,8 @@ static void give_leaving(struct census *census, struct round *round)
             plan_wait(census, "the leaving shard of node %.40s has pinned slots",
                       ID_OF(shard->primary));
         } else if (shard->bytes > room) {
-            /* Scale the missing memory up, because shard_room keeps a tenth of the memory free. */
+            /* The other shards need 10/9 of the bytes that do not fit, because the planner keeps a
+             * tenth of their memory free (shard_room). */
             uint64_t missing = (shard->bytes - room) / 9 * 10;
             plan_wait(census,
                       "the data of node %.40s would not fit: the other shards need %llu MB more "
@@ -225,8 +228,9 @@ static unsigned count_moves(const struct census *census, const struct round *rou
     return MAX(leaving, MIN(leaving + excess, lack));
 }
 
-/* A tenth of a target's limit stays free, so in a large cache, whose shards are all at their
- * limits, a new shard can never get its whole quota. */
+/* Whether every shard has at least 7/8 of its share of the slots. That must do, because slot moves
+ * leave a tenth of the target's memory limit free. So in a large cache, whose shards are all at
+ * their limits, a new shard can never get its whole share. */
 static bool are_nearly_full(const struct census *census)
 {
     SHARDS_EACH(census, shard) if (lack_of(shard) > shard->quota / 8) return false;

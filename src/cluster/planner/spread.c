@@ -1,8 +1,9 @@
-/* Improving shards that are complete: spreading them over zones and hosts, and freeing the members
- * with the highest names.
+/* Improving shards that have all their replicas: spreading them over zones and hosts, and turning
+ * the members whose names sort last into spares.
  *
+ * A member has a cost if it shares a zone or host with others of its shard, or should be a spare.
  * Each step here only adds a replica; replicas.c then removes the member that costs most. Every
- * such pair lowers the sum of all costs, so the cluster comes to rest. */
+ * such pair of steps lowers the sum of all costs, so the changes come to an end. */
 #include "cluster/planner/internal.h"
 
 static bool is_complete(const struct census *census, const struct census_shard *shard)

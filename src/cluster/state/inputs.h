@@ -62,7 +62,9 @@ enum cluster_plant {
     PLANT_PAUSE_IGNORED,
     PLANT_REPLICAS_ROOM_IGNORED, /* test bug: the planner ignores replicas' memory limits */
     PLANT_SYNC_NOT_AWAITED,      /* test bug: a new replica counts as synced at once */
-    PLANT_PRIMARIES_SWING, /* test bug: primaries move between hosts that differ by only one */
+    /* Test bug: the planner moves a primary between hosts whose numbers of primaries differ by only
+     * one. */
+    PLANT_PRIMARIES_SWING,
     /* Planted bugs in the rescue. */
     PLANT_RESCUE_BY_SOME,   /* test bug: a rescuer does not wait for members that it cannot reach */
     PLANT_HEARING_THE_GONE, /* test bug: a node takes older metadata after voting for a rescue */
@@ -74,16 +76,19 @@ enum cluster_plant {
     /* Test bug: a disk error starts a failover that cannot be committed. */
     PLANT_HAND_OVER_WITHOUT_COMMIT,
     /* Planted bugs in recovery: one for each row of the table of recovery rules. */
-    PLANT_RECOVERY_IGNORES_GONE, /* test bug in rule 1: a gone node is awaited for ever */
+    /* Test bug in recovery rule 1: a shard waits for ever for a node that is gone. */
+    PLANT_RECOVERY_IGNORES_GONE,
     /* Test bug in recovery rule 2: a shard without data files waits, instead of serving with no
      * keys. */
     PLANT_EMPTY_SHARD_WAITS,
-    PLANT_COMPLETE_COPY_WAITS, /* test bug in rule 3: a primary with all data awaits a replica */
+    /* Test bug in recovery rule 3: a primary with all data waits for a replica. */
+    PLANT_COMPLETE_COPY_WAITS,
     /* Test bug in recovery rule 4: an up-to-date replica waits for an absent node. */
     PLANT_CURRENT_REPLICA_WAITS,
-    PLANT_POWER_LOSS_WAITS,   /* test bug in rule 5: recovery waits for ever after a power loss */
+    PLANT_POWER_LOSS_WAITS,   /* test bug: recovery (rule 5) waits for ever after a power loss */
     PLANT_OLD_SNAPSHOT_WAITS, /* test bug in rule 6: recovery from an old snapshot waits for ever */
-    PLANT_RESTARTED_REPLICA_WINS, /* test bug in rule 7: an unheard primary is not awaited */
+    /* Test bug in recovery rule 7: a restarted replica does not wait for its absent primary. */
+    PLANT_RESTARTED_REPLICA_WINS,
     /* Planted bugs in recovery: what the voters remember, and loads that crash. */
     PLANT_FAILED_PRIMARY_AWAITED, /* test bug: recovery waits for ever for a failed primary */
     PLANT_STOP_IS_FAILURE,        /* test bug: voters ignore a primary's word that it stops */
@@ -123,13 +128,15 @@ struct cluster_options {
     uint32_t replica_priority;   /* cluster-replica-priority */
     bool prefers_replica_voters; /* cluster-voter-preference, for a group that this node founds */
     enum consensus_setting consensus;
-    enum loss_policy accept_loss; /* in consensus mode the metadata decide instead */
-    bool is_witness;              /* cluster-voter-only */
-    bool rebalances;              /* cluster-rebalance */
-    bool has_secret;              /* cluster-secret is set, required or not */
-    bool has_password;            /* clients must authenticate */
-    bool skips_random_ping;       /* tests: only peers that are due are pinged */
-    bool skips_reconnection;      /* tests: a link that is down stays down */
+    /* The option cluster-accept-loss. In consensus mode, the value in the metadata applies
+     * instead. */
+    enum loss_policy accept_loss;
+    bool is_witness;         /* cluster-voter-only: the node votes and holds no data */
+    bool rebalances;         /* cluster-rebalance */
+    bool has_secret;         /* cluster-secret is set, required or not */
+    bool has_password;       /* clients must authenticate */
+    bool skips_random_ping;  /* tests: only peers that are due are pinged */
+    bool skips_reconnection; /* tests: a link that is down stays down */
 
     bool TEST_FIELD(is_classic); /* behave as a Valkey node, without the extensions of Eir */
 
@@ -181,13 +188,15 @@ struct cluster_facts {
     /* A replica's replication connection, while primary_check.c has yet to confirm that it leads to
      * the primary; otherwise 0. */
     uint64_t unchecked_connection;
-    bool is_in_full_sync;   /* replica: a snapshot is coming in */
-    bool has_diverged;      /* replica: it could not apply a write of its primary's stream */
-    bool imports_slots;     /* CLUSTER MIGRATESLOTS brings slots to this shard */
-    bool saves_imports;     /* a snapshot with imported slots is due, and has not failed */
-    bool exports_slots;     /* primary: MIGRATESLOTS takes slots from here, or is about to */
-    uint64_t unsaved_since; /* without an AOF: changes with each snapshot that is followed by a
-                               write; 0: there was no such write */
+    bool is_in_full_sync; /* replica: a snapshot is coming in */
+    bool has_diverged;    /* replica: it could not apply a write of its primary's stream */
+    bool imports_slots;   /* CLUSTER MIGRATESLOTS brings slots to this shard */
+    /* Imported slots have yet to be saved in a snapshot, and the last save has not failed. */
+    bool saves_imports;
+    bool exports_slots; /* primary: MIGRATESLOTS takes slots from here, or is about to */
+    /* Without an AOF, nonzero if there was a write since the last snapshot. The number is different
+     * for each snapshot. */
+    uint64_t unsaved_since;
     bool has_keys;          /* any key in any database */
     bool link_is_up;        /* replica: the stream from the primary flows */
     time_ms link_active_ms; /* replica: when the stream last flowed (monotonic); 0: not yet */
@@ -201,12 +210,16 @@ struct cluster_facts {
     bool brings_data;       /* start: a cluster that forms is to begin with this node's data */
     bool is_loading;  /* at startup: data are loading, so the facts about them are not valid yet */
     bool is_stopping; /* SIGTERM was received */
-    bool is_aof_unusable;       /* the AOF cannot be written, or has no base yet */
-    unsigned disk_alarms;       /* rises every 10 s while the disk stops writes; else 0 */
+    bool is_aof_unusable; /* the AOF cannot be written, or has no base yet */
+    /* Incremented every 10 s while a disk problem keeps the node from taking writes; otherwise
+     * 0. */
+    unsigned disk_alarms;
     bool is_in_script;          /* a script is half done: the offset is not final, even if paused */
     bool has_unfinished_writes; /* MIGRATE runs or replies are withheld: the offset is not final */
     bool is_in_migrate;         /* MIGRATE has sent keys, and has not deleted them yet */
-    bool wants_successor; /* a replica shall take over at this offset, to undo a half-done script */
+    /* A replica shall take over at this node's current replication offset, to undo a half-done
+     * script. */
+    bool wants_successor;
     /* This node has allowed another node to take slots; they may be taken already. */
     bool gives_slots;
     unsigned set_aside_count;  /* how often the node has put a copy of its data aside on disk */
@@ -214,7 +227,8 @@ struct cluster_facts {
     bool has_successor;        /* primary: an eligible replica sends acknowledgements */
     uint64_t successor_offset; /* the highest offset that an eligible replica acknowledged */
     char replication_id[40];   /* the replication id of this node's data; all zero when none */
-    uint64_t maxmemory_bytes;  /* when it changes, so does the limit in struct cluster_load */
+    /* Maxmemory; a change also affects the limit reported to the planner. */
+    uint64_t maxmemory_bytes;
 };
 
 /* How full and how busy this node is. The planner asks for it. */
@@ -235,8 +249,8 @@ enum cluster_event_type {
     CLUSTER_LINK_UP,      /* `link` is connected; is_inbound, remote_ip and local_ip describe it */
     CLUSTER_LINK_DOWN,    /* `link` has closed because of `cause` */
     CLUSTER_LINK_REFUSED, /* the outbound `link` never came up, because of `cause` */
-    /* The look-up of the seed `seed_index` gave `addresses` (none: no such name), or
-     * `has_failed`. */
+    /* The DNS look-up of the seed `seed_index` has ended. Unless `has_failed` is set, `addresses`
+     * is the result, which is empty if the name does not exist. */
     CLUSTER_RESOLVED,
     CLUSTER_FACTS,          /* `facts` has the present facts about the node's data */
     CLUSTER_SUSPENDED,      /* the process was stopped, or the machine slept, for `gap_ms` */
@@ -255,7 +269,7 @@ struct cluster_event {
     link_number link;
     const struct cluster_message *message; /* decoded; borrowed for this call */
     bool is_inbound;
-    const char *remote_ip; /* borrowed text */
+    const char *remote_ip; /* the IP address of the link's other end; borrowed */
     const char *local_ip;
     enum close_cause cause;
     const char *unproved; /* LINK_DOWN: the credential that was not proved; static, or NULL */

@@ -1,8 +1,10 @@
-/* Lease grants shared with the heartbeat responder thread, and its answers.
+/* The lease grants that the cluster core shares with the responder thread, and that thread's
+ * answers to heartbeats.
  *
- * A promise and a vote must never cross. The thread stores its promise and then checks that it is
- * still allowed; the core forbids promises and then reads what was stored. All four accesses are
- * sequentially consistent, so at least one of the two sees the other. */
+ * The thread must never grant a lease unnoticed while the core votes for the primary's successor.
+ * So the thread stores its grant and then checks that grants are still allowed; the core forbids
+ * grants and then reads what was stored. All four accesses are sequentially consistent, so at least
+ * one side sees the other's write. */
 #include "cluster/state/lease_grant.h"
 
 #include "base/ensure.h"
@@ -17,7 +19,7 @@ struct lease_grant {
     _Atomic time_ms due_ms;
     _Atomic uint64_t tenure_token;
     atomic_bool is_revoked;
-    /* The responder thread writes the next two times, which never decrease. */
+    /* The responder thread writes `promised_until_ms` and `granted_ms`, which never decrease. */
     _Atomic time_ms promised_until_ms;
     _Atomic time_ms granted_ms;
     /* The responder thread stores a heartbeat's time and offsets before the promise that rests on

@@ -25,15 +25,16 @@ time_ms lease_grant_promised_until_ms(const struct lease_grant *grant);
  * (group/tenure.c); 0 stands for classic mode. A new token stops the grants until the next
  * lease_grant_instruct. */
 void lease_grant_set_tenure(struct lease_grant *grant, uint64_t token);
-/* From now on each lease grant also binds this voter for `long_ms`, until the primary names a
- * successor (promise.c). */
+/* From now on, with each lease grant this voter also promises not to vote against the primary for
+ * `long_ms`. That longer promise ends when the primary names a successor (promise.c). */
 void lease_grant_set_long_promise(struct lease_grant *grant, time_ms long_ms);
 /* When a heartbeat was last answered with a promise (0: never), and the offsets that it carried. */
 time_ms lease_grant_granted_ms(const struct lease_grant *grant, struct heartbeat_offsets *named);
 /* The sender's time in the newest heartbeat; 0: there was none. */
 time_ms lease_grant_asked_ms(const struct lease_grant *grant);
-/* Like lease_grant_promised_until_ms, but the result is final: nothing more is promised until the
- * next lease_grant_instruct. */
+/* Stops granting leases to this primary until the next lease_grant_instruct. Returns when the
+ * grants already given end; unlike the result of lease_grant_promised_until_ms, that time cannot
+ * advance meanwhile. */
 time_ms lease_grant_stop_promising(struct lease_grant *grant);
 /* Makes the thread that answers heartbeats close the links that use this grant. */
 void lease_grant_revoke(struct lease_grant *grant);
@@ -46,8 +47,8 @@ void lease_grant_destroy(struct lease_grant *grant);              /* NULL is all
 /* --- the responder thread --- */
 
 bool lease_grant_is_revoked(const struct lease_grant *grant);
-/* Returns the first message on a heartbeat link. The other end waits for it, so no byte is in
- * flight while the link passes to the thread. */
+/* Returns the first message that the responder thread sends on a heartbeat link. The other end
+ * waits for it, so no byte is in flight while the event loop hands the link to that thread. */
 struct cluster_message *lease_grant_welcome(void);
 /* Returns the answer to a heartbeat, or NULL if it gets none. `now_ms` must be read after the
  * heartbeat arrived. */

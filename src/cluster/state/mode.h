@@ -15,8 +15,9 @@ struct peer;
 
 struct mode {
     enum cluster_mode kind;
-    /* If this is set, roles, slots and config epochs follow from message headers, AUTH_REQUEST and
-     * ballots are answered, and slots change owner without a commit. */
+    /* If this is set, the node takes roles, slots and config epochs from the headers of bus
+     * messages. It also answers AUTH_REQUEST and ballots, and lets slots change owner without a
+     * commit. */
     bool follows_claims;
     /* The primaries with slots are the voters, and give lease grants with their PONGs. */
     bool has_classic_voters;

@@ -1,4 +1,4 @@
-/* The answers to orders. */
+/* Building the cluster core's replies to operators' commands. */
 #include "cluster/state/order.h"
 
 #include "base/ensure.h"

@@ -31,8 +31,8 @@ enum cluster_order_type {
     ORDER_PIN,         /* forbids the planner to move `slots` */
     ORDER_UNPIN,       /* lets the planner move `slots` again */
     ORDER_SURVEY, /* asks all members for the reports that cluster_plan uses; changes nothing */
-    /* This applies `change`, named by `change_id`, to the shared settings. The change was computed
-     * from `revision` of `group_number`. */
+    /* Applies the order's `change`, identified by `change_id`, to the shared settings. The change
+     * was computed from the settings as they were at `revision` in the group `group_number`. */
     ORDER_SHARE,
     /* This records `change` as this node's note: the digests of the shared settings in its files
      * (consensus/shared_files.h). */
@@ -84,8 +84,9 @@ struct cluster_order {
  * node ...". */
 struct cluster_answer {
     bool is_error;
-    /* The order needs a commit. Exactly one CLUSTER_ANSWER follows, in this step or within
-     * ORDER_TIMEOUT_MS of its turn. Pending orders are carried out in their order. */
+    /* The order has no answer yet, because it needs a commit. Pending orders run one at a time,
+     * oldest first. Exactly one CLUSTER_ANSWER effect follows, in this step or within
+     * ORDER_TIMEOUT_MS after the order starts to run. */
     bool is_pending;
     char text[256];
 };

@@ -1,5 +1,6 @@
-/* The heartbeat links of a peer, and the link of a second process with its id. They are closed and
- * freed with the peer, so they are defined below the rules that use them. */
+/* The heartbeat links of a peer, and the link of a second process that uses the peer's id. They are
+ * closed and freed with the peer, so they are defined here, in a lower layer than the code that
+ * uses them. */
 #ifndef EIR_CLUSTER_STATE_PEER_LINKS_H
 #define EIR_CLUSTER_STATE_PEER_LINKS_H
 
@@ -21,8 +22,12 @@ struct contest {
     uint64_t incarnation; /* identifies the second process that uses the peer's id */
     uint64_t link;        /* the duplicate process's first link, or the last that it has opened */
     struct address from;  /* the duplicate process's address, kept in case its link closes */
-    uint32_t sequence;    /* numbers the PING that tests whether the id's first process lives */
-    bool is_decided;      /* the first process with the id has answered, so the second is refused */
+    /* The sequence number of the PING that tests whether the first process with this node id is
+     * still alive. */
+    uint32_t sequence;
+    /* Two processes use this node id, and the first has proved to be alive, so the second is
+     * refused. */
+    bool is_decided;
 };
 
 #endif

@@ -21,8 +21,8 @@ enum attachment {
 struct position_report {
     const struct peer *peer; /* borrowed */
     struct position position;
-    /* The node may start an election. In a report to its primary, this means that the node has not
-     * restarted. */
+    /* The reporting node may start an election. When it reports to its own primary, the flag means
+     * that it has not restarted. */
     bool is_eligible;
     bool may_recover; /* the node would stand for election if the recovery chose it */
     bool is_loading;
@@ -32,8 +32,10 @@ struct position_report {
 
 /* Whether the replication connection leads to this replica's primary (election/primary_check.c). */
 struct primary_check {
-    uint64_t connection; /* the replication connection that is being checked */
-    link_number link;    /* the bus link on which the primary was PINGed; 0: not yet */
+    /* The replication connection that is being checked for whether it leads to this replica's
+     * primary. */
+    uint64_t connection;
+    link_number link; /* the bus link on which the primary was PINGed; 0: not yet */
     uint32_t sequence;
     bool has_passed;
 };

@@ -13,8 +13,8 @@ struct cluster_effect *effects_add(struct cluster *cluster, enum cluster_effect_
 void cluster_save_first(struct cluster *cluster);
 /* Saves nodes.conf when the step ends: for changes that no message depends on. */
 void cluster_save_later(struct cluster *cluster);
-/* Like cluster_save_later, but without the delay. No packet depends on this save, so a failure
- * holds nothing back. */
+/* Saves nodes.conf at once, without the delay of cluster_save_later. No bus packet depends on this
+ * save, so its failure holds no packet back. */
 void cluster_save_now(struct cluster *cluster, enum save_manner manner);
 /* Retries a failed save of nodes.conf. The save is also retried before the next bus packet is sent,
  * but no packet may be due. */
@@ -89,7 +89,8 @@ void peer_set_role(struct cluster *cluster, struct peer *peer, enum node_flag ro
 
 /* Returns the peer's slots. The set is borrowed until one of them changes hands. */
 const struct slot_set *peer_slots(const struct cluster *cluster, struct peer *peer);
-struct slot_map *peer_slot_map(const struct cluster *cluster, struct peer *peer); /* NULL: none */
+/* NULL if the peer has no slots. */
+struct slot_map *peer_slot_map(const struct cluster *cluster, struct peer *peer);
 /* Returns the first slot after `slot` that has another owner, but at most `limit`. */
 unsigned slot_owner_run_end(const struct cluster *cluster, unsigned slot, unsigned limit);
 /* `map` must hold exactly the peer's slots. From now on they are kept only in that map. */
@@ -135,7 +136,8 @@ void role_note_takeover(struct cluster *cluster, bool is_failure);
 
 struct link *links_find(const struct cluster *cluster, link_number number);
 void link_connect(struct cluster *cluster, struct peer *peer);
-/* Opens a heartbeat link to the peer, and stores it in `peer->heartbeat.trial`. */
+/* Opens a new heartbeat link to the peer. It is kept in `peer->heartbeat.trial` while it connects,
+ * and does not yet replace the current link. */
 void link_connect_for_heartbeats(struct cluster *cluster, struct peer *peer);
 void link_accept(struct cluster *cluster, const struct cluster_event *event);
 void link_ready(struct cluster *cluster, struct link *link, const struct cluster_event *event);
@@ -162,7 +164,7 @@ bool epochs_is_claim_ignored(const struct cluster *cluster, const struct cluster
 /* Raises the current epoch, and what is known of the sender's, to what its header shows. */
 void epochs_on_header(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message);
-/* Whether a majority of voters supports ballots. */
+/* Whether a majority of the voters runs a version that can vote on slot transfers. */
 bool epochs_can_be_voted(const struct cluster *cluster);
 
 /* --- shown.c --- */

@@ -1,4 +1,5 @@
-/* Values that the rules keep and view.h shows: slot states, the write guarantee, counters. */
+/* Types for the state that the cluster core shows through view.h: slot states, the write guarantee,
+ * counters. */
 #ifndef EIR_CLUSTER_STATE_STATUS_H
 #define EIR_CLUSTER_STATE_STATUS_H
 
@@ -13,9 +14,11 @@ enum cluster_mode {
 };
 
 enum cluster_guarantee {
-    GUARANTEE_LEASE,   /* enough Eir voters: a stale primary stops before its successor starts */
-    GUARANTEE_CLASSIC, /* a quorum of Valkey voters could elect without knowing of the lease */
-    GUARANTEE_NONE,    /* fewer than three voters: nobody can be elected */
+    GUARANTEE_LEASE, /* enough Eir voters: a stale primary stops before its successor starts */
+    /* Valkey voters, which ignore leases, could elect a successor while the old primary still
+     * serves. */
+    GUARANTEE_CLASSIC,
+    GUARANTEE_NONE, /* fewer than three voters: nobody can be elected */
 };
 
 /* Why this node took the place of its primary. */

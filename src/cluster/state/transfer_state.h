@@ -22,8 +22,12 @@ struct transfer {
     uint64_t source_epoch; /* the source's config epoch when it granted the slots */
     struct slot_set slots;
 
-    bool is_in_doubt; /* either end may become the owner: no key is served or deleted */
-    bool wants_epoch; /* a new config epoch is needed, after a collision or an overtaken ballot */
+    /* Either the source or the target may end up owning the slots, so their keys are neither served
+     * nor deleted. */
+    bool is_in_doubt;
+    /* This node needs a new config epoch: its epoch equals another primary's, or a higher ballot
+     * has overtaken its slot transfer. */
+    bool wants_epoch;
     /* Until this time, the source of a slot transfer waits for the target to claim the slots, and
      * any other node asks the voters for its first epoch. */
     time_ms until_ms;
@@ -35,7 +39,9 @@ struct transfer {
     time_ms pause_ms;
 
     uint64_t promoted_epoch; /* the config epoch with which this process became primary */
-    uint64_t ballot_floor;   /* ballots up to here may have been voted for and forgotten */
+    /* This node before a restart, or the primary that it replaced, may have voted for ballots up to
+     * this number, although it has no record of those votes. */
+    uint64_t ballot_floor;
 };
 
 #endif

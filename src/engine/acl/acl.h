@@ -40,7 +40,7 @@ struct acl {
     /* The XOR of the fingerprints of all users added or removed since the last save. It returns to
      * 0 when a change is reverted. */
     uint64_t unsaved;
-    struct key_places places; /* reused by every check */
+    struct key_places places; /* the positions of a request's keys; reused by every ACL check */
     struct acl_log log;
 };
 

@@ -17,7 +17,7 @@ struct acl_reader {
     const char *path;
     struct buffer *errors;
     size_t invalid;      /* the number of invalid lines so far */
-    size_t number;       /* of the current line */
+    size_t number;       /* the current line's number */
     struct bytes *words; /* owned; of the current line */
     size_t count;
     size_t capacity;
@@ -88,8 +88,8 @@ static bool has_tab_in_password(struct acl_reader *reader, struct bytes line)
     if (bytes_index_of(line, '\t') < 0) return false;
     if (!line_split(reader, line, '\t') || words_are_a_user(reader)) return false;
     if (!line_split(reader, line, ' ') || !words_are_a_user(reader)) return false;
-    /* If a tab is followed by the sign of an ACL rule, it is taken for a typing error, not for a
-     * part of a password. */
+    /* A tab before a character that begins an ACL rule, such as + or ~, is treated as a typing
+     * error, not as a part of a password. */
     for (size_t i = 0; i + 1 < line.size; i++)
         if (line.data[i] == '\t' && strchr("+-~&%#", line.data[i + 1]) != NULL) return false;
     return true;
@@ -134,7 +134,8 @@ static bool line_read(struct acl_reader *reader, struct bytes line)
     acl_creator *create = is_role ? acl_role_create : acl_user_create;
     struct acl_user *user = create(name, NULL, rules, reader->terms, &error);
     bool is_read = user != NULL || refuse_rule(reader, &error);
-    /* The name of an invalid line is still registered, so that a duplicate is reported too. */
+    /* If the line's rules are invalid, still register its user or role, so that a later line with
+     * the same name is reported as a duplicate. */
     if (!is_read) user = create(name, NULL, (struct acl_rules){ 0 }, reader->terms, &error);
     acl_users_put(reader->users, user);
     return is_read;
@@ -146,7 +147,8 @@ static void lines_read(struct acl_reader *reader, struct bytes text, bool of_rol
     reader->number = 0;
     for (struct bytes line; reader->invalid < INVALID_LINES_MAX && text_next_line(&text, &line);) {
         reader->number++;
-        line = bytes_trim(text_skip_bom(line)); /* on any line: files are joined with cat */
+        /* Any line may begin with a byte-order mark, if several files were concatenated. */
+        line = bytes_trim(text_skip_bom(line));
         if (line.size == 0 || text_is_comment(line) || is_role_line(line) != of_roles) continue;
         reader->invalid += !line_read(reader, line);
     }

@@ -14,7 +14,9 @@ enum acl_access { ACL_READS = 1, ACL_WRITES = 2, ACL_READS_AND_WRITES = 3 };
 
 struct acl_selector {
     struct acl_commands commands;
-    bool has_all_keys; /* then `keys` is empty; likewise for channels and databases */
+    /* If all keys are allowed, the list `keys` is empty. The same holds for channels and
+     * databases. */
+    bool has_all_keys;
     bool has_all_channels;
     bool has_all_databases;
     uint32_t database_count;

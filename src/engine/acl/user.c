@@ -418,7 +418,8 @@ void acl_user_print(const struct acl_user *user, struct buffer *into)
         buffer_append_byte(into, ' ');
         size_t start = into->size;
         parts_print(&user->selectors[i], ACL_AS_ENCLOSED, into);
-        /* The opening parenthesis replaces the space before the selector's first word. */
+        /* The selector was printed with a leading space; overwrite that with the opening
+         * parenthesis. */
         into->data[start] = '(';
         buffer_append_byte(into, ')');
     }

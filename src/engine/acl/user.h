@@ -10,7 +10,7 @@
 #define ACL_DEFAULT_USER      BYTES("default")
 #define ACL_ROLE_NAME_INVALID "Role names can't be empty, or contain spaces or commas"
 #define ACL_ROLE_IS_HELD      "ERR Role '%.*s' is assigned to a user, and cannot be deleted"
-#define ACL_USER_BYTES_MAX    (64 * MIB) /* of the rules of one user */
+#define ACL_USER_BYTES_MAX    (64 * MIB) /* the size limit for one user's ACL rules */
 
 struct acl_user {
     struct acl_selector *selectors; /* owned; the first holds the top-level rules */

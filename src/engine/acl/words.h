@@ -13,7 +13,9 @@ struct acl_word {
     /* The number of leading bytes without a wildcard. */
     uint32_t literal;
     bool is_prefix; /* the pattern is literal text followed by one star */
-    uint8_t marks;  /* flags, such as a key pattern's access; 0: the word was removed */
+    /* Flags of this entry, such as a key pattern's read and write access; 0: the entry was removed
+     * from its list. */
+    uint8_t marks;
 };
 
 /* All zero is a valid empty list. */

@@ -12,8 +12,8 @@
 #include "engine/internal.h"
 #include <stdlib.h>
 
-/* With this many extra counters, a key with a thousandth of the samples is found, however few keys
- * are reported. */
+/* How many keys are counted beyond the number of hot keys to report. This many are enough to find
+ * any key that has a thousandth of the samples, however few keys are reported. */
 #define COUNTERS_SPARE 1024
 
 struct key_counter {
@@ -128,7 +128,8 @@ static void count_key(struct hot_keys *hot, const struct key *key)
     }
 }
 
-/* DEL and UNLINK count only by what they remove. OBJECT and MEMORY USAGE only describe a key. */
+/* Whether each key of the command counts as an access in the hot-key statistics. For DEL and UNLINK
+ * only the keys that they remove count. OBJECT and MEMORY USAGE only describe a key. */
 static bool looks_up_keys(const struct command_entry *entry)
 {
     static const char *const others[] = { "del", "unlink", "object", "memory" };

@@ -65,7 +65,8 @@ enum busy_verdict busy_judge(const struct engine *engine, const struct call *cal
     if (engine->runner.coroutine.state == COROUTINE_ABORTED)
         return needs_consistent_keyspace(call) ? BUSY_REFUSES : BUSY_PASSES;
     const struct running_script *script = engine->runner.coroutine.script;
-    /* A client that was told that the script is killed must not get BUSY afterwards. */
+    /* Once a script is being killed, requests wait instead of getting BUSY: a client that was told
+     * that the script is killed must not get BUSY afterwards. */
     bool is_late = engine->clock.now_ms >= busy_from_ms(engine) && script->ending == NULL;
     if (passes(call, script->is_function, is_late)) return BUSY_PASSES;
     return is_late ? BUSY_REFUSES : BUSY_WAITS;

@@ -11,7 +11,8 @@ bool call_defer_reply(struct call *call)
     struct session *session = call->session;
     if (session->kind != SESSION_CLIENT || session->deferred != NULL) return false;
     if (session->flags & SESSION_EXECUTING && call->argv != session->queue_last->argv) return false;
-    /* A synchronous transaction cannot defer: half its reply could not be replaced by an error. */
+    /* A command in a synchronous transaction cannot defer its reply. The reply to EXEC may have to
+     * be replaced by an error, which is impossible when it is half written. */
     if (session->flags & SESSION_EXECUTING && session->needs_barrier) return false;
     session_block(call->engine, session, BLOCK_HOST, TIME_NEVER, NULL);
     session->blocked.is_muted = call->writer != &session->writer;

@@ -20,7 +20,7 @@ struct deferred_part {
 struct deferred_reply {
     struct deferred_part *parts; /* owned; in the order of the calls */
     size_t count, capacity;
-    size_t answered_count; /* how many leading parts are answered */
+    size_t answered_count; /* how many entries at the start of `parts` have their reply */
 
     bool is_withheld;           /* the request has run, and its reply waits in the fields below */
     size_t from;                /* the size of the session's output before the reply */

@@ -29,11 +29,12 @@ struct migration_locks {
     /* Locked keys go by the hash of the name alone, without the database, because MOVE, COPY and
      * transactions reach into other databases. */
     struct number_map keys;
-    uint8_t slots[SLOT_COUNT];             /* enum slot_lock */
-    uint32_t slot_counts[SLOT_LOCK_KINDS]; /* the entry of SLOT_UNLOCKED has no meaning */
+    uint8_t slots[SLOT_COUNT]; /* enum slot_lock */
+    /* The number of slots with each kind of lock. The entry for SLOT_UNLOCKED has no meaning. */
+    uint32_t slot_counts[SLOT_LOCK_KINDS];
 };
 
-/* The reasons that migration_locks_find can return, as bits of waits.set. */
+/* The wait reasons that migration_locks_find can return, as a bit mask for testing `waits.set`. */
 #define MIGRATION_LOCK_REASONS                                                                     \
     (1u << WAIT_QUIESCE | 1u << WAIT_KEY_MIGRATION | 1u << WAIT_SLOT_THROTTLE |                    \
      1u << WAIT_SLOT_HANDOVER | 1u << WAIT_SLOT_UNDECIDED)

@@ -34,8 +34,8 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_SLOT_HANDOVER] = {
         .name = "slot_handover", .stops = CMD_WRITE, .decided_by = "migration_locks_find",
         .summary = "The target of a slot migration is applying the last changes." },
-    /* WAIT_SLOT_UNDECIDED and WAIT_ASK_BARRIER also delay reads. Their rows name only writes,
-     * because reads of the migrating slots are off the fast path anyway. */
+    /* WAIT_SLOT_UNDECIDED and WAIT_ASK_BARRIER also delay reads. Yet `.stops`, which takes commands
+     * off the fast path, needs only CMD_WRITE: reads of migrating slots never take that path. */
     [WAIT_SLOT_UNDECIDED] = {
         .name = "slot_undecided", .stops = CMD_WRITE, .decided_by = "decide_slot",
         .summary = "The voters have not yet decided which node owns a migrated slot." },

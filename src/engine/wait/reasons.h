@@ -60,7 +60,8 @@ struct wait_row {
      * CMD_WRITE also covers scripts and transactions that may write. */
     uint32_t stops;
     /* The name of the function that decides whether a request waits, if that depends on its keys or
-     * slot. If NULL, `stops` alone decides, after redirects and errors were ruled out. */
+     * slot. If NULL, every command with one of the flags in `stops` waits, unless it gets a
+     * redirect or an error. */
     const char *decided_by;
     enum wait_pause pauses;
     enum wait_timeout timeout;

@@ -37,7 +37,9 @@ struct wait_statistics {
     struct wait_count {
         uint64_t clients;
         uint64_t requests;
-        time_ms balance_ms; /* the sum of the waits' end times minus that of their start times */
+        /* The sum of the waits' end times minus the sum of their start times. Adding the present
+         * time for each unfinished wait gives the total time waited. */
+        time_ms balance_ms;
     } of[WAIT_REASON_COUNT];
 };
 

@@ -40,7 +40,8 @@ static bool is_listing(const struct command_entry *entry)
     return false;
 }
 
-/* An EXEC tells whether watched keys have changed, even if nothing is queued. */
+/* Whether the command reads or writes data. An EXEC after WATCH counts even if nothing is queued,
+ * since its reply tells whether the watched keys have changed. */
 static bool uses_data(const struct call *call)
 {
     const struct session *session = call->session;

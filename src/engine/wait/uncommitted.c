@@ -24,7 +24,7 @@ struct uncommitted {
     uint64_t last_of_all; /* the last write that named no key: FLUSHALL, SWAPDB, FUNCTION LOAD */
     uint64_t committed;
     struct number_map by_hash;
-    struct list keys; /* owned; ordered by write number */
+    struct list keys; /* the keys with uncommitted writes, oldest write first; owned */
 
     uint64_t closed_barrier; /* the last barrier that was issued; new replies wait for the next */
     uint64_t passed_barrier;
@@ -145,8 +145,9 @@ static uint64_t last_write_seen(struct engine *engine, const struct call *call)
     return write;
 }
 
-/* Scripts and transactions are tracked through their individual calls. A write that changes nothing
- * counts too: its reply (SETNX: 0) depends on earlier writes. */
+/* Records the last write that the call's reply depends on. Scripts and transactions are tracked
+ * through their individual calls. A write that changes nothing counts too: its reply, such as the 0
+ * of SETNX, depends on earlier writes. */
 void uncommitted_note_call(struct engine *engine, const struct call *call, struct session *caller)
 {
     uint32_t flags = call->entry->flags | (multi_has_conditions(call) ? CMD_READ : 0);
@@ -178,7 +179,8 @@ void uncommitted_note_evicted(struct engine *engine, struct bytes key)
 /* A session's queue of replies that wait for a commit. The items before `first` are committed. */
 struct uncommitted_replies {
     size_t first, count, capacity;
-    uint64_t last_write, last_barrier; /* the highest that any queued reply waits for */
+    /* The latest write and barrier that any queued reply waits for. */
+    uint64_t last_write, last_barrier;
     struct uncommitted_reply items[];
 };
 
@@ -202,7 +204,8 @@ static struct uncommitted_reply *reply_add(struct session *session)
     return &session->uncommitted->items[session->uncommitted->count++];
 }
 
-/* Merges a reply into the previous item, so that a pipeline of writes takes one allocation. */
+/* Merges a withheld reply into the session's record of the previous one if possible, so that a
+ * pipeline of writes takes one allocation. */
 static bool reply_join(struct session *session, const struct uncommitted_reply *reply)
 {
     struct uncommitted_replies *replies = session->uncommitted;

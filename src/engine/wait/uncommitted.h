@@ -25,16 +25,18 @@ enum uncommitted_tracking { UNCOMMITTED_NOTHING, UNCOMMITTED_WRITES, UNCOMMITTED
 
 /* The barrier number of a reply whose barrier can no longer pass. */
 #define BARRIER_LOST UINT64_MAX
-/* The barrier number of a reply that was withheld until a TTL that its command set ran out. */
+/* A special barrier number that marks a withheld reply whose command set a TTL, once that TTL has
+ * run out during the wait. */
 #define BARRIER_EXPIRED (UINT64_MAX - 1)
 
 /* Why a reply is withheld: a write is not committed, a barrier is not acknowledged, or a TTL that
  * its command set ran out during the wait (BARRIER_EXPIRED). */
 enum dependency { DEPENDS_ON_WRITE, DEPENDS_ON_BARRIER, DEPENDS_ON_EXPIRED };
 
-/* One reply, or `count` consecutive replies of one turn. */
+/* A reply that is withheld until a write is committed or a barrier passes, or `count` consecutive
+ * such replies of one turn. */
 struct uncommitted_reply {
-    uint64_t from, to; /* offsets in the session's total output */
+    uint64_t from, to; /* where the reply begins and ends in the session's total output */
     uint64_t write;    /* the number of the last write that the reply depends on */
     uint64_t barrier;  /* the barrier that the reply waits for; 0: none */
     time_ms since_ms;

@@ -5,7 +5,7 @@
 
 _Static_assert(WAIT_REASON_COUNT <= 32, "waits.set has one bit for each reason");
 
-/* The first set reason after this one in the order of the table, or WAIT_NONE. */
+/* Returns the next active wait reason after `after`, in the order of their table, or WAIT_NONE. */
 static enum wait_reason next_set(const struct waits *waits, enum wait_reason after)
 {
     uint32_t later = waits->set & ~1u << after;
@@ -96,7 +96,8 @@ void wait_switch(struct engine *engine, enum wait_reason reason, bool is_set)
         wait_set(engine, reason, TIME_NEVER);
 }
 
-/* No session is woken here: the waiting sessions have the same deadline in the engine's heap. */
+/* Lifting an expired wait reason need not wake the sessions that wait for it: each has its own
+ * timer in the engine's heap, with the reason's deadline. */
 void waits_lift_due(struct engine *engine)
 {
     struct waits *waits = &engine->waits;

@@ -22,21 +22,23 @@
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
 
-/* The interval between two jobs that no reply waits for, as on a replica. Waking a thread and being
- * woken by it costs as much as a whole turn. */
+/* The interval between two jobs of the AOF writer while no reply waits for them, as on a replica.
+ * They are spaced because waking the worker thread and being woken by it costs as much as a whole
+ * turn. */
 #define WRITE_PERIOD_MS 2
 /* The interval between AOF writes when there are only annotations to write, and no records. */
 #define IDLE_PERIOD_MS  100
 #define RETRY_PERIOD_MS 250
 #define SYNC_PERIOD_MS  1000
 #define AGE_LIMIT_MS    2000
-/* A sync starts early when 1/4 of the queue is used, so that the queue of a fast disk never
- * fills. */
+/* A sync starts early when the queued records reach 1/4 of aof-queue-limit, so that a fast disk
+ * never reaches that limit. */
 #define QUEUE_SHARE_SYNCED 4
 /* A replica cannot slow its primary down: when its queued records reach this multiple of
  * aof-queue-limit, it drops them and rewrites its AOF. */
 #define REPLICA_QUEUES 4
-/* A first base for less data than this is written before the first client is served. */
+/* If the AOF must be created at startup from less data than this, it is written before the first
+ * client is served. */
 #define FOREGROUND_MAX (64 * MIB)
 
 static void aof_init(struct node *node)
@@ -111,7 +113,8 @@ enum err aof_begin(struct node *node, struct file *lock)
 
 /* ---- effects on clients ------------------------------------------------------------------- */
 
-/* The last write whose record the kernel has. A write that changed nothing has no record. */
+/* Returns the number of the last write that has reached the AOF file, synced or not. A write that
+ * changed nothing has no record to wait for. */
 static uint64_t written_writes(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -315,7 +318,8 @@ static void aof_turn(struct node *node)
         aof_recorder_collect(node);
         if (must_restart(node)) restart_by_rewrite(node);
     }
-    /* The backlog stays allocated after the AOF that started it has stopped. */
+    /* Mark the backlog as idle while replication does not use it. Do so even after the AOF has
+     * stopped, because a backlog that the AOF started stays allocated. */
     if (aof->recorder.batch != NULL || aof->run > 0)
         backlog_set_idle(node->backlog,
                          primary_count_online(node->primary) == 0 && !node_is_replica(node));

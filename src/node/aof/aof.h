@@ -17,7 +17,7 @@
 enum rewrite_state {
     REWRITE_IDLE,
     REWRITE_PREPARING, /* a job takes the lock and checks the free space */
-    REWRITE_READY,     /* waits for the end of a turn */
+    REWRITE_READY,     /* the rewrite is prepared, and can begin at the end of a turn */
     REWRITE_WRITING,
     REWRITE_COMMITTING,
     REWRITE_CLEANING, /* old files are removed, or those of a failed attempt */
@@ -39,18 +39,20 @@ struct aof_rewrite {
     uint64_t count;
     uint64_t failures; /* rewrites that have failed in a row */
     bool has_redis_base;
-    /* How many writes of Redis the engine had run when the AOF's present base was begun, and when
-     * the next base was. */
+    /* The engine's count of replayed Redis writes that Valkey could not run, as it was at the start
+     * of the AOF's present base, and at the start of the base that is being written. */
     uint64_t redis_writes_in_base, redis_writes_in_next;
 };
 
 struct aof {
     enum aof_state state; /* changed by aof_set_state only */
     enum aof_move move;
-    enum config_fsync policy;  /* `appendfsync`, or `no` while syncs are suspended */
-    bool has_finished;         /* the process is about to end */
-    bool was_read, was_torn;   /* at startup the AOF was loaded; its end was torn */
-    bool is_relied_on;         /* the AOF has been on, or was enabled at startup */
+    enum config_fsync policy; /* `appendfsync`, or `no` while syncs are suspended */
+    bool has_finished;        /* the process is about to end */
+    bool was_read, was_torn;  /* at startup the AOF was loaded; its end was torn */
+    /* Writes may have to wait for the AOF, because it has reached AOF_ON or was enabled at
+     * startup. */
+    bool is_relied_on;
     struct aof_writer *writer; /* owned; used by the worker while a job runs */
     struct aof_replay *replay; /* borrowed; set while the AOF's commands run, else NULL */
     struct aof_recorder recorder;
@@ -76,7 +78,9 @@ struct aof {
     time_ms handed_ms;        /* when the last job was submitted */
     time_ms sync_began_ms;
     time_ms sync_took_ms;
-    uint64_t saves_recorded; /* how many saves have been followed by a sync record */
+    /* The count of snapshot saves when the AOF last recorded the time, as it does after each
+     * save. */
+    uint64_t saves_recorded;
     bool is_checking_files;
     time_ms files_known_until_ms; /* aof_check_files does not check again before this */
 
@@ -88,8 +92,9 @@ struct aof {
     uint64_t inline_count;
 };
 
-/* Call aof_resume or aof_begin in a turn, when loading is over, `appendonly` is on and the backlog
- * has its lineage. An error is logged, and the server must not start. */
+/* Call aof_resume or aof_begin in a turn, when loading is over, `appendonly` is on, and the backlog
+ * has its replication id and offset. On failure they log the error, and the server must not
+ * start. */
 NODISCARD enum err aof_resume(struct node *node, struct aof_loaded *found); /* adopts `found` */
 /* Creates an AOF from the loaded data. Adopts the lock, or takes it if that is NULL. */
 NODISCARD enum err aof_begin(struct node *node, struct file *lock);
@@ -113,7 +118,8 @@ bool aof_check_files(struct node *node);
 enum aof_flushing { AOF_FLUSHED, AOF_FLUSHING, AOF_FLUSH_FAILED };
 /* Requests a sync of all records under any policy. Call it in each turn until it is done. */
 enum aof_flushing aof_flush(struct node *node);
-/* Call this together with NODE_EXIT: this turn submits the last job, which the shell still runs. */
+/* Call this in the turn that emits NODE_EXIT. That turn then submits the job that syncs the AOF for
+ * the last time, which the shell runs before it exits. */
 void aof_finish(struct node *node);
 
 /* ---- rewrite.c ---- */

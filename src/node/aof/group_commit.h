@@ -21,7 +21,7 @@ struct group_commit {
     uint64_t answered; /* how many writes the last sync was the first to cover */
     uint64_t goal;     /* the write that the next sync waits for; 0: none */
     uint64_t until_ns;
-    unsigned skips; /* the wait is skipped after this many more syncs */
+    unsigned skips; /* how many of the next syncs start without waiting for more writes */
 };
 
 void group_commit_sync_begins(struct group_commit *group, uint64_t now_ns, uint64_t writes);

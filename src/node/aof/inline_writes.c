@@ -1,4 +1,5 @@
-/* The rule for inline writes. See inline_writes.h. */
+/* Decides when the event loop appends to the AOF itself, instead of the worker thread. See
+ * inline_writes.h. */
 #include "node/aof/inline_writes.h"
 
 #include "base/ensure.h"
@@ -7,7 +8,8 @@
  * a disk that has hung for longer blocks the worker first, and not the loop. The worker also checks
  * the files. */
 #define PROOF_MS 1000
-/* Copying a larger batch takes longer than waking the worker, which then works beside the loop. */
+/* The largest batch that the event loop appends to the AOF itself. Copying more to the kernel takes
+ * longer than waking the worker thread, which then writes in parallel with the loop. */
 #define BATCH_BYTES_MAX (64 * KIB)
 #define SLOW_NS         1000000
 /* After a slow append the loop makes no inline write for this multiple of the append's duration. So

@@ -12,8 +12,10 @@
 
 /* A zeroed struct means that the disk has not yet proved quick. */
 struct inline_writes {
-    time_ms from_ms;  /* inline writes pause until then, after a slow append */
-    time_ms until_ms; /* the disk counts as quick until then, after a worker's append */
+    time_ms from_ms; /* inline writes pause until then, after a slow append */
+    /* The event loop may append to the AOF itself until then, because an append by the worker
+     * thread has shown that the disk is quick. */
+    time_ms until_ms;
 };
 
 void inline_writes_on_worker_append(struct inline_writes *writes, time_ms now_ms, uint64_t took_ns);

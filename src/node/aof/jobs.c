@@ -271,7 +271,8 @@ struct aof_job *aof_job_submit_close(struct node *node)
 void aof_rewrite_cancel(struct node *node)
 {
     struct aof_rewrite *rewrite = &node->aof->rewrite;
-    /* Before REWRITE_WRITING the rewrite has not read any data, so it cannot be obsolete. */
+    /* A rewrite that has not reached REWRITE_WRITING need not be cancelled: it has not yet read any
+     * data that could be out of date. */
     if (rewrite->state >= REWRITE_WRITING) rewrite->is_cancelled = true;
 }
 

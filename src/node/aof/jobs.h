@@ -24,7 +24,8 @@ struct aof_job {
     uint64_t (*ticks)(void);
     uint64_t took_ns;
 
-    /* Arguments and results, passed between the submitter, `act` and `then`. */
+    /* The remaining fields pass arguments and results between the code that submits the job and the
+     * job's two callbacks: `act` on the worker thread, and `then` on the event loop. */
     bool is_snapshot;
     char dbfilename[256]; /* large enough for any file name */
     bool removes_history;

@@ -29,8 +29,8 @@
 #define LOCK_RETRY_MS   50
 /* The kernel takes file times from a clock that is up to one tick behind. */
 #define FILE_DATE_LAG_NS 50000000
-/* A start compares at most this many bytes of the AOF with the disk: twice the default of
- * aof-queue-limit. */
+/* At startup, at most this many bytes of an increment's unsynced end are read back from the disk,
+ * to detect writes that are only in the page cache. It is twice the default of aof-queue-limit. */
 #define READ_BACK_MAX (128 * MIB)
 
 void aof_load_warn_ignored(const struct node *node)
@@ -129,7 +129,8 @@ enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
     return err;
 }
 
-/* The node continues the last increment. Without one, it makes a new file in the directory. */
+/* Tries to open the file that the node would write first: the AOF's last increment, or a new file
+ * in the AOF directory if there is no increment. */
 enum err aof_load_check(const struct aof_load *load, char *why)
 {
     const struct aof_location *location = &load->replay.location;
@@ -201,8 +202,9 @@ static bool was_saved_later(const struct aof_replay *replay, int64_t created_s)
     return aof_ns > 0 && created_s > (aof_ns + FILE_DATE_LAG_NS) / 1000000000;
 }
 
-/* Could Valkey have saved the snapshot at shutdown? A server with the AOF enabled has an increment,
- * or an old-style single file. Only Eir saves an epoch. */
+/* Whether a Valkey with this AOF enabled could have saved the snapshot at shutdown. The AOF then
+ * ends with an increment or is an old-style single file, and the snapshot has no data epoch, which
+ * only Eir saves. */
 static bool may_be_of_shutdown(const struct aof_replay *replay,
                                const struct snapshot_lineage *snapshot)
 {
@@ -239,7 +241,8 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node)
         return false;
     }
     load->age = find_age(load, node, created_s, &lineage);
-    /* A file that cannot be read has no age. Loading it fails, and says what to do. */
+    /* An unreadable snapshot may be newer than the AOF, so try to load it. That fails with an error
+     * which tells the operator what to do. */
     bool is_unreadable =
         err == ERR_PERMISSION || err == ERR_IO || err == ERR_STALE || err == ERR_LINK_LOOP;
     if (is_unreadable) load->age = AOF_AGE_UNKNOWN;
@@ -347,8 +350,8 @@ static enum err sync_last_part(const struct aof_replay *replay, bool *has_lost_w
     return err;
 }
 
-/* The snapshot that was not loaded may still hold the right data, so the next save must not
- * overwrite it. */
+/* Renames the RDB file after the AOF was loaded in its place. The RDB file may still be the one
+ * with the right data, so the next save must not overwrite it. */
 static void set_snapshot_aside(const struct node *node)
 {
     const char *snapshot = node->config->dbfilename;

@@ -9,12 +9,19 @@ struct aof_load {
     struct file *lock; /* owned */
     struct aof_manifest manifest;
     struct aof_replay replay;
-    bool has_data; /* the AOF, not the snapshot, supplies the data, as far as is known yet */
+    /* As far as is known yet, the node will start with the AOF's data and not the snapshot's. */
+    bool has_data;
     enum aof_age age;
-    bool is_preferred;       /* Valkey wrote the AOF last, and would load it */
-    bool overrules_snapshot; /* the AOF was chosen over the snapshot, and is loaded again */
-    uint64_t digest;         /* of the AOF's data, while the snapshot is loaded instead */
-    /* One digest for each key of the AOF, to test whether the snapshot has them all; or empty. */
+    /* The AOF wins if the snapshot has other data, because Valkey wrote the AOF last and would load
+     * it. */
+    bool is_preferred;
+    /* The snapshot was loaded for comparison, but the AOF was chosen, and so is loaded a second
+     * time. */
+    bool overrules_snapshot;
+    /* The digest of the AOF's data, kept to compare with the snapshot's once that is loaded. */
+    uint64_t digest;
+    /* A digest of each key loaded from the AOF, to test whether the snapshot contains all of these
+     * keys. Empty if that test is not needed. */
     struct buffer terms;
 };
 

@@ -25,7 +25,8 @@ static void close_aof(struct node *node)
     if (aof->rewrite.state != REWRITE_IDLE || !node_keyspace_is_consistent(node)) return;
     aof_stop_recording(node);
     (void)aof_job_submit_close(node);
-    /* A failure of the old disk may be the reason for moving the AOF to another directory. */
+    /* Forget the last rewrite's error and retry delay: the AOF may be moving to another directory
+     * because the old disk has failed. */
     aof->rewrite.next_ms = 0;
     aof->rewrite.last_err = ERR_NONE;
     aof->move = AOF_MOVE_CLOSES;

@@ -1,4 +1,4 @@
-/* CONFIG SET dir while the AOF is in use. */
+/* Switches an active AOF to the new directory that CONFIG SET dir names. */
 #ifndef EIR_NODE_AOF_MOVE_H
 #define EIR_NODE_AOF_MOVE_H
 

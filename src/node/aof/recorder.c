@@ -78,8 +78,8 @@ void aof_recorder_collect(struct node *node)
     recorder->ends_inside_multi = recorder->has_open_multi;
 }
 
-/* Adds a record that replicas do not get. The SELECT before it also tells a loader that the offset
- * is unknown until the next annotation. */
+/* Adds a command to the AOF that replicas do not get, preceded by a SELECT. That SELECT also tells
+ * the AOF loader that the replication offset is unknown until the next annotation. */
 static void add_local_record(struct node *node, const struct propagation *element)
 {
     struct aof_recorder *recorder = &node->aof->recorder;
@@ -126,8 +126,8 @@ bool aof_recorder_has_news(const struct node *node)
            recorder->is_of_redis != lineage->is_of_redis;
 }
 
-/* A replication id that changed meanwhile is used for the whole batch, since a new id inherits the
- * history of the old one. */
+/* If the replication id changed while a batch of AOF records was collected, the whole batch gets
+ * the new id. That is correct because a new id inherits the history of the old one. */
 struct aof_batch *aof_recorder_take(struct node *node)
 {
     struct aof_recorder *recorder = &node->aof->recorder;
@@ -142,7 +142,8 @@ struct aof_batch *aof_recorder_take(struct node *node)
     batch->offset = lineage->offset;
     batch->writes = node->aof->recorded_writes;
     recorder->batch = aof_batch_create(lineage->offset, lineage->db);
-    /* The next batch starts at a known offset: the AOF writer ends each batch with its offset. */
+    /* The next batch needs no annotation of the replication offset at its start, because the AOF
+     * writer ends each batch with that offset. */
     recorder->is_out_of_step = false;
     return batch;
 }

@@ -21,14 +21,15 @@ struct aof_recorder {
     int64_t stamped_s;       /* the time in the last #TS annotation */
     /* The replication offset cannot be derived by counting the batch's bytes. */
     bool is_out_of_step;
-    bool has_open_multi;    /* after the last element that was propagated */
+    bool has_open_multi;    /* a MULTI has been propagated, but its EXEC has not yet */
     bool ends_inside_multi; /* the batch ends inside MULTI: no annotation may follow */
 };
 
 /* Starts recording at the current offset of the stream. */
 void aof_recorder_start(struct node *node);
 void aof_recorder_stop(struct node *node);
-/* Replaces propagate_element while the AOF is recording. */
+/* Passes a command to the replication stream, the AOF or both. Call it instead of propagate_element
+ * while the AOF is recording. */
 void aof_recorder_propagate(struct node *node, const struct propagation *element);
 /* Adds to the batch what the stream has received since the last call. */
 void aof_recorder_collect(struct node *node);

@@ -101,7 +101,8 @@ void aof_replay_note_unsupported(struct aof_replay *replay, const char *type, co
         aof_foreign_keys_add(&replay->unsupported, type, key->db, key->bytes);
 }
 
-/* Unsupported keys are judged after the last file, so that their counts are complete. */
+/* Fails the load if the AOF has keys of unsupported types, unless skip-unsupported-keys is set.
+ * This runs after the last file, so that the logged counts are complete. */
 static enum err judge_unsupported(struct aof_replay *replay, struct node *node)
 {
     const struct aof_foreign_keys *keys = &replay->unsupported;
@@ -123,16 +124,18 @@ static enum err judge_unsupported(struct aof_replay *replay, struct node *node)
 
 /* ---- commands that fail ------------------------------------------------------------------- */
 
-/* Only Eir annotates a replication id. */
+/* Whether Eir wrote this AOF file. Only Eir writes an annotation with the replication id. */
 static bool is_own_file(const struct aof_replay *replay)
 {
     return replay->reader->has_id;
 }
 
-/* Whether loading goes on after a command of the AOF has failed. An intact AOF of Eir may lack a
- * change on which later commands depend, as after set_repl in a script, and must open all the same.
- * A whole script may have failed on the server that logged it too. Any other error of another
- * server's write may show that Eir has misread an earlier one. */
+/* Whether loading goes on after a command of the AOF has failed.
+ *
+ * An AOF that Eir wrote must load even then: though intact, it may lack a change on which later
+ * commands depend, as after set_repl in a script. In another server's AOF a failed script is
+ * tolerated, since it may have failed on that server too. Other errors there, unless known to be
+ * harmless, stop the load: they may mean that Eir has misread an earlier write. */
 static bool fails_for_writer(const struct aof_replay *replay, const struct call *call,
                              enum failure failure)
 {
@@ -165,7 +168,8 @@ bool aof_replay_take_error(struct aof_replay *replay, const struct call *call, e
     return true;
 }
 
-/* The offset of the refused command within a run that was executed as one batch. */
+/* Returns the byte offset of the refused command within `run`, a sequence of AOF commands that was
+ * executed as one batch. */
 static uint64_t refused_offset(const struct aof_replay *replay, const struct request_run *run)
 {
     const struct bytes *argv = run->argv;

@@ -21,10 +21,10 @@ struct aof_replay {
     uint64_t loaded;
     uint64_t skipped_writes; /* failed writes that did not stop the loading */
     struct aof_summary summary;
-    struct aof_tail tail;        /* of the last file */
+    struct aof_tail tail;        /* the size, checksum and sync state of the last file */
     bool is_torn;                /* the last file must be truncated to tail.size */
     struct aof_damage damage;    /* why the last file is torn */
-    const struct aof_part *part; /* the current file; finally the last one */
+    const struct aof_part *part; /* the file being replayed; after the replay, the last file */
 
     struct aof_location location;        /* its names are owned */
     const struct aof_manifest *manifest; /* borrowed */

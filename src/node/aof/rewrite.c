@@ -181,8 +181,8 @@ static void fail(struct node *node, enum err err, const char *why)
     aof->rewrite.last_err = err;
     aof->rewrite.failures++;
     aof->rewrite.next_ms = node->clock.now_ms + back_off_ms(node);
-    /* A rewrite that is tried to free a full disk would repeat the size estimate that was too low,
-     * so it backs off as well. */
+    /* Also delay the next rewrite that tries to free space on a full disk. It would underestimate
+     * the size of the new base again. */
     if (aof->rewrite.state >= REWRITE_WRITING) aof->rewrite.next_probe_ms = aof->rewrite.next_ms;
     if (aof->state == AOF_NEEDS_BASE) aof_stop_recording(node);
     clean_up(node, NULL);
@@ -446,7 +446,8 @@ void aof_rewrite_command(struct call *call)
         return;
     }
     rewrite->is_asked_for = true;
-    /* The reply waits for the job that checks the free space. */
+    /* If possible, BGREWRITEAOF is answered only after a background job has checked the free disk
+     * space. */
     bool is_muted = call->writer != &call->session->writer;
     if (may_begin(node) && !is_muted && !node->is_stopping && rewrite->state == REWRITE_IDLE &&
         call_block(call, BLOCK_HOST, TIME_NEVER, NULL))

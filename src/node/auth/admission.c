@@ -37,7 +37,8 @@ struct link_admission {
     bool is_checked;
     connection_number checks; /* the accepted link whose peer this link verifies; else 0 */
     time_ms created_ms;
-    time_ms held_ms; /* since when the unadmitted link has had nothing left to prove; or 0 */
+    /* When this link, which is not admitted yet, ran out of ways to authenticate; 0: it has not. */
+    time_ms held_ms;
 };
 
 static struct admission *admission_of(const struct node *node)
@@ -207,8 +208,9 @@ static enum admission_verdict judge(struct node *node, struct link *link)
                                                              : secret_is_proving(node, link)),
         .joins_its_cluster = state->shows_cluster && cluster_is_new(node->cluster),
     };
-    /* The facts about the members' hosts and the cluster's mode take a walk over all nodes, so they
-     * are found only when needed. */
+    /* Checking whether the peer is on a member's host, and whether the cluster stays in classic
+     * mode, takes a walk over all nodes. So each is checked only if admitting the link depends on
+     * it. */
     if (facts.protection == PROTECTION_BY_HOST)
         facts.is_from_member_host = ip_is_loopback(ip) || cluster_has_host(node->cluster, ip);
     if (!facts.peer.is_known)
@@ -278,7 +280,8 @@ static void suspend(const struct node *node, struct link *link)
 
 void admission_on_created(struct node *node, struct link *link, const struct node_id *dialed)
 {
-    /* Review the bus's protection first, so that a new password already applies to this link. */
+    /* First update what the bus requires of peers from the current configuration, so that a new
+     * password already applies to this link. */
     admission_watch(node);
     enum protection protection = admission_of(node)->protection;
     link->is_admitted = protection == PROTECTION_NONE;
@@ -303,8 +306,8 @@ void admission_on_connected(struct node *node, struct link *link)
         return;
     }
     link->is_admitted |= is_secured(node, link);
-    /* No header announces capabilities on a heartbeat link. But a peer that must prove itself here
-     * shares a member key with this node, and so supports such keys. */
+    /* Assume that the peer supports member keys, since a heartbeat link has no bus header to
+     * announce that. A peer must authenticate here only if it shares such a key with this node. */
     if (link->is_for_heartbeats && !link->is_admitted) {
         link->takes_keys = true;
         begin_proof(node, link);
@@ -338,8 +341,9 @@ bool admission_on_header(struct node *node, struct link *link,
     return true;
 }
 
-/* The messages that may leave before admission tell of addresses, roles and votes, as any PING of
- * Valkey does. The first message makes the other end answer, and so show which program it is. */
+/* Some messages may be sent on an outbound link before its peer is admitted. They reveal only
+ * addresses, roles and votes, as any PING of Valkey does. The first message makes the peer answer,
+ * and so show which server program it runs. */
 bool admission_lets_out(const struct node *node, const struct link *link,
                         const struct cluster_message *message)
 {

@@ -23,13 +23,13 @@ void admission_on_connected(struct node *node, struct link *link);
  * to wait for admission. Returns false if the link must close. */
 bool admission_on_header(struct node *node, struct link *link,
                          const struct cluster_message *message);
-/* Takes a message of the kind AUTH_BY_KEY. */
+/* Handles a message of an authentication round that proves a member key (AUTH_BY_KEY). */
 void admission_receive(struct node *node, struct link *link, struct bytes message);
 /* Admits the link if the facts now allow it. Returns false if the link must close. */
 bool admission_review(struct node *node, struct link *link);
 void admission_forget(struct link *link);
 
-/* Whether the message may be sent now. */
+/* Whether this bus message may be sent now, on a link that may still await admission. */
 bool admission_lets_out(const struct node *node, const struct link *link,
                         const struct cluster_message *message);
 /* Names the credential that either end of an unadmitted link has asked for in vain. The result is

@@ -18,8 +18,8 @@ static enum admission_verdict decide_on_stranger(const struct admission_facts *f
     bool can_prove = facts->protection == PROTECTION_BY_CREDENTIAL && facts->prover != PROVER_NONE;
     if (facts->peer.is_dialed)
         return !can_prove || facts->joins_its_cluster ? ADMIT_INVITED : HOLD_UNPROVED;
-    /* In protected mode a member may replicate without a login, and so a stranger is not admitted
-     * as Valkey would admit it. */
+    /* Valkey would admit an unknown node to the bus without proof. In protected mode Eir does not,
+     * because as a member that node could replicate the data without a login. */
     if (facts->protection == PROTECTION_BY_HOST || can_prove) return HOLD_UNPROVED;
     return facts->is_classic_for_good ? ADMIT_AS_BY_VALKEY : HOLD_UNPROVED;
 }
@@ -28,8 +28,9 @@ enum admission_verdict admission_decide(const struct admission_facts *facts)
 {
     if (facts->protection == PROTECTION_NONE) return ADMIT_UNPROTECTED;
     if (facts->protection == PROTECTION_BY_HOST && facts->is_from_member_host) return ADMIT_BY_HOST;
-    /* A peer that claims the id of a member running elsewhere is not admitted even with a proof: a
-     * stranger can have this node check a member's address, and let that member authenticate. */
+    /* A peer that claims the id of a member running elsewhere is not admitted even with a proof.
+     * The proof may be the real member's: a stranger can make this node verify it by connecting to
+     * that member's address. */
     if (facts->prover != PROVER_CURRENT && facts->peer.runs_this_eir) return HOLD_IMPOSTOR;
     if (facts->is_proved) return ADMIT_PROVED;
     if (facts->is_proving) return HOLD_PROVING;

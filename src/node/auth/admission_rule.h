@@ -29,7 +29,7 @@ struct admission_facts {
     bool is_proved;  /* the peer has authenticated, on this link or one opened to verify it */
     bool is_proving; /* this node has begun an authentication, which has not ended */
     bool is_from_member_host; /* the link comes from a member's host, or from loopback */
-    bool joins_its_cluster;   /* this node is in no cluster, and the other one is */
+    bool joins_its_cluster;   /* this node is in no cluster yet, and the peer is in one */
     bool is_classic_for_good; /* the cluster is built by hand, or a member needs classic mode */
 };
 

@@ -57,8 +57,9 @@ static void add_user(struct member_credentials *into, const struct acl_user *use
         add(into, acl_word_at(&user->passwords, i).data);
 }
 
-/* The passwords of ACL users are a last resort, since whoever has read an ACL file knows these
- * digests. Any user's password is still better than an open bus. */
+/* Adds the password digests of ACL users as credentials for the cluster bus. They are a last
+ * resort, since whoever has read an ACL file knows them. Any user's password is still better than
+ * an unprotected bus. */
 static void add_users(struct engine *engine, struct member_credentials *into)
 {
     const struct acl *acl = engine_acl(engine);

@@ -17,8 +17,8 @@ static struct authenticator *authenticator_clear(struct node *node, struct key_p
     return authenticator;
 }
 
-/* Adds the key of credential `index`. The index `credentials.count` stands for the stored member
- * key. */
+/* Adds the member key derived from credential `index` to the keys for authenticating with `peer`.
+ * The index `credentials.count` stands for the stored member key. */
 static void add_key(struct node *node, struct key_prover *prover, const struct node_id *peer,
                     size_t index)
 {

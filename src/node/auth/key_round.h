@@ -1,7 +1,8 @@
-/* The rounds in which two nodes prove a key of their pair (member_keys.h) on one link.
+/* Authentication rounds in which the two ends of a bus link prove that they share a member key
+ * (member_keys.h).
  *
- * The caller tries the key of each of its credentials, and last the key that it has kept. The other
- * end accepts any of its own. */
+ * The node that opened the link tries the key derived from each of its credentials, and last the
+ * key that it has stored for the peer. The peer accepts any key that it has too. */
 #ifndef EIR_NODE_AUTH_KEY_ROUND_H
 #define EIR_NODE_AUTH_KEY_ROUND_H
 

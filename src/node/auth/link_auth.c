@@ -185,8 +185,8 @@ size_t secret_count_unproved(const struct node *node)
     for (uint32_t place = 0; place < node->links.count; place++) {
         const struct link *link = node->links.items[place];
         if (!node_link_is_open_bus(link) || link->is_for_heartbeats) continue;
-        /* A link that is authenticating again counts too: between the steps of a secret rotation,
-         * the operator waits for this count to reach 0. */
+        /* A link that is authenticating again also counts as unauthenticated: between the steps of
+         * a secret rotation, the operator waits for this count to reach 0. */
         count += !is_proved(link) || link->secret->awaited_ms != 0 ||
                  link->secret->version != node->secret->version;
     }

@@ -40,8 +40,8 @@ static bool try_link(struct node *node, struct login *login, struct link *link,
     if (node->config->requirepass.size == 0 || !link->takes_logins) return true;
     if (make_ticket(login, secret_proved(node, link, AUTH_BY_PASSWORD), peer)) return true;
     if (login->has_asked) {
-        /* The peer has another password. If this node had that password earlier, the stored member
-         * key proves it. */
+        /* The peer's password differs from this node's. If the two shared a password earlier, a
+         * replica can still log in with the member key that was derived from it. */
         if (purpose == LOGIN_REPLICATES) (void)make_ticket(login, admission_proof(link), peer);
         return true;
     }
@@ -63,7 +63,8 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
     time_ms waited_ms = node_waited_ms(node, login->since_ms);
     struct link *link = node_link_to_peer(node, peer);
     if (link == NULL) return waited_ms >= LINK_TIMEOUT_MS;
-    /* An earlier release lets a connection with a login ticket replicate, but not import slots. */
+    /* Use no login ticket to export slots to an earlier release, which accepts tickets for
+     * replication but not for slot imports. */
     if (purpose == LOGIN_EXPORTS && !link->takes_logins) return true;
     return try_link(node, login, link, peer, purpose) || waited_ms >= SECRET_ROUND_MS;
 }
@@ -160,8 +161,8 @@ static enum login_proof judge_link(struct node *node, const struct link *link, e
     if (kind == AUTH_BY_SECRET) return LOGIN_PROVED;
     if (kind == AUTH_BY_PASSWORD) return has_requirepass(node) ? LOGIN_PROVED : LOGIN_UNPROVED;
     if (node->config->primaryauth.size > 0) return LOGIN_PROVED;
-    /* A certificate does not stand in for requirepass or the secret: clients may have a certificate
-     * of the same CA. */
+    /* If requirepass or a cluster secret is set, a TLS certificate alone does not prove that the
+     * peer is a member: clients may have a certificate of the same CA. */
     if (has_requirepass(node) || node->secret->authenticator.count > 0) return LOGIN_UNPROVED;
     return link->names.is_tls ? LOGIN_PROVED : LOGIN_ON_OPEN_BUS;
 }

@@ -38,8 +38,9 @@ struct credentials login_credentials(const struct node *node, const struct login
 /* On the receiving node: which secret a member's login ticket proves. `host` is the node. */
 enum member_proof login_take_ticket(void *host, struct bytes ticket);
 
-/* The relay signs what it says of a client with the key of its bus link to the primary (auth_sign).
- * Tickets would not do: a pool opens hundreds of connections at once, in any order. */
+/* A relay sends the primary the details of each client, signed with the key of its bus link to that
+ * primary (auth_sign). Login tickets would not work here, because a connection pool opens hundreds
+ * of connections at once, which arrive in any order. */
 
 /* Returns the authentication of the bus link to `peer`: by the secret, else by requirepass, else by
  * primaryauth. NULL while there is none; a round is started then, and `asked_ms` (0 at first)
@@ -48,11 +49,12 @@ const struct auth *login_find_key(struct node *node, const struct node_id *peer,
 
 enum login_proof {
     LOGIN_UNPROVED,
-    LOGIN_ON_OPEN_BUS, /* a member has signed, but anybody who reaches the bus can become one */
-    LOGIN_PROVED,      /* a member that has proved the secret, a password or a certificate */
+    /* The signature is a member's, but anybody who reaches the bus can become a member. */
+    LOGIN_ON_OPEN_BUS,
+    LOGIN_PROVED, /* a member that has proved the secret, a password or a certificate */
 };
-/* Checks which member has signed a relay's text about a client. `signer` is set unless the result
- * is LOGIN_UNPROVED. */
+/* Finds the member that has signed `text`, in which a relaying node describes the client that it
+ * passes on. `signer` is set unless the result is LOGIN_UNPROVED. */
 enum login_proof login_check_signature(struct node *node, enum auth_kind kind, struct bytes text,
                                        const uint8_t signature[SHA256_SIZE],
                                        struct node_id *signer);

@@ -23,7 +23,7 @@ struct member_key {
 _Static_assert(sizeof(struct member_key) == NODE_ID_SIZE + SHA256_SIZE, "it has no padding");
 
 struct member_keys {
-    struct member_key *items; /* owned; sorted */
+    struct member_key *items; /* the member keys, sorted by node id; owned */
     size_t count;
     bool is_unsaved, is_saving;
     time_ms retry_ms; /* when to retry a failed save; 0: the last save did not fail */

@@ -12,7 +12,8 @@
 
 struct node;
 
-/* One of an authenticator's secrets is left free for the key that is stored for the peer. */
+/* A bus link can be authenticated against SECRETS_MAX keys. One of them is the member key stored
+ * for the peer, and the others are derived from credentials. */
 #define CREDENTIALS_MAX (SECRETS_MAX - 1)
 
 /* The digests of a node's credentials, the strongest first. */

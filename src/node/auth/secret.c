@@ -39,7 +39,8 @@ static const char *read_file(struct disk *disk, const char *name, struct authent
     const char *why = err == ERR_NOT_FOUND ? "cluster-secret-file cannot be read: it does not exist"
                       : err ? "cluster-secret-file cannot be read, or is larger than 4 KB"
                             : parse(buffer_bytes(&text), into);
-    /* A secret of random bytes may begin like UTF-16 text, so its end is checked too. */
+    /* A secret of random bytes may begin like UTF-16 text, so the file counts as UTF-16 only if one
+     * of its last two bytes is zero too. */
     *is_utf16 = !err && text_is_utf16(buffer_bytes(&text)) &&
                 (text.data[text.size - 1] == '\0' || text.data[text.size - 2] == '\0');
     /* Refuse a UTF-16 file that yields two secrets: half of the line end would be the second, which
@@ -79,7 +80,8 @@ const char *secret_configure(struct node *node)
     /* A pipe can be read only once, so keep the secret that came from the same pipe before. */
     if (why == pipe_was_read && file_name == node->secret->file_name) return NULL;
     if (why != NULL) return why;
-    /* A UTF-16 file is not refused: a cluster in which all nodes have this file works. */
+    /* A secret file in UTF-16 only causes a warning, because the cluster works if all nodes have
+     * the same file. */
     if (is_utf16)
         log_warning("cluster-secret-file is encoded as UTF-16, so its secret differs from the same "
                     "text in UTF-8");

@@ -14,13 +14,14 @@
 
 struct secret {
     struct authenticator authenticator;
-    struct authenticator password;    /* made from requirepass, as of its last use */
-    struct authenticator primaryauth; /* made from primaryauth, as of its last use */
-    uint64_t version;                 /* counts changes of the cluster secret */
-    bool is_reading;                  /* a job is reading the file */
-    time_ms read_ms;                  /* when cluster-secret-file may be read again */
-    const char *trouble;              /* last logged error of the file; static */
-    uint64_t file_name;               /* checksum of the path in cluster-secret-file */
+    struct authenticator password; /* made from requirepass, as of its last use */
+    /* Proves primaryauth on bus links; holds the value that the option had at the last use. */
+    struct authenticator primaryauth;
+    uint64_t version;    /* counts changes of the cluster secret */
+    bool is_reading;     /* a job is reading the file */
+    time_ms read_ms;     /* when cluster-secret-file may be read again */
+    const char *trouble; /* the last logged error about cluster-secret-file; static */
+    uint64_t file_name;  /* checksum of the path in cluster-secret-file */
     time_ms warned_ms;
 };
 
@@ -69,9 +70,10 @@ void secret_send(struct node *node, struct link *link, struct buffer *out);
  * admission (admission.h). */
 bool secret_has_room(const struct link *link, size_t size);
 bool secret_has_waiting(const struct link *link);
-/* Queues a received message. Returns false if the link must close. */
+/* Queues a received message until its bus link is authenticated and admitted. Returns false if the
+ * link must close. */
 bool secret_defer(struct node *node, struct link *link, struct bytes message);
-/* Queues an outgoing message. */
+/* Queues an outgoing message until its bus link is authenticated and admitted. */
 void secret_queue(struct node *node, struct link *link, struct bytes message);
 /* Releases the messages that waited for the link's authentication: sends the outgoing ones, and
  * returns the received ones. The caller owns the buffer. */

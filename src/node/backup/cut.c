@@ -175,7 +175,8 @@ static const char *why_hold_is_void(const struct node *node, const struct cut *c
     if (status.config_epoch != cut->config_epoch ||
         memcmp(&cut->slots, cluster_peer_slots(node->cluster, 0), sizeof(cut->slots)) != 0)
         return "This primary's slots have changed";
-    /* Some commands change data without being writes, such as DEBUG RELOAD and CLUSTER RESET. */
+    /* The data may have changed although writes are paused, because commands such as DEBUG RELOAD
+     * and CLUSTER RESET do not count as writes. */
     if (keyspace_dirty(node->keyspace) != cut->dirty &&
         !TEST_HOOK(node->options.plants_expired_hold))
         return "The data have changed";

@@ -42,7 +42,7 @@ struct download {
 };
 
 struct downloads {
-    struct list all; /* borrowed from the snapshot jobs */
+    struct list all; /* all downloads in progress; their snapshot jobs own them */
 };
 
 #define DOWNLOAD_OF(pointer) CONTAINER_OF(pointer, struct download, snapshot)
@@ -193,8 +193,8 @@ void backup_download_open(struct node *node, connection_number connection,
                                    .memory_usual = SPOOL_USUAL,
                                    .file_max = (uint64_t)node->config->repl_spill_limit_bytes,
                                    .memory_max = SPOOL_MAX };
-    /* Full syncs use this name for their spill files too. They run on the same thread, so the name
-     * is never in use twice. */
+    /* Full syncs also name their spill files temp-PID.spill. They run on the same thread as backup
+     * downloads, so two files never have that name at once. */
     (void)snprintf(spool.name, sizeof(spool.name), "temp-%ld.spill", node->options.process_id);
     spool_init(&download->spool, &spool);
     download->connection = connection;

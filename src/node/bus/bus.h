@@ -19,7 +19,7 @@ struct bus {
      * (heartbeat_links_review_grants). */
     uint64_t lease_grant_terms;
     uint16_t saved_port; /* the bus port that nodes.conf had at startup, or 0 */
-    bool has_password;   /* as last reported to the core */
+    bool has_password;   /* whether the node has a password, as last told to the cluster core */
     uint64_t bytes_in;
     uint64_t bytes_out;
     uint64_t pubsub_bytes_in; /* the part of `bytes_in` that is published messages */
@@ -40,8 +40,8 @@ void bus_resume_role(struct node *node);
 /* Closes the links to and from a node. */
 void bus_kill(struct node *node, const struct node_id *id, bool to, bool from);
 
-/* Sends a PING to the node `id`, unless an earlier PING is unanswered. See
- * cluster_peer_answered_ms. */
+/* Sends a PING to the node `id`, unless an earlier PING is unanswered. cluster_peer_answered_ms
+ * tells when the last PONG came. */
 void bus_ping(struct node *node, const struct node_id *id);
 
 extern const struct service bus_service;

@@ -29,7 +29,7 @@ struct heard_report {
     struct health_report report;
 };
 
-/* A primary that lacks a replica. */
+/* Records since when a primary has been short of a replica. */
 struct lack {
     struct node_id id;
     time_ms since_ms;
@@ -37,10 +37,11 @@ struct lack {
 
 struct health_watch {
     struct health_report own, told;
-    struct heard_report *heard; /* owned; at most one for each outbound link */
+    /* The health reports from other nodes, at most one for each outbound link; owned. */
+    struct heard_report *heard;
     size_t heard_count;
     struct replica_acks acks;
-    struct lack *lacks; /* owned; in the order of the nodes */
+    struct lack *lacks; /* owned; the primaries that lack a replica, in node order */
     size_t lack_count;
     /* The group and version of the metadata from which `wants_replicas` was computed. */
     uint64_t shape_group, shape_version;
@@ -238,8 +239,9 @@ static void add_link_view(void *context, const struct follower_view *view)
     views->items[views->count++] = *view;
 }
 
-/* A replica that has just returned is overdue until its first acknowledgement, so the warning
- * waits. A replica that is down or syncs has other events. */
+/* Emits an event when a replica stops or resumes acknowledging writes. The warning is delayed,
+ * because a replica that has just returned counts as overdue until its first acknowledgement. Other
+ * events report a replica that is down or syncing. */
 static void log_replica(struct node *node, struct replica_ack *entry,
                         const struct health_facts *facts)
 {
@@ -330,8 +332,8 @@ void health_watch_judge(struct node *node, struct health *health)
     review_replicas(node, watch, &facts);
     facts.wants_replicas = wants_replicas(node, watch);
     date_lacks(node, watch, &facts);
-    /* The loss of the quorum is dated now: the last review may be long ago, after a pause of this
-     * process. */
+    /* If the quorum turns out to be lost, count the loss from now. The previous health check may be
+     * long ago, if this process was paused. */
     if (!watch->lacks_quorum) watch->quorum_ms = facts.now_ms;
     facts.quorum_ms = watch->quorum_ms;
     facts.assigned_ms = MAX(watch->assigned_ms, node->started.now_ms);

@@ -11,13 +11,14 @@ struct node;
 /* Judges the cluster's health now; the node must have a cluster. The result is valid until the next
  * call or the next input, and the caller calls health_fini. */
 void health_watch_judge(struct node *node, struct health *health);
-/* Calls health_facts_init, and adds the health reports that this node has. */
+/* Gathers the facts for a health verdict: the cluster core's (health_facts_init), and the health
+ * reports that this node has. */
 void health_watch_facts_init(const struct node *node, struct health_facts *facts);
 /* Converts a time of the health verdict to Unix ms. */
 time_ms health_watch_wall_ms(const struct node *node, time_ms at_ms);
 
-/* Sends this node's health report on a new link. Call it before the cluster core gets the
- * message. */
+/* Sends this node's health report on a new inbound bus link, once the received `message` shows that
+ * the peer understands such reports. Call it before the cluster core gets `message`. */
 void health_watch_greet(struct node *node, struct link *link,
                         const struct cluster_message *message);
 /* Takes a bus message of a type that the cluster core does not know. */

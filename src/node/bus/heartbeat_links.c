@@ -29,8 +29,9 @@ void heartbeat_links_hand_out(struct node *node, struct link *link, struct lease
     node_link_release(node, link);
 }
 
-/* The responder thread authenticates no peer. So when the conditions change under which links were
- * admitted, their grants are revoked, and the peers connect again. */
+/* The responder thread does not authenticate peers. So when the conditions for admitting a link
+ * change, such as the cluster secret or TLS, the heartbeat links stop granting leases, and the
+ * peers must connect again. */
 void heartbeat_links_review_grants(struct node *node)
 {
     const struct config *config = node->config;

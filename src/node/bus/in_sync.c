@@ -24,7 +24,7 @@ struct in_sync {
     bool is_due;
     bool is_refusing; /* synchronous commands fail for lack of copies, which has been logged */
     uint64_t tenure;
-    struct processes logged; /* the committed set, as the log has shown it */
+    struct processes logged; /* the committed in-sync set as it was last logged */
     struct in_sync_policy policy;
 };
 
@@ -43,7 +43,8 @@ static void collect_replica(void *context, const struct follower_view *view)
     struct copy_facts replica = { .offset = view->safe_offset };
     if (view->state != FOLLOWER_ONLINE || !commit_replica_process(view, &replica.process)) return;
     bool is_member = processes_have(&facts->committed, &replica.process);
-    /* The second half of the array is kept for members of the in-sync set. */
+    /* Replicas outside the in-sync set may fill only the first half of `facts->replicas`, so that
+     * the set's members always fit. */
     if (facts->replica_count >= (is_member ? COUNT_OF(facts->replicas) : IN_SYNC_MAX)) return;
     replica.delay_ms = commit_barrier_delay_ms(node, view->safe_offset);
     replica.may_be_added = cluster_may_add_in_sync(node->cluster, &replica.process);

@@ -58,8 +58,8 @@ unsigned in_sync_count_present(const struct in_sync_facts *facts)
 
 /* ---- candidates ---- */
 
-/* Gives a candidate for the in-sync set an offset to acknowledge. That offset is beyond every
- * barrier that has passed, and the next barrier is beyond it. */
+/* Gives a candidate for the in-sync set a replication offset to acknowledge. The offset is past
+ * every barrier that the set has acknowledged, and the next barrier takes the stream beyond it. */
 static void ask(struct in_sync_candidate *candidate, bool joins, const struct in_sync_facts *facts,
                 struct in_sync_decision *decision)
 {
@@ -69,9 +69,10 @@ static void ask(struct in_sync_candidate *candidate, bool joins, const struct in
     decision->needs_barrier = true;
 }
 
-/* Moves a replica one step towards the in-sync set. While the set is short of copies no barrier
- * passes, so a slow replica delays nobody. Returns false if the replica is no candidate any
- * more. */
+/* Updates the state of a replica that is a candidate for the in-sync set. Normally it may join only
+ * if it acknowledges quickly. While the set has too few copies (`is_short`) a slow replica may join
+ * too: no barrier passes then, so it delays nobody. Returns false if the replica is no candidate
+ * any more. */
 static bool advance(struct in_sync_candidate *candidate, const struct in_sync_facts *facts,
                     bool is_short, struct in_sync_decision *decision)
 {
@@ -117,7 +118,8 @@ static void review_candidates(struct in_sync_policy *policy, const struct in_syn
     }
 }
 
-/* Adds the joining replicas that have acknowledged their offset. */
+/* Adds to the in-sync set `set` each joining replica that has acknowledged the offset that it was
+ * asked to reach. */
 static void add_caught_up(const struct in_sync_policy *policy, const struct in_sync_facts *facts,
                           struct processes *set)
 {
@@ -147,9 +149,10 @@ void in_sync_decide(struct in_sync_policy *policy, const struct in_sync_facts *f
 
     add_caught_up(policy, facts, wanted);
     if (wanted->count >= facts->copies) return;
-    /* The in-sync set is too small for any barrier to pass, so no member is removed. Additions go
-     * on, because a supervisor may start the missing nodes only when the present replicas are
-     * members. A shard's first set needs all its copies at once. */
+    /* The wanted in-sync set is too small for any barrier to pass, so no replica is removed from
+     * the committed set. Replicas are still added, because a supervisor may start the missing nodes
+     * only when the present replicas are in the set. But a shard's first set must have
+     * cluster-sync-copies processes at once. */
     *wanted = facts->committed;
     if (wanted->count > 0) add_caught_up(policy, facts, wanted);
 }

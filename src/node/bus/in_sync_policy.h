@@ -10,7 +10,7 @@ struct copy_facts {
     struct process process;
     int64_t offset;    /* the offset that the replica has acknowledged, as it counts for barriers */
     time_ms delay_ms;  /* for how long the replica has left a barrier unacknowledged */
-    bool may_be_added; /* the cluster core would accept the addition */
+    bool may_be_added; /* the cluster core would let this replica join the in-sync set */
 };
 
 struct in_sync_facts {
@@ -32,17 +32,20 @@ struct in_sync_candidate {
     time_ms asked_ms;
 };
 
-/* What the policy remembers. It is all zero at the start of a tenure. */
+/* The state that a primary keeps between decisions about its in-sync set. It is all zero at the
+ * start of a tenure. */
 struct in_sync_policy {
     unsigned count;
     struct in_sync_candidate candidates[IN_SYNC_MAX];
 };
 
 struct in_sync_decision {
-    /* Barriers must wait for these replicas from now on, and before `wanted` is requested. */
+    /* Replicas that are joining the in-sync set. Barriers must wait for them from now on, even
+     * before the primary requests the new set, `wanted`. */
     struct processes joining;
     struct processes wanted; /* equal to the committed set if there is nothing to request */
-    bool needs_barrier;      /* the candidates need a new barrier to acknowledge */
+    /* A new barrier is needed, to test the replicas that may join the in-sync set. */
+    bool needs_barrier;
 };
 
 void in_sync_decide(struct in_sync_policy *policy, const struct in_sync_facts *facts,

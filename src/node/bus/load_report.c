@@ -14,10 +14,13 @@
 #include "node/core/data.h"
 #include "node/core/state.h"
 
-#define LIMIT_PERCENT 70 /* of the machine's memory; the rest is for buffers and fragmentation */
+/* The share of the machine's memory that counts as available for data. The rest is for buffers and
+ * fragmentation. */
+#define LIMIT_PERCENT 70
 /* The keys and sampled elements that are measured in one turn: about 0.2 ms. */
 #define SLICE_EFFORT 4096
-/* A unit of effort takes about 50 ns, so passes over all slots take half a percent of a core. */
+/* After measuring all slots' memory, the node pauses 1 ms for every so many keys and elements
+ * measured. Each takes about 50 ns, so measuring uses half a percent of a CPU core. */
 #define EFFORT_PER_MS_OF_REST 100
 /* If measuring the keys' memory takes longer than this, it goes on, and the load report uses the
  * previous measurement, if there is one. */
@@ -37,7 +40,7 @@ struct load_report {
     bool is_known;              /* `slots` holds a usable measurement */
     bool is_measuring;
     bool measures_all; /* this pass measures all slots */
-    bool is_in_slot;   /* the measuring has stopped in the middle of a slot */
+    bool is_in_slot;   /* the memory of the current slot is only partly measured */
     struct slot_memory_walk walk;
     /* These fields describe the last pass over all slots. */
     uint64_t effort;
@@ -131,9 +134,9 @@ static void measure_slice(struct node *node, struct load_report *report)
 
 /* ---- answering ---- */
 
-/* Scales each slot's measured memory to its present number of keys. Returns NULL if a slot has
- * changed too much for that, and the running pass has yet to measure it; otherwise the caller frees
- * the result. */
+/* Estimates each slot's memory, by scaling its last measurement to its present number of keys.
+ * Returns NULL if a slot's number of keys has changed too much for that, and the measurement in
+ * progress has not reached that slot yet. The caller frees the result. */
 static uint64_t *estimate_slots(const struct node *node, const struct load_report *report)
 {
     uint64_t *bytes = memory_alloc_zero(SLOT_COUNT * sizeof(*bytes));

@@ -1,10 +1,11 @@
-/* The metadata file: `cluster-config-file` with the suffix ".meta". Its format is the core's.
+/* The metadata file: `cluster-config-file` with the suffix ".meta". The cluster core defines its
+ * format.
  *
- * A failover waits for this file three times. So it has a worker queue of its own, where no save of
- * nodes.conf, of a snapshot or of the AOF can be ahead of it.
+ * A failover waits for three saves of this file. So the file has its own worker queue, where no
+ * save of nodes.conf, of a snapshot or of the AOF can delay it.
  *
- * A failed save is never fatal, whatever `cluster-config-save-behavior` says: the core shows
- * nothing that is not saved, so a node with a broken disk only stops voting. */
+ * A failed save is never fatal, whatever `cluster-config-save-behavior` says: the core reveals no
+ * unsaved state to other nodes, so a node with a broken disk only stops voting. */
 #include "node/bus/metadata_file.h"
 
 #include "base/log.h"

@@ -17,7 +17,7 @@ struct conf_writing {
     /* A marker file is needed, to tell the next start if a change of nodes.conf was never saved. */
     bool needs_marker;
     bool has_marker;   /* the file that marks an unfinished save may be on the disk */
-    enum err last_err; /* of the last save */
+    enum err last_err; /* the result of the last save of nodes.conf */
 
     struct save_reserve reserve; /* disk space reserved for saves in the foreground */
 };
@@ -34,8 +34,9 @@ void nodes_conf_save_later(struct node *node);
 enum err nodes_conf_error(const struct node *node);
 /* At shutdown: saves pending changes, and records that the node stopped cleanly. */
 void nodes_conf_finish(struct node *node, bool are_files_synced);
-/* Returns, at startup, whether the last save of nodes.conf was interrupted or has failed. Only the
- * marker of such a save is kept. Also fills the reserve of disk space. */
+/* Returns, at startup, whether the last save of nodes.conf was interrupted or has failed. What such
+ * a save left behind is replaced by a marker, so that the next start notices it too. Also reserves
+ * disk space for later saves. */
 bool nodes_conf_tidy(struct node *node);
 /* Checks in a dry run whether the node may save nodes.conf, without which it cannot take part in a
  * cluster. */

@@ -23,8 +23,9 @@
 /* A node that syncs, moves slots or has a problem is asked for statistics this many times as often
  * as others. */
 #define BUSY_WEIGHT 8
-/* A node is silent after this long without an answer. The time runs from one question to a later
- * one, so that it does not grow while nobody asks. */
+/* A node counts as silent when it has not answered requests for statistics for this long. The time
+ * is measured from the first unanswered request to a later request, so it does not grow while
+ * nobody asks. */
 #define SILENT_MS 1900
 /* All statistics are forgotten when nobody has looked at the status page for this long. */
 #define IDLE_MS 15000

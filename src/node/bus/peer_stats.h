@@ -12,13 +12,15 @@ struct peer_events;
 struct peer_stats {
     const struct node_stats *stats; /* borrowed until the next turn; NULL: unknown */
     time_ms age_ms;
-    bool is_silent; /* the node has left several questions unanswered */
+    bool is_silent; /* the node has left several requests for statistics unanswered */
 };
 
-/* Schedules one round of questions to some nodes. Call this whenever the statistics are shown. */
+/* Schedules one round of requests that ask some nodes for their statistics. Call this whenever the
+ * statistics are shown. */
 void peer_stats_refresh(struct node *node);
-/* Asks the nodes for their statistics if the status page was not open lately. Returns false while
- * their answers are worth waiting for. */
+/* Whether the status page can show the other nodes' statistics now. If they are stale, because the
+ * page was not open lately, this asks the nodes, and returns false until they answer or a short
+ * timeout passes. */
 bool peer_stats_are_ready(struct node *node);
 /* Returns the statistics of the known node with this index. */
 struct peer_stats peer_stats_find(const struct node *node, size_t index);

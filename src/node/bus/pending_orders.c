@@ -1,7 +1,8 @@
-/* Pending orders: which client waits for which ticket.
+/* Tracks which client waits for the outcome of which order to the cluster core. A number, the
+ * ticket, identifies each order.
  *
  * A client that disconnects does not cancel its order, which may be committed already. The core
- * answers every ticket within ORDER_TIMEOUT_MS of its turn, so nothing here needs a timer. */
+ * answers every order within ORDER_TIMEOUT_MS of starting on it, so nothing here needs a timer. */
 #include "node/bus/pending_orders.h"
 
 #include "base/memory.h"

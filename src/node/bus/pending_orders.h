@@ -27,7 +27,8 @@ void pending_order_end_with(struct call *call, const struct cluster_answer *answ
 uint64_t pending_order_await(struct node *node, struct cluster_answer *answer);
 /* Returns an unused ticket number, for a deferred reply (call_defer_part) without an order. */
 uint64_t pending_order_ticket(struct node *node);
-/* Performs CLUSTER_ANSWER. The client may be gone. */
+/* Delivers the cluster core's answer (CLUSTER_ANSWER) to whoever waits for the order with this
+ * ticket. A client that gave the order may have disconnected. */
 void pending_order_answer(struct node *node, uint64_t ticket, const struct cluster_answer *answer);
 
 extern const struct service pending_orders_service;

@@ -15,7 +15,8 @@ static void update_replica(struct node *node, const struct data_epoch *epoch, si
 {
     struct replica_view view;
     replica_look(node->replica, &view);
-    /* While nodes.conf cannot be saved, the stream may still be that of the former primary. */
+    /* Adopt the primary's data epoch only if this replica really replicates from that primary.
+     * While nodes.conf cannot be saved, it may still be connected to the former one. */
     bool is_followed =
         node_id_equal(&node->follow->primary_id, cluster_peer_id(node->cluster, primary));
     if (view.state == REPLICA_CONNECTED && is_followed) backlog_set_epoch(node->backlog, epoch);

@@ -28,9 +28,12 @@ struct reporter {
     struct list_link link;
     struct node_id id;
     struct proxy_report report;
-    /* The link of the last report; 0 once its PUBLISH count was added to `elsewhere_count`. */
+    /* The bus link on which the node last reported. It becomes 0 when the PUBLISH messages received
+     * on it are added to `elsewhere_count`, the total for other links. */
     connection_number connection;
-    time_ms noted_ms; /* how much of the node's present silence is already accounted for */
+    /* How much of the node's present silence has been reported as a possible loss of Pub/Sub
+     * messages, or needs no report. */
+    time_ms noted_ms;
     /* When third nodes showed that the node runs, although it seems stopped or failed; 0: never. */
     time_ms gossiped_ms;
     uint64_t notice_run; /* the process whose gap notice has yet to close subscribers; 0: none */
@@ -98,8 +101,9 @@ void proxy_reports_count_publication(struct node *node)
     node->proxy_reports->publication_count++;
 }
 
-/* A node without proxy-port reports its count of PUBLISH messages only if other nodes do, so that
- * most clusters exchange no such reports. */
+/* Whether this node tells its peers how many messages it has published, by which proxies detect
+ * lost ones. A node without proxy-port does so only if other nodes do, so most clusters exchange no
+ * such reports. */
 static bool sends_reports(const struct node *node)
 {
     return node->cluster != NULL && (node->config->standalone.proxy_port != 0 ||
@@ -299,7 +303,8 @@ static void review_reporter(struct node *node, struct reporter *reporter)
     time_ms silent_ms = silent_for_ms(node, (size_t)index);
     if (silent_ms < LATE_MS) reporter->noted_ms = 0;
     if (silent_ms < LATE_MS && reporter->notice_run == 0) reporter->gossiped_ms = 0;
-    /* A restarted node may reach other nodes first, so it gets time to reach this one too. */
+    /* A restarted peer may connect to other nodes before it connects to this one. So allow a grace
+     * period before reporting that its Pub/Sub messages may have been missed. */
     time_ms grace_ms = MAX(node->config->standalone.proxy_timeout_ms, LATE_MS);
     if (reporter->gossiped_ms != 0 && node_waited_ms(node, reporter->gossiped_ms) >= grace_ms) {
         /* Clients subscribe again at once, and may miss what the last gap notice still covers. */

@@ -7,8 +7,8 @@
 #include "cluster/codec/proxy_report.h"
 #include "node/core/service.h"
 
-/* Why a published message may have been missed since the last call, as a static clause; NULL: none
- * was. */
+/* Returns why this node may have missed a Pub/Sub message since the last call, as a static string,
+ * or NULL if it has missed none. */
 const char *proxy_reports_take_gap(struct node *node);
 /* Returns the planned failover that made the known node at `index` a primary, as far as that node
  * has reported it. */
@@ -17,7 +17,8 @@ struct planned_failover proxy_reports_failover(const struct node *node, size_t i
 /* Counts a message that this node publishes. The caller, bus.c, itself counts the PUBLISH messages
  * sent on each link, in the link's `publication_count`. */
 void proxy_reports_count_publication(struct node *node);
-/* Call this after the cluster core has handled a message from the link. */
+/* Counts a received PUBLISH, and checks a bus message for signs that the proxy's subscribers have
+ * missed messages. Call this after the cluster core has handled the message. */
 void proxy_reports_on_message(struct node *node, struct link *link,
                               const struct cluster_message *message);
 /* Takes a bus message of a type that the cluster core does not know. */

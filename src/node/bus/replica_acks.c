@@ -6,8 +6,9 @@
 
 #include "base/ensure.h"
 
-/* A former primary withdraws its report this long after its demotion. Its successor may hear of the
- * failover later, and must still find the report to take it over. */
+/* A former primary withdraws its report of replicas that do not acknowledge this long after its
+ * demotion. Its successor may hear of the failover later, and must still find the report to inherit
+ * it. */
 #define WITHDRAWAL_MS 1000
 
 static bool is_id(const struct node_id *id, const char *hex)

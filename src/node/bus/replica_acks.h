@@ -5,15 +5,18 @@
 #include "cluster/health.h"
 #include "repl/primary.h"
 
-/* A replica acknowledges once a second, so no shorter silence means anything. */
+/* The shortest timeout after which a replica is reported for not acknowledging. Replicas
+ * acknowledge only once a second, so a shorter silence is no sign of trouble. */
 #define ACK_TIMEOUT_MIN_MS 3000
 
 struct replica_ack {
     struct node_id id;
-    size_t index;       /* the replica's index among the nodes, as last seen */
-    time_ms acked_ms;   /* when the replica last acknowledged, or became this node's replica */
-    time_ms excused_ms; /* when the replica was last not judged PROBLEM_NOT_REPLICATING */
-    bool is_named;      /* the replica has sent its node id on a replication link */
+    size_t index;     /* the replica's index among the nodes, as last seen */
+    time_ms acked_ms; /* when the replica last acknowledged, or became this node's replica */
+    /* The last time that the replica's health was anything but PROBLEM_NOT_REPLICATING; the warning
+     * about that problem is delayed from then. */
+    time_ms excused_ms;
+    bool is_named; /* the replica has sent its node id on a replication link */
     bool is_syncing, is_overdue, is_logged;
 };
 
@@ -21,7 +24,8 @@ struct replica_ack {
 struct replica_acks {
     struct replica_ack items[UNACKED_MAX];
     unsigned count;
-    struct unacked_replicas inherited; /* the last report of this node's primary */
+    /* The replicas that this node's primary last reported as not acknowledging its writes. */
+    struct unacked_replicas inherited;
     bool is_owner;
     time_ms role_ms; /* when this node last began or ceased to own slots */
     time_ms reviewed_ms;
@@ -30,8 +34,10 @@ struct replica_acks {
 struct ack_facts {
     const struct health_facts *health;
     time_ms node_timeout_ms;
-    bool is_serving; /* if false, this node itself may be keeping its replicas out */
-    int64_t offset;  /* the end of the replication stream */
+    /* This node serves requests. If it does not, missing acknowledgements may be its own fault, and
+     * not the replicas'. */
+    bool is_serving;
+    int64_t offset; /* the end of the replication stream */
     const struct follower_view *links;
     size_t link_count;
 };

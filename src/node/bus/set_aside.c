@@ -27,7 +27,8 @@ struct set_aside {
     int64_t saved_offset;
 };
 
-/* A node without data files sets its data aside only if they have writes that no other node has. */
+/* Whether the node keeps data on disk. If not, it saves a copy before discarding its data only when
+ * they have writes that no other node has. */
 static bool has_files(const struct node *node)
 {
     return node->has_data_files || node->config->appendonly || node->config->save.count > 0;

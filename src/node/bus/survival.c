@@ -32,7 +32,8 @@ struct shard_copies {
 struct survival_judgement {
     const struct survival_facts *facts;
     struct survival *survival;
-    struct shard_copies *copies;               /* owned; by the primary's index */
+    /* Owned; for each primary, by its index, the running nodes that could serve its slots. */
+    struct shard_copies *copies;
     int spare_voters;                          /* voters that can vote, beyond a majority */
     const struct survival_node *unsaved_voter; /* a reachable voter that cannot save, or NULL */
     unsigned fewest_copies;
@@ -128,8 +129,9 @@ static unsigned find_most_voters(const struct survival_judgement *judgement, enu
     return most;
 }
 
-/* An address need not stand for a host: a container has an address to itself, and one machine has
- * many loopback addresses. */
+/* Whether the nodes' addresses identify their hosts. That is assumed only if each address is shared
+ * by several nodes, since a container has an address to itself, and if none is a loopback address,
+ * of which one machine has many. */
 static bool addresses_are_hosts(const struct survival_facts *facts)
 {
     for (size_t i = 0; i < facts->count; i++) {
@@ -144,7 +146,8 @@ static bool addresses_are_hosts(const struct survival_facts *facts)
     return true;
 }
 
-/* Names a host or zone whose loss is not survived. False: there is none. */
+/* Adds to the report a host or zone whose loss the cluster would not survive. Returns false if
+ * there is none. */
 static bool say_weak_domain(struct survival_judgement *judgement, enum domain domain)
 {
     const char *kind = domain == DOMAIN_HOST ? "host" : "zone";
@@ -177,9 +180,11 @@ static void say_losses(struct survival_judgement *judgement)
     else
         say(judgement, "survives the loss of any %u nodes at once", losses);
     if (say_weak_domain(judgement, DOMAIN_HOST)) return;
-    /* In classic mode the votes move with each failover, and may gather on one host. */
+    /* Do not claim in classic mode that the loss of a host is survived: the primaries are the
+     * voters, and failovers may gather them on one host. */
     if (!judgement->facts->is_classic && addresses_are_hosts(judgement->facts)) {
-        /* Surviving the loss of a host implies that of one node, so only the host is named. */
+        /* A cluster that survives the loss of any host also survives that of one node, so drop the
+         * clause about one node. */
         if (losses == 1) judgement->survival->clause[0] = '\0';
         say(judgement, "%s any one host", losses == 1 ? "survives the loss of" : ", or of");
     }

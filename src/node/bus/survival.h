@@ -5,7 +5,7 @@
 #include "base/event.h"
 
 struct survival_node {
-    struct event_node name; /* its host is an IP address, or empty */
+    struct event_node name; /* identifies the node; its host field is an IP address, or empty */
     const char *zone;       /* empty: none */
     bool is_voter;
     bool is_up;

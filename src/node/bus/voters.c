@@ -11,7 +11,8 @@
 #include "node/core/events.h"
 #include "node/core/state.h"
 
-/* Survival is judged only this often, because that takes a walk over all nodes. */
+/* The interval between checks of which failures the cluster would survive. They are infrequent
+ * because each takes a walk over all nodes. */
 #define LOOK_PERIOD_MS 2000
 #define STABLE_MS      6000
 
@@ -46,7 +47,8 @@ static ptrdiff_t find_owner(const struct node *node, size_t index,
     ptrdiff_t primary = cluster_peer_primary(node->cluster, index);
     if (primary < 0 || cluster_peer_slot_count(node->cluster, (size_t)primary) == 0) return -1;
     if (peer->is_unsynced) return -1;
-    /* A Valkey replica does not say whether it could stand for election. */
+    /* A Valkey replica does not announce whether it could stand for election, so it counts as a
+     * possible successor only if it does not lack data. */
     return peer->may_succeed && (peer->is_eir || !peer->lacks_data) ? primary : -1;
 }
 

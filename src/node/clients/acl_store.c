@@ -29,8 +29,8 @@ static struct bytes requirepass_of(const struct node *node)
     return config_secret_bytes(&node->config->requirepass);
 }
 
-/* The default user if no line declares it. It has requirepass; Valkey ignores requirepass once
- * there is an ACL file, and admits every client. */
+/* Creates the default user if no ACL line declares it, with requirepass as its password. Valkey
+ * instead ignores requirepass once there is an ACL file, and admits every client. */
 static struct acl_user *create_unnamed_default(const struct node *node)
 {
     struct acl_terms terms = acl_terms_of(node->engine);

@@ -8,8 +8,10 @@ struct link;
 struct node;
 
 #define CLIENT_BUCKET_FIRST 15 /* clients below 2^15 bytes share the first bucket */
-#define CLIENT_BUCKET_COUNT 19 /* up to 32 KiB, and then each power of two up to 8 GiB and more */
-#define CLIENT_RECENT_COUNT 8  /* peak buffer sizes are kept for this many seconds */
+/* Clients are put into buckets by memory use: one up to 32 KiB, and then one for each power of two
+ * up to 8 GiB. The last also takes larger clients. */
+#define CLIENT_BUCKET_COUNT 19
+#define CLIENT_RECENT_COUNT 8 /* peak buffer sizes are kept for this many seconds */
 
 /* The largest buffers of any client in one second. */
 struct client_peaks {

@@ -23,7 +23,7 @@ struct clients {
 
 /* A client of primary-port or proxy-port, this node's or another's. */
 struct primary_client {
-    struct bytes greeting; /* sent before anything else */
+    struct bytes greeting; /* bytes to send on the connection before any reply */
     struct bytes users;    /* the users that the certificate names, a zero behind each */
     bool is_relayed;
     bool has_remote_hop;

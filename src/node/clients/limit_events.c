@@ -8,12 +8,12 @@
 
 #define REPEAT_MS    (10 * 60 * 1000)
 #define AOF_STALL_MS 1000
-/* A shortage is over after this long without a report. The shell retries a paused listener ten
- * times in that time. */
+/* A shortage of a kernel resource for connections is over when the shell has not reported it for
+ * this long. The shell retries a paused listener ten times in that time. */
 #define SHORTAGE_OVER_MS 1000
 
 struct limit_watch {
-    uint64_t told; /* the counter at the last event */
+    uint64_t told; /* how often the limit had been hit when that was last reported */
     time_ms quiet_until_ms;
 };
 

@@ -21,7 +21,8 @@ bool limits_are_passed(struct node *node, struct link *link);
 /* Logs, once, why the engine closed this client. */
 void limits_tell_fault(struct node *node, struct session *session);
 
-/* Marks a new client that comes from priority-subnets; forgets a client that is gone. */
+/* limits_add_client marks a new client as a priority client if its address is in priority-subnets.
+ * limits_remove_client forgets a client that has disconnected. */
 void limits_add_client(struct node *node, struct link *link);
 void limits_remove_client(struct node *node, struct session *session);
 /* Returns how many of the connections reserved for priority clients are still free. */

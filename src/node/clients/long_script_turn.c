@@ -111,9 +111,9 @@ static void follow_force(struct node *node)
 
 /* ---- shutdown ----------------------------------------------------------------------------- */
 
-/* A partly executed script cannot be saved, so all writes since the last snapshot must be stored
- * elsewhere. A replica counts only in a cluster: otherwise it would sync the old snapshot from its
- * restarted primary. */
+/* Whether the node may shut down without a snapshot, which cannot be saved in the middle of a
+ * script. The writes since the last snapshot then need to be in the AOF or on a replica. A replica
+ * counts only in a cluster: otherwise it would sync the old snapshot from its restarted primary. */
 static bool may_stop_unsaved(const struct node *node)
 {
     if (node->stop.kind == STOP_NOSAVE || node->stop.is_forced) return true;
@@ -153,8 +153,9 @@ static void log_slow(struct node *node, const struct script_coroutine *coroutine
               .name = bytes_text(command), .quote = bytes_text(coroutine->script->name));
 }
 
-/* A script that has written continues past the lease until a successor is known (bus.c): without
- * one, nothing could undo its writes so far. Its reply waits for a lease (core/commit.c). */
+/* Cancels a long script if this node has lost the script's slot, or its lease. A script that has
+ * written continues without a lease until a successor is known (bus.c), because only a sync from a
+ * successor can undo its writes so far. Its reply waits for a lease (core/commit.c). */
 static void end_if_not_permitted(struct node *node, const struct script_coroutine *coroutine)
 {
     const struct slot_set *lost = node->long_script->lost_slots;
@@ -169,8 +170,9 @@ static void end_if_not_permitted(struct node *node, const struct script_coroutin
                                            : error_script_no_lease);
 }
 
-/* An aborted script's writes are kept if the failover or the shutdown was cancelled, or an operator
- * has made this node a primary. */
+/* Keeps the writes of a script that was aborted for a change of role or a shutdown, if this node is
+ * a primary after all: the failover or shutdown was cancelled, or an operator has promoted the
+ * node. */
 static void keep_if_primary(struct node *node)
 {
     if (node_is_replica(node) || node->is_stopping || is_paused(node)) return;

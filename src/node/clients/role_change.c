@@ -17,14 +17,16 @@
 struct role {
     bool is_known;
     bool is_replica;
-    struct node_id primary_id; /* none: this node is no member's replica */
+    struct node_id primary_id; /* the member that this node replicates; none if there is none */
 };
 
 struct role_change {
     struct role role;
     time_ms lapse_seen_ms; /* since when the lease has been missing; 0: it is not */
-    uint64_t lapse;        /* which loss of the lease this is, by lease_history.lapses */
-    bool has_closed;       /* subscribers were closed since the lease was lost */
+    /* The node's count of lost leases (lease_history.lapses), which tells this loss from the
+     * next. */
+    uint64_t lapse;
+    bool has_closed; /* subscribers were closed since the lease was lost */
 };
 
 static struct role_change *state_of(const struct node *node)
@@ -32,7 +34,8 @@ static struct role_change *state_of(const struct node *node)
     return service_state(node, &role_change_service);
 }
 
-/* Tools that watch a failover stay connected, and so do members that are about to replicate. */
+/* Whether the session is an application's, which is closed when this node's role changes. Tools
+ * that watch a failover stay connected, and so do members that are about to replicate. */
 static bool is_application(const struct node *node, const struct session *session)
 {
     if (session->kind != SESSION_CLIENT || session->has_cluster_view) return false;

@@ -48,7 +48,8 @@ void stalled_note_progress(struct node *node, struct link *link)
 {
     const struct session *session = link->session;
     uint64_t moved = session->bytes_out;
-    /* Input counts as progress only while no reply is unread. */
+    /* A client that leaves replies unread counts as stalled even if it keeps sending, so received
+     * bytes count as progress only while its output is empty. */
     if (session->output.size == 0) moved += session->bytes_in;
     if (moved == link->moved_bytes && waits_for_client(session)) return;
     link->moved_bytes = moved;

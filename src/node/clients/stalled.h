@@ -19,7 +19,7 @@ void maxmemory_warn(const struct node *node, bool is_contained);
 /* Memory by use, for INFO and MEMORY STATS. */
 struct memory_shares {
     size_t overhead;    /* all memory that holds no keys and values */
-    size_t uncounted;   /* does not count for maxmemory */
+    size_t uncounted;   /* memory that does not count toward maxmemory */
     size_t backlog;     /* the replication backlog, counted up to its configured size */
     size_t replication; /* the backlog, plus older parts of the stream that replicas need */
     size_t replicas;

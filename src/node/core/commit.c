@@ -38,9 +38,11 @@ struct commit {
     /* These fields hold what the AOF has reported. */
     enum aof_state aof_state;
     enum config_fsync policy;
-    time_ms failed_since_ms;     /* TIME_NEVER: the AOF can write */
-    int64_t synced_offset;       /* the replication offset synced in the AOF; -1: none */
-    int64_t local_record_offset; /* of the last unsynced, unreplicated AOF record; -1: none */
+    time_ms failed_since_ms; /* TIME_NEVER: the AOF can write */
+    int64_t synced_offset;   /* the replication offset synced in the AOF; -1: none */
+    /* The replication offset at the last unsynced AOF record that is not sent to replicas; -1:
+     * there is no such record. */
+    int64_t local_record_offset;
 
     uint64_t last_always_write; /* writes up to this one ran under `appendfsync always` */
     uint64_t last_lost_write;   /* writes up to this one belonged to data that were replaced */
@@ -54,8 +56,10 @@ struct commit {
     struct barriers barriers;
     struct processes joining;
 
-    struct list waits;           /* sessions blocked in WAIT or WAITAOF, oldest first */
-    struct list confirmations;   /* sessions given to commit_confirm, oldest first */
+    struct list waits; /* sessions blocked in WAIT or WAITAOF, oldest first */
+    /* Sessions that get OK once the online replicas have their last write (commit_confirm), oldest
+     * first. */
+    struct list confirmations;
     struct number_list deferred; /* links whose replies are held back, oldest first */
 };
 
@@ -174,9 +178,9 @@ static void match_replica(void *context, const struct follower_view *view)
     }
 }
 
-/* The replicas are taken from the cluster view, because a partitioned replica has no connection. A
- * replica in its first full sync counts too: it can be elected as soon as it has loaded a snapshot,
- * which may be older than the offset. */
+/* Finds a replica that could be elected but has not acknowledged `offset`. It searches the cluster
+ * view, because a partitioned replica has no connection. A replica in its first full sync counts
+ * too: it can be elected as soon as it has loaded a snapshot, which may be older than `offset`. */
 const struct node_id *commit_find_lagging_successor(const struct node *node, int64_t offset)
 {
     unsigned unnamed = 0;
@@ -368,7 +372,8 @@ uint64_t commit_unconfirmed_count(const struct node *node)
 
 /* ---- blocked commands --------------------------------------------------------------------- */
 
-/* The goal of WAIT or WAITAOF is kept in struct blocked, with `wanted_local` -1 for WAIT. */
+/* Stores in `session->blocked` the offset and the number of copies that a WAIT or WAITAOF waits
+ * for. A `wanted_local` of -1 marks a WAIT. */
 static void goal_store(struct session *session, const struct commit_goal *goal)
 {
     ensure(goal->needs_replica_sync || !goal->needs_local_sync);
@@ -437,8 +442,9 @@ static void release_waits(struct node *node)
     }
 }
 
-/* While the session waits for the replicas, `blocked.wanted` holds the deadline, and `wanted_local`
- * whether a lease is needed. The offset is not known yet: commit_turn reads it. */
+/* Makes a blocked session wait until the replicas have its write. Meanwhile `blocked.wanted` holds
+ * the deadline, and `wanted_local` whether a lease is needed too. The write's replication offset is
+ * not known yet: commit_turn reads it. */
 void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms,
                     bool needs_lease)
 {
@@ -459,8 +465,9 @@ bool commit_is_confirming(const struct node *node)
     return false;
 }
 
-/* A change that waits for the replicas is already applied and is in the stream, so a timeout is
- * answered with OK as well. */
+/* Answers the commands, such as CLUSTER SETSLOT, that wait until the replicas have their change.
+ * The change is already applied and in the replication stream, so the reply is OK even after a
+ * timeout. */
 void commit_turn(struct node *node)
 {
     LIST_EACH(&node->commit->confirmations, struct session, session, blocked.link)
@@ -504,7 +511,8 @@ static void release_writes(struct node *node, const struct aof_progress *progres
         commit->last_always_write = engine_last_write(node->engine, false);
     engine_expire_replies(node->engine, node->clock.now_ms);
     engine_commit_writes(node->engine, progress->synced_write);
-    /* Writes are released in order, so those that need no sync wait behind those that do. */
+    /* Replies to writes leave in order, so a write that needs no fsync is answered only after the
+     * earlier writes that need one. */
     if (commit_is_write_released(node, commit->last_always_write))
         engine_commit_writes(node->engine, progress->written_write);
 }
@@ -603,8 +611,8 @@ static enum verdict judge_lease(struct node *node, struct link *link)
 {
     if (node->commit->are_slots_lost) return VERDICT_CLOSE;
     if (!permit_has_lease(engine_permit(node->engine), node->clock.now_ms)) return VERDICT_WAIT;
-    /* The reply counts as a write of this turn, since the new lease may also end before the
-     * send. */
+    /* Treat the delayed reply as that of a write in this turn, so that the lease is checked again:
+     * the renewed lease may also expire before the reply is sent. */
     link->session->write_turn = node->turn;
     return VERDICT_RELEASE;
 }
@@ -613,7 +621,8 @@ static bool is_overdue(const struct node *node, const struct uncommitted_reply *
 {
     const struct commit *commit = node->commit;
     if (reply->write <= commit->last_lost_write) return true;
-    /* If the disk had been failing for the whole timeout already, the client is told at once. */
+    /* If the disk had already been failing for AOF_TIMEOUT_MS when the reply began to wait, the
+     * client gets its error at once. */
     if (commit->failed_since_ms != TIME_NEVER &&
         pauses_running_ms(&node->pauses, commit->failed_since_ms, reply->since_ms) >=
             AOF_TIMEOUT_MS)
@@ -773,7 +782,8 @@ void commit_defer_for_lease(struct node *node)
         count++;
     }
     if (count == 0) return;
-    /* Forget earlier losses of slots: they do not concern the writes that now await the lease. */
+    /* Forget that this node has lost slots to another owner earlier: that does not affect the
+     * writes whose replies now wait for a lease. */
     node->commit->are_slots_lost = false;
     log_verbose("The lease expired during an event loop iteration: %zu clients wait for the next "
                 "one",
@@ -797,8 +807,9 @@ static enum verdict judge_link(struct node *node, struct link *link)
 {
     ensure(link->deferred_for != 0);
     ensure(link->session != NULL);
-    /* A TTL that a command has set can run out after its barrier has passed, while the reply waits
-     * for the AOF. That reply must become an error, so its conditions are determined again. */
+    /* Check again what a reply waits for while the AOF holds it back. A TTL that its command has
+     * set can run out in that time, even after the barrier has passed, and the reply must then
+     * become an error. */
     if (is_deferred(link, CONDITION_AOF)) commit_defer_uncommitted(node, link);
     for (unsigned i = 0; i < CONDITION_COUNT; i++) {
         if (!is_deferred(link, i)) continue;

@@ -37,7 +37,7 @@ struct session;
     "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
 
 void commit_create(struct node *node);
-void commit_destroy(struct node *node); /* after all sessions */
+void commit_destroy(struct node *node); /* call this after all sessions are destroyed */
 
 /* ---- reports ---- */
 
@@ -47,9 +47,10 @@ enum aof_state {
     AOF_ON,
 };
 
-/* Writes are named by the engine's numbers (engine/wait/uncommitted.h). */
+/* How far the AOF has been written and synced. Writes are identified by the sequence numbers that
+ * the engine gives them (engine/wait/uncommitted.h). */
 struct aof_progress {
-    int64_t synced_offset;  /* of the replication stream; -1: none */
+    int64_t synced_offset;  /* the replication offset up to which the AOF is synced; -1: none */
     uint64_t synced_write;  /* the last write that is on disk */
     uint64_t written_write; /* the last write that the kernel has */
     bool is_all_synced;     /* no record is queued or unsynced */
@@ -76,7 +77,8 @@ void commit_on_data_replaced(struct node *node);
 void commit_on_history_replaced(struct node *node);
 /* A replica has raised its acknowledged or its synced offset. */
 void commit_on_replica_ack(struct node *node);
-/* Slots of this node have another owner: replies that wait for a lease are never sent. */
+/* Call this when this node has lost slots to another owner. The replies that wait for a lease are
+ * then never sent. */
 void commit_on_slots_lost(struct node *node);
 /* The snapshot file no longer has to be replaced because of a FLUSHALL. */
 void commit_on_flush_saved(struct node *node);
@@ -95,9 +97,10 @@ void commit_request_copies(struct node *node);
 /* ---- the marks ---- */
 
 struct commit_goal {
-    int64_t offset;          /* of the replication stream, at the end of the write */
-    int64_t replica_count;   /* this many online replicas must have acknowledged the offset */
-    bool needs_replica_sync; /* the replicas must have synced too; the reply is WAITAOF's */
+    int64_t offset;        /* the replication offset at the end of the awaited write */
+    int64_t replica_count; /* this many online replicas must have acknowledged the offset */
+    /* The replicas must also have synced their AOFs; reply as WAITAOF does. */
+    bool needs_replica_sync;
     bool needs_local_sync;
 };
 
@@ -119,7 +122,7 @@ const struct node_id *commit_find_lagging_successor(const struct node *node, int
 unsigned commit_remote_replica_count(const struct node *node, ptrdiff_t primary);
 
 enum commit_remote {
-    REMOTE_CONFIRMED, /* as many replicas as were asked for have acknowledged */
+    REMOTE_CONFIRMED, /* as many replicas as WAIT asked for have acknowledged the write */
     /* Fewer replicas than asked for have acknowledged, but no more are needed now. */
     REMOTE_SUFFICIENT,
     REMOTE_SHORT,
@@ -164,8 +167,8 @@ void commit_confirm(struct node *node, struct session *session, time_ms timeout_
 /* Whether a reply of commit_confirm that needs the lease is still due. A planned failover waits for
  * it. */
 bool commit_is_confirming(const struct node *node);
-/* In each turn, when the writes of clients are in the stream: answers the sessions of
- * commit_confirm, and appends the turn's barrier. */
+/* Call this in each turn, once the clients' writes are in the replication stream. It answers the
+ * sessions whose wait for replicas (commit_confirm) is over, and appends the turn's barrier. */
 void commit_turn(struct node *node);
 
 /* ---- deferred replies: written to a client's output, and not to be sent yet ---- */

@@ -10,12 +10,15 @@ struct snapshot_result;
 
 struct data {
     struct hash_key hash_key;
-    bool is_behind_expiry;    /* the last cycle left keys that are due */
-    time_ms own_keys_due_ms;  /* next expiry cycle for a writable replica's own keys */
-    bool has_returned_memory; /* more freed slab memory waits than one turn collects */
-    time_ms region_until_ms;  /* a pre-faulted slab region is kept until then; 0: none */
-    uint64_t loaded_keys;     /* keys loaded by the last snapshot load */
-    uint64_t expired_keys;    /* expired keys that the last load skipped */
+    bool is_behind_expiry;   /* the last cycle left keys that are due */
+    time_ms own_keys_due_ms; /* next expiry cycle for a writable replica's own keys */
+    /* Freed slab memory still waits to be collected, because it was too much for one turn. */
+    bool has_returned_memory;
+    /* When to free unused memory that was faulted in ahead for the slab allocator; 0: there is
+     * none. */
+    time_ms region_until_ms;
+    uint64_t loaded_keys;  /* keys loaded by the last snapshot load */
+    uint64_t expired_keys; /* expired keys that the last load skipped */
     bool has_reported_idempotency;
     bool has_losses;       /* RESTORE has dropped data, which is not logged yet */
     time_ms log_losses_ms; /* when to log that RESTORE has dropped data */

@@ -5,19 +5,20 @@
 #include "base/memory.h"
 #include "node/core/state.h"
 
-/* An id is at least the Unix time in microseconds, so ids also grow over a restart that has lost
- * the last records, or all of them. */
+/* An event's id is at least the Unix time in microseconds. So ids keep growing after a restart,
+ * even if some or all of the saved events were lost. */
 #define IDS_PER_MS 1000
 
 struct kind {
-    uint32_t hash; /* of the event's name */
+    uint32_t hash; /* the hash of the name of this kind of event */
     uint32_t count;
 };
 
 struct events {
     struct event_record *records[EVENTS_KEPT]; /* owned; oldest first */
     uint16_t kind_of[EVENTS_KEPT];             /* for each record an index into `kinds` */
-    struct kind kinds[EVENTS_KEPT];            /* free where the count is 0 */
+    /* How many records are kept of each kind of event. An entry with count 0 is free. */
+    struct kind kinds[EVENTS_KEPT];
     size_t count;
     uint64_t last_id;
     bool has_news;
@@ -69,8 +70,9 @@ static uint16_t find_kind(struct events *events, const char *name)
     return (uint16_t)unused;
 }
 
-/* Adds the time of the first write to its failover's record. This is needed after loading too,
- * because the file of events is only appended to. */
+/* Stores the time of a new primary's first client write in the event record of its failover. This
+ * is repeated when events are loaded, because their file is append-only and has the record without
+ * that time. */
 static void complete_timeline(struct events *events, const struct event_record *first_write)
 {
     for (size_t i = events->count; i-- > 0;) {
@@ -156,7 +158,8 @@ bool events_await_write(const struct events *events)
     return events->awaits_write;
 }
 
-/* Called once for all writes of a turn. Expiry and eviction have no session. */
+/* Emits an event for the first client write after a failover. It is called once for all writes of a
+ * turn. Expiry and eviction, which have no session, do not count. */
 static void note_writes(struct node *node)
 {
     struct events *events = node->events;

@@ -26,10 +26,10 @@ const struct event_record *events_at(const struct events *events, size_t index);
  * records. */
 bool events_await_write(const struct events *events);
 
-/* Adopts a record, for events_file.c. Returns false and frees the record if its id is not above the
- * last id. */
+/* Takes ownership of an event's record from events_file.c, and appends it. Returns false and frees
+ * the record if its id is not above the last event's id. */
 bool events_adopt(struct events *events, struct event_record *record);
-/* Whether a record was added since the last call. */
+/* Whether an event was recorded since the last call. */
 bool events_take_news(struct events *events);
 
 extern const struct service events_service;

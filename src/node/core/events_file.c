@@ -21,7 +21,8 @@ struct events_file {
     bool is_used;
     bool needs_rewrite;
     unsigned job_count;
-    /* What the file holds when the submitted jobs have succeeded. */
+    /* The events file's size, record count and last event id, once all pending writes have
+     * succeeded. */
     uint64_t size;
     size_t count;
     uint64_t last_id;
@@ -140,7 +141,8 @@ static void submit(struct node *node, struct events_file *file)
     node_submit_job(node, &save->job);
 }
 
-/* Events are saved by one job at a time, so that a stalled disk takes no memory. */
+/* Starts a job that saves new events, unless one is running. So jobs cannot pile up in memory while
+ * the disk is stalled. */
 static void save_if_due(struct node *node)
 {
     struct events_file *file = service_state(node, &events_file_service);

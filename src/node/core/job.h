@@ -14,7 +14,7 @@
 struct node;
 
 enum node_queue {
-    QUEUE_CONF,     /* nodes.conf */
+    QUEUE_CONF,     /* jobs that save nodes.conf */
     QUEUE_METADATA, /* the metadata file of consensus mode */
     QUEUE_AOF,      /* the AOF and its manifest */
     QUEUE_AOF_SYNC, /* the AOF's background syncs, while QUEUE_AOF goes on appending */

@@ -26,10 +26,10 @@ struct stop {
     bool is_finished;            /* nodes.conf is final, and the process exits after this turn */
     bool hand_over_done;         /* the planned failover is over, or not needed */
     time_ms hand_over_by_ms;
-    time_ms script_by_ms;     /* a long script may run until then */
-    int64_t offset;           /* of the last write, which the replicas must have */
-    time_ms by_ms;            /* the deadline of the wait for replicas */
-    bool is_waiting;          /* the wait for replicas has been logged */
+    time_ms script_by_ms; /* a long script may run until then */
+    int64_t offset;       /* the replication offset of the last write, which replicas must reach */
+    time_ms by_ms;        /* the deadline of the wait for replicas */
+    bool is_waiting;      /* the wait for replicas has been logged */
     bool has_logged_replicas; /* the number of replicas in sync has been logged */
     bool holds_stream;        /* a replica applies nothing more, so that its AOF can be synced */
     bool is_unsaved;          /* the final save failed, and writes are refused */

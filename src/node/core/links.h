@@ -26,7 +26,8 @@ struct link {
     bool wants_send;      /* the link is listed in links.sends */
     bool is_held;         /* reading from the link is suspended (NODE_HOLD) */
     uint8_t deferred_for; /* CLIENT: a bit for each condition that its replies wait for */
-    bool wants_primary;   /* CLIENT that came through a primary-port, of this node or another */
+    /* For a client link: the client came through a primary-port, of this node or another. */
+    bool wants_primary;
     time_ms created_wall_ms;
     bool is_up;      /* BUS, PRIMARY: a connection that we made is established */
     bool is_secured; /* the TLS handshake has finished */
@@ -66,24 +67,28 @@ struct link {
     /* BUS: the peer has the capability EIR_CAN_AGE, so it accepts additional fields in light
      * messages. */
     bool takes_additions;
-    bool is_admitted;           /* BUS: the cluster core may hear the peer (auth/admission.h) */
-    bool has_unrecorded_key;    /* BUS: the peer has proved a key, to be stored once it is known */
+    bool is_admitted; /* BUS: the cluster core may hear the peer (auth/admission.h) */
+    /* BUS: the peer has proved a member key, which is stored once the peer is a known node. */
+    bool has_unrecorded_key;
     bool takes_health;          /* BUS: this node sends its health reports on this link */
     bool is_of_member;          /* BUS: the peer was seen to be a member (bus/proxy_reports.c) */
     uint64_t publication_count; /* BUS: PUBLISH messages sent or received on this link */
     uint64_t report_digest;     /* BUS: of the last proxy report sent on this link; 0: none */
     struct link_secret *secret; /* BUS: owned; NULL until authentication needs it */
     uint64_t repl_link;         /* PRIMARY: the replica core's number for this link */
-    struct relayed *relayed;    /* a relayed client's state; owned by RELAYED, used by RELAY */
-    struct relayed *watched;    /* CLIENT: its state if another member relays or forwards it */
-    time_ms received_ms;        /* CLIENT: when its last bytes came */
-    struct proxy_hop *hop;      /* HOP: the proxy's state for this connection */
-    uint32_t next_free;         /* of an unused entry: the next in the free list */
+    /* A relayed client's state. The client's link (RELAYED) owns it, and its hop to the primary
+     * (RELAY) borrows it. */
+    struct relayed *relayed;
+    struct relayed *watched; /* CLIENT: its state if another member relays or forwards it */
+    time_ms received_ms;     /* CLIENT: when its last bytes came */
+    struct proxy_hop *hop;   /* HOP: the proxy's state for this connection */
+    uint32_t next_free;      /* of an unused entry: the next in the free list */
 
     /* BUS: the state of admitting the peer to the bus; owned; NULL where there is nothing to
      * decide. */
     struct link_admission *admission;
-    /* BUS: a report from a node that the cluster core does not know yet; all zero: none. */
+    /* For a bus link: a report for the proxy, kept until the cluster core knows its sender. All
+     * zero: there is none. */
     struct proxy_report pending_report;
     /* BUS: the core has ignored a PUBLISH from a still unknown sender. */
     bool has_dropped_publication;
@@ -95,7 +100,7 @@ struct links {
     uint32_t first_free;
     uint32_t bus_count;       /* of bus links, inbound and outbound */
     uint32_t relay_count;     /* links of the kinds RELAYED, RELAY and HOP */
-    uint32_t sentinel_count;  /* of clients of sentinel-port */
+    uint32_t sentinel_count;  /* the number of clients of sentinel-port */
     struct number_list sends; /* connections with something to send this turn */
 };
 
@@ -132,7 +137,7 @@ struct traffic {
     uint64_t proxy_clients_lost;  /* closed, because the outcome of a write was unknown */
     uint64_t proxy_feed_gaps;     /* subscribers closed, because they may have missed messages */
     uint64_t clients_stalled;     /* clients closed for making no progress (clients/stalled.c) */
-    uint64_t replies_unconfirmed; /* replaced by UNCONFIRMED, see commit.c */
+    uint64_t replies_unconfirmed; /* replies replaced by an UNCONFIRMED error (commit.c) */
 };
 
 static inline bool node_link_is_open_bus(const struct link *link)

@@ -33,7 +33,7 @@ const char *long_script_forced_text(const struct node *node);
 void long_script_undo(struct node *node, const char *error);
 /* Ends a suspended script, because the keyspace is about to be replaced or emptied. */
 void long_script_forget(struct node *node);
-/* Drops the keys of these slots once the keyspace is consistent again. */
+/* Drops the keys of these slots later, when no script has left the keyspace half changed. */
 void long_script_drop_later(struct node *node, const struct slot_set *slots);
 void long_script_fini(struct node *node);
 

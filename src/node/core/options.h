@@ -19,7 +19,8 @@ struct config_change {
     struct config *before; /* owned: the options before the change; NULL: no CONFIG SET waits */
     uint32_t areas;
     uint64_t session_id; /* the client that waits for CONFIG SET's reply; 0: none */
-    /* For each kind of change, the option to name in the error if it fails; or NULL. */
+    /* For each kind of change that the shell applies, the option that CONFIG SET's error names if
+     * that change fails; or NULL. */
     const char *blamed[CONFIG_CHANGE_PARTS];
 };
 
@@ -33,8 +34,9 @@ void options_cluster(const struct node *node, struct cluster_options *options,
                      struct cluster_seed *seeds);
 /* After CONFIG SET: passes the new values to the cores and the services. */
 void options_apply(struct node *node, uint32_t areas);
-/* The shell owns the listeners and the working directory. It is asked to apply the change, and its
- * answer may undo all of it. `before` is adopted; `session` waits for the reply. */
+/* A CONFIG SET that changes the listeners or the working directory is passed to the shell, which
+ * owns them. If the shell fails, the whole CONFIG SET is undone. options_await_shell takes
+ * ownership of the old configuration `before`, and makes `session` wait for the reply. */
 bool options_need_shell(uint32_t areas);
 void options_await_shell(struct node *node, struct session *session, uint32_t areas,
                          struct config *before, const struct bytes *pairs, size_t pair_count);

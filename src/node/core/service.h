@@ -76,8 +76,8 @@ struct service {
     /* When `create` runs, the engine, the keyspace and the replication cores exist; the cluster
      * core does not yet. */
     service_step create;
-    /* Runs after every `create`, and does what may fail, such as opening files. `why` holds 256
-     * bytes. */
+    /* Runs after all services have been created, and does the setup that may fail, such as opening
+     * files. `why` has 256 bytes for an error message. */
     enum err (*open)(struct node *node, char *why);
     /* Runs once, in the turn in which the data have been loaded, before any client is served. */
     service_step begin;
@@ -175,7 +175,7 @@ NODISCARD enum err services_open(struct node *node, char *why); /* stops at the 
 void services_begin(struct node *node);
 void services_destroy(struct node *node);
 void services_configure(struct node *node, enum config_stage stage, uint32_t areas);
-time_ms services_deadline(const struct node *node); /* the earliest */
+time_ms services_deadline(const struct node *node); /* the earliest deadline of any service */
 bool services_are_busy(const struct node *node);    /* true if any service is */
 void services_take_records(struct node *node);
 void services_take_publication(struct node *node, const struct publication *publication);

@@ -64,7 +64,8 @@ static const char *doubt_peer(const struct node *node, const struct cluster_peer
     const struct metadata_shard *shard = metadata_shard_of(group.metadata, &peer->id);
     if (shard == NULL || !node_id_equal(&shard->primary.node, &peer->id))
         return "the voters have not confirmed the primary";
-    /* A quick restart leaves no failure flag, and the new process answers while it loads. */
+    /* Only the incarnation reveals a quick restart of the primary: no failure flag is set, and the
+     * new process answers on the bus while it is still loading. */
     if (shard->primary.incarnation != peer->incarnation) return "the primary has restarted";
     if (shard->state != SHARD_SERVING) return "the primary is being replaced";
     return NULL;
@@ -76,7 +77,8 @@ static bool is_doubt_shared(const struct node *node, const struct shard_primary 
     const struct cluster_peer_view *peer = &primary->peer;
     struct group_view group;
     cluster_group_view(node->cluster, &group);
-    /* A node that is cut off from the voters cannot tell a failover from a fault of its own. */
+    /* A node that is cut off from the voters must assume that others may know a serving primary: it
+     * cannot tell a failover from a fault of its own. */
     if (!group.has_quorum || !group.is_member || is_ignored(node->cluster, peer)) return false;
     const struct metadata_shard *shard = metadata_shard_of(group.metadata, &peer->id);
     if (shard == NULL) return false;

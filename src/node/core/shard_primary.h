@@ -14,7 +14,9 @@ struct shard_primary {
     /* Why no client should be sent to the primary now, as a clause in lower case; NULL: there is no
      * such reason. Never NULL without a primary. */
     const char *doubt;
-    bool is_doubt_shared; /* no other node knows better: the shard has no primary that serves */
+    /* The shard has no primary that serves, so no other node could direct a client to one
+     * either. */
+    bool is_doubt_shared;
     /* The primary's id and addresses. For those that clients use, see permit_endpoint_host. */
     struct cluster_peer_view peer;
 };

@@ -99,18 +99,23 @@ enum node_effect_type {
     NODE_WATCH_PATH,
     NODE_HOLD, /* do not read from the connection until NODE_UNHOLD */
     NODE_UNHOLD,
-    NODE_PREFER,  /* read the connection before other clients: they depend on it */
-    NODE_RESPOND, /* pass a released link to the heartbeat thread (bus/heartbeat_links.h), which
-                   * sends `first` and answers by `grant`. The shell owns both */
+    /* Read this connection, a replica's, before those of other clients, which may be waiting for
+     * its acknowledgements. */
+    NODE_PREFER,
+    /* Hand a link over to the heartbeat thread (bus/heartbeat_links.h). The thread sends the bytes
+     * in `first`, and then answers heartbeats with the lease that `grant` allows. The shell owns
+     * `first` and `grant`. */
+    NODE_RESPOND,
     NODE_RESOLVE, /* look up `host`; answer NODE_RESOLVED with the same `token` */
     NODE_FREE,    /* free the deleted values in `garbage` on another thread */
     NODE_TOUCH,   /* fault in the pages of `region` off-thread, at the lowest priority */
     NODE_RUN,     /* run the job `work` (job.h), which the shell owns; answer NODE_RAN */
-    NODE_APPLY,   /* listeners or directory changed: do what node_config now says; count: mask
-                     of enum config_area; answer NODE_APPLIED */
-    NODE_STALL,   /* sleep for count milliseconds (DEBUG SLEEP), before node_before_send */
-    NODE_EXIT,    /* count: the exit code, or NODE_RESTARTS: the program is to be run again.
-                     Everything that must be saved is saved */
+    /* Apply the changed listeners or directory from node_config, and answer NODE_APPLIED. `count`
+     * says what has changed, as a mask of enum config_area. */
+    NODE_APPLY,
+    NODE_STALL, /* sleep for count milliseconds (DEBUG SLEEP), before node_before_send */
+    NODE_EXIT,  /* count: the exit code, or NODE_RESTARTS: the program is to be run again.
+                   Everything that must be saved is saved */
 };
 
 #define NODE_RESTARTS 1000
@@ -174,9 +179,10 @@ struct node_rows {
 #define NODE_FILES_RESERVED 32
 
 struct node_options {
-    struct config *config; /* adopted */
+    struct config *config; /* the node takes ownership of the configuration */
     struct disk *disk;     /* borrowed; outlives the node */
-    /* Tables of more commands (admin/admin.h), up to an entry without rows; NULL: none. */
+    /* Command tables that the caller adds to the node's own (see admin/admin.h). An entry without
+     * rows ends the array. NULL: none. */
     const struct node_rows *rows;
     uint64_t seed;             /* entropy of this start */
     uint64_t (*entropy)(void); /* bits that nobody can guess: ACL GENPASS; may be NULL */
@@ -186,7 +192,8 @@ struct node_options {
     /* Measures the process's resident memory and CPU time. NULL: all figures are zero. */
     void (*measure)(struct node_measures *measures);
     struct node_io_stats *io_stats; /* borrowed; NULL: all zero */
-    /* The used memory that a snapshot or a load report records. NULL: that of this process. */
+    /* Returns the used memory to record in a snapshot or a load report. If this is NULL, the used
+     * memory of the whole process is recorded. */
     size_t (*snapshot_memory)(void);
     /* Requests this limit of open files, and returns the limit in force. NULL: unlimited. */
     size_t (*raise_files)(size_t wanted);
@@ -205,7 +212,7 @@ struct node_options {
     const struct certificates *certificates; /* borrowed, for INFO; NULL: there are none */
     const char *executable;
     const char *config_path; /* absolute, or empty */
-    size_t memory_total;     /* of the machine, or what its container allows */
+    size_t memory_total;     /* bytes of memory of the machine, or its container's limit */
     bool is_contained;       /* `memory_total` is less than the machine has */
     bool saves_events;       /* events go to a file; simulated nodes keep them in memory only */
 

@@ -45,10 +45,11 @@ struct node {
     size_t memory_at_start;
 
     /* These fields help to decide whether the node reports itself ready (readiness.c). */
-    time_ms healthy_ms;        /* when the cluster was last healthy; 0: never */
-    time_ms quorum_ms;         /* when this node last had a quorum (bus/voters.c); 0: never */
-    time_ms answer_awaited_ms; /* when a peer's first answer was last pending */
-    char why_not_synced[256];  /* why the node is not ready, if that text quotes a sync error */
+    time_ms healthy_ms; /* when the cluster was last healthy; 0: never */
+    time_ms quorum_ms;  /* when this node last had a quorum (bus/voters.c); 0: never */
+    /* The last time that a connected peer had yet to answer on the bus. */
+    time_ms answer_awaited_ms;
+    char why_not_synced[256]; /* why the node is not ready, if that text quotes a sync error */
 
     /* The node owns these cores. */
     struct engine *engine;
@@ -72,30 +73,31 @@ struct node {
     struct bus *bus;
     struct client_memory *client_memory;
     struct commit *commit;             /* owned */
-    struct config_change *change;      /* options.h */
-    struct conf_writing *conf_writing; /* nodes_conf.h */
+    struct config_change *change;      /* a CONFIG SET that waits to be applied: options.h */
+    struct conf_writing *conf_writing; /* the state of saving nodes.conf (nodes_conf.h) */
     struct data *data;
-    struct debug_switches *debug; /* switches.h */
+    struct debug_switches *debug; /* the switches that DEBUG sets (switches.h) */
     struct defrag *defrag;
-    struct downloads *downloads; /* backup/download.c */
+    struct downloads *downloads; /* snapshots that clients download (backup/download.c) */
     struct failover *failover;
     struct follow *follow;
-    struct health_watch *health; /* bus/health_watch.c */
+    struct health_watch *health; /* this node's and its peers' health reports: bus/health_watch.c */
     struct in_sync *in_sync;
     struct limits *limits;
     struct load *load;
     struct load_report *load_report;
     struct migrations *migrations;
     struct long_script *long_script;
-    struct peer_table *peer_table;       /* bus/peer_stats.c */
-    struct proxy_reports *proxy_reports; /* bus/proxy_reports.c */
+    /* The other nodes' statistics, for the status page (bus/peer_stats.c). */
+    struct peer_table *peer_table;
+    struct proxy_reports *proxy_reports; /* state for detecting lost Pub/Sub messages */
     struct proxy *proxy;
     struct relay *relay;
     struct secret *secret;
-    struct sentinel_port *sentinel; /* sentinel/sentinel.c */
+    struct sentinel_port *sentinel; /* the state of sentinel-port: sentinel/sentinel.c */
     struct share *share;
     struct snapshots *snapshots;
-    struct syncs *syncs; /* full_sync.h */
+    struct syncs *syncs; /* the state of full syncs (full_sync.h) */
     struct events *events;
 
     /* These fields hold the node's timers, how far its start has come, and its pending work. */
@@ -113,7 +115,8 @@ struct node {
     bool permit_is_stale;
     struct lease_history lease;
     bool feed_is_due;
-    struct repl_effects *repl_effects; /* of both replication cores, to be performed */
+    /* The effects of the primary and replica cores that have yet to be performed. */
+    struct repl_effects *repl_effects;
     bool is_performing_repl;
 
     struct command *rows_alone; /* owned; the command rows for a node without a cluster */

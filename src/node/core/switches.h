@@ -18,7 +18,9 @@ struct debug_switches {
     bool closes_on_drop;
     bool prevents_slot_pause; /* DEBUG SLOTMIGRATION: an export never pauses its writes */
     bool prevents_slot_failover;
-    bool TEST_FIELD(slot_iterators_miss); /* a planted bug: only the simulator sets it */
+    /* A planted bug, set only by the simulator: a slot export's snapshot does not save a key before
+     * a write changes it. */
+    bool TEST_FIELD(slot_iterators_miss);
     int64_t dropped_type;
     time_ms removal_timeout_ms; /* the time after which a dead member is removed; 0: default */
     time_ms peak_kept_ms;       /* how long a client's output peak is kept; 0: default */

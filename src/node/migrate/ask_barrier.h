@@ -27,7 +27,8 @@ struct ask_barrier {
 
 /* Call when this turn has written something that changes which keys get ASK. */
 void ask_barrier_raise(struct node *node);
-/* Call in each turn while the barrier is up, when all writes are in the stream. */
+/* Checks whether ASK redirects must still wait for the replicas. Call it in each turn while they
+ * do, after the turn's writes are in the replication stream. */
 void ask_barrier_turn(struct node *node);
 
 #endif

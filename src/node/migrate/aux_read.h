@@ -4,7 +4,8 @@
 
 struct node;
 
-/* Applies the states from a full sync. Those in a file are ignored, since nodes.conf is newer. */
+/* Marks slots as migrating or importing, as the snapshot of a full sync says. Such marks in a local
+ * snapshot file are ignored, since nodes.conf is newer. */
 void slot_aux_apply_states(struct node *node);
 
 #endif

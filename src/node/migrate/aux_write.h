@@ -14,8 +14,9 @@ struct bytes slot_aux_of_states(const struct node *node);
 
 /* Restores the imports of a snapshot_result whose keys the node has just loaded. */
 void slot_aux_take_imports(struct node *node, struct bytes imports);
-/* Stores the states of open slots for slot_aux_apply_states at the end of the turn, since the
- * cluster core cannot be stepped from here. */
+/* Keeps the importing and migrating states of slots that came with a full sync.
+ * slot_aux_apply_states applies them at the end of the turn, since the cluster core cannot be
+ * stepped during this call. */
 void slot_aux_keep_states(struct node *node, struct bytes states);
 
 #endif

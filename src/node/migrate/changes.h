@@ -4,7 +4,8 @@
 
 struct node;
 
-/* Processes the engine's propagation records; call it while a job runs. */
+/* Forwards the writes that the engine has recorded for propagation to the exports of their slots.
+ * Call it while a slot migration runs. */
 void slot_changes_forward(struct node *node);
 /* Fails the migrations of a slot that CLUSTER FLUSHSLOT has emptied. */
 void slot_changes_flushed(struct node *node, unsigned slot);

@@ -38,7 +38,8 @@
 /* The most bytes that may be sent and not yet applied when the pause begins: a millisecond of the
  * target's work. */
 #define UNAPPLIED_MAX (64 * KIB)
-/* After so long without progress at the target, the output limit of replicas applies. */
+/* If a migration's target makes no progress for this long, the changes queued for it become subject
+ * to the client-output-buffer-limit of replicas. */
 #define STOPPED_MS 2000
 
 struct slot_export {
@@ -174,7 +175,8 @@ static void take_refusal(struct slot_job *job, struct bytes line)
     slot_job_decide(job, END_REFUSED, "%s: %.*s%s", when, (int)line.size, line.data, advice);
 }
 
-/* A target ignores the words that it does not know. */
+/* Tells the migration's target this node's capabilities. A target ignores those that it does not
+ * know. */
 static void send_capabilities(struct slot_job *job)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SYNCSLOTS"), BYTES("CAPA"), BYTES("eir"),

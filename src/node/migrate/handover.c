@@ -18,9 +18,9 @@
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 
-/* After a grant, writes wait for at least GRANT_KEPT_MS, in Valkey too. A target must not use a
- * grant later than GRANT_USED_MS after its request; the rest is a margin for the claim to
- * arrive. */
+/* After a migration's source has granted the slots to the target, it pauses writes for at least
+ * GRANT_KEPT_MS, as Valkey does. The target must not claim the slots later than GRANT_USED_MS after
+ * asking for the grant. The difference is a margin for the claim to arrive. */
 #define GRANT_KEPT_MS 2000
 #define GRANT_USED_MS 1500
 /* How far a source's epoch may exceed those known here, so that epochs cannot be exhausted. */
@@ -40,8 +40,9 @@ static uint64_t current_epoch(const struct node *node)
     return status.current_epoch;
 }
 
-/* A primary that may have been replaced must neither raise its epoch nor give slots away. The
- * cluster core takes part in one transfer at a time. */
+/* Whether this node may raise its epoch or give slots away now. It may not if another primary may
+ * have replaced it, or during a slot transfer: the cluster core takes part in only one at a
+ * time. */
 static bool is_confirmed_primary(const struct node *node)
 {
     struct transfer_view transfer;
@@ -85,8 +86,9 @@ bool slot_handover_is_undecided(const struct node *node, const struct slot_job *
     return cluster_slot_is_in_transfer(node->cluster, job->ranges.items[0].first);
 }
 
-/* The two ends of a migration learn that consensus mode has ended at different times, and must not
- * finish by different rules. */
+/* A migration fails if consensus mode ends while it runs. Source and target learn of that end at
+ * different times, so one might otherwise finish by the consensus rules and the other by the
+ * classic rules. */
 void slot_handover_check_group(const struct node *node, struct slot_job *job)
 {
     uint64_t number = bus_group_number(node);
@@ -146,8 +148,9 @@ bool slot_handover_may_give(const struct node *node)
 
 static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *epoch)
 {
-    /* Only one export at a time may grant its slots. To take one export's slots back, this node
-     * would raise its epoch, and so claim those of the other export too. */
+    /* Only one export at a time may permit its target to take the slots. If one of two such exports
+     * failed, this node would raise its epoch to take the slots back, and so claim those of the
+     * other export too. */
     if (slot_jobs_in_state(&node->migrations->jobs.exports, EXPORT_GRANTED) != NULL) return false;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
@@ -207,7 +210,8 @@ static bool gives_to_others(const struct node *node, const struct grant *grant)
     return false;
 }
 
-/* True when the grant can no longer take effect. `job` is NULL once the job has ended. */
+/* Returns true when the target of a migration can no longer use `grant`, this node's permission to
+ * claim the slots. `job` is the migration, or NULL once that has ended. */
 static bool resolve_grant(struct node *node, const struct grant *grant, struct slot_job *job)
 {
     ptrdiff_t index = cluster_peer_find(node->cluster, &grant->target);

@@ -9,8 +9,8 @@
 
 /* The voters are deciding about the slots of this job. */
 bool slot_handover_is_undecided(const struct node *node, const struct slot_job *job);
-/* Call in each turn, unless the job is undecided. Fails the job if its consensus group has
- * ended. */
+/* Fails a slot migration job if its consensus group has ended. Call it in each turn, except while
+ * the voters are deciding about the job's slots. */
 void slot_handover_check_group(const struct node *node, struct slot_job *job);
 
 /* ---- the target ---- */

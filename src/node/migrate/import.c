@@ -28,7 +28,8 @@
 
 /* The bytes that an import applies in one turn: about a millisecond of small commands. */
 #define SLICE_BYTES (128 * KIB)
-/* The connection is not read while more than this many bytes wait. */
+/* An import stops reading from the source while more than this many received bytes wait to be
+ * applied. */
 #define RECEIVED_MAX (512 * KIB)
 /* The minimum timeout of an import's wait for its replicas, before the source pauses writes. A full
  * sync may take 5 s to start. */
@@ -39,7 +40,7 @@
 struct slot_import {
     connection_number connection;
     struct session *applier;   /* owned */
-    struct buffer received;    /* as received, possibly compressed */
+    struct buffer received;    /* raw bytes from the source, possibly compressed */
     struct unpacker *unpacker; /* owned */
     struct buffer commands;    /* the received commands, decompressed */
     /* A long command runs from this buffer, so that its value can be stored without a copy. */

@@ -49,17 +49,19 @@ struct key_migration {
     uint32_t db;
     int64_t target_db;
     bool copies;
-    bool may_retry;             /* the connection was cached, and has not answered yet */
-    bool is_over;               /* no further reply is expected */
-    bool wait_is_due;           /* the reply to WAIT follows those for the keys */
-    struct node_id target;      /* the node whose replicas WAIT counts */
-    unsigned replicas;          /* how many WAIT was asked for */
+    bool may_retry;   /* the connection was cached, and has not answered yet */
+    bool is_over;     /* no further reply is expected */
+    bool wait_is_due; /* the reply to WAIT follows those for the keys */
+    /* The node that receives the keys, and then a WAIT for its replicas to have them. */
+    struct node_id target;
+    unsigned replicas;          /* the number of replicas that WAIT asks the target for */
     uint32_t setup_replies_due; /* outstanding replies to AUTH and SELECT */
-    struct output restores;     /* kept until AUTH and SELECT are answered */
-    struct buffer login;        /* the AUTH request, or empty */
-    struct buffer sent;         /* a copy of the RESTOREs sent, while may_retry */
-    struct buffer names;        /* the key names, concatenated */
-    struct bytes *keys;         /* owned; the entries point into `names` */
+    /* The RESTORE requests, held back until the target has answered AUTH and SELECT. */
+    struct output restores;
+    struct buffer login; /* the AUTH request, or empty */
+    struct buffer sent;  /* a copy of the RESTOREs sent, while may_retry */
+    struct buffer names; /* the key names, concatenated */
+    struct bytes *keys;  /* owned; the entries point into `names` */
     uint32_t key_count;
     uint32_t answer_count;
     struct bytes *removal; /* owned; the argv of a DEL of the keys that reached the target */
@@ -191,7 +193,8 @@ static void pack_wait(const struct node *node, struct key_migration *migration, 
     if (replicas == 0) return;
     migration->target = *cluster_peer_id(node->cluster, (size_t)target);
     migration->replicas = replicas;
-    /* WAIT must return well before this migration times out. A timeout of 0 would mean none. */
+    /* The WAIT sent to the target must return well before MIGRATE times out. Its timeout is at
+     * least 1 ms, because 0 would make it wait for ever. */
     time_ms wait_ms = MAX(MIN(migration->timeout_ms / 2, REPLICA_ACK_TIMEOUT_MS), 1);
     char count[NUMBER_TEXT_MAX], timeout[NUMBER_TEXT_MAX];
     struct bytes argv[] = { BYTES("WAIT"), bytes_of(count, number_print(replicas, count)),
@@ -393,8 +396,9 @@ static void wait_again(struct node *node, struct key_migration *migration, struc
     migration->removal_count = 1;
 }
 
-/* An error, as for a user without permission to WAIT, does not fail the migration unless a replica
- * may have taken over without the keys. UNBLOCKED means that one has. */
+/* Handles the target's reply to WAIT. An error reply, as for a user without permission to WAIT,
+ * fails the migration only if a replica of the target may have taken over without the keys. The
+ * error UNBLOCKED means that a replica has taken over. */
 static enum outbound_answer take_wait_answer(struct node *node, struct key_migration *migration,
                                              struct link *link, struct bytes *rest)
 {
@@ -477,9 +481,10 @@ static void finish(struct node *node, struct key_migration *migration)
         ask_barrier_raise(node);
     }
     lock_keys(node, migration, false);
-    /* The reply waits for the replicas too. Otherwise the next MIGRATE would raise the ASK barrier
-     * again before any client had passed it. And it needs the lease: a tool takes OK to mean that
-     * the keys have left the shard, which is untrue once a successor with its own copies serves. */
+    /* ASK redirects wait until the replicas have deleted the moved keys, and so does MIGRATE's
+     * reply. Otherwise the next MIGRATE would block the redirects again before any client had got
+     * one. The reply also needs the lease: a tool takes OK to mean that the keys have left the
+     * shard, which is untrue once a successor with its own copies serves. */
     if (session != NULL && answer[0] == '+' && node->migrations->ask_barrier.is_up)
         commit_confirm(node, session, REPLICA_ACK_TIMEOUT_MS, true);
     else if (session != NULL)
@@ -508,7 +513,8 @@ time_ms key_migrations_deadline(const struct node *node)
     LIST_EACH(&node->migrations->keys.running, struct key_migration, migration, link)
     {
         if (migration->is_over) continue;
-        /* The timeout counts from the last byte sent, and only a turn can observe that progress. */
+        /* If more bytes were sent to the target, ask for a turn soon. MIGRATE's timeout counts from
+         * the last byte sent, and only a turn records that progress. */
         const struct link *link = node_link_find(node, migration->route->connection);
         if (link != NULL && link->output.size != migration->unsent) return node->clock.now_ms + 1;
         time_ms late_ms = node_wait_ends_ms(node, migration->moved_ms, migration->timeout_ms);

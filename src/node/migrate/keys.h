@@ -18,7 +18,7 @@ struct key_migration_plan {
     char host[KEY_MIGRATION_HOST_SIZE];
     uint16_t port;
     int64_t db;
-    time_ms timeout_ms; /* without progress, not in total */
+    time_ms timeout_ms; /* the longest time without progress; the total time is not limited */
     bool copies;
     bool replaces;
     uint32_t auth_first, auth_count; /* arguments: a password, or a user and a password */

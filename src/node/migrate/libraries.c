@@ -42,7 +42,8 @@ void slot_libraries_send(struct node *node, struct slot_stream *stream, uint64_t
     }
 }
 
-/* The source's user needs the permission that it would need for FUNCTION LOAD. */
+/* Adds a function library that the source of a slot migration has sent. The ACL user of the
+ * source's connection must be allowed to run FUNCTION LOAD. */
 static bool add_library(struct node *node, struct session *source, const struct session *applier,
                         struct bytes code, struct buffer *error)
 {

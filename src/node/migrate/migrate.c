@@ -90,8 +90,9 @@ static bool may_work(const struct node *node)
     return node->has_begun && node_keyspace_is_consistent(node);
 }
 
-/* In consensus mode a primary that starts may have keys of slots that moved while it was down, or
- * that its predecessor did not delete. Only now is it sure to know which slots its shard has. */
+/* In consensus mode, when this node begins to serve as a primary, marks its keys in other shards'
+ * slots for deletion. The slots may have moved while it was down, or its predecessor may not have
+ * deleted the keys. Before it serves, it cannot be sure which slots its shard has. */
 static void watch_for_start(struct node *node)
 {
     const struct permit *permit = engine_permit(node->engine);
@@ -116,7 +117,8 @@ static void drop_orphans(struct node *node)
     migrations->has_orphans = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(&migrations->orphans, slot)) continue;
-        /* The slot's new owner is failing over, or is not confirmed yet. */
+        /* Keep the slot's keys for now if its new owner is failing over, or is not confirmed
+         * yet. */
         if (permit->verdicts[slot] == SLOT_UNASSIGNED ||
             cluster_slot_is_in_transfer(node->cluster, slot)) {
             migrations->has_orphans = true;
@@ -130,7 +132,8 @@ static void drop_orphans(struct node *node)
     }
 }
 
-/* Exports come first: a snapshot iterator may be opened only when all writes are in the stream. */
+/* Runs slot exports before slot imports, which write keys: an export may open a snapshot iterator
+ * only when all writes so far are in the replication stream. */
 static void jobs_turn(struct node *node)
 {
     slot_exports_turn(node);
@@ -201,7 +204,8 @@ static void migrations_slots_changed(struct node *node, struct permit *permit)
     undecided_slots_apply(node, permit);
 }
 
-/* Ignores imports that a failover or a restart has ended: their keys are about to be dropped. */
+/* Whether a slot import is in progress. Imports that a failover or a restart has ended do not
+ * count, because their keys are about to be dropped. */
 static bool has_live_imports(const struct node *node)
 {
     LIST_EACH(&node->migrations->jobs.imports, struct slot_job, job, running_link)

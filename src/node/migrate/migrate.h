@@ -25,12 +25,14 @@ struct migrations {
     bool has_orphans;
     unsigned arriving_count; /* slots that are imported key by key */
     bool is_started;         /* this node was a serving primary at the last check */
-    /* The permit's generation at which leftover keys were kept because their slots had no owner. */
+    /* The permit's change counter when leftover keys of moved slots were last kept because the
+     * slots had no owner. Deleting them is retried when the permit changes. */
     uint32_t orphans_generation;
     struct request request; /* scratch space for parsing one request */
 };
 
-/* Answers a propagated call with OK when the replicas have it, or after the timeout. */
+/* Replies OK to a command that was sent to the replicas, once they have acknowledged it or the
+ * timeout has passed. */
 void migrations_confirm(struct call *call, time_ms timeout_ms);
 
 extern const struct command node_migrate_row;

@@ -1,4 +1,4 @@
-/* Slot exports that the planner orders: CLUSTER_EXPORT_SLOTS. */
+/* Starts the slot migrations that the planner orders by the effect CLUSTER_EXPORT_SLOTS. */
 #ifndef EIR_NODE_MIGRATE_PLANNED_H
 #define EIR_NODE_MIGRATE_PLANNED_H
 

@@ -14,7 +14,8 @@ struct slot_stream {
     struct snapshot_iterator *iterator; /* owned; NULL unless the snapshot is being read */
     struct entry_commands *cursor;      /* owned; the position in a large value */
     struct buffer scratch;
-    struct output front;   /* the snapshot, and messages that may overtake the changes */
+    /* The output that is sent first: the snapshot, and messages that may overtake `changes`. */
+    struct output front;
     struct output changes; /* writes since the snapshot began; sent when the snapshot is complete */
     int64_t front_db, changes_db; /* the database last selected in each queue; -1: none */
     struct sink *packer;          /* owned; NULL: not compressed */
@@ -32,7 +33,8 @@ void slot_stream_open(struct slot_stream *stream, struct keyspace *keyspace,
 /* Encodes about `bytes` more of the snapshot; returns how many keys that completed. */
 uint64_t slot_stream_read(struct slot_stream *stream, size_t bytes);
 void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes command);
-/* Queues a protocol message: after all changes, unless those still wait for the snapshot. */
+/* Queues a message of the migration protocol behind all queued writes. If those writes still wait
+ * for the snapshot to end, the message goes ahead of them. */
 void slot_stream_add_message(struct slot_stream *stream, struct bytes command);
 /* Moves up to `bytes` to the connection's output. */
 void slot_stream_send(struct slot_stream *stream, struct output *to, size_t bytes);

@@ -16,12 +16,13 @@ struct throttle_facts {
 /* The throttle's state is all zero at the start of an export. */
 struct slot_throttle {
     struct throttle_facts seen;
-    uint64_t debt;        /* bytes that clients have written beyond the allowed rate */
-    time_ms progress_ms;  /* when the target last took bytes, or had them all */
-    time_ms until_ms;     /* until when writers wait; 0: they do not wait */
-    unsigned doublings;   /* how often the longest wait of writers has been doubled */
-    time_ms judged_ms;    /* when the length of the writers' waits was last reviewed */
-    uint64_t judged_debt; /* the debt at `judged_ms` */
+    uint64_t debt;       /* bytes that clients have written beyond the allowed rate */
+    time_ms progress_ms; /* when the target last took bytes, or had them all */
+    time_ms until_ms;    /* until when writers wait; 0: they do not wait */
+    unsigned doublings;  /* how often the longest wait of writers has been doubled */
+    time_ms judged_ms;   /* when the length of the writers' waits was last reviewed */
+    /* The bytes written beyond the allowed rate, as of the last review of the writers' waits. */
+    uint64_t judged_debt;
 };
 
 /* Call this once a turn. Returns true if writers must wait in the next turn, until `until_ms` at

@@ -8,13 +8,14 @@
 #include "cluster/view.h"
 #include "node/bus/proxy_reports.h"
 
-/* A client's writes in one shard. */
+/* Where and when a client has written in one shard, which the proxy remembers for WAIT. */
 struct written_shard {
     /* The tenure in which the client first wrote; version 0: the loss of its writes was
      * reported. */
     struct shard_tenure tenure;
     int32_t first_slot, last_slot; /* all written slots are in this range */
-    bool is_judged;                /* a WAIT has been answered since `tenure` ended */
+    /* The client has had a reply to WAIT since the tenure in which it wrote ended. */
+    bool is_judged;
 };
 
 static struct written_shard *written_of(const struct proxy_client *client, size_t *count)
@@ -117,7 +118,8 @@ static bool is_current(const struct proxy *proxy, const struct shard_tenure *ten
 void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
                       const struct proxy_request *request)
 {
-    /* A WAIT for no replica confirms nothing, since a replica without the write can be elected. */
+    /* WAIT 0 does not make the client's writes count as confirmed, since a replica without them can
+     * still be elected. */
     bool is_confirmed = client->wait_replicas > 0;
     for (uint32_t i = 0; i < request->part_count; i++) {
         struct bytes reply = buffer_bytes(&request->parts[i].reply);

@@ -1,7 +1,7 @@
-/* A client's requests on their way: carries out what its pipeline allows, over its hops.
+/* Forwards a proxy client's requests over its hops, in the order that pipeline.h allows.
  *
- * What arrives on a hop only changes the pipeline and makes the client due. Sending, closing hops
- * and waking the session happen in forward_settle, once for all that a turn has brought. */
+ * Input from a hop only updates the state of the requests, and marks the client as having work.
+ * forward_settle then sends, closes hops and wakes the session, once for all input of the turn. */
 #include "node/proxy/internal.h"
 
 #include "base/log.h"
@@ -222,7 +222,8 @@ static void repeat_fanout(struct node *node, struct proxy_client *client)
     replies_release(node, client, pipeline_replace(&client->pipeline, request));
 }
 
-/* Clients use INFO as a check of readiness, so its lookup waits little for a member. */
+/* Returns how long the client's oldest request may wait for a member. The wait is short when the
+ * proxy collects key counts for INFO, because clients use INFO as a readiness check. */
 static time_ms timeout_of(const struct node *node, const struct pipeline *pipeline)
 {
     const struct proxy_request *first = pipeline_first(pipeline);
@@ -455,8 +456,9 @@ static bool take_frame(struct node *node, struct proxy_hop *hop, struct request_
     bool is_evicted = frame.type == FRAME_UNBLOCKED && bytes_equal(frame.text, FRAME_WHY_EVICTED);
     take_back(node, client, part);
     if (is_evicted) {
-        /* Resend an evicted request after a random pause. If all came back at once, they would take
-         * the last connections again. */
+        /* The member sent this blocked request back because it is short of connections. Resend it
+         * after a random pause: if all such requests returned at once, they would use up the
+         * connections again. */
         client->pipeline.resend_ms = node->clock.now_ms + EVICTED_PAUSE_MS / 2 +
                                      (time_ms)prng_below(&node->prng, EVICTED_PAUSE_MS);
         client->has_turn = false;
@@ -568,8 +570,9 @@ static void drop_overdue_hops(struct node *node, struct proxy_client *client)
     }
 }
 
-/* Answers the parts in doubt with errors if later writes have run. Closing the connection would put
- * the later writes in doubt too, and ioredis would repeat them. */
+/* Gives error replies for forwarded requests whose outcome is unknown, if later writes of the
+ * client's pipeline have run. Closing the connection instead would put those writes in doubt too,
+ * and ioredis would repeat them. */
 static void spare_later_writes(struct node *node, struct proxy_client *client)
 {
     struct pipeline *pipeline = &client->pipeline;

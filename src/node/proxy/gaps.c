@@ -62,7 +62,8 @@ static bool is_concerned(const struct node *node, struct gap gap, const struct c
            is_doubted(gap.peer, slot);
 }
 
-/* The subscriber gets the replies that are due, but no message from after the gap. */
+/* Closes a subscriber that may have missed published messages. It still gets the replies to its
+ * requests, but no message that follows the missed ones. */
 static void close_subscriber(struct node *node, struct proxy_client *client, const char *why)
 {
     pubsub_drop_session(node->engine, client->session);

@@ -19,8 +19,8 @@
 #define PARKED_MS 1000
 /* How many hops kept for reuse are searched, at most, for one that suits a client's host. */
 #define PARKED_LOOKS 64
-/* This fraction of maxclients is left to the hops that are being opened. It is less than proxy.c
- * keeps free by closing idle hops. */
+/* While hops are being opened, another may start only if 1/RESERVE_PART of maxclients stays free
+ * for them. This reserve is smaller than the share that proxy.c keeps free by closing idle hops. */
 #define RESERVE_PART 10
 
 static const char why_no_key[] = "the nodes have not proved the same cluster-secret, requirepass "

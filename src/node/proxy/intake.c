@@ -27,7 +27,8 @@ struct intake {
     struct call *call;
     const struct command_route *route;
     struct refusal *refusal;
-    bool has_found; /* the request is offered again, after its lookup */
+    /* The request is tried again, after asking members for something it needs, such as a script. */
+    bool has_found;
 };
 
 /* If the client's pipeline is too full for the request, makes the session wait and returns true. */
@@ -425,8 +426,8 @@ static enum offer info(const struct intake *intake)
     return look_up(intake, needs_all ? REACH_PRIMARIES : REACH_OWNERS, 0, MERGE_KEYSPACE);
 }
 
-/* PUBLISH goes over the bus and needs nothing of this node's data, which another database's script
- * may hold. */
+/* Runs PUBLISH on this node, even while a script in another database blocks access to the data. The
+ * message goes over the bus and needs no data. */
 static enum offer publish(const struct intake *intake)
 {
     /* Nobody knows yet that this process runs, so nobody would notice a lost message. The wait ends

@@ -73,7 +73,8 @@ bool proxy_may_warn(struct node *node);
 
 /* ---- contact.c ---- */
 
-/* Renews the verdict on each member, which may drop hops. */
+/* Decides again whether each member answers, is silent or is gone. This may close hops to a
+ * member. */
 void contact_review(struct node *node);
 void contact_send_pings(struct node *node);
 void contact_drop_hops(struct node *node, struct proxy_peer *peer, const char *why);
@@ -115,12 +116,12 @@ int32_t proxy_any_slot(const struct proxy *proxy);
  * selects. */
 struct proxy_request *fanout_create(struct node *node, struct proxy_client *client,
                                     enum reach reach);
-/* Creates a copy of `old` whose parts follow the present slot map. */
+/* Copies the request `old`, and divides it among the members by the present slot map. */
 struct proxy_request *fanout_repeat(struct node *node, struct proxy_client *client,
                                     const struct proxy_request *old);
 void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct request_part *part);
-/* A planned failover loses nothing, so this makes WAIT count earlier writes as writes of the new
- * primary's tenure. */
+/* After a planned failover, makes WAIT treat the clients' writes to the old primary as writes to
+ * the new primary. That is safe, because a planned failover loses no write. */
 void fanout_follow_failovers(struct node *node);
 void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
                       const struct proxy_request *request);
@@ -174,8 +175,8 @@ void forward_fini(struct node *node, struct proxy_client *client);
 
 /* ---- gaps.c ---- */
 
-/* Where messages may have been lost. With neither field set, the gap may be on any subscription
- * link. */
+/* Where Pub/Sub messages may have been lost: on the bus, on the subscription link to `peer`, or, if
+ * neither field is set, on any subscription link. */
 struct gap {
     bool is_on_bus;
     const struct proxy_peer *peer;
@@ -205,8 +206,8 @@ bool intake_take_tracking(struct call *call, const struct tracking_mode *mode);
 /* ---- served.c ---- */
 
 void served_adopt(struct node *node, struct session *session, enum hop_trust trust);
-/* Looks at up to `look_count` served hops in turn, and closes the first that is idle, or blocked if
- * `may_be_blocked`. Returns true if it closed a hop. */
+/* Looks at up to `look_count` of the hops that proxies have opened to this node. Closes the first
+ * that is idle or, if `may_be_blocked`, in a blocking command. Returns true if it closed a hop. */
 bool served_close_unneeded(struct node *node, size_t look_count, bool may_be_blocked);
 void served_close_all(struct node *node);
 void served_on_role_changed(struct node *node);

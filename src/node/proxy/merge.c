@@ -159,7 +159,7 @@ static struct bytes choose_key(struct replies replies, uint64_t random)
 struct merge_reader {
     struct bytes rest;
     struct bytes piece;    /* the part's reply to the command at hand */
-    const uint32_t *taken; /* the command that `piece` answers */
+    const uint32_t *taken; /* identifies the command whose reply was last read from this part */
 };
 
 static bool write_by_key(const uint32_t *command, struct merge_reader *readers,

@@ -5,8 +5,9 @@
 #include "node/proxy/request.h"
 #include "resp/reply.h"
 
-/* Each part's reply is one whole RESP value or empty, and at least one is not empty. Exactly one
- * value is written, whatever the replies hold. `random` chooses for MERGE_RANDOM. */
+/* Merges the replies to a request's parts, and writes exactly one RESP value, whatever they hold.
+ * Each must be one whole value or empty, and at least one must not be empty. `random` chooses the
+ * reply for MERGE_RANDOM. */
 void merge_replies(const struct proxy_request *request, struct resp_writer *writer,
                    uint64_t random);
 

@@ -91,8 +91,8 @@ bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms n
     bool has_new_map = generation != pipeline->generation;
     if (pipeline_is_broken(pipeline)) return false;
     if (!has_new_map && !pipeline->must_resend) return true;
-    /* To keep the order, nothing is sent again or by a new slot map while replies are
-     * outstanding. */
+    /* Wait for all outstanding replies before resending requests or using a new slot map, so that
+     * the client's requests stay in order. */
     if (pipeline->sent_count > 0) return false;
     if (!has_new_map && now_ms < pipeline->resend_ms) return false;
     if (pipeline->must_resend) collect_unsent(pipeline);

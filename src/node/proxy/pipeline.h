@@ -55,8 +55,8 @@ struct proxy_request *pipeline_replace(struct pipeline *pipeline, struct proxy_r
 /* The oldest request, if all its parts are answered; else NULL. */
 struct proxy_request *pipeline_take_answered(struct pipeline *pipeline);
 
-/* Prepares to send requests by the slot map of this generation. Returns false if nothing may be
- * sent now. */
+/* Prepares to send requests, routed by the slot map whose version number is `generation`. Returns
+ * false if nothing may be sent now. */
 bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms now_ms);
 /* Returns the next part of a request to send, or NULL. The caller reports its outcome with a
  * pipeline_on_* function, or stops sending if pipeline_allows says no. */

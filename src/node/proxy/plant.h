@@ -5,9 +5,11 @@
 
 enum proxy_plant {
     PROXY_PLANT_NONE,
-    /* A test's bug against rule 1: a request is sent again if its reply begins with MOVED. */
+    /* Test bug: a request is sent again whenever its reply begins with MOVED, although it may have
+     * run. This breaks rule 1 of pipeline.h. */
     PROXY_PLANT_RETRY_BY_TEXT,
-    /* A test's bug against rule 1: the requests of a lost hop count as not having run. */
+    /* Test bug: the requests of a lost hop count as not having run, so a write may run twice
+     * (against rule 1 of pipeline.h). */
     PROXY_PLANT_RETRY_IN_DOUBT,
     /* A test's bug against rule 2 of pipeline.h: a member that has not run a request still runs the
      * next request of that hop. */

@@ -39,7 +39,8 @@ enum {
 static const struct {
     const char *name;
     uint32_t number_count;
-    uint32_t optional_count; /* how many of the last numbers may be missing */
+    /* How many of the message's trailing numeric arguments may be omitted. */
+    uint32_t optional_count;
 } messages[HOP_MESSAGE_TYPE_COUNT] = {
     [HOP_STATE] = { "state", STATE_NUMBER_COUNT, 1 },
     [HOP_MULTI] = { "multi", 0 },

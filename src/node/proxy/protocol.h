@@ -12,7 +12,9 @@
 #include "engine/pubsub/pubsub.h"
 
 enum hop_message_type {
-    HOP_STATE, /* sets the session's state; a member that has refused a request resumes */
+    /* Gives the member the state of the client's session. A member that stopped running the hop's
+     * requests, after refusing one, then runs them again. */
+    HOP_STATE,
     HOP_MULTI, /* the following commands are queued */
     HOP_UNWATCH,
     HOP_SCRIPT, /* `text` is the source of a script that the member lacked */
@@ -21,7 +23,9 @@ enum hop_message_type {
     HOP_NO_SOURCE,
     /* HOP_TRACK to HOP_FIND_SCRIPT exist since release 0.5. An earlier release closes the hop when
      * it gets one of them, so key tracking never fails unnoticed. */
-    HOP_TRACK,   /* `number` has enum track_flag, and `text` is one more prefix */
+    /* Sets the hop's CLIENT TRACKING mode to `number` (bits of enum track_flag). For BCAST, each
+     * such message adds the key prefix in `text`. */
+    HOP_TRACK,
     HOP_CACHING, /* passes the client's CLIENT CACHING on to the member */
     /* Answers FRAME_PING. It counts as soon as it arrives, even if it is queued behind a blocked
      * request. */
@@ -31,7 +35,7 @@ enum hop_message_type {
     /* The remaining messages make the connection a subscription link. */
     HOP_SUBSCRIBE, /* subscribes to `text` of `kind`, for `number` clients */
     HOP_UNSUBSCRIBE,
-    HOP_SYNC, /* `number` comes back in FRAME_SYNCED */
+    HOP_SYNC, /* asks the member to echo `number` in a FRAME_SYNCED */
     HOP_MESSAGE_TYPE_COUNT
 };
 
@@ -41,15 +45,17 @@ enum track_flag {
     TRACK_OPT_IN = 4,
     TRACK_OPT_OUT = 8,
     TRACK_NO_LOOP = 16,
-    TRACK_LATE = 32, /* changes may have been missed until now: the member sends FRAME_ALL_STALE */
+    /* Tracking starts late on this hop, so invalidations may have been missed. The member
+     * invalidates the client's whole cache with FRAME_ALL_STALE. */
+    TRACK_LATE = 32,
 };
 
 enum hop_sync { HOP_SYNC_DEFAULT, HOP_SYNC_ON, HOP_SYNC_OFF };
 
-/* The client's session. It holds no password. */
+/* The state of a client's session, as the proxy passes it to a member. It holds no password. */
 struct hop_state {
     struct bytes user; /* borrowed */
-    bool is_user_open; /* at the proxy, anybody may be this user */
+    bool is_user_open; /* the user needs no password on the proxy's node */
     bool answers_ping; /* the proxy answers FRAME_PING; since release 0.5 */
     uint32_t db;
     bool is_pinned; /* the database is pinned at the proxy */
@@ -63,9 +69,10 @@ struct hop_state {
     bool has_slot; /* the keyless request runs only where `slot` is served */
     uint16_t slot;
     uint64_t digest; /* not 0: the member must serve exactly the slots of this digest */
-    uint64_t tenure; /* not 0: WAIT is about writes of this tenure of the shard */
+    uint64_t tenure; /* for WAIT: the shard's tenure in which the awaited writes ran; otherwise 0 */
     time_ms waited_ms;
-    /* Not 0: the hop is for another client from now on, with this port at the same address. */
+    /* If not 0, the proxy reuses this hop for another client from now on. That client has this
+     * port, and the same IP address as the previous client. */
     uint16_t client_port;
 };
 
@@ -88,14 +95,18 @@ bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_messag
 enum frame_type {
     /* The request has not run; in the first of consecutive such frames, `text` says why. */
     FRAME_NOT_RUN,
-    /* A blocked request is given back to the proxy; `request`, if not empty, is sent in its
-     * place. */
+    /* The member has stopped waiting for a blocked request, and returns it to the proxy. If
+     * `request` is not empty, the proxy retries with that instead of the original. */
     FRAME_UNBLOCKED,
     FRAME_NO_SCRIPT, /* `text` is the digest of the script that the request needs */
     /* The hop closes: no unanswered request has run or will run, and no message was lost. */
     FRAME_CLOSING,
-    FRAME_SYNCED, /* `text` is the number of a HOP_SYNC, `request` the metadata's version */
-    FRAME_STALE,  /* between any replies: `text` is a tracked key that has changed */
+    /* Answers the proxy's HOP_SYNC message. `text` echoes the number in that message, and `request`
+     * holds the member's version of the metadata. */
+    FRAME_SYNCED,
+    /* Invalidates the key in `text`, which the client tracks and which has changed. This frame may
+     * arrive between any two replies. */
+    FRAME_STALE,
     FRAME_ALL_STALE,
     FRAME_PING, /* before the reply to a blocked request: does the proxy still read this hop? */
     FRAME_TYPE_COUNT

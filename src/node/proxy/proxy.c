@@ -111,14 +111,14 @@ static void review_quorum(struct node *node)
     }
     if (why == NULL || proxy->doubted_ms == 0)
         proxy->doubted_ms = why != NULL ? node->clock.now_ms : 0;
-    /* A removed node sends its clients away without delay, because what they publish would reach
-     * nobody, and nobody would be told. */
+    /* A node that was removed from the cluster closes its proxy clients without delay: their
+     * PUBLISH would reach no other node, and no subscriber would learn of the loss. */
     bool is_alone = cluster_peer_count(node->cluster) == 1;
     proxy->had_others |= !is_alone;
     bool has_left = cluster_has_removed_me(node->cluster) || (is_alone && proxy->had_others);
     if (!has_left && node->clock.now_ms - proxy->doubted_ms < proxy_timeout_ms(node)) why = NULL;
-    /* Use the proxy's own contact with the members too, because a node that is no voter would
-     * notice a lost quorum only after the node timeout. */
+    /* Also send the clients away if the proxy's own connections show that this node is cut off. A
+     * node that is no voter would otherwise notice a lost quorum only after the node timeout. */
     if (why == NULL && contact_is_cut_off(proxy)) why = "this node has no quorum";
     if (!node->is_stopping) send_clients_away(node, why);
 }
@@ -213,8 +213,9 @@ static void make_room(struct node *node)
     }
 }
 
-/* Ends the hops of this node's own blocked clients while connections are scarce. The cron does
- * this, because their hops close only when the member has answered. */
+/* While connections are scarce, ends the hops that carry blocked requests of this proxy's clients.
+ * This runs in the cron and not in every turn, because such a hop closes only after the member at
+ * its other end has answered. */
 static void evict_blocked(struct node *node)
 {
     unsigned wanted = (unsigned)(node->config->maxclients / HEADROOM_PART) + 1;

@@ -9,10 +9,10 @@
 struct proxy_view {
     size_t client_count;
     size_t waiting_count; /* clients with a request that has no primary */
-    size_t opening_count; /* hops that clients wait for */
+    size_t opening_count; /* hops that are still being opened, while their clients wait */
     size_t hop_count;     /* hops that this node has opened, subscription links included */
     size_t parked_count;  /* opened hops that wait for the next client */
-    size_t probe_count;   /* opened hops that are probes */
+    size_t probe_count;   /* hops opened to test whether a silent member answers */
     size_t served_count;  /* hops that this node serves */
 };
 struct proxy_view proxy_look(const struct node *node);
@@ -21,7 +21,7 @@ struct proxy_view proxy_look(const struct node *node);
  * to it. Returns true while replies are still on their way through this node. */
 bool proxy_prepare_stop(struct node *node);
 
-extern const struct service proxy_service;     /* for CONNECTION_PROXIED */
+extern const struct service proxy_service;     /* handles connections accepted on proxy-port */
 extern const struct service proxy_hop_service; /* for CONNECTION_HOP */
 
 #endif

@@ -7,7 +7,8 @@
 #include "engine/pubsub/tracking.h"
 #include "node/proxy/merge.h"
 
-/* Replies that are kept count as the client's output, and no key is evicted for them. */
+/* Accounts for `change` bytes of replies that the proxy buffers for a client. They count as the
+ * client's output, and no key is evicted to make room for them. */
 void replies_count_kept(struct node *node, struct proxy_client *client, int64_t change)
 {
     client->session->intercept.reply_bytes += (size_t)change;

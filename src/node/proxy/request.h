@@ -16,14 +16,14 @@ enum reach {
 
 enum merge {
     MERGE_NONE, /* the reply of the first part, unless any reply is an error */
-    MERGE_ANY,  /* any reply that is no error */
+    MERGE_ANY,  /* the client gets any part's reply that is not an error */
     MERGE_SUM,  /* the sum of integer replies; arrays are added element by element */
-    MERGE_MIN,  /* of integers; in arrays, element by element */
+    MERGE_MIN,  /* the lowest of integer replies; arrays are compared element by element */
     MERGE_ARRAYS,
     MERGE_DISTINCT, /* the arrays are joined, without repeating an element */
     MERGE_TEXTS,
     MERGE_RANDOM,      /* any reply that is not null */
-    MERGE_KEYSPACE,    /* the sum of INFO's keyspace sections */
+    MERGE_KEYSPACE,    /* the counts in the replies' INFO keyspace sections are added up */
     MERGE_BY_KEY,      /* the arrays of a split command are merged in the order of its keys */
     MERGE_PLAN,        /* the replies to one command that was split by slot: split.h */
     MERGE_TRANSACTION, /* a transaction that was split: split.h */
@@ -32,7 +32,7 @@ enum merge {
 enum forward_flag {
     FORWARD_WRITES = 1 << 0,     /* the request may write: never sent twice, covered by WAIT */
     FORWARD_ONCE = 1 << 1,       /* the request only reads, but is never sent twice */
-    FORWARD_BLOCKS = 1 << 2,     /* the request may wait for other clients */
+    FORWARD_BLOCKS = 1 << 2,     /* the request may block, as BLPOP does */
     FORWARD_ALONE = 1 << 3,      /* no other request of the client is on its way meanwhile */
     FORWARD_PARALLEL = 1 << 4,   /* the request need not wait for other members' replies */
     FORWARD_NAMES_SLOT = 1 << 5, /* the request has no keys, so the member is told its slot */
@@ -62,9 +62,10 @@ struct request_part {
     struct proxy_request *request;
     struct bytes text;   /* the bytes to send; they lie in the request or its `replacement` */
     struct buffer reply; /* empty in an answered part if its member was left out */
-    /* The meaning of `detail` depends on where the request goes. For all primaries, it is the
-     * digest of the member's slots; for a WAIT, the tenure of the writes; for a part without a
-     * slot, the member's number. */
+    /* The meaning of `detail` depends on the request. For a request to all primaries, it is the
+     * digest of the receiving member's slots. For a WAIT, it is the tenure in which the awaited
+     * writes were made. For a transaction after WATCH, it is the number of the hop that watches.
+     * For a part without a slot, it is the receiving member's number. */
     uint64_t detail;
     int32_t slot;
     uint8_t state;   /* enum part_state */
@@ -72,7 +73,8 @@ struct request_part {
     bool has_come_back;
 };
 
-/* A request is one block of memory: this struct, the parts, the plan and the texts. */
+/* A request that the proxy forwards. One allocation holds this struct, the request's parts, and the
+ * data that `plan` and `text` point to. */
 struct proxy_request {
     struct list_link link;
     size_t size;
@@ -80,7 +82,7 @@ struct proxy_request {
     uint32_t flags;       /* enum forward_flag */
     uint8_t reach, merge; /* enum reach, enum merge */
     uint32_t part_count;
-    uint32_t open_count;  /* of parts that are not answered */
+    uint32_t open_count;  /* the number of parts that have no reply yet */
     const uint32_t *plan; /* which part has the reply for each key of a split request: split.h */
     size_t plan_count;
     struct bytes text; /* the text of all parts together */
@@ -99,7 +101,7 @@ static inline bool proxy_request_awaits_keys(const struct proxy_request *request
 /* A request in the making. The draft keeps its memory for the next request. */
 struct request_draft {
     struct buffer text;
-    struct buffer parts; /* of struct draft_part */
+    struct buffer parts; /* the request's parts, as an array of struct draft_part */
     struct buffer plan;  /* how to merge split replies, as uint32_t: split.h */
 };
 
@@ -112,7 +114,8 @@ struct draft_part {
 void draft_fini(struct request_draft *draft);
 void draft_add_part(struct request_draft *draft, struct draft_part part);
 size_t draft_part_count(const struct request_draft *draft);
-/* Makes a request of the draft, which must have a part, and empties the draft. */
+/* Creates a request from the parts collected in `draft`, and empties `draft`. There must be at
+ * least one part. */
 struct proxy_request *proxy_request_create(struct request_draft *draft);
 void proxy_request_destroy(struct proxy_request *request);
 

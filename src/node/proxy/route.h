@@ -27,7 +27,8 @@ enum route_kind {
     ROUTE_EXEC,
     ROUTE_WAIT,
     ROUTE_MEMBERS,
-    /* In a pinned database, commands with the remaining routes go to the owner of its slot. */
+    /* If the client's database is pinned, the routes below lead to the owner of that database's
+     * slot instead. */
     ROUTE_SCAN,     /* to the owner of the cursor's slot */
     ROUTE_DATABASE, /* the command goes to all primaries */
     /* The command goes to all primaries, if each database concerned is pinned or in
@@ -37,7 +38,7 @@ enum route_kind {
 
 struct command_route {
     uint8_t kind;     /* enum route_kind */
-    uint8_t merge;    /* enum merge: of the replies of several members, or of several slots */
+    uint8_t merge;    /* enum merge: how to combine the replies of several members or slots */
     uint8_t key_step; /* the words per key when the command is split; 0: it is never split */
     bool is_queued;   /* the command may stand in a transaction */
     bool is_cache;    /* the command is allowed in a transaction that is split by slot */

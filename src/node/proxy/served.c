@@ -31,8 +31,8 @@ struct served {
     struct list_link link;
     struct session *session;
     enum hop_trust trust;
-    /* Why no request runs until the next HOP_STATE; the first frame gives this reason. NULL:
-     * requests run. */
+    /* Why this node refuses the hop's requests until the proxy sends the session's state again
+     * (HOP_STATE). The first refusal carries this text. NULL: requests run. */
     const char *why_not;
     bool has_had_state; /* a HOP_STATE was accepted */
     /* Marks a request whose script neither this node nor the proxy has (HOP_NO_SOURCE), by the
@@ -124,8 +124,8 @@ static void set_flag(struct session *session, uint32_t flag, bool is_set)
     session->flags = is_set ? session->flags | flag : session->flags & ~flag;
 }
 
-/* A new hop counts as having written the whole stream so far. Otherwise a WAIT in a transaction
- * would ignore the client's writes on earlier hops. */
+/* Sets the last write offset of a new hop's session to the end of the replication stream. Otherwise
+ * a WAIT in a transaction would ignore the client's writes on earlier hops. */
 static void begin_client(struct node *node, struct session *session)
 {
     session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;
@@ -221,7 +221,8 @@ static void answer_question(struct node *node, struct served *served,
     session_has_output(node->engine, served->session);
 }
 
-/* Returns false if the connection has been used as a hop, or is not trusted. */
+/* Turns a proxy's connection into a subscription link. Returns false if the connection has already
+ * been used for a client's requests, or is not trusted. */
 static bool become_subscription_link(const struct node *node, struct served *served)
 {
     struct session *session = served->session;
@@ -354,9 +355,9 @@ static bool lacks_script(struct node *node, const struct command_entry *entry,
            !scripts_find_source(node->scripts, argv[1], &source);
 }
 
-/* The digest of a script that the request needs and this node lacks, or NULL. While a script is
- * suspended none can be added, but the request will wait for the suspended script, and be offered
- * again. */
+/* Returns the digest of a script that the request needs and this node lacks, or NULL. It is always
+ * NULL while another script is suspended, because no script can be loaded then. The request waits
+ * for the suspended script, and is checked again afterwards. */
 static const struct bytes *find_missing_script(struct node *node, const struct call *call)
 {
     if (coroutine_is_unfinished(engine_coroutine(node->engine))) return NULL;
@@ -427,8 +428,8 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
     ensure(!is_valid || call->entry != NULL);
     const struct command_route *route =
         is_valid ? route_find(&node->proxy->routes, call->entry) : NULL;
-    /* No proxy sends a command on a subscription link, or a command that would make the session
-     * something other than a hop. */
+    /* Close the connection on input that no proxy sends: any command on a subscription link, or a
+     * command after which the session could no longer serve as a hop. */
     if (session->intercept.origin == ORIGIN_FEED ||
         (route != NULL && route->kind < ROUTE_INFO && !route->is_queued))
         return close_misused(call);

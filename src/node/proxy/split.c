@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include <stdlib.h>
 
-/* One key of a command, or a command that stays whole. */
+/* One key of a command that is split by slot, or a whole command that is not split. */
 struct split_item {
     size_t planned_at; /* the item's index in the merge plan, which follows the request's order */
     uint32_t slot;

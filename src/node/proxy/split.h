@@ -1,9 +1,9 @@
 /* Splits commands with keys of several slots into one part for each slot.
  *
  * The parts are by slot and not by member, so each can be sent again by itself, and a value and its
- * expiry stay in one transaction. The draft's *plan* tells merge.c where the replies are. For each
- * command it has: its enum merge, the number of its keys, and for each key the index of the part.
- * A command that stays whole counts as one key. */
+ * expiry stay in one transaction. The split request also gets a *plan*, which tells merge.c which
+ * part has each reply. For each command the plan holds its enum merge, the number of its keys, and
+ * for each key the index of the part. A command that is not split counts as one key. */
 #ifndef EIR_NODE_PROXY_SPLIT_H
 #define EIR_NODE_PROXY_SPLIT_H
 
@@ -13,7 +13,7 @@ struct split_command {
     const struct command_route *route;
     const struct bytes *argv;
     uint32_t argc;
-    int32_t slot; /* unused if the route has a key_step */
+    int32_t slot; /* the command's slot; unused if it is split by key (route->key_step) */
 };
 
 /* Splits the commands into one part per slot, and adds the parts to `draft`, which must be empty.

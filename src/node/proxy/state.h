@@ -12,7 +12,8 @@
 #include "node/relay/verdict.h"
 #include "resp/read.h"
 
-/* The buffer size for a reason: a clause in lower case, or a member's error. */
+/* The buffer size for a text that says why a hop or a request has failed: a clause in lower case,
+ * or a member's error. */
 #define PROXY_WHY_SIZE 160
 #define EMPTIED_MAX    64
 
@@ -24,7 +25,7 @@ struct shard_tenure {
     uint64_t version;
 };
 
-/* An unbroken series of requests that a member has not run. */
+/* A period in which a member has refused every request that the proxy forwarded to it. */
 struct refusals {
     time_ms first_ms, last_ms; /* the times of the first and last refusal; first_ms 0: none */
 };
@@ -34,18 +35,20 @@ struct refusals {
 struct slot_doubt {
     struct slot_set slots;
     uint64_t version; /* the metadata's version before the slots changed their owner */
-    /* The number of the HOP_SYNC whose answer shows that no event was missed; 0: not sent yet. */
+    /* The sequence number of the request (HOP_SYNC) whose answer on the subscription link shows
+     * that no keyspace event was missed; 0: not sent yet. */
     uint64_t sync;
     bool is_only_losing; /* the member has only lost these slots, and gained none */
 };
 
 /* The connection to a member on which this node subscribes for all its clients. */
 struct subscription_link {
-    struct proxy_hop *hop; /* NULL: none */
+    struct proxy_hop *hop; /* the connection to the member; NULL: none */
     /* The member has confirmed the proxy's subscriptions up to this sequence number; 0: no
      * confirmation yet. */
     uint64_t synced;
-    uint64_t version; /* of the member's metadata when the link began; 0: unknown */
+    /* The version of the member's metadata when this subscription link began; 0: unknown. */
+    uint64_t version;
     time_ms asked_ms; /* since when the link has owed an answer; 0: it owes none */
     time_ms retry_ms;
     /* When the member shut down cleanly; 0: never. For proxy-timeout after that, it is taken to
@@ -60,35 +63,39 @@ struct proxy_peer {
     struct list hops;
     struct list parked; /* hops whose clients have left, the newest first */
     bool is_myself, is_witness, is_voter, is_failed;
-    bool lacks_additions; /* the node runs a release before 0.5 */
+    bool lacks_additions; /* the node runs Eir before 0.5, and lacks newer proxy features */
     const char *why_not;  /* why nothing is sent to the node now; static. NULL: no reason */
     uint64_t incarnation;
     time_ms suspected_ms; /* since when the node is flagged PFAIL; 0: it is not */
-    time_ms asked_ms;     /* spaces the requests for the key that signs hops to the node */
+    /* When authentication with the node was last started, to get the key that opening a hop needs;
+     * limits the rate of attempts. */
+    time_ms asked_ms;
 
     enum verdict verdict;
     time_ms silent_ms; /* since when the node has owed an answer; 0: it owes none */
     time_ms heard_ms;  /* when a byte last arrived on any hop to the node */
     time_ms looked_ms, probed_ms;
     bool accepts, is_silent_on_bus, wants_ping;
-    struct proxy_hop *probe; /* NULL: none */
+    struct proxy_hop *probe; /* a hop that only tests whether the node answers; or NULL */
     struct refusals refusals;
 
     unsigned slot_count, first_slot;
     uint64_t digest;            /* of the node's slots */
     struct shard_tenure tenure; /* the last tenure in which the node had slots */
     time_ms emptied_ms;         /* when the node lost its last slot */
-    /* The last tenure that began by a planned failover and was noted in the clients' records for
-     * WAIT. */
+    /* The version of the node's last tenure that began by a planned failover, once the clients'
+     * earlier writes have been assigned to that tenure for WAIT. It keeps that from being done
+     * twice. */
     uint64_t planned_version;
     bool is_asked; /* the node gets a part of the WAIT that is being built */
 
     /* While attempts to open a hop fail, all clients together make one attempt at a time. */
-    time_ms retry_ms; /* the time of the next attempt; 0: the last attempt succeeded */
+    time_ms retry_ms; /* when to try again to open a hop to the node; 0: the last try succeeded */
     char failure[PROXY_WHY_SIZE];
 
     struct subscription_link subscription;
-    struct slot_doubt *doubt; /* owned; moved slots whose events may still be missing, or NULL */
+    /* Owned; moved slots whose keyspace events from this node may still be missing, or NULL. */
+    struct slot_doubt *doubt;
 };
 
 enum hop_end {
@@ -117,8 +124,8 @@ struct proxy_hop {
     struct proxy_peer *peer;
     enum hop_phase phase;
     struct list_link in_peer;
-    struct list_link in_proxy; /* in the proxy's `opening` or `open` */
-    uint64_t incarnation;      /* of the member's process; 0: unknown */
+    struct list_link in_proxy; /* in the proxy's list of hops being opened, or of open hops */
+    uint64_t incarnation;      /* the incarnation of the member's process; 0: unknown */
     time_ms active_ms;         /* when the hop was created, or last sent or received */
     struct resp_progress progress;
 
@@ -136,7 +143,9 @@ struct proxy_hop {
     bool is_ending;
     bool is_taken_over; /* the hop serves a new client, and the member is not told yet */
     bool is_tracking;
-    bool guards_cache; /* the client may have copies that only this hop would invalidate */
+    /* The client may have cached keys (CLIENT TRACKING) whose invalidations arrive only on this
+     * hop. */
+    bool guards_cache;
     /* Writes to the slots `first_noted` to `last_noted` are already recorded for a later WAIT. */
     bool is_write_noted;
     int32_t first_noted, last_noted;
@@ -154,7 +163,8 @@ struct proxy_client {
     struct heap_node timer;
     struct pipeline pipeline;
     struct list hops;
-    uint32_t awaited_flags; /* of the request that waits for room in the pipeline */
+    /* The FORWARD_* flags of the request that waits because the client's pipeline is full. */
+    uint32_t awaited_flags;
     uint64_t state_version; /* rises when the session may have changed */
     /* The `state_version` at which the user was last found to be known on every member. */
     uint64_t checked_version;
@@ -162,13 +172,15 @@ struct proxy_client {
     bool has_changed_settings;
     bool is_tracking;  /* the client tracks keys, as far as its hops know */
     bool is_sent_away; /* the client is closed after it has been sent the replies that are due */
-    /* The client has closed its side after a long wait, so its requests wait for no more hops. */
+    /* The client has half-closed its connection after waiting long for a reply. Its requests no
+     * longer wait for a hop to open. */
     bool has_given_up;
     bool knows_ready; /* a reply or INFO has shown the client that its server is not loading */
     /* `found` holds what the proxy has asked the members for, such as a script. */
     bool has_found;
     struct buffer found;
-    bool has_turn;            /* the client may open hops, until its next reply */
+    /* Until its next reply, the client may open hops without queueing behind other clients. */
+    bool has_turn;
     char why[PROXY_WHY_SIZE]; /* why a request of the client last failed to run */
     time_ms subscribing_ms;   /* since when the client waits to subscribe; 0: it does not */
 
@@ -177,7 +189,8 @@ struct proxy_client {
 
     /* The shards that the client has written to, for WAIT; an array of struct written_shard. */
     struct buffer written;
-    /* The proxy's count of slot moves at the first write that is recorded for WAIT. */
+    /* The proxy's count of slot moves at the first of the client's writes that WAIT must cover. A
+     * different count later means that the written keys may be on another shard now. */
     uint64_t written_moves;
     enum wait_outcome wait_outcome;    /* what WAIT has answered since the client's last write */
     int64_t wait_local, wait_replicas; /* what the last WAIT has asked for */
@@ -190,10 +203,14 @@ struct proxy_subscriptions {
     size_t count;
     uint64_t last_number;
     struct list subscribing; /* the clients that wait for the subscription links */
-    bool has_news;           /* the subscribing clients should check the links again */
-    bool has_doubts;         /* slots have changed their owner since the last turn */
-    bool has_gap;            /* a primary without a subscription link has been removed */
-    struct buffer key;       /* for looking up a name */
+    /* Clients that wait to subscribe should check again whether the subscription links are ready
+     * for them. */
+    bool has_news;
+    bool has_doubts; /* slots have changed their owner since the last turn */
+    /* Subscribers may have missed messages, because a primary to which this node had no
+     * subscription link was removed from the cluster. */
+    bool has_gap;
+    struct buffer key; /* scratch space for the table key of a channel or pattern */
 };
 
 struct proxy {
@@ -208,7 +225,8 @@ struct proxy {
     struct proxy_peer **peers; /* owned; in the order of the cluster view */
     size_t peer_count;
     uint64_t last_peer_number;
-    int16_t *owners; /* owned; indexes of `peers`, or -1. NULL: there never was a client */
+    /* Each slot's owner, as an index into `peers`, or -1. Owned; NULL until the first client. */
+    int16_t *owners;
     bool is_map_stale;
     uint64_t metadata_version; /* the version when the slot map was last refreshed */
     bool has_late_member;
@@ -226,7 +244,8 @@ struct proxy {
     int openings_left; /* the hops that may still be opened in this turn of the loop */
     struct proxy_subscriptions subscriptions;
     struct list broadcasts; /* clients that track in broadcast mode */
-    time_ms broadcasts_ms;  /* when the hops of `broadcasts` are next looked at */
+    /* When to next open missing hops for clients with CLIENT TRACKING BCAST. */
+    time_ms broadcasts_ms;
     struct list served;
     size_t served_count;
 

@@ -27,7 +27,7 @@ struct subscribed_name {
     uint64_t number;
     time_ms kept_until_ms;
     int32_t slot;    /* the slot whose owner has all messages of this subscription; -1: none */
-    uint64_t source; /* the number of the member that has sent the name's last message */
+    uint64_t source; /* the number of the member that sent this subscription's last message */
     /* The number of the HOP_SYNC that was requested when this name's messages last began to come
      * from a different member. It serves to detect late messages from an earlier sender. */
     uint64_t source_number;
@@ -84,8 +84,8 @@ static void tell_count(void *host, const struct channel *channel)
                                             .number = channel->proxied_count });
 }
 
-/* Returns NULL if the subscription links do not carry this name. The lookup key stays in
- * `subscriptions.key`. */
+/* Looks up a channel or pattern among those that the proxy subscribes to on its subscription links;
+ * NULL if it is not there. The hash table key built for the lookup stays in `subscriptions.key`. */
 static struct subscribed_name *find_name(struct proxy_subscriptions *subscriptions,
                                          enum pubsub_kind kind, struct bytes text)
 {
@@ -183,9 +183,10 @@ static void take_message(struct node *node, struct proxy_peer *peer,
                        message->payload);
 }
 
-/* Handles the first sync of a subscription link. Earlier subscribers may have missed the member's
- * events: it may have had slots that this node has yet to hear of, up to the metadata version that
- * it names. A member of release 0.4 names no version. */
+/* Handles a member's first confirmation of the subscriptions on a new subscription link. Clients
+ * that subscribed earlier may have missed the member's keyspace events. Up to its metadata version
+ * `version`, the member may even have had slots that this node has yet to hear of. A member of
+ * release 0.4 sends no version. */
 static void note_first_sync(struct node *node, struct proxy_peer *peer, struct bytes version)
 {
     if (!number_parse_unsigned(version, &peer->subscription.version))
@@ -277,9 +278,10 @@ static bool lacks_link(const struct node *node, const struct proxy_peer *peer)
            !has_just_stopped(node, peer);
 }
 
-/* Returns a member that a new subscription has to wait for, or NULL. Any member may get the
- * channel's slot later. A member without a subscription link need not be waited for on that
- * account: if it gets the slot, the proxy checks for missed events. */
+/* Returns a member that has yet to confirm a new subscription, or NULL. Every member with a
+ * subscription link must confirm, because any member may get the channel's slot later. A member
+ * without a link is awaited only if it owns the slot now: if it gets the slot later, the proxy
+ * checks for missed events. */
 static const struct proxy_peer *find_lagging(const struct node *node,
                                              const struct subscribed_name *name)
 {
@@ -345,7 +347,8 @@ static bool is_wanted(const struct node *node, const struct subscribed_name *nam
            (channel != NULL && channel->proxied_count > 0);
 }
 
-/* Checks a tenth of the names on each call, and so every name about once a second. */
+/* Unsubscribes from channels and patterns that no client needs any more. Each call checks a tenth
+ * of them, so each is checked about once a second. */
 static void drop_unwanted(struct node *node)
 {
     struct proxy_subscriptions *subscriptions = &node->proxy->subscriptions;
@@ -430,7 +433,7 @@ static void review_link(struct node *node, struct proxy_peer *peer)
 void proxy_subscriptions_cron(struct node *node)
 {
     struct proxy_subscriptions *subscriptions = &node->proxy->subscriptions;
-    /* Wake the clients that wait to subscribe, so that they ask again or see their timeout. */
+    /* Wake the clients that wait to subscribe, so that their commands are retried or time out. */
     subscriptions->has_news = true;
     if (subscriptions->count == 0) return;
     drop_unwanted(node);

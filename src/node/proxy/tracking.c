@@ -20,7 +20,8 @@ static uint64_t flags_of(const struct session *session)
            (flags & SESSION_NO_LOOP ? TRACK_NO_LOOP : 0);
 }
 
-/* Sends a HOP_TRACK for each prefix. Without a prefix, a single message stands for all keys. */
+/* Passes the client's CLIENT TRACKING mode on to a member, in one HOP_TRACK for each key prefix.
+ * Without a prefix, a single message stands for all keys. */
 static void tell_mode(struct node *node, struct proxy_hop *hop, const struct bytes *prefixes,
                       size_t count, bool is_late)
 {

@@ -1,4 +1,5 @@
-/* The primary's side of a hop: checks who relays, and takes over what it says of its client.
+/* The primary's side of a relayed connection: authenticates the relaying node, and adopts the
+ * client's details, such as its address, from that node.
  *
  * Such a connection is served here or refused, and never relayed further, so there are no loops. */
 #include "node/relay/internal.h"
@@ -16,8 +17,10 @@ static void refuse(struct node *node, struct relayed *relayed, const char *code,
     relayed_refuse(node, relayed, code, bytes_text(why));
 }
 
-/* No number of a connection recurs in a process, and no key of a bus link outlives the process. So
- * an introduction that was overheard is of no use on another connection. */
+/* Answers a relay's greeting with a challenge, which the relay signs together with its client's
+ * details. The challenge is the connection's number, which is unique in this process, and the
+ * signing key of the bus link does not outlive the process. So an overheard signature cannot be
+ * replayed on another connection. */
 static void take_hello(struct node *node, struct relayed *relayed)
 {
     struct link *link = relayed->client;

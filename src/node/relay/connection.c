@@ -16,7 +16,7 @@
 
 #define STATE(name) (1u << RELAYED_##name)
 
-/* Every state may also become CLOSING. */
+/* The allowed state changes of a relayed connection. Every state may also become CLOSING. */
 static const unsigned may_become[RELAYED_STATE_COUNT] = {
     [RELAYED_SILENT] = STATE(WAITING),
     [RELAYED_WAITING] = STATE(CONNECTING) | STATE(SERVED),

@@ -25,13 +25,15 @@
 /* While the ping to a blocked client's node is unanswered, the clients queued behind that client
  * wait this long. Then they are served ahead of it. */
 #define ANSWER_MS 250
-/* A node that takes longer than PROMPT_MS to answer a ping gets WAKING_MS to close the hops of
- * clients that have left. */
+/* A relay or proxy that takes longer than PROMPT_MS to answer a ping may not have noticed yet that
+ * its blocked client has left. It gets WAKING_MS to close the hops of such clients, and is then
+ * pinged again. */
 #define PROMPT_MS 20
 #define WAKING_MS 100
 
-/* On the bus only a PONG counts. Any other message may have waited in a buffer, or come from a new
- * process that this node still takes for the old one. */
+/* Returns when the relay or proxy of this client last showed that it is alive. Of its bus messages
+ * only a PONG shows that. Any other may have waited in a buffer, or come from a new process that
+ * this node still takes for the old one. */
 static time_ms heard_ms(const struct node *node, const struct link *link)
 {
     if (link->session->intercept.answers_ping) return link->received_ms;
@@ -83,7 +85,7 @@ enum taker relay_find_taker(void *host, const struct session *session)
     return relayed->ping.is_late ? TAKER_ABSENT : TAKER_ASKED;
 }
 
-/* Returns the client's link, or NULL if the client waits for no element any more. */
+/* Returns the client's link, or NULL if the client is no longer blocked on keys, as in BLPOP. */
 static const struct link *find_blocked(const struct node *node, const struct relayed *relayed)
 {
     const struct link *link = node_link_find(node, relayed->served);
@@ -129,7 +131,8 @@ time_ms elements_deadline(const struct node *node)
     LIST_EACH(&node->relay->asked, struct relayed, relayed, in_asked)
     {
         const struct client_ping *state = &relayed->ping;
-        /* A hop's input is handled after elements_turn, so its answer needs one more turn. */
+        /* Ask for another turn at once if the relay or proxy has answered the ping: its input is
+         * handled after elements_turn, which has not seen the answer yet. */
         const struct link *link = find_blocked(node, relayed);
         if (link == NULL || heard_ms(node, link) >= state->due_ms) return node->clock.now_ms;
         if (!state->is_sent) due_ms = MIN(due_ms, state->due_ms);

@@ -24,28 +24,34 @@
 enum relayed_state {
     /* The states of a connection to primary-port: */
     RELAYED_SILENT,     /* the client's use of TLS and its certificate are not known yet */
-    RELAYED_WAITING,    /* for a primary, or for the next attempt to reach it */
+    RELAYED_WAITING,    /* the client waits for a primary, or for the next attempt to reach it */
     RELAYED_CONNECTING, /* the hop awaits its connection, then the challenge */
     RELAYED_INTRODUCED, /* the hop awaits the primary's answer */
     RELAYED_OPEN,       /* bytes pass both ways */
     RELAYED_DRAINING,   /* only replies pass, until the primary closes */
     /* The states of a connection from another node's relay: */
-    RELAYED_ARRIVING,   /* the relay's hello is awaited */
-    RELAYED_CHALLENGED, /* the relay's introduction is awaited */
-    RELAYED_ADMITTED,   /* the client waits until this node serves */
-    RELAYED_WATCHED,    /* the client is served here until its relaying member is gone */
+    RELAYED_ARRIVING, /* the relay's hello is awaited */
+    /* This node has sent a challenge, and awaits the relay's answer, which describes the client. */
+    RELAYED_CHALLENGED,
+    RELAYED_ADMITTED, /* the client waits until this node serves */
+    /* The client is served here, and is closed when the node that relays it is gone. */
+    RELAYED_WATCHED,
     /* The states that both a client of primary-port and a connection from another node's relay can
      * have: */
-    RELAYED_SERVED,  /* now a client of this node; the engine borrows its first bytes */
+    /* Now a client of this node. The engine still borrows the input that the relay had buffered. */
+    RELAYED_SERVED,
     RELAYED_CLOSING, /* the remaining connection closes once its output is sent */
     RELAYED_STATE_COUNT
 };
 
-/* The question whether a blocked client is still there: see elements.c. */
+/* A ping to a blocked client's relay or proxy, which checks that the client is still connected
+ * before it gets a popped element (elements.c). */
 struct client_ping {
     time_ms due_ms;
     bool is_sent, is_second;
-    bool is_late; /* the ping's answer is overdue, so other blocked clients are served first */
+    /* The client's relay or proxy has not answered the ping in time, so other blocked clients are
+     * served first. */
+    bool is_late;
 };
 
 /* One client on its way to the primary. */
@@ -54,31 +60,38 @@ struct relayed {
     struct list_link in_state;
     struct list_link in_held;
     struct list_link in_asked;
-    struct client_ping ping; /* checks that a blocked client is alive; valid in list `asked` */
-    struct link *client;     /* borrowed; NULL: gone */
-    struct link *hop;        /* borrowed; NULL: none */
-    /* A connection that asks the primary whether it still serves a stalled hop. It is borrowed, and
-     * NULL unless the client is in the list `held`. */
+    /* Checks that a blocked client is alive. Valid only while the client is in `relay->asked`. */
+    struct client_ping ping;
+    struct link *client; /* borrowed; NULL: gone */
+    struct link *hop;    /* the connection to the primary, or NULL; borrowed */
+    /* An extra connection that asks the primary whether it still serves this client's stalled hop;
+     * borrowed. NULL unless the relay has stopped reading from one side because the other is slow
+     * (the list `held`). */
     struct link *probe;
-    connection_number served;             /* the client's connection, once it is served here */
-    struct node_id primary;               /* where the hop leads */
-    char challenge[RELAY_CHALLENGE_SIZE]; /* the hop's name at the primary */
-    struct node_id member;                /* the relaying member; none: no other node relays */
-    uint64_t member_incarnation;          /* of the relaying process; 0: not heard yet */
-    struct node_id member_run_id;         /* of the relaying process, in standalone client mode */
-    enum hop_trust trust;                 /* ADMITTED: what the relaying node has proved */
+    connection_number served; /* the client's connection, once it is served here */
+    struct node_id primary;   /* where the hop leads */
+    /* The challenge from the primary's handshake, which also identifies this hop to the primary. */
+    char challenge[RELAY_CHALLENGE_SIZE];
+    struct node_id member;        /* the other node that relays this client, if any */
+    uint64_t member_incarnation;  /* the relaying process's incarnation; 0: not known yet */
+    struct node_id member_run_id; /* the relaying process's run id, in standalone client mode */
+    enum hop_trust trust;         /* ADMITTED: what the relaying node has proved */
 
     struct buffer early; /* what the client has sent before it had a primary */
     struct buffer users; /* the user names in the client's certificate, each NUL-terminated */
     enum config_tls_user user_field; /* the certificate's field that `users` are from */
     bool has_ended;                  /* the client sends no more */
-    bool has_remote_hop;             /* ADMITTED: the hop is not over loopback or a Unix socket */
+    /* In the state RELAYED_ADMITTED: the relaying node has connected by neither loopback nor a Unix
+     * socket. */
+    bool has_remote_hop;
 
     /* When the current wait began. In RELAYED_DRAINING: when the primary last sent bytes, or was
      * kept from sending because the hop was not being read. */
     time_ms since_ms;
-    time_ms progress_ms; /* when the client's queue last changed; without a client, the hop's */
-    size_t unsent;       /* the bytes that were queued at the last check */
+    /* When the size of the client's unsent output last changed; once the client has gone, that of
+     * the hop's output. */
+    time_ms progress_ms;
+    size_t unsent; /* the bytes that were queued at the last check */
     time_ms probed_ms;
     time_ms retry_ms;
     unsigned attempts;
@@ -86,7 +99,7 @@ struct relayed {
 };
 
 struct silence {
-    time_ms since_ms; /* 0: the primary owes no answer */
+    time_ms since_ms; /* since when the primary has owed an answer; 0: it owes none */
     time_ms gone_ms;  /* when a client last gave up on the silent primary; 0: none has */
 };
 
@@ -98,10 +111,11 @@ struct relay {
     /* Blocked clients that may pop an element only once their relay or proxy answers a ping. */
     struct list asked;
 
-    bool is_due;            /* the primary may have changed */
+    bool is_due;            /* the relay must check whether the primary has changed */
     struct node_id primary; /* the shard's primary at the relay's last check */
     struct node_id run_id;  /* the run id of the primary's process; none: not heard yet */
-    time_ms doubted_ms;     /* since when the primary has been in doubt; 0: it is not */
+    /* Since when this node has had a reason not to send clients to the primary; 0: it has none. */
+    time_ms doubted_ms;
     time_ms asked_ms; /* when the key that signs hops was last requested; limits the request rate */
     time_ms warned_ms;
     struct silence silence;

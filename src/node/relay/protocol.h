@@ -28,7 +28,8 @@
 #define RELAY_HELLO                                                                                \
     BYTES("\xfe"                                                                                   \
           "EIR-RELAY-1\r\n")
-/* The proxy of a sharded cluster sends this in place of RELAY_HELLO (node/proxy/protocol.h). */
+/* The greeting with which the proxy of a sharded cluster opens a hop, in place of a relay's
+ * RELAY_HELLO (node/proxy/protocol.h). */
 #define PROXY_HELLO                                                                                \
     BYTES("\xfe"                                                                                   \
           "EIR-PROXY-1\r\n")
@@ -49,11 +50,11 @@
 
 struct relay_introduction {
     char challenge[RELAY_CHALLENGE_SIZE];
-    enum auth_kind kind;             /* the kind of key that signs the introduction */
+    enum auth_kind kind;             /* the kind of key with which the relay signs this message */
     struct endpoint_names names;     /* the client's addresses at the relay; without `fd` */
     enum config_tls_user user_field; /* the certificate's field that names the users */
     struct bytes users;              /* borrowed; user names, each ended by a zero byte */
-    /* Set by introduction_read; both borrowed from its input. */
+    /* The signed bytes and their signature. introduction_read points both into its input. */
     struct bytes signed_text;
     const uint8_t *signature;
 };
@@ -66,14 +67,15 @@ void introduction_write(const struct relay_introduction *introduction, const str
  * a relay sends nothing more until it has the answer. */
 enum relay_read introduction_read(struct bytes input, struct relay_introduction *introduction);
 
-/* The number of the primary's connection that a challenge stands for. */
+/* Prints the challenge that a primary sends to a relay: the number of their connection at the
+ * primary. */
 void relay_challenge_print(connection_number number, char text[RELAY_CHALLENGE_SIZE + 1]);
 enum relay_read relay_question_read(struct bytes input, connection_number *number);
 
 struct relay_answer {
     bool is_error;
     struct bytes text; /* printable ASCII; borrowed */
-    size_t size;       /* of the whole line */
+    size_t size;       /* the bytes that the answer's whole line takes in the input */
 };
 enum relay_read relay_answer_read(struct bytes input, struct relay_answer *answer);
 
@@ -81,7 +83,7 @@ enum handshake_step {
     HANDSHAKE_INCOMPLETE,
     HANDSHAKE_CHALLENGED, /* `text` is the challenge: call relay_introduce */
     HANDSHAKE_ACCEPTED,   /* the input begins with RELAY_ACCEPTED, and replies may follow */
-    HANDSHAKE_TRY_AGAIN,  /* `text` is the error without RELAY_AGAIN */
+    HANDSHAKE_TRY_AGAIN,  /* a temporary error; `text` has it without its TRYAGAIN prefix */
     HANDSHAKE_REFUSED,    /* `text` is the error */
     HANDSHAKE_UNEXPECTED,
 };

@@ -17,7 +17,8 @@
 /* The relay polls while clients wait, because doubts about the primary end and retries fall due
  * without an input. */
 #define POLL_MS 10
-/* A former primary that sends nothing for so long has nothing left to send, or is frozen. */
+/* A relayed connection to a former primary is closed after this long without bytes from it. That
+ * node then has no replies left to send, or is frozen. */
 #define DRAIN_MS 1000
 /* A waiting client that half-closes its connection within this time after its requests still wants
  * the replies. A client that does so later has given up. */
@@ -72,8 +73,10 @@ static bool has_waited(const struct node *node, const struct relayed *relayed, t
     return node_waited_ms(node, relayed->since_ms) >= duration_ms;
 }
 
-/* `echo SET a 1 | nc ...` closes its side at once, and waits for the reply. A client that closes
- * later has given up, and may repeat its requests elsewhere: they must not run after those. */
+/* Handles a client that has closed its sending side. If it does so at once, as `echo SET a 1 | nc
+ * ...` does, it still waits for the reply. If it does so after a wait for the primary, it has given
+ * up and may repeat its requests elsewhere. The waiting requests are then dropped, so that they
+ * cannot run after the repeated ones. */
 static void relay_ended(struct node *node, struct link *link)
 {
     struct relayed *relayed = link->relayed;
@@ -125,7 +128,8 @@ struct session *relay_take_hop(struct node *node, enum hop_trust *trust)
     EACH_IN(RELAYED_ADMITTED)
     {
         struct link *link = relayed->client;
-        /* The event loop has yet to report the handshake's challenge as sent. */
+        /* Skip this connection until the event loop reports that its pending output, the
+         * handshake's challenge, has been sent. */
         if (link->output.size > 0) continue;
         *trust = relayed->trust;
         serve_here(node, relayed);
@@ -134,7 +138,8 @@ struct session *relay_take_hop(struct node *node, enum hop_trust *trust)
     return NULL;
 }
 
-/* Finishes the clients that are now served here, once the engine has taken their first bytes. */
+/* Completes the hand-over of clients from the relay to this node's engine. Call it after the engine
+ * has taken the input that the relay had buffered for them. */
 static void settle_served(struct node *node)
 {
     EACH_IN(RELAYED_SERVED)

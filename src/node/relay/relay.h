@@ -13,15 +13,15 @@ struct session;
 
 struct relay_view {
     size_t relayed_count; /* clients whose bytes this node passes on */
-    size_t waiting_count; /* connections that have no primary yet */
+    size_t waiting_count; /* clients of primary-port that still wait for a primary */
 };
 struct relay_view relay_look(const struct node *node);
 
 /* Which credential the node at the other end of a hop has proved. This matters for a proxy, which
  * introduces its clients to the primary as the relay does, but has authenticated them itself. */
 enum hop_trust { TRUST_NONE, TRUST_REQUIREPASS, TRUST_SECRET };
-/* Returns the key that signs introductions, as login_find_key does. `peer` may also be this
- * node. */
+/* Returns the key with which this node signs the message that introduces a client to `peer`, as
+ * login_find_key does. `peer` may also be this node. */
 const struct auth *relay_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms);
 /* Answers the challenge with the signed introduction, and clears the hop's input. */
 void relay_introduce(struct node *node, struct link *hop, struct bytes challenge,
@@ -39,6 +39,6 @@ enum taker relay_find_taker(void *host, const struct session *session);
 bool relay_delays_stop(const struct node *node);
 
 extern const struct service relay_service;     /* for CONNECTION_RELAYED */
-extern const struct service relay_hop_service; /* for CONNECTION_RELAY */
+extern const struct service relay_hop_service; /* handles the relay's connections to the primary */
 
 #endif

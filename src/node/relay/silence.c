@@ -14,8 +14,9 @@ void silence_review(struct node *node, bool is_awaited)
     struct silence *silence = &node->relay->silence;
     time_ms now_ms = node->clock.now_ms;
     if (is_awaited && silence->since_ms == 0) silence->since_ms = now_ms;
-    /* A client that has left early, as a load balancer's check does, does not show that the primary
-     * is gone. And the primary may have recovered since the last client waited in vain. */
+    /* When no client waits, stop timing the primary's silence, unless the primary was just judged
+     * to be gone. A client that left early, as a load balancer's check does, is no evidence against
+     * the primary, and an older verdict may no longer hold. */
     bool is_shown = silence->gone_ms != 0 && now_ms - silence->gone_ms <= VERDICT_LATE_MS;
     if (!is_awaited && !is_shown) silence_end(node->relay);
 }

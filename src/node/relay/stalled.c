@@ -1,8 +1,9 @@
-/* Stalled peers: closes the connections whose last bytes nobody takes.
+/* Closes relayed connections whose other end does not read its remaining output.
  *
- * How long a client may leave its replies unread is the primary's decision, as on the client port.
- * But the end of a hop that is not read never arrives: it waits behind the replies, in the
- * primary's kernel. So the relay asks for it on another connection (protocol.h). */
+ * The primary decides how long a client may leave its replies unread, as on the client port. But
+ * while the relay does not read a hop, it cannot see the primary close that hop: the FIN waits
+ * behind the replies, in the primary's kernel. So the relay asks the primary on another connection
+ * whether the hop is still open (protocol.h). */
 #include "node/relay/internal.h"
 
 /* A connection counts as stalled when its peer has read none of the pending output for this

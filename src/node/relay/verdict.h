@@ -9,10 +9,11 @@
 
 #include "base/units.h"
 
-/* Each verdict on a member includes the consequences of the verdict before it. */
+/* How responsive a member is, as judged by a proxy or relay, from best to worst. Each level also
+ * has the consequences of the levels before it. */
 enum verdict {
     VERDICT_ANSWERS,
-    VERDICT_LATE,   /* a request for all members leaves this member out */
+    VERDICT_LATE,   /* the member's answer is overdue, so requests that go to all members skip it */
     VERDICT_SILENT, /* no hop is opened to the member; a request without a hop fails at once */
     VERDICT_GONE,   /* the proxy gives up its open hops; a relay refuses waiting clients */
 };
@@ -26,10 +27,11 @@ enum verdict {
 #define VERDICT_BUSY_MS 30000
 
 struct verdict_facts {
-    time_ms silent_ms;  /* how long the member has owed an answer, and no hop has brought a byte */
-    time_ms timeout_ms; /* proxy-timeout, or the relay's fixed wait */
-    bool accepts;       /* the member's host has accepted the last connection */
-    bool is_failed;     /* according to the cluster bus */
+    time_ms silent_ms; /* how long the member has owed an answer, and no hop has brought a byte */
+    /* How long the member may be silent: proxy-timeout for a proxy, a constant for a relay. */
+    time_ms timeout_ms;
+    bool accepts;   /* the member's host has accepted the last connection */
+    bool is_failed; /* the cluster bus reports that the member is down */
 };
 
 enum verdict verdict_decide(const struct verdict_facts *facts);

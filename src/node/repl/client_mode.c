@@ -21,7 +21,7 @@ const char *client_mode_check_replica(struct node *node, const struct follower *
 {
     struct follower_view view;
     follower_look(follower, node->clock.now_ms, &view);
-    /* A replica that is no member of the cluster needs no check. */
+    /* The client mode is not checked for a replica that is not a member of the cluster. */
     if (node->cluster == NULL || view.node_id[0] == '\0') return NULL;
     bool hides = view.standalone_databases > 0;
     /* With several shards, refuse a replica in standalone client mode: it could take over, and

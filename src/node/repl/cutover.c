@@ -32,7 +32,9 @@ struct cutover {
     unsigned ok_count; /* the +OK replies still expected before the reply to INFO */
     int64_t offset;    /* the source's offset in this step */
     char id[REPL_ID_SIZE];
-    bool is_fenced; /* the source is fenced, or may be */
+    /* The cut-over has, or may have, made the source refuse writes by setting
+     * min-replicas-to-write. */
+    bool is_fenced;
     bool has_news;
     char failure[400];
 };

@@ -18,7 +18,7 @@ enum failover_state {
 struct failover {
     enum failover_state state;
     bool is_forced;
-    char host[256]; /* empty: any replica */
+    char host[256]; /* the host of the replica that is to take over; empty: any replica */
     uint16_t port;
     int64_t offset; /* the offset that the replica must reach */
     time_ms until_ms;

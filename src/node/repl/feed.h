@@ -16,7 +16,8 @@ struct follower *feed_follower(struct node *node, struct session *session);
  * refused, and disconnected when the cluster view changes. */
 bool feed_is_forgotten(const struct node *node, const struct follower *follower);
 void feed_drop_forgotten(struct node *node, struct permit *permit);
-/* False if the replica expects another node at this node's address. */
+/* Whether this node may serve the replica. False if the replica expects to find another node at
+ * this node's address. */
 bool feed_may_serve(const struct node *node, const struct follower *follower);
 /* Tells the cluster core the highest offset of an electable replica, in `has_successor` and
  * `successor_offset`. Both must be zero before. */

@@ -32,16 +32,20 @@ struct follow {
     time_ms log_skip_ms;   /* earliest time of the next log line about skipped writes */
     /* The databases that are pinned on one shard and ordinary on another (pinned.c). */
     struct database_set disputed_by_shards;
-    time_ms log_misfit_ms; /* pinned.c: earliest time to log the next refused replica */
+    /* The earliest time to log again that a replica was refused because its pinned databases differ
+     * (pinned.c). */
+    time_ms log_misfit_ms;
     bool has_panicked;
     bool syncs_always; /* commit_syncs_always, as of the last turn */
     bool has_own_id; /* this node forked its replication id at startup, and was no replica since */
 
     /* State for keeping JSON documents from replicas that cannot hold them (json.c). */
     bool may_have_unfit_replica;
-    uint64_t documents_reviewed; /* the count of created documents at the last review */
+    /* How many JSON documents had been created when the replicas were last checked for JSON
+     * support. */
+    uint64_t documents_reviewed;
     uint64_t unportable_writes_reviewed;
-    time_ms log_json_ms; /* earliest time of the next log line */
+    time_ms log_json_ms; /* earliest time to log the next replica refused because of JSON */
 
     /* The state of replicating from a server outside the cluster (source.h). */
     struct source source; /* the cluster's source */

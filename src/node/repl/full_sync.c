@@ -96,7 +96,8 @@ static void file_saved(struct node *node, const char *name)
         list_append(&syncs_of(node)->sending, &sync->link);
         sync_step_primary(node, sized);
     }
-    /* The file may be removed now: the syncs read it through their open descriptors. */
+    /* The snapshot file may be removed now: the full syncs read it through their open
+     * descriptors. */
     const struct config *config = node->config;
     bool is_wanted = !config->rdb_del_sync_files || config->save.count > 0 || config->appendonly;
     if (name == NULL || is_wanted) return;

@@ -11,8 +11,10 @@
 struct syncs {
     struct list waiting; /* syncs whose snapshot has not started */
     struct list saving;  /* syncs whose snapshot file is being saved */
-    struct list sending; /* the file is being sent */
-    struct list streams; /* borrowed; the snapshots of diskless syncs (sync_stream.c) */
+    struct list sending; /* syncs whose snapshot file is being sent */
+    /* The snapshots that are being streamed to replicas in diskless syncs (sync_stream.c);
+     * borrowed. */
+    struct list streams;
     size_t stream_count;
 };
 

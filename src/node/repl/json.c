@@ -1,12 +1,14 @@
-/* Valkey without its JSON module, and Eir up to 0.3, cannot hold documents. Most of them skip such
- * writes while their offset advances, so they would be elected like any good copy.
+/* Valkey without its JSON module, and Eir up to 0.3, cannot hold JSON documents. As replicas, most
+ * of them skip JSON writes while their offset advances, so they would be elected as if they had all
+ * data.
  *
- * Therefore documents and such a replica exclude each other, and whichever came first stays. A
- * primary takes no first document while its shard has such a node, even a disconnected one. And
- * such a node that comes later never syncs, so it has no position with which to be elected.
+ * Therefore a shard has either documents or such a replica, whichever came first. A primary refuses
+ * to create its first document while its shard has such a node, even a disconnected one. And such a
+ * node that comes later never syncs, so it has no position with which to be elected.
  *
  * Valkey's handshake does not tell whether it has the module. Only the operator can. A replica with
- * the module must not get a write that is not portable, so it skips those by a full sync. */
+ * the module must not get a write that the module may read differently, so it gets a full sync
+ * instead. */
 #include "node/repl/json.h"
 
 #include "base/error_text.h"
@@ -60,7 +62,8 @@ bool json_has_unfit_replica(const struct node *node)
     return search.has_found;
 }
 
-/* JSON writes from this node's own primary or AOF cannot be refused. Those of a slot import can. */
+/* A JSON write may be refused because a replica cannot hold documents. That includes the writes of
+ * a slot import, but never those from this node's own primary or AOF. */
 bool json_is_refused(const struct call *call)
 {
     const struct node *node = node_of(call);

@@ -1,4 +1,5 @@
-/* JSON documents in a shard with nodes that cannot hold them. */
+/* The rules for JSON writes and their replication in a shard where some nodes do not support JSON
+ * documents. */
 #ifndef EIR_NODE_REPL_JSON_H
 #define EIR_NODE_REPL_JSON_H
 

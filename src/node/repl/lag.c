@@ -14,7 +14,7 @@
 
 #define LAG_SAMPLES 256
 
-/* The last time at which the stream ended at this offset. */
+/* A replication offset, and the last time at which it was this node's current offset. */
 struct lag_sample {
     int64_t offset;
     time_ms ms;
@@ -23,7 +23,8 @@ struct lag_sample {
 struct replication_lag {
     struct lag_sample samples[LAG_SAMPLES]; /* offsets and times both increase */
     size_t count;
-    int64_t confirmed; /* acknowledged by some replica, or received from a primary */
+    /* The highest offset that a replica has acknowledged, or that came from a primary. */
+    int64_t confirmed;
 };
 
 static void take_confirmed(void *context, const struct follower_view *view)

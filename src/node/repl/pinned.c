@@ -18,15 +18,17 @@
 
 #define REFUSAL_LOG_PERIOD_MS 60000 /* a refused replica asks again every second */
 
-/* Returns the databases whose pinning differs between this node and a replica. A node without slots
- * never deletes keys by slot, and tells no replica to do so. */
+/* Returns the databases whose pinning differs between this node and a replica. There are none if
+ * this node's keyspace is not divided into slots: it then never deletes keys by slot, and tells no
+ * replica to do so. */
 static struct database_set find_disputed(const struct node *node, const struct follower_view *view)
 {
     const struct database_set *own = keyspace_pinned(node->keyspace);
     struct database_set disputed = { 0 };
     if (!keyspace_is_clustered(node->keyspace)) return disputed;
     if (!view->is_slotless) return database_set_differing(own, view->pinned);
-    /* The databases of a replica outside the cluster need not match: it is never elected. */
+    /* A replica outside the cluster need not have this node's pinned databases, because it is never
+     * elected. */
     if (view->standalone_databases == 0) return disputed;
     for (uint32_t db = view->standalone_databases; db < DATABASE_SET_LIMIT; db++)
         if (database_set_contains(own, db)) database_set_add(&disputed, db);

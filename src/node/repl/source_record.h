@@ -1,4 +1,5 @@
-/* The record of a cluster's source, and its text in the metadata: "PORT MARK HOST". */
+/* The record of a cluster's source. The metadata store it as "PORT MARK HOST", where MARK is a
+ * number that identifies the data replicated from that source. */
 #ifndef EIR_NODE_REPL_SOURCE_RECORD_H
 #define EIR_NODE_REPL_SOURCE_RECORD_H
 

@@ -14,7 +14,7 @@ enum source_reply_type {
 
 struct source_reply {
     enum source_reply_type type;
-    size_t size;       /* the reply's bytes in the input; 0 for MORE and INVALID */
+    size_t size;       /* the reply's length in the input; 0 if it is incomplete or invalid */
     struct bytes text; /* borrowed from the input: the error, or the replication id in INFO */
     bool is_primary;   /* in a reply to INFO: the source is a primary */
     int64_t offset;    /* in a reply to INFO: the source's replication offset */

@@ -22,8 +22,8 @@
 #define NAME_SHOWN_MAX     64
 #define TEXT_SHOWN_MAX     160
 
-/* Whether this replica's own clients or evictions change keys, so that a full sync would not keep
- * it equal to its primary for long. */
+/* Whether this replica's own clients or evictions can change keys. If so, the replica would soon
+ * differ from its primary again after a full sync. */
 static bool changes_keys_itself(const struct config *config)
 {
     return !config->replica_read_only ||
@@ -59,7 +59,8 @@ void stream_errors_note(const struct call *call, struct bytes error)
     bool is_in_script = call->session->kind == SESSION_SCRIPT;
     const struct call *record = is_in_script ? scripts_running_call(node->scripts) : call;
     bool is_of_primary = record->session == follow->stream_session;
-    /* A slot import applies a stream too, but an error there fails the import job. */
+    /* Handle only errors of commands from the primary or the AOF. A slot import also applies
+     * another node's commands, but an error there fails the import job instead. */
     if (!is_of_primary && record->session->kind != SESSION_LOADING) return;
     /* Replace the error for an unknown command: it quotes the arguments, which are users' data. */
     if (call->entry == NULL) error = BYTES("ERR unknown command or subcommand");

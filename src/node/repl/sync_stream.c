@@ -28,8 +28,9 @@ struct receiver {
     bool has_next;
     uint64_t lag; /* encoded bytes that the replica had yet to read after the last batch */
 
-    /* These fields are set before a batch. During the batch the worker thread owns `at`, and `next`
-     * if is_asking. */
+    /* The event loop sets these fields before it hands a batch of snapshot data to the worker
+     * thread. Until the batch returns, the worker owns `at`, and also `next` if `is_asking` is
+     * set. */
     bool is_attached, is_asking;
     uint64_t at;
     struct buffer next;

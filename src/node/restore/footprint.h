@@ -8,7 +8,7 @@
 struct footprint {
     uint64_t bytes;
     uint64_t volatile_bytes; /* the part of `bytes` in keys with an expiry */
-    uint64_t largest_bytes;  /* of the largest key */
+    uint64_t largest_bytes;  /* the memory of the largest key, with its value */
 };
 
 enum footprint_eviction { EVICTS_NO_KEY, EVICTS_VOLATILE_KEYS, EVICTS_ANY_KEY };
@@ -16,7 +16,8 @@ enum footprint_eviction { EVICTS_NO_KEY, EVICTS_VOLATILE_KEYS, EVICTS_ANY_KEY };
 struct footprint_room {
     uint64_t limit_bytes; /* maxmemory; 0: none */
     uint64_t base_bytes;  /* the node's memory at its start */
-    uint64_t used_bytes;  /* the node's memory with the keys that the backup replaces */
+    /* The node's memory use before the restore, including the keys that the backup will replace. */
+    uint64_t used_bytes;
     enum footprint_eviction eviction;
 };
 

@@ -14,9 +14,9 @@
 #include "persist/snapshot.h"
 
 #define PAYLOAD_KEEP_MAX (256 * KIB)
-/* What a slot's table of keys takes (base/table.h): a header and a line, which holds the first
- * keys, and then a fixed amount for each further key. The estimate must err low, or a full node
- * would refuse its own backup. */
+/* The estimated memory of a slot's hash table (base/table.h): a minimum that covers the header and
+ * the first keys, and then a fixed amount for each further key. The estimate must err low, or a
+ * full node would refuse its own backup. */
 #define TABLE_BYTES_MIN     96
 #define TABLE_FIRST_KEYS    8
 #define TABLE_BYTES_PER_KEY 10
@@ -24,13 +24,13 @@
 struct restore_parts {
     struct node *node; /* borrowed */
     bool is_dry_run;
-    /* A scratch keyspace; owned. In a dry run it has the key that is being measured. Otherwise, for
-     * slots that were moving during the backup, it has the names of the keys that their owners
-     * had. */
+    /* A scratch keyspace; owned. In a dry run it holds the key that is being measured. Otherwise,
+     * for each slot that was moving during the backup, it holds the names of the keys that the
+     * slot's owner had. */
     struct keyspace *scratch;
     struct footprint footprint;
     uint8_t first_keys[SLOT_COUNT]; /* each slot's keys, counted up to TABLE_FIRST_KEYS */
-    size_t count;                   /* of the parts that have begun and not ended */
+    size_t count;                   /* the number of backup files that are being read */
     struct restore_part *items[RESTORE_PARTS_MAX]; /* owned */
 };
 

@@ -46,10 +46,11 @@
 #define UNFINISHED_PER_LIMIT 3
 
 struct dry_run {
-    uint64_t session_id;         /* 0: there is no dry run */
-    struct restore_parts *parts; /* owned; the files being measured; NULL after LOADBACKUP FITS */
-    uint64_t used_bytes;         /* the node's memory at MEASURE */
-    size_t held_bytes;           /* the dry run's own memory, besides unfinished values */
+    uint64_t session_id; /* the session that started the dry run; 0: there is none */
+    /* The backup files whose memory needs are being measured. Owned; NULL after LOADBACKUP FITS. */
+    struct restore_parts *parts;
+    uint64_t used_bytes; /* the node's used memory when the dry run began */
+    size_t held_bytes;   /* the dry run's own memory, besides unfinished values */
     bool has_fit;
 };
 
@@ -59,14 +60,16 @@ struct node_restore {
     uint64_t closer_id; /* the session that sent the last LOADBACKUP CLOSE */
     /* Owned; NULL unless the session `closer_id` still runs the restore. */
     struct restore_parts *parts;
-    struct slot_set slots;      /* the slots that the node had at CLOSE */
-    struct restore_mark before; /* the mark that CLOSE replaced */
-    bool has_loaded;            /* a part has begun since CLOSE */
+    struct slot_set slots;      /* this node's slots when LOADBACKUP CLOSE began the restore */
+    struct restore_mark before; /* the restore mark before the last LOADBACKUP CLOSE */
+    bool has_loaded;            /* A file of the backup has begun to load since LOADBACKUP CLOSE. */
     bool has_fit; /* the restoring client's dry run found that the backup fits in memory */
     bool evicts;
 
     struct restore_mark placed; /* the last restore mark whose replication offset is known */
-    int64_t offset;             /* a stream offset at or after the mark `placed` */
+    /* A replica or AOF that has reached this replication offset has the restore mark in
+     * `placed`. */
+    int64_t offset;
 };
 
 static struct node_restore *restore_of(const struct node *node)
@@ -186,7 +189,9 @@ static struct footprint_room room_of(const struct call *call, bool may_evict, ui
     return room;
 }
 
-/* A dry run goes on beyond the limit, to say how much is needed, unless one value is too large. */
+/* Whether the restore may go on within the memory limit; if not, replies with an error. A dry run
+ * goes on beyond the limit, to report how much memory is needed, unless a single value is too
+ * large. */
 static bool has_room(struct call *call, const struct node_restore *restore,
                      const struct restore_part *part)
 {

@@ -7,8 +7,8 @@
 
 struct node;
 
-/* Which copy lacks the restore mark, and so perhaps the keys before it: "aof" (this node's),
- * "replica", or "none". */
+/* Returns which copy of the data has not got the restore mark yet, and so may also lack keys that
+ * were restored before the mark: "aof" (this node's), "replica", or "none". */
 const char *restore_waits_for(const struct node *node);
 /* Whether a restore or a dry run uses this session. Its connection has no idle timeout: the tool
  * may wait long for a download or another shard. */

@@ -11,10 +11,11 @@
 
 /* The limits of one client. For scale: a request to a Sentinel has a few dozen bytes, and the
  * description of a node in a reply about 700. */
-#define SENTINEL_INPUT_MAX         (64 * KIB)  /* bytes of requests that have not run */
-#define SENTINEL_OUTPUT_MAX        (256 * KIB) /* bytes of unread replies, plus one more reply */
-#define SENTINEL_SUBSCRIPTIONS_MAX 64          /* Valkey's Sentinel has about 45 channels */
-#define SENTINEL_TEXT_MAX          128         /* bytes in a channel, pattern or client name */
+#define SENTINEL_INPUT_MAX (64 * KIB) /* bytes of requests that have not run */
+/* Bytes of unread replies; the last reply may exceed this limit. */
+#define SENTINEL_OUTPUT_MAX        (256 * KIB)
+#define SENTINEL_SUBSCRIPTIONS_MAX 64  /* Valkey's Sentinel has about 45 channels */
+#define SENTINEL_TEXT_MAX          128 /* bytes in a channel, pattern or client name */
 
 struct node_measures;
 

@@ -30,8 +30,8 @@ static const struct sentinel_node *ask_primary(struct sentinel_call *call)
 
 /* Predis tries the next Sentinel only after the code IDONTKNOW. */
 #define CANNOT_TELL "IDONTKNOW"
-/* redis-py asks for MASTERS, and tries the next Sentinel only after what it takes for a failed
- * connection. */
+/* The error code of SENTINEL MASTERS when the primary is unknown. redis-py uses that command, and
+ * tries the next Sentinel only after an error that it treats as a failed connection. */
 #define CANNOT_LIST "LOADING"
 
 static void refuse_for_doubt(struct sentinel_call *call, const char *code)
@@ -232,7 +232,8 @@ const struct sentinel_command sentinel_subcommands[] = {
     { "replicas",                 .run = run_replicas, .arity = 3 },
     { "sentinels",                .run = run_sentinels, .arity = 3 },
     { "slaves",                   .run = run_replicas, .arity = 3 },
-    /* By the remaining subcommands, operators configure a Sentinel, and Sentinels vote. */
+    /* The remaining subcommands are refused. With a real Sentinel, operators use them to configure
+     * it, and other Sentinels to ask for its vote. */
     { "config",                   .run = sentinel_refuse_change, .arity = -2 },
     { "debug",                    .run = sentinel_refuse_change, .arity = -2 },
     { "flushconfig",              .run = sentinel_refuse_change, .arity = -2 },

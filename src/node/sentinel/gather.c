@@ -101,7 +101,8 @@ static void drop_replaced(struct sentinel_view *view)
     }
 }
 
-/* In classic mode the primary of the only shard is the only voter. */
+/* Sets the quorum, and whether enough voters besides the primary are reachable for a failover. In
+ * classic mode there never are, because the single shard's primary is the only voter. */
 static void gather_voters(const struct node *node, const struct shard_primary *primary,
                           struct sentinel_view *view)
 {

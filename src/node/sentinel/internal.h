@@ -57,15 +57,15 @@ static inline bool client_knows_password(const struct sentinel *sentinel,
     return digest_equal(digest, client->password_digest, SHA256_SIZE);
 }
 
-/* commands.c */
+/* The subcommands of SENTINEL (commands.c). */
 extern const struct sentinel_command sentinel_subcommands[];
 void sentinel_run_help(struct sentinel_call *call);
 void sentinel_refuse_change(struct sentinel_call *call);
 
-/* connection.c */
+/* The table of the Sentinel port's commands (connection.c). */
 extern const struct sentinel_command sentinel_commands[];
 
-/* info.c */
+/* INFO on the Sentinel port (info.c). */
 void sentinel_run_info(struct sentinel_call *call);
 
 /* SUBSCRIBE and UNSUBSCRIBE, and their forms for patterns (subscriptions.c). */

@@ -41,7 +41,8 @@ struct sentinel_event {
 struct monitor {
     struct sentinel_view view;    /* the latest view of the cluster */
     struct sentinel_view trusted; /* the latest view that named a primary; empty at first */
-    struct sentinel_view before;  /* the previous trusted view, to which events point */
+    /* The last but one view that named a primary. It is kept because the events point into it. */
+    struct sentinel_view before;
     bool is_in_doubt;
     time_ms doubt_since_ms;
     bool is_listening; /* false: the port refuses connections, so that clients ask another node */

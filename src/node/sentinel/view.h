@@ -8,13 +8,17 @@
  * Sentinels. */
 struct sentinel_node {
     struct node_id id;
-    struct node_id run_id;           /* none: not heard yet */
-    char hosts[2][CLUSTER_TEXT_MAX]; /* for IPv4 and IPv6 clients; empty: this node, unknown yet */
-    uint16_t ports[2];               /* for plain and TLS clients */
-    uint16_t sentinel_port;          /* 0: none */
+    struct node_id run_id; /* identifies the member's process; unset until it is heard */
+    /* The member's host for IPv4 and for IPv6 clients. Empty if the member is this node, and does
+     * not know its own address yet. */
+    char hosts[2][CLUSTER_TEXT_MAX];
+    uint16_t ports[2];      /* for plain and TLS clients */
+    uint16_t sentinel_port; /* 0: none */
     bool is_myself;
     bool is_replica; /* the member is a replica or a former primary of the shard */
-    bool is_hidden;  /* replica-announced no, or cluster-sync-default yes */
+    /* The member is not listed as a replica, because of `replica-announced no` or
+     * `cluster-sync-default yes`. */
+    bool is_hidden;
     bool is_down;
     bool is_failed; /* the voters agree that the member is down */
     bool is_connected;
@@ -32,7 +36,7 @@ struct sentinel_node {
 struct sentinel_view {
     struct sentinel_node *nodes; /* owned; the first is this node */
     size_t count;
-    ptrdiff_t primary; /* index; -1: no node has slots */
+    ptrdiff_t primary; /* the primary's index in `nodes`; -1: no node has slots */
     /* A constant text that says why this node names no primary to Sentinel clients; NULL if it does
      * name the primary. */
     const char *doubt;
@@ -62,7 +66,8 @@ static inline bool sentinel_lists_sentinel(const struct sentinel_node *node)
     return node->sentinel_port != 0 && !node->is_myself;
 }
 
-/* Clients skip a replica only for its flags, so one without data is shown as down. */
+/* A replica without data is shown as down, because Sentinel clients look only at a replica's flags
+ * to decide whether to skip it. */
 static inline bool sentinel_replica_is_down(const struct sentinel_node *node)
 {
     return node->is_down || node->lacks_data;

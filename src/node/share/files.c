@@ -1,5 +1,6 @@
-/* This node's files, and the changes that no client asks for: the first values of a new group, and
- * those that most members' files have changed to (cluster/consensus/shared_files.h). */
+/* What this node's configuration files say about the shared settings, and the changes that it
+ * proposes without a client's command: the first values in a new group, and a new value that most
+ * members' files now have (cluster/consensus/shared_files.h). */
 #include "node/core/events.h"
 #include "node/share/internal.h"
 
@@ -46,8 +47,9 @@ static uint32_t digest_of_users(const struct shared_items *items)
     return digest;
 }
 
-/* Returns false for a setting that no file holds. A file that an upgrade leaves alone must keep its
- * digest, or it would count as changed, and undo a later CONFIG SET. */
+/* Fills `entry` with the digest of a setting as this node's files give it. Returns false for a
+ * setting that no file holds. The digest of an unedited file must stay the same across Eir
+ * releases, or the file would count as changed after an upgrade, and undo a later CONFIG SET. */
 static bool entry_of(const struct own_files *files, struct bytes setting, struct note_entry *entry)
 {
     if (bytes_equal(setting, BYTES(SHARED_USERS))) {
@@ -72,7 +74,8 @@ static uint32_t digest_in_effect(const struct shared_items *items, struct bytes 
     return row != NULL ? shared_digest(bytes_text(row->preset)) : 0;
 }
 
-/* The settings that files can change: the list cluster-share, and what it names. */
+/* Returns the space-separated names of the shared settings that members' configuration files can
+ * change: the option cluster-share, and each setting that it lists. */
 static struct buffer settings_of(const struct shared_items *items)
 {
     struct buffer names = { 0 };
@@ -133,8 +136,8 @@ void own_files_review(struct node *node, const struct shared_items *items)
     buffer_fini(&names);
     /* The note may hold digests of passwords, which must not be sent over an unprotected bus. */
     if (!share_bus_is_protected(node->config)) buffer_clear(&files->note);
-    /* If this node's note has named an option of `shared_guarantees`, the note must be replaced
-     * when the configuration file drops that option. */
+    /* Keep the options of `shared_guarantees` in this node's note once any note exists. If the
+     * configuration file drops such an option, an earlier note that named it must be replaced. */
     bool notes_guarantees = files->note.size > 0 || shared_items_size(items, SHARED_NOTE) > 0 ||
                             are_guarantees_used(files->config, items);
     for (size_t i = 0; i < shared_guarantee_count; i++) {

@@ -1,10 +1,12 @@
-/* Shared function libraries.
+/* Function libraries that the cluster shares through the metadata.
  *
- * Libraries are part of the data, so only a primary that may write follows the metadata, and it
- * replicates what it does. A replica that takes over makes up for what it has missed.
+ * Libraries are part of the data, so only a primary that may write updates its libraries from the
+ * metadata, and it replicates those updates. A promoted replica applies the updates that it has
+ * missed.
  *
- * Sharing starts with the libraries of one primary. A node that has none may have lost its disk, so
- * it starts nothing unless a client tells it to. An item without a name marks the start. */
+ * Sharing starts when one primary puts its libraries into the metadata. A node without libraries
+ * may have lost its disk, so it starts sharing only on a client's command. An item with an empty
+ * name in the metadata records that sharing has started. */
 #include "base/memory.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
@@ -149,7 +151,8 @@ static void load(struct node *node, const struct share_command *command, struct 
     shared_items_fini(&present);
 }
 
-/* Whether the primary of this replica has passed on all libraries, and no others. */
+/* Whether replication has given this replica exactly the function libraries that the shared
+ * settings list. */
 static bool has_caught_up(struct node *node, const struct shared_items *items)
 {
     if (!has_started(items)) return !node_is_loading(node) && node->has_lineage;

@@ -25,9 +25,8 @@
 struct proposal {
     const struct shared_items *base; /* the committed settings, to which the change applies */
     struct shared_items change;
-    struct buffer
-        reply;      /* a line for engine_answer_part; empty: OK. With an error nothing changes */
-    bool must_wait; /* the change cannot be computed yet */
+    struct buffer reply; /* the client's reply line; empty: OK. An error cancels the change */
+    bool must_wait;      /* the change cannot be computed yet */
 };
 
 /* A client's command that changes a shared setting. Its change is computed anew whenever another
@@ -36,7 +35,8 @@ struct share_command {
     struct list_link link;
     void (*compute)(struct node *node, const struct share_command *command,
                     struct proposal *proposal);
-    void (*committed)(struct node *node, const struct share_command *command); /* may be NULL */
+    /* Called when the command's change is committed; may be NULL. */
+    void (*committed)(struct node *node, const struct share_command *command);
     /* Called when the command ends, whatever the outcome; may be NULL. */
     void (*finished)(struct node *node);
     time_ms extra_ms;    /* time added to the command's usual timeout */
@@ -78,10 +78,11 @@ struct share {
     uint64_t group_number, revision, change_id;
     time_ms entered_ms; /* when the group began or was joined; 0: before this process started */
     bool is_current;    /* users and options are as the metadata say */
-    uint32_t stored_guarantees; /* a bit for each guarantee that the metadata have ever held */
+    /* A bit for each option in `shared_guarantees` that this group's metadata have ever held. */
+    uint32_t stored_guarantees;
     bool are_functions_current, have_functions_failed;
     bool is_unprotected_logged, is_refusal_logged;
-    bool is_due; /* a review is due in the next turn */
+    bool is_due; /* the shared settings must be checked again in the next turn */
 
     struct own_files files;
     struct sync_settings configured; /* the cluster-sync-* options as last configured */
@@ -120,7 +121,8 @@ bool share_is_founder(const struct node *node);
 bool share_gives_first_value(const struct node *node, size_t guarantee_index);
 bool share_bus_is_protected(const struct config *config);
 /* Queues or refuses a command that changes a shared setting; returns false for a local setting. It
- * copies the words, and takes the users unless it returns false. */
+ * copies the arguments in `model->words`, and takes ownership of `model->users` unless it returns
+ * false. */
 bool share_take(struct call *call, struct share_command *model);
 /* Sends the reply, and frees the command. */
 void share_finish(struct node *node, struct share_command *command, const char *line);
@@ -140,7 +142,9 @@ void shared_users_apply(struct node *node, const struct shared_items *items);
 
 /* --- functions.c --- */
 bool shared_functions_take(struct call *call, const struct library_command *command);
-/* Adds this node's libraries, if it has some that may become those of the cluster. */
+/* Adds this node's function libraries to the proposal, as the cluster's first shared libraries.
+ * Returns false if sharing has already started, or the node has no libraries or is not a writable
+ * primary with slots. */
 bool shared_functions_start(struct node *node, struct proposal *proposal);
 void shared_functions_apply(struct node *node, const struct shared_items *items);
 

@@ -23,7 +23,8 @@ bool share_is_always(const char *setting)
            strcmp(setting, SHARED_SOURCE) == 0;
 }
 
-/* requirepass is the password of the default user. */
+/* Whether the setting is shared under this cluster-share list. Sharing the users includes
+ * requirepass, which is the password of the default user. */
 static bool is_listed(struct bytes list, const char *setting)
 {
     if (share_is_always(setting) || shared_list_has(list, bytes_text(setting))) return true;
@@ -145,8 +146,8 @@ static bool refuses(struct call *call, const struct share_command *model)
 bool share_take(struct call *call, struct share_command *model)
 {
     struct node *node = node_of(call);
-    /* Commands from the replication stream or the AOF run locally, because the primary has already
-     * taken them from the metadata. */
+    /* A command from the replication stream or the AOF runs locally and proposes no change of the
+     * shared settings: the primary that wrote it took that change from the metadata. */
     if (call->session->kind != SESSION_CLIENT || call->session->flags & SESSION_MEMBER)
         return false;
     if (share_route(node, model->setting) == ROUTE_LOCAL) return false;

@@ -112,7 +112,9 @@ static void take_answer(struct node *node)
     struct share_command *command = share->ordered;
     if (command == NULL) {
         if (share->answer.is_error) share->files.next_ms = node->clock.now_ms + RETRY_MS;
-        /* A change of cluster-sync-copies is the only change that the core refuses for good. */
+        /* This node retries a failed change that no client asked for. Only a change of
+         * cluster-sync-copies may be refused by the cluster core on every retry, so log that
+         * refusal, once. */
         if (strncmp(share->answer.text, COPIES_REFUSED, strlen(COPIES_REFUSED)) == 0 &&
             !share->is_refusal_logged) {
             node_emit(node, EVENT_SHARED_REFUSED, .name = BYTES(SHARED_SYNC_COPIES),
@@ -205,7 +207,8 @@ static void propose_own(struct node *node, const struct metadata *metadata)
     } else if (note.size > 0 &&
                shared_digest(note) != shared_digest(shared_note_of(metadata, &me))) {
         buffer_append(&share->change, note);
-        /* Check again in a millisecond, because the order may be answered without a commit. */
+        /* Check again in a millisecond whether the metadata have this node's note, because the
+         * order that stores the note may be answered without a commit. */
         share->files.next_ms = node->clock.now_ms + 1;
         give(node, (struct cluster_order){ .type = ORDER_NOTE_FILES }, NULL);
     }
@@ -262,8 +265,8 @@ static void share_cron(struct node *node)
     if (node->cluster == NULL) return;
     struct share *share = share_of(node);
     share->is_due = true;
-    /* The shared settings are applied again, because the wait for a new group's first values may be
-     * over. */
+    /* This node may be waiting for the first shared settings in a new group's metadata. That wait
+     * may have ended, so have the settings applied again. */
     share->is_current &= share->files.is_compared && !share->keeps_sync_options;
 }
 
@@ -281,7 +284,8 @@ static bool share_is_busy(const struct node *node)
 
 static void share_configure(struct node *node, enum config_stage stage, uint32_t areas)
 {
-    /* The shared settings are applied again, because a secret or TLS may protect the bus now. */
+    /* Apply the shared settings again: some are accepted only if a secret or TLS protects the bus,
+     * which may be the case now. */
     if (stage == CONFIG_STAGE_FINAL && areas & (CONFIG_AREA_SECRET | CONFIG_AREA_TLS))
         share_of(node)->is_current = false;
     if (stage == CONFIG_STAGE_FINAL && node->cluster != NULL) sync_options_on_configure(node);

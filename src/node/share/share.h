@@ -23,7 +23,8 @@ bool share_takes_setrole(struct call *call);
 bool share_takes_delrole(struct call *call);
 bool share_takes_acl_load(struct call *call);
 
-/* CLUSTER SOURCE and CLUSTER CUTOVER (node/repl/source.h). */
+/* These run CLUSTER SOURCE and CLUSTER CUTOVER, by which a cluster replicates an outside server and
+ * then takes its place (node/repl/source.h). */
 void share_run_source(struct call *call);
 void share_run_cutover(struct call *call);
 

@@ -78,8 +78,8 @@ static void compute_source(struct node *node, const struct share_command *comman
     if (source_parse_address(command->words[0], command->words[1], &source)) {
         if (error == NULL && is_member(node, &source)) error = "ERR That is a node of this cluster";
         if (error == NULL) error = why_not_replaced(node);
-        /* The time that marks data as coming from the source must be above the epoch of any data
-         * that the shard has had, whatever the clock says. */
+        /* Data copied from the source get the time `mark_ms` as `restart_ms` of their data epoch.
+         * It must exceed that of any data that the shard has had, even if the clock is behind. */
         uint64_t past_ms =
             MAX(backlog_lineage(node->backlog)->epoch.restart_ms, node->follow->restart_ms_min);
         source.mark_ms = node->follow->source.port != 0

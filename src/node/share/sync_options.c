@@ -119,7 +119,7 @@ void sync_options_propose_missing(struct node *node, struct proposal *proposal)
 
 struct shard_size {
     unsigned nodes;    /* the nodes that are connected, not suspected, and replicating */
-    unsigned unsynced; /* further nodes that run, but do not replicate */
+    unsigned unsynced; /* the nodes that are connected and not suspected, but do not replicate */
     unsigned one_slot; /* one of the shard's slots, which identifies the shard */
 };
 
@@ -135,7 +135,8 @@ static struct shard_size smallest_shard(const struct node *node, const struct me
         ptrdiff_t peer = cluster_peer_find(node->cluster, &member->identity.node);
         struct cluster_peer_view view = { .is_connected = true };
         if (peer >= 0) cluster_peer_view(node->cluster, (size_t)peer, &view);
-        /* A closed link shows a crash long before the node is flagged PFAIL or FAIL. */
+        /* Do not count a member whose bus link is closed: that shows a crash long before the node
+         * is flagged PFAIL or FAIL. */
         if (!view.is_connected || (view.flags & (NODE_FAIL | NODE_PFAIL))) continue;
         if (peer >= 0 && health_find_unacked(&health, (size_t)peer) != NULL)
             sizes[member->shard].unsynced++;
@@ -265,9 +266,9 @@ bool sync_options_may_follow_files(struct node *node, const struct metadata *met
     return false;
 }
 
-/* Whether the first settings from the node that founded the group may still come. That node
- * proposes them before its note, and writes a note as soon as any member has. A node that has
- * restarted in its group does not wait. */
+/* Whether the node that founded the group may still propose its initial shared settings. Its note
+ * shows that it is done: it proposes the settings first, and writes its note as soon as any member
+ * has written one. Always false if this node has restarted since it entered the group. */
 static bool awaits_founder(const struct node *node, const struct metadata *metadata)
 {
     time_ms entered_ms = share_of(node)->entered_ms;

@@ -7,7 +7,8 @@
 
 #define SLICE_BYTES (8 * KIB) /* about 10 microseconds of small keys */
 #define SLICES_MAX  256       /* per turn, whatever the clock says */
-/* A batch of snapshot bytes is worth waking two threads only from this size on. */
+/* The minimum size of a batch of snapshot bytes. A smaller batch is not worth waking the worker
+ * thread and then the event loop. */
 #define BATCH_BYTES_MIN (128 * KIB)
 #define BATCH_BYTES_MAX (1 * MIB)
 /* The iteration pauses when AHEAD_BYTES are unwritten. Client writes still add encoded keys; from
@@ -182,8 +183,8 @@ static bool snapshot_jobs_step(struct node *node)
 static struct snapshot_job_shares shares_of(const struct node *node,
                                             const struct snapshot_job *snapshot)
 {
-    /* While a large value is being encoded, every client write adds to the memory of keys that wait
-     * for its end, so the snapshot may have to hurry. */
+    /* Give the snapshot more time if it is urgent or buffers too much. While a large value is being
+     * encoded, each key that a client overwrites is buffered until that value is complete. */
     if (snapshot_encoder_deferred_size(snapshot->encoder) >= HURRY_BYTES ||
         snapshot->target->is_urgent(node, snapshot))
         return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };

@@ -13,11 +13,13 @@
 
 struct snapshot_job;
 
-/* The destination of a snapshot. The functions that only a spool needs may be NULL. */
+/* The destination of a snapshot. The callbacks that are needed only to stream it to readers may be
+ * NULL. */
 struct snapshot_job_target {
     enum node_queue queue;
     struct snapshot_job_shares shares;
-    /* True while finishing matters more than client latency; the job then gets larger shares. */
+    /* Whether finishing the snapshot matters more than client latency now. The job then gets a
+     * larger share of the event loop's time. */
     bool (*is_urgent)(const struct node *node, const struct snapshot_job *snapshot);
     /* Whether the snapshot's target wants more keys encoded now. If this function is NULL, it
      * always does, and the job ends when all is written. */
@@ -26,12 +28,12 @@ struct snapshot_job_target {
      * does one slice of that work. */
     bool (*has_work)(const struct node *node, const struct snapshot_job *snapshot);
     void (*work)(struct node *node, struct snapshot_job *snapshot);
-    /* Prepares the next batch of the snapshot while the worker has none. Returns true if the worker
-     * must get it even without new bytes. */
+    /* Prepares the next batch of snapshot bytes, while the worker thread is not writing one.
+     * Returns true if the batch must go to that thread even if it has no new bytes. */
     bool (*prepare)(struct snapshot_job *snapshot);
     /* Runs on the worker thread, after each batch of the snapshot is written. */
     enum err (*after_batch)(struct snapshot_job *snapshot);
-    /* Runs on the event loop when the batch has returned. */
+    /* Runs on the event loop after the worker thread has finished a batch of the snapshot. */
     void (*returned)(struct node *node, struct snapshot_job *snapshot);
     /* Closes the snapshot's target, once, on the worker. `err` is the result so far; returns the
      * final result. */
@@ -42,19 +44,21 @@ struct snapshot_job_target {
     void (*destroy)(struct snapshot_job *snapshot);
 };
 
-/* A snapshot job is embedded in its target's own struct. */
+/* The state of writing one snapshot. It is embedded in the struct of whatever receives the
+ * snapshot, such as a backup download. */
 struct snapshot_job {
     const struct snapshot_job_target *target;
     struct list_link link;
     struct snapshot_encoder *encoder; /* owned; NULL once it is stopped */
     time_ms started_ms;
     int64_t key_delay_us; /* rdb-key-save-delay as it was at the start */
-    size_t memory_peak;   /* of the encoded chunks */
+    size_t memory_peak;   /* the most memory that encoded snapshot data have taken at once */
     bool is_read;         /* all keys are encoded */
     bool is_written;      /* all bytes have reached the sink */
     bool is_out;          /* a batch is with the worker */
 
-    /* The remaining fields belong to the worker while it has a batch. */
+    /* While the worker thread writes a batch of encoded keys, only that thread may use the
+     * remaining fields. */
     struct node_job job;
     struct snapshot_writer *writer; /* owned */
     struct chunks chunks;
@@ -80,7 +84,8 @@ void snapshot_job_begin(struct node *node, struct snapshot_job *snapshot,
  * Idempotent. */
 void snapshot_job_stop(struct node *node, struct snapshot_job *snapshot);
 
-/* True also while jobs sleep or their workers run; false while all wait for slow replicas. */
+/* Whether any snapshot job is making progress. A job that sleeps, or whose worker thread is
+ * running, counts; a job that waits for slow replicas does not. */
 bool snapshot_jobs_are_moving(const struct node *node);
 
 /* Totals of all running jobs. */

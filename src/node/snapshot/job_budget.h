@@ -16,15 +16,20 @@
  * clients, and `spare_percent` in the gaps between requests. Both are below 100. */
 struct snapshot_job_shares {
     unsigned due_percent;
-    unsigned spare_percent; /* above due_percent, since all snapshot work counts against both */
+    /* The share of time for snapshot work between requests. It exceeds due_percent, since all
+     * snapshot work counts against both shares. */
+    unsigned spare_percent;
 };
 
-/* Times are readings of the `ticks` clock. */
+/* The time budget of a snapshot job. Its timestamps come from the shell's nanosecond clock,
+ * `ticks`. */
 struct job_budget {
-    int64_t due_ns, spare_ns; /* time left for snapshot work in each share; negative: overdrawn */
-    uint64_t since_ns;        /* when the budget was last updated */
-    uint64_t served_ns;       /* when commands last ran in a turn */
-    bool has_commands;        /* commands have run in this turn */
+    /* The time left for snapshot work that may delay clients, and for snapshot work between
+     * requests; negative: overdrawn. */
+    int64_t due_ns, spare_ns;
+    uint64_t since_ns;  /* when the budget was last updated */
+    uint64_t served_ns; /* when commands last ran in a turn */
+    bool has_commands;  /* commands have run in this turn */
 };
 
 void job_budget_init(struct job_budget *budget, uint64_t now_ns);

@@ -7,10 +7,11 @@
 #include "node/snapshot/job.h"
 #include "persist/snapshot.h"
 
-/* The state of a per-key delay (test_delays.c). */
+/* The state of the delay after each key by which tests slow down saving or loading
+ * (test_delays.c). */
 struct key_delay {
     uint64_t keys;
-    double owed_us; /* delays that were too short to sleep for */
+    double owed_us; /* per-key delay that has accumulated, but is still too short to sleep for */
 };
 
 /* Called when a save has ended, with the name of its file, or NULL if there is none. */
@@ -21,9 +22,10 @@ typedef void (*snapshots_written)(struct node *node, enum err err);
 struct snapshots {
     struct snapshot_jobs snapshot_jobs;
 
-    struct snapshot_job *file;      /* borrowed; NULL: no file is being written */
-    snapshots_written base_written; /* not NULL: the file is an AOF base */
-    snapshots_saved for_replicas;   /* not NULL: replicas wait for the file */
+    struct snapshot_job *file; /* borrowed; NULL: no file is being written */
+    /* The callback for the end of writing, if the file is an AOF base; otherwise NULL. */
+    snapshots_written base_written;
+    snapshots_saved for_replicas; /* not NULL: replicas wait for the file */
     bool is_cancelled;
     bool is_save_queued;      /* BGSAVE SCHEDULE has asked for a save that has not begun */
     time_ms refuses_since_ms; /* since when a failed save stops writes; 0: none does */
@@ -31,8 +33,9 @@ struct snapshots {
     bool wants_save;          /* a background save is to start, from the end of this turn on */
 
     time_ms last_save_wall_ms;
-    time_ms last_try_ms;      /* a failed background save is tried again after a while */
-    time_ms last_duration_ms; /* -1: never */
+    /* When a save was last attempted. A failed background save is retried some time after this. */
+    time_ms last_try_ms;
+    time_ms last_duration_ms; /* how long the last background save took; -1: there was none */
     bool last_failed;
     uint64_t dirty_at_start;
     bool has_aof;
@@ -43,15 +46,18 @@ struct snapshots {
     /* Counts of slot imports: all so far, those that the running save includes, and those that the
      * saved file includes. */
     uint64_t imports, imports_at_start, imports_saved;
-    time_ms imported_ms;                  /* the time of the last import of slots */
-    size_t last_memory, last_base_memory; /* peak unwritten bytes of the last save and base */
+    time_ms imported_ms; /* the time of the last import of slots */
+    /* The most bytes that waited in memory for the disk, during the last RDB save and the last AOF
+     * rewrite. */
+    size_t last_memory, last_base_memory;
     struct key_delay loading_delay;
     struct key_delay saving_delay;
 };
 
 /* Saves a snapshot in the foreground. Logs a failure, and returns false then. */
 bool snapshots_save(struct node *node);
-/* Returns a count that rises every 10 s while a failed save stops writes; else 0. */
+/* Returns the number of disk alarms for the cluster core. It rises every 10 s while writes are
+ * refused because a save has failed, and is 0 otherwise. */
 unsigned snapshots_alarms(const struct node *node);
 /* Saves a snapshot in the foreground to another file, which does not count as a save. */
 NODISCARD enum err snapshots_save_as(struct node *node, const char *name);

@@ -28,9 +28,9 @@ static bool is_one_stream(const struct snapshot_lineage *aof,
     return snapshot->is_known && memcmp(aof->id, snapshot->id, SNAPSHOT_ID_SIZE) == 0;
 }
 
-/* A failover changes the replication id, and the AOF does not always record where: a slow disk may
- * have missed the change, and a batch bears only its last id. The shard's epochs then give the
- * order of the two files. */
+/* Orders an AOF and a snapshot across a failover, by their config epochs. Replication ids are not
+ * enough, because the AOF does not always record the offset at which the id changed: a slow disk
+ * may have missed the change, and a batch of records carries only its last id. */
 static bool is_after_failover(const struct snapshot_lineage *earlier,
                               const struct snapshot_lineage *later)
 {
@@ -52,8 +52,9 @@ enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
      * epoch had restarted: it may have restarted with the wrong options, and without data. */
     if (!has_same_id && is_after_failover(&aof->lineage, lineage) && lineage->epoch.restart_ms == 0)
         return AOF_SNAPSHOT_DESCENDS;
-    /* A later snapshot may be the newer file even if its offset is lower: a cluster primary of
-     * release 0.1 ignores the AOF, and continues the replication id of an old snapshot. */
+    /* A snapshot made after the AOF's last write may have the newer data even if its replication
+     * offset is lower: a cluster primary of release 0.1 ignores the AOF, and continues the
+     * replication id of an old snapshot. */
     if (aof->is_dated && created_s > aof->written_s) return AOF_AGE_UNKNOWN;
 
     /* Replication offsets decide which file is newer when the AOF and the snapshot were written in
@@ -83,8 +84,9 @@ enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_ep
     if (aof->shard_id[0] == 0) return is_replica ? AOF_SNAPSHOT_FITS_SHARD : AOF_AGE_UNKNOWN;
     if (!is_of_shard(aof, snapshot->shard_id))
         return is_of_shard(snapshot, shard_id) ? AOF_SNAPSHOT_FITS_SHARD : AOF_FITS_SHARD;
-    /* Only a replica chooses the file with the later data epoch. A primary may have begun that
-     * epoch itself, after a start with the wrong options. */
+    /* Between the AOF and the snapshot, only a replica prefers the file with the later data epoch.
+     * On a primary that epoch proves nothing: it may have begun the epoch itself, after a start
+     * with the wrong options. */
     int order = data_epoch_compare(aof, snapshot);
     if (!is_replica || order == 0) return AOF_AGE_UNKNOWN;
     return order < 0 ? AOF_SNAPSHOT_FITS_SHARD : AOF_FITS_SHARD;

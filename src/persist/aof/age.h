@@ -5,8 +5,8 @@
 
 #include "persist/snapshot.h"
 
-/* An AOF's former replication ids matter only until it has a later time than the snapshot, so a few
- * suffice. */
+/* How many former replication ids of an AOF are kept, to compare its age with a snapshot's. A few
+ * suffice, because the ids are not needed once the AOF has a later timestamp than the snapshot. */
 #define AOF_FORMER_IDS 8
 
 /* What has been learned from an AOF's annotations and records so far. All zero means nothing. */
@@ -15,7 +15,7 @@ struct aof_summary {
     /* Where the previous replication ids ended, the latest first. */
     struct snapshot_lineage former[AOF_FORMER_IDS];
     int64_t written_s; /* the latest time annotated; 0: none */
-    bool is_dated;     /* no record was written after written_s */
+    bool is_dated;     /* no record was written after the latest annotated time */
     uint64_t commands;
     struct database_set pinned; /* the pinned databases of the server that wrote the last records */
 };
@@ -42,14 +42,14 @@ enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
 enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_epoch *snapshot,
                               const char *shard_id, bool is_replica);
 
-/* Digests the data, for when the ages cannot be compared: the choice does not matter if both files
- * hold the same. Equal keys and functions give equal digests in any order and encoding. State that
- * Valkey does not write to its AOF is left out. `about` supplies the function libraries and the
- * progress callback. */
+/* Returns a digest of the data, for when it is unknown whether the AOF or the snapshot is newer:
+ * either may be loaded if both hold the same data. Equal keys and functions give equal digests in
+ * any order and encoding. State that Valkey does not write to its AOF is left out. `about` supplies
+ * the function libraries and the progress callback. */
 uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_options *about,
                          struct buffer *terms);
-/* Is every digest of `part` also in `whole`? Sorts both. They are the `terms` of aof_data_digest,
- * an optional buffer that receives one digest per key and library. */
+/* Whether every digest in `part` is also in `whole`; sorts both buffers. To fill such a buffer with
+ * one digest per key and library, pass it to aof_data_digest as the optional `terms`. */
 bool aof_digests_contain(struct buffer *whole, struct buffer *part);
 
 #endif

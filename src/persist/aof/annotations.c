@@ -120,7 +120,8 @@ static bool parse_sync(struct bytes line, uint64_t at, struct aof_annotation *an
            values[CHECK] == (crc32c(0, bytes_of(line.data, CHECKED_SIZE)) & THREE_DIGITS);
 }
 
-/* Accepts only half of the range of int64_t, so that adding to the count cannot overflow. */
+/* Parses a non-negative number of an annotation, such as an offset. It must be below INT64_MAX / 2,
+ * so that adding to it later cannot overflow. */
 static bool parse_count(struct bytes text, int64_t *count)
 {
     return number_parse(bytes_trim(text), count) && *count >= 0 && *count < INT64_MAX / 2;

@@ -74,7 +74,9 @@ struct aof_annotation {
     int64_t offset;
     uint64_t synced;
     uint32_t checksum;
-    bool is_in_place; /* at its original position: not shifted, and not a copy inside a value */
+    /* The annotation is at the file offset where it was written: it is not shifted, and not a copy
+     * inside a value. */
+    bool is_in_place;
     bool is_of_redis;
     int db;
     char id[AOF_ID_SIZE];

@@ -59,8 +59,8 @@ void aof_batch_copy(struct aof_batch *batch, struct bytes bytes)
     piece_extend(batch, bytes.size);
 }
 
-/* No annotation will separate the two batches, so they are merged only if the replication offset
- * follows from the byte count. */
+/* Appends `next` to `batch` if possible. No annotation in the AOF will give the replication offset
+ * at which `next` starts, so that must equal the start of `batch` plus its size. */
 bool aof_batch_absorb(struct aof_batch *batch, struct aof_batch *next)
 {
     ensure(!batch->begins_file && !next->begins_file);

@@ -26,7 +26,7 @@ struct aof_batch {
     size_t count;
     size_t capacity;
     struct buffer own;
-    size_t size;      /* of all pieces */
+    size_t size;      /* the total bytes in `pieces` */
     time_ms since_ms; /* when the batch's first record was added */
     /* This batch has no records. It marks where a new base ends, so a new increment must start. */
     bool begins_file;

@@ -52,8 +52,9 @@ static enum err find_synced(struct aof_window *window, const struct aof_damage *
 static enum err find_record(struct aof_window *window, const struct aof_damage *damage,
                             bool *is_found)
 {
-    /* In crafted input every '*' can start a long invalid record. The search gives up once it has
-     * parsed more arguments than there are bytes, and reports a record, so nothing is truncated. */
+    /* Limit the search for a valid record after the damage: in crafted input every '*' can start a
+     * long invalid record. Once the search has parsed more arguments than there are bytes, it
+     * assumes that a valid record follows, so that the AOF is not truncated. */
     uint64_t words = 0;
     struct aof_record record = { 0 };
     enum err err = ERR_NONE;
@@ -129,8 +130,8 @@ static enum err find_hole(struct aof_window *window, const struct aof_damage *da
     return ERR_NONE;
 }
 
-/* A sector is written atomically. If a record starts in it, a power cut cannot have changed a later
- * byte of that sector. */
+/* Sets `is_edit` if the damage cannot be from a power cut, because it lies in the same disk sector
+ * as the intact start of its record. A sector is written atomically. */
 static enum err find_edit(struct aof_window *window, const struct aof_damage *damage, bool *is_edit)
 {
     enum err err = aof_window_hold(window, damage->at, 1);

@@ -35,8 +35,8 @@ struct aof_damage {
 /* Examines the bytes after the damage and sets `verdict`. May lower `valid_size` to the start of a
  * torn write. */
 NODISCARD enum err aof_damage_classify(struct aof_window *window, struct aof_damage *damage);
-/* Recognizes a converted file by its first bytes. Returns static text such as "is compressed with
- * gzip", or NULL. */
+/* Recognizes by its first bytes an AOF that another program has compressed or re-encoded. Returns
+ * static text such as "is compressed with gzip", or NULL. */
 const char *aof_conversion_of(struct bytes head);
 /* Describes the damage and its position, in at most AOF_REASON_SIZE bytes. */
 void aof_damage_describe(const struct aof_damage *damage, char *text);

@@ -162,7 +162,7 @@ static struct aof_path find_without_manifest(const struct aof_location *location
     return path;
 }
 
-/* An unreadable file is assumed to hold records. */
+/* Whether the AOF file may contain commands. An unreadable file is assumed to contain some. */
 static bool holds_records(struct disk *disk, const char *path)
 {
     struct file *file = NULL;
@@ -269,8 +269,8 @@ static enum err rename_unlisted(const struct aof_location *location,
     return err;
 }
 
-/* AOF increments are renamed first: an unlisted increment without its base would make the next
- * start fail. */
+/* Increments are renamed before bases. Otherwise a crash in between could leave an increment that
+ * the manifest does not list without its base, and the next start would fail. */
 enum err aof_directory_rename_unlisted(const struct aof_location *location,
                                        const struct aof_manifest *manifest)
 {
@@ -291,7 +291,8 @@ static enum err move_files(const struct aof_location *location, const struct aof
     }
     if (!err) err = disk_sync_name(location->disk, aside->text);
     if (err) return err;
-    /* The manifest moves first. Without it there is no AOF, and the next start moves the rest. */
+    /* Move the manifest aside before the AOF's other files. If a crash follows, there is no AOF
+     * without the manifest, and the next start moves the remaining files. */
     struct aof_location target = { .disk = location->disk,
                                    .directory = aside->text,
                                    .stem = location->stem };

@@ -12,8 +12,9 @@ struct aof_path aof_directory_find(const struct aof_location *location);
  * directory as the base. */
 NODISCARD enum err aof_directory_open(const struct aof_location *location,
                                       struct aof_manifest *manifest, bool *is_upgraded, char *why);
-/* Call this before renaming the files of a first base. Until the manifest is saved, a start then
- * treats them as unfinished work, and not as an AOF that lost its manifest. */
+/* Call this before the files of a newly created AOF get their final names. If the server restarts
+ * before the manifest is saved, it then treats them as unfinished work, and not as an AOF that lost
+ * its manifest. */
 void aof_directory_mark_unfinished(const struct aof_location *location);
 /* Finds a base or increment with data that the (possibly empty) manifest should list but does not.
  * Empty if there is none. Leftovers of a crash during a rewrite do not count. */

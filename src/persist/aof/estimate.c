@@ -9,9 +9,10 @@
 #include "persist/entry_commands.h"
 #include "persist/internal.h"
 
-#define SAMPLES       64
-#define TRIAL_MAX     (16 * KIB) /* bytes encoded per value */
-#define DUMP_FOOTER   10         /* version and checksum, which a snapshot has only once */
+#define SAMPLES 64
+/* At most this much of a sampled value is encoded to estimate its size. */
+#define TRIAL_MAX     (16 * KIB)
+#define DUMP_FOOTER   10 /* version and checksum, which a snapshot has only once */
 #define HEAD_SIZE     256
 #define SOME_ELEMENTS 16
 

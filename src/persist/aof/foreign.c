@@ -10,7 +10,7 @@
 static const struct {
     const char *name;
     const char *type;
-    uint32_t key_step; /* 0: one key */
+    uint32_t key_step; /* the distance between key arguments; 0: the command has one key */
 } writers[] = {
     { "vadd", "vectorset", 0 },
     { "vrem", "vectorset", 0 },

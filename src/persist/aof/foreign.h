@@ -8,7 +8,7 @@
 struct set;
 
 enum foreign_kind {
-    FOREIGN_KEYS, /* writes keys of a known type, and no others */
+    FOREIGN_KEYS, /* the command writes only keys of a type that Eir recognizes but lacks */
     /* A command of an unknown module: the first argument is only presumed to be its key. */
     FOREIGN_MODULE,
     FOREIGN_INDEX, /* defines a search index, and writes no key */
@@ -33,7 +33,7 @@ bool aof_json_write_is_ours(struct bytes name);
 struct aof_foreign_keys {
     struct unsupported_keys tally;
     struct set *seen;      /* owned; the keys counted so far, as "db:key"; NULL: none */
-    uint64_t index_writes; /* commands of FOREIGN_INDEX */
+    uint64_t index_writes; /* the number of commands that define a search index (FOREIGN_INDEX) */
 };
 
 void aof_foreign_keys_add(struct aof_foreign_keys *keys, const char *type, uint32_t db,

@@ -1,6 +1,6 @@
-/* The reader of an AOF file in command format. Ordinary commands are parsed in runs, directly from
- * the window; anything else takes a step of its own. The checksum is updated only at a sync line or
- * before the window moves, so that it is computed over long ranges. */
+/* The reader of an AOF file in command format. Ordinary commands are parsed many at a time,
+ * directly from the read buffer; any other record is returned singly. The checksum is updated only
+ * at a sync line or before the buffer is refilled, so that it is computed over long ranges. */
 #include "persist/aof/reader.h"
 
 #include "base/buffer_split.h"
@@ -100,9 +100,9 @@ static enum aof_step bad_record(struct aof_reader *reader, uint64_t at, enum aof
                                                 .valid_size = reader->at });
 }
 
-/* A wrong checksum does not show where the fault is. A power cut can explain it if part of the
- * range was not synced, but not if the line with the checksum has moved from where it was
- * written. */
+/* A wrong checksum does not show which of the bytes that it covers are damaged. A power cut can
+ * explain it if some of those bytes were not synced, but not if the line with the checksum has
+ * moved from where it was written. */
 static enum aof_step bad_checksum(struct aof_reader *reader)
 {
     const struct aof_annotation *annotation = &reader->annotation;
@@ -196,7 +196,8 @@ static bool record_is(const struct aof_record *record, const char *name)
     return record->argc > 0 && bytes_is_word(record->argv[0], name);
 }
 
-/* Reads into reader->record. Beyond the syntax, it checks that a SELECT has a valid number. */
+/* Reads the AOF record at offset `at` into reader->record. Checks its syntax, and that a SELECT has
+ * a valid database number. */
 static enum aof_shape read_record(struct aof_reader *reader, uint64_t at, int64_t *db)
 {
     const struct aof_record *record = &reader->record;

@@ -34,7 +34,8 @@ struct aof_reader {
     uint64_t step_at;
     uint64_t at;
     struct aof_tail tail; /* the file's size and checksum up to `at`, when reading has ended */
-    uint32_t run_max;     /* commands in one run; the caller may lower it */
+    /* The most commands that the reader returns in one step; the caller may lower this limit. */
+    uint32_t run_max;
 
     /* The remaining fields are private to the reader. */
     struct aof_window window;

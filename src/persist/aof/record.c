@@ -40,8 +40,8 @@ void aof_record_fini(struct aof_record *record)
     memory_free(record->argv);
 }
 
-/* These functions parse one element at record->size and advance it. AOF_COMMAND means valid so
- * far. */
+/* The take_* functions parse one element of an AOF record at the offset record->size, and advance
+ * that offset. They return AOF_COMMAND if the record is valid so far. */
 static enum aof_shape take_byte(struct bytes input, struct aof_record *record, char byte)
 {
     if (record->size++ >= input.size) return AOF_SHORT;

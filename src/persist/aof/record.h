@@ -9,8 +9,8 @@
 
 struct aof_window {
     struct file *file; /* borrowed */
-    uint64_t end;      /* nothing is read from here on */
-    uint64_t start;    /* where `held` begins in the file */
+    uint64_t end;      /* the file offset at which reading stops */
+    uint64_t start;    /* the file offset of the first byte in the buffer `held` */
     struct buffer held;
 };
 

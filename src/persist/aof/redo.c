@@ -59,7 +59,9 @@ static void close_window(struct aof_window *window)
     buffer_fini(&window->held);
 }
 
-/* Compares the redo file with the AOF increment as far as that reaches, and appends the rest. */
+/* Finishes an interrupted copy of records from the redo file, which holds them while they are
+ * rewritten, to the AOF increment. Bytes that the increment already has are compared, and the rest
+ * are appended. */
 static enum err copy_rest(struct aof_window *redo, struct aof_window *increment, uint64_t offset)
 {
     ensure(offset <= increment->end);

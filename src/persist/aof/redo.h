@@ -10,8 +10,9 @@
 #include "persist/aof/manifest.h"
 
 struct aof_path aof_redo_path(const struct aof_location *location);
-/* Creates the redo file. The caller appends what the last increment shall hold from `offset` on. It
- * closes `redo`, also after an error. */
+/* Creates the redo file, which keeps a copy of the records that will replace the last increment's
+ * bytes from `offset` on. The caller appends those records, and must close `redo`, also after an
+ * error. */
 NODISCARD enum err aof_redo_create(const struct aof_location *location,
                                    const struct aof_manifest *manifest, uint64_t offset,
                                    struct file **redo);

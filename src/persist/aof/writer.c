@@ -13,7 +13,8 @@
 #include "persist/entry_commands.h"
 #include <stdio.h>
 
-/* Pieces are copied into one write of up to this size, which fits the CPU cache. */
+/* Small pieces of AOF data are gathered in a buffer of this size, which fits the CPU cache, and
+ * written with one call. */
 #define STAGE_SIZE (128 * KIB)
 /* Synced data are dropped from the page cache in steps of this size. They would count against a
  * container's memory, and reused pages are cheaper than fresh ones. */
@@ -36,7 +37,9 @@ struct file_end {
 /* The part of the AOF that a running background sync makes durable. Later writes are described by
  * struct aof_writer itself. */
 struct syncing {
-    struct file *file; /* NULL: no sync is running. Owned once the writer has left this file */
+    /* The file being synced; NULL: no sync is running. This struct owns it once the writer no
+     * longer appends to it. */
+    struct file *file;
     struct file_end end;
     struct list batches; /* owned */
     bool has_dropped;
@@ -47,19 +50,19 @@ struct aof_writer {
     long process_id;
     struct database_set pinned;
     bool must_name_pinned; /* each file needs a PINNED_RECORD: databases are or were pinned */
-    struct file *lock;     /* owned; NULL: closed */
+    struct file *lock;     /* the AOF's lock file; owned; NULL while the writer is closed */
     struct aof_manifest manifest;
     struct aof_reserve reserve;
     int64_t reserve_filled_s;
     bool is_reserve_lent; /* the reserved disk space was released for a rewrite */
     int64_t files_checked_s;
 
-    struct file *file; /* owned; NULL: stopped */
+    struct file *file; /* owned; the file being appended to; NULL: the writer is stopped */
     bool is_listed;    /* the open file is in the manifest; otherwise it has a temporary name */
     struct file_end end;
     struct file_end good;  /* the end of the file at the last sync that succeeded */
     struct list kept;      /* owned; written batches, kept in case their sync fails */
-    bool has_dropped;      /* some unsynced batches are no longer in `kept` */
+    bool has_dropped;      /* some unsynced batches were freed, and cannot be written again */
     struct list waiting;   /* owned batches */
     bool is_dirty;         /* there are unsynced records that no running sync covers */
     bool has_acknowledged; /* clients may have replies for records that are not synced */
@@ -133,7 +136,8 @@ uint64_t aof_writer_steps(const struct aof_writer *writer)
     return __atomic_load_n(&writer->steps, __ATOMIC_RELAXED);
 }
 
-/* Counts one step of progress. Wraps every call that syncs. */
+/* Wraps every call that syncs, and counts it, so that another thread can tell a slow disk from a
+ * hung one. */
 static enum err step(struct aof_writer *writer, enum err err)
 {
     __atomic_fetch_add(&writer->steps, 1, __ATOMIC_RELAXED);
@@ -181,7 +185,8 @@ static bool is_file_replaced(const struct aof_writer *writer)
            !file_has_name(writer->file, aof_path(&writer->location, last->name).text);
 }
 
-/* Appending to a removed or replaced file succeeds, so only a check of its name detects that. */
+/* Marks the AOF as broken if one of its files was removed or replaced. Appending to such a file
+ * still succeeds, so the files must be looked up by name. */
 static void check_files(struct aof_writer *writer, bool has_failed)
 {
     if (!writer->is_listed || (writer->must_save_manifest && !has_failed)) return;
@@ -189,7 +194,7 @@ static void check_files(struct aof_writer *writer, bool has_failed)
         !aof_directory_lacks_files(&writer->location, &writer->manifest))
         return;
     writer->status.is_broken = writer->status.lacks_files = true;
-    /* Do not save the manifest, which would list missing files. */
+    /* Files of the AOF are gone, so do not save the manifest, which would still list them. */
     writer->must_save_manifest = false;
 }
 
@@ -236,7 +241,8 @@ enum err aof_writer_resume(struct aof_writer *writer, struct aof_loaded *found)
     writer->status.base_size = found->base_size;
     writer->size_before = found->size;
     const struct aof_location *location = &writer->location;
-    /* A killed process may have left directory entries and records that are not yet durable. */
+    /* Sync the directory now and the increment later: a killed process may have left directory
+     * entries and records that are not yet durable. */
     enum err err = disk_sync_name(location->disk, aof_manifest_path(location).text);
     const struct aof_part *last = aof_manifest_last_increment(&writer->manifest);
     writer->must_leave_file = last == NULL;
@@ -459,7 +465,8 @@ static enum err write_sync_line(struct aof_writer *writer, int64_t wall_s)
 
 /* ---- writing acknowledged records again: see redo.h ---------------------------------------- */
 
-/* Appends the batches written since the last successful sync. Each call gives the same bytes. */
+/* Appends to `file` the batches of records that were written to the AOF since its last successful
+ * sync. Repeated calls write the same bytes. */
 static struct append append_kept(struct aof_writer *writer, struct file *file)
 {
     ensure(!writer->has_dropped);
@@ -489,8 +496,9 @@ static enum err save_redo(struct aof_writer *writer)
     return err;
 }
 
-/* After a failed sync, truncates the increment and writes its unsynced records again. A retry must
- * leave their copy in the redo file alone, because the increment may be truncated already. */
+/* After a failed sync, truncates the increment and writes its unsynced records again. They are
+ * first copied to a temporary file, the redo file. A retry must not rewrite that copy, because the
+ * increment may be truncated already. */
 static enum err redo(struct aof_writer *writer)
 {
     enum err err = writer->has_redo_file ? ERR_NONE : save_redo(writer);
@@ -626,8 +634,8 @@ static void mark_safe(struct aof_writer *writer)
 
 /* ---- switching files ------------------------------------------------------------------------- */
 
-/* The first line is synced before any record. It tells a loader that a torn record is due to a
- * power cut, even if no sync line survived. */
+/* Creates an AOF increment, and syncs its header line before any record is written. From that
+ * header a loader knows that a torn record is due to a power cut, even if no sync line survived. */
 static enum err create_increment(struct aof_writer *writer, const char *path, struct bytes head,
                                  struct file **file)
 {
@@ -682,8 +690,10 @@ static enum err leave_file(struct aof_writer *writer)
     return ERR_NONE;
 }
 
-/* Reuses a new file that has no record yet, so that a disk failing for a day does not leave one
- * file per attempt. The file was truncated, so the records go to fresh pages. */
+/* Goes on to a new increment after a disk error, unless the present increment is new and has no
+ * record yet. That file is reused, so that a disk failing for a day does not leave one file per
+ * attempt. It was truncated, so the records do not go to cached pages that the error has
+ * affected. */
 static enum err leave_failed_file(struct aof_writer *writer)
 {
     bool is_unused = writer->file != NULL && writer->status.err && !writer->end.has_records;
@@ -798,7 +808,8 @@ static bool has_other_work(const struct aof_writer *writer, const struct aof_flu
     if (flush->syncs || flush->begins_sync || flush->checks_files) return true;
     if (writer->file == NULL || writer->syncing.file != NULL) return true;
     if (writer->status.err || writer->status.is_broken || writer->reserve.is_short) return true;
-    /* Batches remain to be written again only after an error, which is ruled out above. */
+    /* No batch can be waiting to be written again: that happens only after an error, and this
+     * function has already returned if there was an error. */
     ensure(!writer->must_redo);
     return writer->must_cut || writer->must_leave_file || writer->must_save_manifest ||
            has_split_waiting(writer);
@@ -852,7 +863,8 @@ void aof_writer_make_room(struct aof_writer *writer, uint64_t size)
 {
     uint64_t room = disk_room(writer->location.disk, writer->location.directory).free;
     if (room >= size && !writer->reserve.is_short) return;
-    /* The new base's size is only an estimate, so the whole disk reserve is released. */
+    /* Release all reserved disk space for the new AOF base, because the base's size is only an
+     * estimate. */
     (void)aof_reserve_spend(&writer->reserve, writer->reserve.size);
     writer->is_reserve_lent = true;
 }

@@ -25,7 +25,7 @@ struct aof_writer;
 struct aof_loaded {
     struct aof_manifest manifest;
     struct file *lock;
-    struct aof_tail tail; /* of the last increment, if there is one */
+    struct aof_tail tail; /* the size and sync state of the last increment, if there is one */
     uint64_t base_size;
     uint64_t size;   /* the total size of the base and all increments */
     bool has_pinned; /* the AOF's last records were written with pinned databases */
@@ -33,7 +33,7 @@ struct aof_loaded {
 
 struct aof_flush {
     bool syncs;
-    bool begins_sync;   /* a background sync: see aof_writer_sync_begun */
+    bool begins_sync;   /* begin a background sync, which aof_writer_sync_begun then returns */
     bool records_sync;  /* append a sync line afterwards, unless the last one is up to date */
     bool records_time;  /* append a sync line in any case */
     bool drops_written; /* no sync is expected soon, so do not keep written batches */
@@ -51,8 +51,12 @@ struct aof_status {
     /* When the oldest record of the kept and waiting batches was added; TIME_NEVER: they have no
      * records. */
     time_ms oldest_ms;
-    uint64_t queued;         /* bytes of the kept and waiting batches */
-    uint64_t written_writes; /* written to the kernel, in a file that a restart would load */
+    /* Bytes of the batches that wait to be written, or are written and kept in case their sync
+     * fails. */
+    uint64_t queued;
+    /* The number of writes that have been passed to the kernel, in a file that a restart would
+     * load. */
+    uint64_t written_writes;
     uint64_t safe_writes;
     int64_t safe_offset;
     /* The replication offset that loading reaches after a power cut. Batches without records are
@@ -89,8 +93,8 @@ void aof_writer_close(struct aof_writer *writer);
 
 void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch);
 void aof_writer_flush(struct aof_writer *writer, const struct aof_flush *flush);
-/* A flush that only appends the batches that were put: it makes no other system call. False:
- * there is other work, or the write has failed, and aof_writer_flush must follow. */
+/* Appends the batches queued by aof_writer_put, and makes no other system call. Returns false if
+ * the flush needs more than that, or the write has failed; then call aof_writer_flush. */
 bool aof_writer_try_append(struct aof_writer *writer, const struct aof_flush *flush);
 
 /* ---- a background sync ----

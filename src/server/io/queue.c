@@ -69,8 +69,8 @@ static struct io_message *message_at(const struct io_queue *queue, uint64_t posi
     return (struct io_message *)(void *)(queue->ring + position % IO_QUEUE_BYTES);
 }
 
-/* A message's length in the ring is a multiple of the head's size, so that the rest of the ring
- * always has room for a filler. */
+/* Returns the bytes that a message takes in the ring, rounded up to a multiple of the header's
+ * size. So any gap at the end of the ring can hold the header of a padding message. */
 static size_t length_of(size_t size)
 {
     const size_t unit = sizeof(struct io_message);

@@ -44,7 +44,8 @@ struct io_message *io_queue_add_waiting(struct io_queue *queue, struct io_messag
 bool io_queue_has_unpublished(const struct io_queue *queue);
 /* Makes the messages that were added to the queue visible to the consuming thread. */
 void io_queue_publish(struct io_queue *queue);
-/* True if the consumer has released nothing since the last call, although it had messages then. */
+/* Whether the consuming thread is stuck: it had messages at the previous call, and has freed no
+ * space in the queue since. */
 bool io_queue_is_stalled(struct io_queue *queue);
 
 /* ---- the consumer ---- */

@@ -108,7 +108,8 @@ static size_t send_some(struct io_thread *thread, const struct served_socket *se
     return loop_send(thread->loop, served->handle, &slice, 1);
 }
 
-/* A TLS record cannot be taken back, so all that was encrypted is sent before IO_SENT. */
+/* Sends encrypted output. A TLS record cannot be taken back, so the send is reported to the main
+ * thread (IO_SENT) only when all that was encrypted has gone out. */
 static void send_wire(struct io_thread *thread, struct served_socket *served)
 {
     struct bytes rest = bytes_from(buffer_bytes(&served->wire), served->wire_sent);
@@ -207,8 +208,8 @@ static void give_back(struct io_thread *thread, struct served_socket *served)
         io_socket_close(&socket);
 }
 
-/* Returns the requested sockets to the main thread, unless an operation on them is still pending.
- * Its completion will wake the loop. */
+/* Hands over the sockets that the main thread has asked to get back. A socket with a pending I/O
+ * operation is kept for now; that operation will wake this thread when it completes. */
 static void give_settled_back(struct io_thread *thread)
 {
     struct number_list *returning = &thread->returning;
@@ -295,8 +296,8 @@ static bool iterate(struct io_thread *thread)
     bool may_sleep = !thread->has_worked && io_queue_may_sleep(thread->orders);
     thread->has_worked = false;
     size_t count = loop_wait(thread->loop, may_sleep ? -1 : 0, events, EVENTS_MAX);
-    /* Sends point into the queue of orders, so its space is freed only after loop_wait has
-     * submitted them. */
+    /* The data of pending socket writes are stored in the queue of orders. So the queue's space is
+     * freed only after loop_wait has submitted those writes. */
     io_queue_release(thread->orders);
     bool is_open = io_queue_look(thread->orders);
     for (size_t i = 0; i < count; i++) on_event(thread, &events[i]);

@@ -23,8 +23,9 @@ struct layer {
     bool is_drained; /* `from` has no more bytes */
     enum err from_err;
 
-    struct byte_source *gzip;   /* owned; NULL unless the layer is gzip */
-    struct archive *archive;    /* owned; NULL unless libarchive reads the layer */
+    struct byte_source *gzip; /* owned; NULL unless the layer is gzip */
+    /* Owned; NULL unless libarchive unpacks this layer of compression or tar. */
+    struct archive *archive;
     struct byte_source content; /* reads the archive's current member */
     bool has_ended;             /* libarchive has found no more members */
     char *slice;                /* owned */

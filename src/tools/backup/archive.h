@@ -15,7 +15,8 @@ bool archive_head_is_snapshot(struct bytes head);
 
 struct archive_reader;
 
-/* `from` is borrowed. Without `reads_tar`, the input is only decompressed. */
+/* Creates a reader that decompresses the input `from`, which it borrows. With `reads_tar`, it also
+ * unpacks a tar archive. */
 struct archive_reader *archive_reader_create(struct byte_source *from, bool reads_tar);
 void archive_reader_destroy(struct archive_reader *reader); /* NULL is allowed */
 /* Goes to the next member; ERR_CLOSED after the last. An input that is no archive has one
@@ -24,8 +25,8 @@ NODISCARD enum err archive_reader_next(struct archive_reader *reader,
                                        struct archive_member *member);
 /* After the last member, tells whether the zeros that end a tar archive were missing. */
 bool archive_reader_lacks_end(const struct archive_reader *reader);
-/* Lends the content of the current member. Its `why` also explains an error of
- * archive_reader_next. */
+/* Returns a borrowed source of the bytes of the archive's current file. The source's `why` field
+ * also explains an error of archive_reader_next. */
 struct byte_source *archive_reader_content(struct archive_reader *reader);
 
 #endif

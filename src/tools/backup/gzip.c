@@ -11,8 +11,9 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
-#define MAGIC      "\x1f\x8b\x08"   /* the last byte is the method, deflate */
-#define GZIP_WBITS (MAX_WBITS + 16) /* as inflateInit2 is asked for a gzip header and trailer */
+#define MAGIC "\x1f\x8b\x08" /* the last byte is the method, deflate */
+/* Adding 16 makes inflateInit2 expect a gzip header and trailer. */
+#define GZIP_WBITS (MAX_WBITS + 16)
 
 struct gzip_source {
     struct byte_source content;

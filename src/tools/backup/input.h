@@ -14,10 +14,10 @@ struct input {
     struct buffer slice;
     bool keeps;                     /* all bytes read from standard input are copied to `kept` */
     struct buffer kept;             /* a copy of standard input so far, for input_spool */
-    struct archive_reader *archive; /* owned; set by input_rewind */
+    struct archive_reader *archive; /* owned; unpacks the input; created by input_rewind */
 };
 
-/* Adopts the file, which is NULL for standard input. */
+/* Prepares to read from `file`, and takes ownership of it. NULL means standard input. */
 void input_init(struct input *input, struct file *file, uint64_t *done);
 void input_fini(struct input *input);
 /* Begins to unpack the input from its start. Standard input allows this only once. */

@@ -25,7 +25,7 @@ bool backup_reader_parse_member(struct backup_reader *reader, const char *name,
 bool backup_locate(struct backup_reader *reader);
 /* After backup_locate, warns of skipped files, and fails if one may hold keys of the backup. */
 bool backup_check_skipped(struct backup_reader *reader);
-/* Adds a part that may hold any slot. */
+/* Adds a snapshot file to the backup, as a part that may hold keys of any slot. */
 bool backup_locate_add_file(struct backup_reader *reader, const struct listed_file *file);
 /* Parses a backup's manifest. Tolerates what an editor or a copy in text mode may have added: a
  * byte-order mark, other line ends, and empty lines. */

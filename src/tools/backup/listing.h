@@ -20,13 +20,13 @@ struct listed_file {
     bool is_regular;    /* in an archive: the member is a regular file */
     struct buffer text; /* in an archive: the content, if this is a manifest or another index */
     enum err text_err;
-    bool may_have_keys; /* in an archive: the content may be keys */
+    bool may_have_keys; /* in an archive: the file may hold keys, as a snapshot does */
     bool is_entered;    /* this file is a directory, and its entries are listed too */
 };
 
 /* All zero is an empty listing. */
 struct backup_listing {
-    const char *directory;     /* borrowed; NULL for an archive */
+    const char *directory;     /* the listed directory's path; borrowed; NULL for an archive */
     struct listed_file *files; /* owned */
     size_t count;
     /* The paths that are left out of `files`: hidden files, and other forms of a listed file, such
@@ -37,8 +37,9 @@ struct backup_listing {
 };
 
 void listing_fini(struct backup_listing *listing);
-/* Lists a directory and its sub-directories. Beside an index, such as a manifest, only dated
- * sub-directories are entered, and with `is_flat` none. */
+/* Lists a directory and its sub-directories. If the directory has a file that lists a backup's
+ * parts, such as a manifest, only sub-directories named by a date are entered. With `is_flat`, no
+ * sub-directory is entered. */
 NODISCARD enum err listing_read_directory(struct backup_listing *listing, struct disk *disk,
                                           const char *directory, bool is_flat);
 /* Adds a file to the listing, and returns its entry. Returns NULL if the listing is full. */
@@ -47,7 +48,8 @@ struct listed_file *listing_add(struct backup_listing *listing, struct bytes pat
  * a file that lists a backup's parts, such as a manifest. */
 void listing_add_member(struct backup_listing *listing, const struct archive_member *member,
                         size_t ordinal, struct byte_source *content);
-/* Sorts by `plain`, and keeps one file for each such path: the uncompressed and latest version. */
+/* Sorts the files by their paths without the compression suffix, and keeps one file for each such
+ * path: the uncompressed and latest version. */
 void listing_sort(struct backup_listing *listing);
 /* Finds the file in a sorted listing whose `plain` is `directory` plus `name`, or returns NULL. */
 const struct listed_file *listing_find(const struct backup_listing *listing, struct bytes directory,

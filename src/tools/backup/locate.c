@@ -150,8 +150,8 @@ static bool take_files(struct backup_reader *reader, bool goes_down)
         return backup_reader_fail(reader, ERR_NOT_FOUND, "",
                                   "no complete backup: it has neither " BACKUP_MANIFEST_NAME
                                   " nor a file named *.rdb");
-    /* A server's directory is refused if its snapshot may lack data of that server or its
-     * cluster. */
+    /* A server's data directory is refused as a backup if its snapshot may lack data: an AOF may be
+     * newer, and a cluster node has the keys of only one shard. */
     if (has_entry(reader, "appendonlydir", goes_down) || has_entry(reader, ".aof", goes_down))
         return backup_reader_fail(reader, ERR_INVALID, "",
                                   "it has an AOF, which may be newer than its snapshot. Run SAVE "
@@ -222,7 +222,8 @@ static bool take_nodes(struct backup_reader *reader, const struct listed_file *f
 
 /* ---- directories of backups ---- */
 
-/* Returns the name of the dated directory in `home` that is or contains the file, or nothing. */
+/* If the file is, or lies in, a subdirectory of `home` whose name is a date, returns that name.
+ * Otherwise the result is empty. */
 static struct bytes date_of(struct bytes home, const struct listed_file *file)
 {
     if (!bytes_starts_with(file->plain, home)) return BYTES_EMPTY;

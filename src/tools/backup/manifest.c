@@ -94,7 +94,8 @@ bool backup_manifest_add_library(struct backup_manifest *manifest, struct bytes 
     return append_library(manifest, name);
 }
 
-/* Parts use CRC-32C: an RDB file ends with its own CRC-64, so the whole file's is always 0. */
+/* A backup's files are checked by CRC-32C. CRC-64 would not do: an RDB file ends with its own
+ * CRC-64, so the CRC-64 of the whole file is always 0. */
 uint64_t backup_checksum(uint64_t checksum, struct bytes bytes)
 {
     return crc32c((uint32_t)checksum, bytes);

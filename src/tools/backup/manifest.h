@@ -113,8 +113,9 @@ bool backup_name_is_of_shard(const char *name);
 bool backup_name_is_date(struct bytes name);
 uint64_t backup_part_key_count(const struct backup_part *part);
 uint64_t backup_manifest_key_count(const struct backup_manifest *manifest);
-/* Compares the cluster ids, if both backups have one. Otherwise the backups must share most nodes,
- * or the primaries of most slots: a single node may have been moved between clusters. */
+/* Whether two backups come from the same cluster. The cluster ids decide, if both backups have one.
+ * Otherwise the backups must share most nodes, or the primaries of most slots; one common node is
+ * not enough, since it may have been moved between clusters. */
 bool backup_is_of_same_cluster(const struct backup_manifest *older,
                                const struct backup_manifest *newer);
 

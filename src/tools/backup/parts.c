@@ -9,7 +9,8 @@
 /* The most bytes of a backup's text files that are kept in memory. Files beyond this limit must be
  * exactly as they were written. */
 #define TEXTS_SIZE_MAX (8 * MIB)
-#define FILES_MAX      32 /* read side by side, so that many primaries load at once */
+/* The most snapshot files that are read side by side, so that many primaries can load at once. */
+#define FILES_MAX 32
 
 struct pass {
     struct backup_reader *reader;
@@ -140,7 +141,8 @@ static enum err open_chunk(struct backup_reader *reader, size_t index, struct fi
     return err;
 }
 
-/* Opens the file of a part or its next chunk, or ends the part if there is none. */
+/* Opens the file of a backup part, or the next chunk of a part that is stored in several files.
+ * Ends the part if no chunk is left. */
 static bool open_next(struct pass *pass, size_t index, struct input *input)
 {
     struct backup_reader *reader = pass->reader;

@@ -1,4 +1,4 @@
-/* Opening a backup: what the paths name, and what is in it. */
+/* Opening a backup: finds out what kind of input the user's paths name, and which parts it has. */
 #include "tools/backup/internal.h"
 
 #include "base/memory.h"
@@ -59,7 +59,8 @@ static bool open_stream(struct backup_reader *reader, struct bytes header_path)
     return true;
 }
 
-/* The index may be anywhere in the archive, so listing takes a pass of its own. */
+/* Lists the files of a tar archive. This takes a separate pass, because the manifest or nodes.json
+ * may be anywhere in the archive. */
 static bool list_archive(struct backup_reader *reader)
 {
     struct input *input = &reader->input;

@@ -48,9 +48,11 @@ struct backup_reader {
     struct disk *disk;             /* borrowed */
     char *directory;               /* owned */
     struct backup_listing listing; /* the files found; files named one by one keep their order */
-    struct input input;            /* the one file or pipe; closed if there is none */
-    struct buffer root;            /* where in the listing the backup is: empty, or ending in '/' */
-    size_t text_size;              /* bytes of text that all parts have kept */
+    /* Reads a backup that is a single file or a pipe; closed for any other backup. */
+    struct input input;
+    struct buffer root; /* where in the listing the backup is: empty, or ending in '/' */
+    /* The total bytes kept in memory of the backup's parts that are not snapshots. */
+    size_t text_size;
     bool is_chunked;
     bool awaits_manifest; /* only the backup stream's header has been read into `manifest` */
 };

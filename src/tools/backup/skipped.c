@@ -1,7 +1,8 @@
-/* The files that lie beside the parts of a backup.
+/* Handling files that lie in a backup's directory or archive but are not among its parts.
  *
- * Without an index nothing shows that a shard is missing, so a file that may be one fails the
- * backup. An index says which files belong to it, and the others are only named. */
+ * Without a manifest or nodes.json nothing shows that a shard is missing, so an extra file that may
+ * hold a shard's data is an error. A manifest or nodes.json says which files belong to the backup,
+ * and the other files are then only reported. */
 #include "tools/backup/internal.h"
 
 #include "base/memory.h"

@@ -21,12 +21,13 @@ struct part_survey {
     bool is_of_restore;         /* the snapshot was taken during a restore */
     uint64_t key_offset;        /* where the value at hand begins */
     struct buffer large_values; /* the offsets of values above 1 MB, as uint64_t */
-    size_t large_values_passed; /* how many bytes of the list `large_values` are used up */
+    /* The byte position in `large_values` of the next large value that the reader will reach. */
+    size_t large_values_passed;
     struct unsupported_keys *unsupported; /* owned; NULL if the snapshot has no such keys */
 };
 
 struct snapshot_survey {
-    struct keyspace *keyspace; /* owned; stays empty */
+    struct keyspace *keyspace; /* owned; the snapshot reader needs it, but stores no key in it */
     time_ms wall_ms;
     bool skips_unsupported; /* keys of types that Eir lacks are no error; set it before feeding */
     bool is_relaxed;        /* a later RDB version is no error; set it before feeding */
@@ -37,7 +38,8 @@ struct snapshot_survey {
     uint64_t stray_count;              /* keys in a part that does not name their slot */
     bool has_documents;
     uint64_t last_database;
-    /* The pinned and the ordinary databases that have keys, up to the capacity of a set. */
+    /* The pinned and the ordinary databases that have keys. Numbers from DATABASE_SET_LIMIT on are
+     * left out. */
     struct database_set pinned, ordinary;
     /* Estimated memory of each slot's keys. It lacks the overhead of elements, so it is low. */
     uint64_t slot_bytes[SLOT_COUNT];
@@ -50,7 +52,8 @@ struct snapshot_survey {
     void *observer;
 };
 
-/* The manifest must outlive the survey. */
+/* Creates the state for checking a backup's snapshots and counting their contents. It borrows
+ * `manifest` until survey_destroy. */
 struct snapshot_survey *survey_create(const struct backup_manifest *manifest, time_ms wall_ms);
 void survey_destroy(struct snapshot_survey *survey); /* NULL is allowed */
 /* Feeds the survey the next bytes of a snapshot part. After false, `why` says what is wrong. */

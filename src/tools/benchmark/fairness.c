@@ -18,7 +18,7 @@ static const struct benchmark_test loading = { .title = "ZADD",
                                                .words = "ZADD zset __rand_1st__ mbr:__rand_int__" };
 static const struct benchmark_test probing = { .title = "PING", .words = "PING" };
 
-/* The light client, which runs as a separate load on its own thread. */
+/* The client whose latency is measured. It sends one PING at a time, from its own thread. */
 struct probe {
     struct load *load; /* owned */
     struct load_work work;

@@ -27,7 +27,7 @@ enum way { BY_ORDINARY, BY_SPLIT, BY_PINNED, BY_RELAY, BY_TWEMPROXY, WAYS };
 static const struct {
     const char *name;
     enum process process;
-    const char *greeting; /* one request, or empty */
+    const char *greeting; /* the request that each connection sends first; empty: none */
 } ways[WAYS] = {
     [BY_ORDINARY] = { "ordinary", PROXY, "" },
     [BY_SPLIT] = { "split", PROXY, SELECT(FORWARDER_SPLIT_DB) },
@@ -39,7 +39,9 @@ static const struct {
 struct proxy_trial {
     struct comparison *comparison;
     struct forwarder forwarders[PROCESSES];
-    size_t way_count; /* without --compare, twemproxy is left out */
+    /* How many ways of reaching the server are measured; twemproxy is among them only with
+     * --compare. */
+    size_t way_count;
     size_t client_count;
     struct fill fill;
     struct histogram *latency_us; /* owned; exists only because load_run needs a histogram */

@@ -134,7 +134,7 @@ bool forwarder_start_relay(struct forwarder *forwarder, const struct comparison 
         if (!add_member(forwarder, comparison, words)) return false;
     }
     for (time_ms end_ms = clock_now_ms() + READY_MS; clock_now_ms() < end_ms; process_stall(20))
-        /* Both nodes are asked, because either may become the replica. */
+        /* Poll INFO on both nodes to find the replica, because either may get that role. */
         for (size_t i = 0; i < COUNT_OF(ports); i++) {
             const struct measured_server *server = &forwarder->servers[i];
             if (answers(server->address, "INFO", "replication", "master_link_status:up"))
@@ -176,7 +176,7 @@ bool forwarder_start_twemproxy(struct forwarder *forwarder, const struct compari
     for (size_t i = 0; i < FORWARDER_SHARDS; i++)
         if (add_server(forwarder, comparison, "") == NULL) return false;
     uint16_t port = free_port();
-    /* The port 10,000 above the one that free_port returns is free as well. */
+    /* For twemproxy's statistics, use the port 10,000 higher: free_port has checked it too. */
     snprintf(stats_port, sizeof(stats_port), "%u", port + 10000);
     snprintf(pool, sizeof(pool), "%s/pool.yml", forwarder->servers[0].directory);
     if (!write_pool(forwarder, pool, port)) return false;

@@ -13,8 +13,8 @@
 struct forwarder {
     struct measured_server servers[FORWARDER_SHARDS + 1];
     size_t server_count;
-    long pid;                      /* of the process that forwards; 0: it has not started */
-    bool is_foreign;               /* the process that forwards is none of `servers` */
+    long pid;        /* of the process that forwards; 0: it has not started */
+    bool is_foreign; /* The proxy is a separate program (twemproxy), and not one of `servers`. */
     struct socket_address address; /* where clients reach the process that forwards */
 };
 

@@ -14,9 +14,10 @@
 #define ROUNDS_DEFAULT     7
 #define CLIENTS_DEFAULT    16
 #define VALUE_SIZE_DEFAULT 16
-/* One round of measurement is sized to cost the average server this much CPU time, without -n. */
+/* Unless -n sets the number of requests, a round of measurement has as many as cost the average
+ * server this much CPU time. */
 #define ROUND_CPU_US  30000.0
-#define PIPELINES_MIN 4  /* in one round of measurement */
+#define PIPELINES_MIN 4  /* the fewest pipelines sent in one round of measurement */
 #define COMMANDS_MAX  16 /* the most commands in one benchmark request */
 #define PAUSE_MS      3
 #define ROWS_MAX      256
@@ -160,8 +161,8 @@ static void write_request(struct request_template *request, const struct sweep_r
     request_fini(&line);
 }
 
-/* Sends the request once. A null or an empty array would mean that the row misses its data, and
- * measures nothing. */
+/* Sends a workload's request once, as a check. A null or an empty array in reply would mean that
+ * the request does not find its data, so that the benchmark would measure nothing. */
 static bool try_request(struct contestant *contestant, const struct sweep_row *row,
                         struct request_template *request)
 {
@@ -193,8 +194,9 @@ static bool prepare_request(struct contestant *contestant, const struct sweep_ro
 
 /* --- Measuring --- */
 
-/* The pause lets the server finish what it has put off, such as freeing a large value. Also, the
- * kernel's count of another process's CPU time is exact only while that process sleeps. */
+/* Runs one round, and measures the server's CPU time per request. A pause before the final reading
+ * lets the server finish what it has put off, such as freeing a large value. Also, the kernel's
+ * count of another process's CPU time is exact only while that process sleeps. */
 static bool run_on(struct contestant *contestant, const struct load_work *work, size_t round)
 {
     uint64_t before_ns = clock_cpu_of(contestant->server.pid);

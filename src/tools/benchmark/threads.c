@@ -20,11 +20,11 @@
 #define VALUE_SIZE       3
 #define CLIENTS          500
 #define FILL_CONNECTIONS 8
-/* The keys are filled in long pipelines, because a thread that spins on the clients' core makes
- * each pipeline wait for a time slice. */
+/* The size of each pipeline that creates the keys. It is large because a server thread that spins
+ * on the clients' CPU core makes each pipeline wait for a time slice. */
 #define FILL_BYTES (512 * KIB)
-/* A request costs the client about as much as the server, so each server thread needs one client
- * thread. The second client thread is a margin. */
+/* A request costs the client about as much CPU as it costs the server, so each server thread needs
+ * one client thread. It gets two, as a safety margin. */
 #define CLIENT_THREADS_PER_THREAD 2
 
 static const struct threads_part {

@@ -109,9 +109,9 @@ static void read_cpu(long pid, struct usage *usage)
     usage->load_us = (double)clock_cpu_of(0) / 1e3;
 }
 
-/* Valkey takes its active time from the wall clock, so it grows while other programs have the core.
- * That would flatter Eir, whose CPU time does not. Only the share in which the thread ran counts.
- */
+/* Returns the main thread's active time. Valkey measures this by the wall clock, which includes the
+ * time in which other programs had the CPU. That would flatter Eir, which reports CPU time. So
+ * Valkey's figure is scaled by the share of its runnable time in which the thread really ran. */
 static double active_us(bool is_peer, const struct usage *before, const struct usage *after)
 {
     double ran_us = after->main_us - before->main_us;

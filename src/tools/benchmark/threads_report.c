@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 static const struct column {
-    const char *name; /* in JSON */
+    const char *name; /* the column's key in the JSON output */
     const char *title;
     int decimals;
 } columns[THREADS_FIGURES] = {
@@ -61,7 +61,7 @@ static size_t ratios_of(const struct comparison *comparison, const struct thread
     if (peer == with || !(row->figures & THREADS_SHOWS(THREADS_MAIN_ACTIVE))) return count;
     double value =
         ratio_of(comparison, with->samples[THREADS_MAIN_CPU], peer->samples[THREADS_MAIN_ACTIVE]);
-    if (value > 0) /* not every peer reports its active time */
+    if (value > 0) /* not every server compared with Eir reports its main thread's active time */
         ratios[count++] =
             (struct ratio){ "main_thread_cpu_to_peer_active",
                             "the main thread's, relative to the peer's active time", value };

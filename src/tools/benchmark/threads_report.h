@@ -12,8 +12,8 @@ struct threads_row {
     const char *part;
     unsigned figures; /* a THREADS_SHOWS bit for each figure to print */
     const struct comparison_row *load;
-    /* The measurements of each compared server. If two values of io-threads are compared, the
-     * second half of the array has the higher value. */
+    /* The measurements of each compared server. If two settings of io-threads are compared, the
+     * servers with more threads are in the second half of the array. */
     const struct threads_subject *subjects;
 };
 

@@ -68,7 +68,8 @@ static void survey_commands(struct examination *exam, const struct aof_reader *r
         check_support_add_command(&exam->support, db, argv, run->argc[i]);
 }
 
-/* Reads up to a final step, or up to the timestamp to truncate at (AOF_READ_ANNOTATION). */
+/* Reads the AOF until its end, damage or an error, and returns which. When truncating to a time, it
+ * stops at the first later timestamp and returns AOF_READ_ANNOTATION. */
 static enum aof_step read_through(struct examination *exam, struct aof_reader *reader)
 {
     bool has_progress = terminal_is_attached(TERMINAL_ERROR);
@@ -239,8 +240,8 @@ static bool check_file(struct examination *exam, struct checked_aof subject)
     return is_good;
 }
 
-/* Looks for unlisted files. This is skipped for a renamed manifest, whose name does not identify
- * them. */
+/* Looks for files of this AOF that its manifest does not list. This is skipped if the manifest was
+ * renamed, because the names of those files are derived from the manifest's name. */
 static bool check_unlisted(struct examination *exam, const struct aof_manifest *manifest)
 {
     const char *file = exam->options->file;

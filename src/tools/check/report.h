@@ -18,7 +18,7 @@ struct check_report {
     uint32_t db;
     uint64_t keys;
     uint64_t whole_keys; /* keys whose values were read completely */
-    uint64_t valid_size; /* the last offset at which the snapshot could end */
+    uint64_t valid_size; /* the last offset at which a repair could truncate the snapshot */
     uint64_t expiring;
     uint64_t expired;
     uint64_t libraries;

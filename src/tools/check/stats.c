@@ -18,7 +18,8 @@
 #include "types/zset.h"
 #include <stdio.h>
 
-/* A file may name higher databases, but no server has that many, and each one costs memory here. */
+/* Statistics are kept only for database numbers below this, since each costs memory. A file may
+ * name higher numbers, but no server has that many databases. */
 #define DATABASES_MAX 16384
 
 enum column { STRING, LIST, SET, ZSET, HASH, MODULE, STREAM, COLUMN_COUNT };
@@ -120,7 +121,7 @@ static size_t zset_read(struct counters *counters, const struct zset *zset)
     return zset_count(zset);
 }
 
-/* Includes expired fields, which are in the file too. */
+/* Adds a hash's fields to the statistics. Expired fields count, since they are in the file too. */
 static size_t hash_read(struct counters *counters, const struct hash *hash)
 {
     struct hash_walk walk = { 0 };
@@ -220,7 +221,8 @@ static void print_max(const struct histogram *histogram, char *text)
     print_count(histogram == NULL ? 0 : histogram_max(histogram), text);
 }
 
-/* The rank is rounded to the nearest, as Valkey does it. */
+/* Prints a percentile. Its position among the sorted values is rounded to the nearest integer, as
+ * in Valkey. */
 static void print_percentile(const struct histogram *histogram, unsigned percent, char *text)
 {
     uint64_t count = histogram == NULL ? 0 : histogram_count(histogram);

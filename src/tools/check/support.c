@@ -69,8 +69,8 @@ void check_support_add_command(struct check_support *support, uint32_t db, const
     if (aof_is_json_write(name) && (!support->has_redis_json || aof_json_write_is_ours(name)))
         return;
     if (aof_foreign_write(argv, argc, &write)) {
-        /* Modules' commands have a dot in their names. Any other command of a type that Eir lacks
-         * shows that Redis 8 wrote the file. */
+        /* An unsupported command with a dot in its name belongs to a module. Without a dot it is
+         * built into Redis 8, which must then have written the file. */
         support->is_of_redis |= bytes_index_of(name, '.') < 0;
         support->keys.index_writes += write.kind == FOREIGN_INDEX;
         for (uint32_t at = 1; write.key_step > 0 && at < argc; at += write.key_step)

@@ -41,7 +41,7 @@ static enum fit fit_all(const struct resp_value *arguments, struct hint_words *w
 static enum fit fit_one_of(const struct resp_value *choices, struct hint_words *words,
                            struct buffer *rest);
 
-/* Checks only that numeric arguments are numbers. */
+/* Whether a typed word can be an argument of this type. Only numeric types are checked. */
 static bool suits(const char *type, struct bytes word)
 {
     int64_t integer;
@@ -51,7 +51,8 @@ static bool suits(const char *type, struct bytes word)
     return strcmp(type, "double") != 0 || number_parse_double(word, &number);
 }
 
-/* Matches one occurrence of the argument, ignoring its flags. */
+/* Matches the typed words against one occurrence of an argument of the command's syntax, ignoring
+ * flags such as "multiple". */
 static enum fit fit_once(const struct resp_value *argument, struct hint_words *words,
                          struct buffer *rest)
 {
@@ -91,7 +92,7 @@ static enum fit fit_one_of(const struct resp_value *choices, struct hint_words *
     return FIT_NONE;
 }
 
-/* Matches the argument with all its repetitions. */
+/* Matches the typed words against an argument of the command's syntax, with all its repetitions. */
 static enum fit fit_argument(const struct resp_value *argument, struct hint_words *words,
                              struct buffer *rest)
 {
@@ -149,7 +150,8 @@ static enum fit fit_all(const struct resp_value *arguments, struct hint_words *w
         is_whole = false;
     }
     memory_free(is_given);
-    /* If this group matched a required argument, the remaining words belong to what follows it. */
+    /* If the typed words have matched a required argument in this group of arguments, the remaining
+     * words belong to the arguments after the group. */
     if (fit == FIT_NONE) return next > 0 && words->count > 0 ? FIT_WHOLE : FIT_NONE;
     return is_whole ? fit : FIT_PART;
 }

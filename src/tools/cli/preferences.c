@@ -1,4 +1,4 @@
-/* Preferences from the prompt, from a file and from the environment. */
+/* Reads eir-cli's preferences from the prompt, from a file and from the environment. */
 #include "tools/cli/preferences.h"
 
 #include "base/memory.h"

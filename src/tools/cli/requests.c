@@ -9,7 +9,8 @@
 #include "base/ensure.h"
 #include "base/text.h"
 
-/* The server enforces the real limit. Nothing here is allocated from a declared length. */
+/* Accept arguments of almost any size: the server enforces the real limit. That is safe because
+ * nothing here is allocated from a declared length. */
 static const struct request_limits limits = { .bulk_size_max = INT64_C(1) << 40 };
 
 void cli_requests_init(struct cli_requests *requests)
@@ -38,7 +39,8 @@ static bool changes_reply_count(size_t argc, const struct bytes *argv)
     return false;
 }
 
-/* Only databases below 64 are remembered, so --pipe waits at every SELECT of a higher one. */
+/* Returns a database's bit in the masks of databases whose SELECT the server has accepted.
+ * Databases from 64 on have no bit, so --pipe waits for the reply to every SELECT of them. */
 static uint64_t bit_of(int64_t database)
 {
     return database >= 0 && database < 64 ? UINT64_C(1) << database : 0;

@@ -13,10 +13,11 @@ enum cli_barrier {
     CLI_BARRIER_NONE,
     CLI_BARRIER_CONTEXT, /* the last request is a SELECT or a login */
     CLI_BARRIER_QUEUED,  /* a SELECT inside MULTI; the caller checks that `database` exists */
-    CLI_BARRIER_EXEC,    /* the EXEC of a transaction with a SELECT or login */
+    CLI_BARRIER_EXEC,    /* the last request is the EXEC of a queued SELECT or login */
 };
 
-/* The splitter of the input must not be moved in memory after its init. */
+/* Splits the input of --pipe into requests. This struct must not be moved in memory once it is
+ * initialized. */
 struct cli_requests {
     struct buffer input; /* the caller appends to it */
     size_t taken;        /* bytes of `input` already processed */

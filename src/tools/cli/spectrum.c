@@ -41,7 +41,8 @@ static void print_legend(void)
     printf("\x1b[0m\n---------------------------------------------\n");
 }
 
-/* Rounds up, so that a range with any sample is not black. */
+/* Returns the colour for a latency range's share of the samples. It rounds up, so that only a range
+ * without samples is black. */
 static int colour_of(uint64_t count, uint64_t total)
 {
     uint64_t steps = COUNT_OF(colours) - 1;
@@ -50,7 +51,7 @@ static int colour_of(uint64_t count, uint64_t total)
 
 static void print_line(const uint64_t *counts, uint64_t total)
 {
-    printf("\x1b[38;5;0m"); /* black on colour */
+    printf("\x1b[38;5;0m"); /* black text, for the coloured backgrounds */
     for (size_t i = 0; i < COUNT_OF(ranges); ++i)
         printf("\x1b[48;5;%dm%c", colour_of(counts[i], total), ranges[i].mark);
     printf("\x1b[0m\n");

@@ -20,7 +20,7 @@ struct cluster_options {
     int64_t pipeline; /* keys per MIGRATE; 0: adaptive */
     int64_t keep;     /* how many dated backups to keep; 0: back up into the directory itself */
     int64_t retries;
-    double threshold; /* percent */
+    double threshold; /* rebalance only if a primary's slot count is off by over this percentage */
     const char *from;
     const char *from_user;
     const char *from_password;

@@ -37,7 +37,8 @@ bool cli_context_is_changed_by(size_t argc, const struct bytes *argv)
 
 bool cli_context_needs_no_password(const struct resp_value *reply)
 {
-    /* Redis before version 6 answers "Client sent AUTH". */
+    /* A server without a password answers AUTH with one of these errors; the second is from Redis
+     * before version 6. */
     return reply->type == RESP_ERROR &&
            (bytes_starts_with(reply->text, BYTES("ERR AUTH <password> called without any")) ||
             bytes_starts_with(reply->text, BYTES("ERR Client sent AUTH, but no password")));

@@ -8,7 +8,7 @@
 
 struct cli_login {
     bool has_user;
-    struct bytes user; /* borrowed from the command, as is the password */
+    struct bytes user; /* like `password`, borrowed from the arguments of AUTH or HELLO */
     struct bytes password;
 };
 
@@ -19,17 +19,18 @@ bool cli_context_read_select(size_t argc, const struct bytes *argv, int64_t *dat
 bool cli_context_is_changed_by(size_t argc, const struct bytes *argv);
 /* Is this the AUTH error of a server without a password? It is safe to continue then. */
 bool cli_context_needs_no_password(const struct resp_value *reply);
-/* Did a command that changes the context fail, according to this reply? */
+/* Whether this reply to a SELECT or a login means that the command has failed. */
 bool cli_context_is_refused(const struct resp_value *reply);
 
 /* The commands since MULTI; those that change the context take effect only with EXEC. */
 struct cli_queue {
     size_t count;
-    struct number_list changes; /* positions of the context changes */
+    struct number_list changes; /* indexes of the queued commands that set the database or user */
 };
 
 void cli_queue_add(struct cli_queue *queue, size_t argc, const struct bytes *argv);
-/* Given EXEC's reply: did a queued change of the context fail, or not run at all? */
+/* Whether EXEC's reply shows that a queued command which changes the database or user (SELECT,
+ * AUTH, HELLO) has failed, or has not run at all. */
 bool cli_queue_is_refused(const struct cli_queue *queue, const struct resp_value *reply);
 /* Frees the queue's memory and leaves it empty. */
 void cli_queue_clear(struct cli_queue *queue);

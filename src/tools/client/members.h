@@ -12,7 +12,7 @@
 /* A slot that is being migrated to, or imported from, the node `other_id`. */
 struct open_slot {
     uint16_t slot;
-    bool is_importing; /* false: migrating */
+    bool is_importing; /* true: the slot comes from `other_id`; false: it goes there */
     char other_id[MEMBER_ID_SIZE + 1];
 };
 
@@ -20,9 +20,10 @@ struct member {
     char id[MEMBER_ID_SIZE + 1];
     char host[MEMBER_HOST_MAX]; /* empty: the node does not know its own address yet */
     uint16_t port;
-    uint16_t bus_port;                /* 0: not reported */
-    char hostname[MEMBER_HOST_MAX];   /* empty: the node announces no hostname */
-    char inner_host[MEMBER_HOST_MAX]; /* from CLUSTER ADDRESSES; empty: not known */
+    uint16_t bus_port;              /* 0: not reported */
+    char hostname[MEMBER_HOST_MAX]; /* empty: the node announces no hostname */
+    /* The host at which other nodes reach this node, from CLUSTER ADDRESSES; empty: not known. */
+    char inner_host[MEMBER_HOST_MAX];
     uint16_t inner_port;
     bool is_myself;
     bool is_replica;
@@ -30,7 +31,7 @@ struct member {
     bool is_failed;    /* marked FAIL by the answering node */
     bool is_heard;     /* the answering node is connected to this node, and does not suspect it */
     bool is_in_handshake;
-    char primary_id[MEMBER_ID_SIZE + 1]; /* of a replica; empty otherwise */
+    char primary_id[MEMBER_ID_SIZE + 1]; /* the id of a replica's primary; empty otherwise */
     int64_t epoch;
     struct slot_bitmap slots;
     struct open_slot *open; /* owned; reported only for the answering node */
@@ -42,7 +43,8 @@ struct members {
     size_t count;
 };
 
-/* Returns false if the text is malformed; nothing needs to be freed then. */
+/* Parses a reply of CLUSTER NODES. Returns false if the text is malformed; nothing needs to be
+ * freed then. */
 bool members_read(struct members *members, struct bytes text);
 void members_fini(struct members *members);
 void member_fini(struct member *member);

@@ -25,8 +25,8 @@ struct sync_target {
     const char *path;     /* borrowed: as given by the user */
     char *name;           /* owned; final name with symlinks resolved; NULL: written directly */
     char *temporary_name; /* owned; used while the file is incomplete */
-    /* Owned. An existing file of another user. A rename would change its owner, so it is
-     * overwritten. */
+    /* Owned. The output file, if it already exists and belongs to another user. It is overwritten
+     * in place, because renaming a new file over it would change its owner. */
     struct file *foreign;
 };
 

@@ -41,7 +41,7 @@ static bool read_header(struct cli_transfer *transfer, struct bytes line)
         memcpy(transfer->mark, line.data + mark.size, TRANSFER_MARK_SIZE);
         return true;
     }
-    /* Even the snapshot of an empty keyspace has some bytes. */
+    /* Reject a size of 0, because even the snapshot of an empty keyspace has some bytes. */
     if (line.size > 1 && line.data[0] == '$' &&
         number_parse_unsigned(bytes_from(line, 1), &transfer->size) && transfer->size > 0)
         return true;

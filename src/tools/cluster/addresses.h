@@ -6,7 +6,9 @@
 
 struct address_rules {
     enum {
-        ADDRESSES_NONE,     /* no addresses, or only new nodes', which have no defaults */
+        /* The arguments have no address to complete: there is none, or only those of new nodes,
+         * which get no default host or port. */
+        ADDRESSES_NONE,
         ADDRESSES_ONLY_ONE, /* as "host:port" or "host port" */
         ADDRESSES_FIRST,    /* the first argument is an address, and other arguments follow */
     } kind;

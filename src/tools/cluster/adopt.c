@@ -77,7 +77,7 @@ static bool migrate_to_owner(struct mover *mover, struct remote_node *from,
 {
     console_print(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
                   from->address, owner->address);
-    /* Tell the source node the slot's new owner first: the source may not know it yet, and rejects
+    /* Before moving keys, tell their node who owns the slot now: it may not know yet, and rejects
      * commands for a slot without an owner. */
     bool is_good = server_set_slot(from, slot, "NODE", owner->self.id) &&
                    server_set_slot(from, slot, "IMPORTING", owner->self.id) &&

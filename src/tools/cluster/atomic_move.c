@@ -73,8 +73,9 @@ static bool has_running_job(const struct resp_value *jobs, const struct move_end
     return false;
 }
 
-/* MIGRATESLOTS does not return the name of its job. NULL: the list of ended jobs is too short to
- * hold it (cluster-slot-migration-log-max-len). */
+/* Finds the job that MIGRATESLOTS has started by comparing `jobs` with `before`, since the command
+ * does not return the job's name. NULL: the node's list of ended jobs is too short to hold it
+ * (cluster-slot-migration-log-max-len). */
 static const struct resp_value *find_new_job(const struct resp_value *jobs,
                                              const struct resp_value *before,
                                              const struct move_ends *ends)
@@ -178,7 +179,8 @@ enum atomic_result atomic_move(struct remote_node *from, struct remote_node *to,
 {
     ensure(slots->count > 0);
     struct move_ends ends = { from, to };
-    /* A job is started only if this user can follow it at both ends. */
+    /* Start the migration only if this user may list the migrations on both nodes, which is needed
+     * to watch its progress. */
     struct resp_value *before = list_jobs(from);
     if (before == NULL || before->type == RESP_ERROR) return result_of(before);
     enum atomic_result result = result_of(list_jobs(to));

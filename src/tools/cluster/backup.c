@@ -93,7 +93,8 @@ static bool save_nodes(struct backup *backup)
     return is_good;
 }
 
-/* ACL LIST has hashes in place of the passwords. */
+/* Appends the server's ACL users to `users`, one per line. The text holds no passwords, because ACL
+ * LIST gives only their hashes. */
 static bool fetch_users(struct remote_node *server, struct buffer *users)
 {
     struct resp_value *list = server_ask(server, "ACL", "LIST", NULL);
@@ -167,8 +168,9 @@ static bool list_parts(struct backup *backup)
 
 /* ---- one attempt ---- */
 
-/* Connects anew, through any node that was known, and prints nothing. Closing the old connections
- * drops their snapshots. If no node answers, the old view stays. */
+/* Reconnects to the cluster and reloads the view, through any node of the old view, and prints
+ * nothing. Closing the old connections makes the nodes drop the snapshots that they took for them.
+ * If no node answers, the old view stays. */
 static void reload_view(struct backup *backup)
 {
     struct view *view = backup->view;

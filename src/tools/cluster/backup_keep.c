@@ -23,7 +23,8 @@ static void consider(void *context, const char *name)
 {
     struct backup_search *search = context;
     const struct backup_manifest *newest = search->writer->manifest;
-    /* A copied or renamed backup counts as older only if both its name and its manifest say so. */
+    /* A backup may have been copied or renamed. So it counts as older than the new backup only if
+     * the dates in both its name and its manifest are earlier. */
     if (!backup_name_is_date(bytes_text(name)) ||
         strcmp(name, strrchr(search->writer->path, '/') + 1) >= 0)
         return;
@@ -47,9 +48,10 @@ static int newest_first(const void *a, const void *b)
     return (left < right) - (left > right);
 }
 
-/* Moves this cluster's backups to the front, and returns their number. If nodes are replaced one by
- * one, the oldest backup shares none with the newest. So each backup is also compared with the next
- * newer one of this cluster, unless the cluster ids decide. */
+/* Moves this cluster's backups to the front of `all`, and returns their number. A backup without a
+ * cluster id is recognized by its node ids. If nodes are replaced one by one, the oldest backup
+ * shares no node with the newest, so it is also compared with the next newer backup of this
+ * cluster. */
 static size_t select_own(const struct backup_writer *writer, struct older_backup *all, size_t count)
 {
     const struct backup_manifest *newest = writer->manifest;

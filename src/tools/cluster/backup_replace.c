@@ -1,6 +1,6 @@
-/* What a new backup may overwrite. A snapshot has its node's id in its name, but the manifest,
- * nodes.json and users.acl have the same names in every backup, and the last two in other
- * directories too. */
+/* Checks that a new backup overwrites only an older backup of the same cluster. File names do not
+ * show that. A snapshot has its node's id in its name, but the manifest, nodes.json and users.acl
+ * have the same names in every backup, and the last two names occur outside backups too. */
 #include "tools/cluster/backup_replace.h"
 
 #include "base/memory.h"
@@ -65,15 +65,16 @@ static bool has_checksum(const char *directory, const char *name, uint64_t expec
     return !err && checksum == expected;
 }
 
-/* Of a backup's files, only users.acl is of use elsewhere and may have been replaced on purpose. A
- * change in any other file is damage. */
+/* Whether somebody has replaced this file of a backup on purpose. That is assumed only of a changed
+ * users.acl, the one file with a use outside the backup. A change in any other file is damage. */
 bool backup_part_is_replaced(const char *directory, const struct backup_part *part)
 {
     return part->kind == BACKUP_PART_USERS && exists(directory, part->name) &&
            !has_checksum(directory, part->name, part->checksum);
 }
 
-/* nodes.json is only searched, since it may describe a broken cluster, which its parser refuses. */
+/* Collects the node ids in a backup's nodes.json by a text search. The file's parser is not used,
+ * because it refuses a file that describes a broken cluster. */
 static void find_node_ids(const char *text, struct buffer *ids)
 {
     for (const char *at = text; (at = strstr(at, "\"name\"")) != NULL;) {

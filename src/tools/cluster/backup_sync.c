@@ -36,7 +36,8 @@ static void read_database(struct backup_part *part, struct bytes name, struct by
 
 static void read_info_field(struct backup_part *part, struct bytes name, struct bytes value)
 {
-    /* INFO also has the versions of a server's predecessors, and prints the server's own last. */
+    /* The last version field in INFO wins: a server first prints the versions of the products that
+     * it is compatible with, and then its own. */
     static const char *const products[] = { "redis", "valkey", "eir" };
     uint64_t bytes;
     for (size_t i = 0; i < COUNT_OF(products); i++) {
@@ -159,8 +160,9 @@ static void read_run_id(struct remote_node *server, char id[RUN_ID_MAX])
     resp_value_destroy(info);
 }
 
-/* A primary's connection was idle while the others were read, and may have timed out. A primary
- * that has restarted instead may have lost its keys. */
+/* Reconnects to a primary if needed: its connection was idle while the other primaries' snapshots
+ * were read, and may have timed out. Fails if the primary has restarted, because it may have lost
+ * its keys. */
 static bool reach_again(struct remote_node *server, const struct cli_options *options,
                         const char *run_id)
 {
@@ -182,7 +184,8 @@ bool backup_sync_read(struct remote_node **primaries, size_t count,
     char(*run_ids)[RUN_ID_MAX] = memory_alloc(count * sizeof(*run_ids));
     for (size_t i = 0; i < count; i++) read_run_id(primaries[i], run_ids[i]);
     bool is_good = true;
-    /* Importing nodes come last, so that a key that moves meanwhile is in one of the snapshots. */
+    /* The snapshots of nodes that are importing slots are taken last, so that a key that migrates
+     * during the backup is in at least one snapshot. */
     for (int imports = 0; imports <= 1; imports++) {
         for (size_t i = 0; is_good && i < count; i++) {
             if ((writer->manifest->parts[i].importing.count > 0) != imports) continue;

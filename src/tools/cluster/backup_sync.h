@@ -10,8 +10,9 @@
 /* In backup_sync_describe and backup_sync_read, part i of the manifest is the snapshot of
  * primaries[i]. */
 
-/* Fills in the manifest's snapshot parts and the libraries, as far as the user may ask for them. If
- * a primary must not be saved, prints an error and returns false. */
+/* Describes each primary's snapshot and function libraries in the manifest, as far as the user's
+ * permissions allow. If a primary is being restored, and so must not be backed up, prints an error
+ * and returns false. */
 bool backup_sync_describe(struct remote_node **primaries, size_t count,
                           struct backup_manifest *manifest);
 /* Copies each primary's snapshot, and closes its connection. On failure, prints an error. */

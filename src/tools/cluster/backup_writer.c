@@ -111,7 +111,8 @@ static bool publish_file(struct backup_writer *writer, const char *name)
     return !err;
 }
 
-/* After a failover a shard's file has another name. The old one would look like a further shard. */
+/* Removes the previous backup's files that the new backup lacks. After a failover a shard's
+ * snapshot has a new file name, and the old file would look like an additional shard. */
 static void remove_superseded(struct backup_writer *writer, const struct backup_manifest *earlier,
                               const struct backup_manifest *manifest)
 {

@@ -18,7 +18,7 @@ struct backup_writer {
     char *path;    /* owned: where the backup will be */
 
     struct backup_manifest *manifest; /* borrowed; NULL: not begun */
-    struct part_output *outputs;      /* owned; one for each part */
+    struct part_output *outputs;      /* the output state of each file of the backup; owned */
     size_t output_count;
     /* If the backup is a stream: the archive's bytes that are not written yet. */
     struct buffer archive;

@@ -26,8 +26,9 @@ static size_t find_extreme(const int64_t *balances, size_t count, int64_t sign)
     return found;
 }
 
-/* Gives the slots left over by rounding to primaries that need slots, so that the balances sum to
- * 0. If no primary needs slots, the surplus stays in place. */
+/* `balances` holds each primary's surplus of slots, negative if it needs slots. Gives the slots
+ * left over by rounding to primaries that need slots, so that the balances sum to 0. If no primary
+ * needs slots, the surplus stays in place. */
 static void settle_rounding(int64_t *balances, size_t count)
 {
     int64_t left = 0;
@@ -79,8 +80,8 @@ void balance_plan(const struct slot_share *shares, size_t count, double total_we
         if (slots <= 0) break;
         balances[to] += slots;
         balances[from] -= slots;
-        /* Each transfer completes one of its two primaries, so there are fewer transfers than
-         * primaries. */
+        /* Each transfer brings its source or its target to the wanted number of slots, so there are
+         * fewer transfers than primaries. */
         ensure(transfers->count < count * 2);
         transfers->items[transfers->count++] =
             (struct balance_move){ .from = from, .to = to, .slot_count = (size_t)slots };

@@ -86,8 +86,8 @@ int subcommand_call(struct cluster_run *run)
     return has_missed || (has_failed && view->options.fails_on_error) ? 1 : 0;
 }
 
-/* Sets the timeout and rewrites the configuration. A node without a configuration file does not set
- * `has_failed`. */
+/* Sets cluster-node-timeout on one node, and runs CONFIG REWRITE there. Any error sets
+ * `has_failed`, except the error that the node has no configuration file. */
 static bool set_timeout(struct remote_node *server, const char *timeout, bool *has_failed)
 {
     struct bytes requests[][4] = {

@@ -256,9 +256,9 @@ static struct opinion ask_opinion(struct remote_node *server)
     return (struct opinion){ server, health, refuses };
 }
 
-/* Returns the first answer that reports refused slots, or else any answer; one with reasons is
- * preferred. The owners of slots decide: another node may be cut off or still loading while all
- * slots are served. */
+/* Asks the nodes about the cluster's health. Returns the first answer that reports unserved slots,
+ * or else any answer; an answer with reasons is preferred. Only owners of slots are asked, if there
+ * are any: another node may be cut off or still loading while all slots are served. */
 static struct opinion find_worst_opinion(struct view *view)
 {
     bool has_owner = false;

@@ -16,12 +16,14 @@ struct console {
     bool has_colour;
     /* JSON mode: warnings and errors go to standard error, and other messages are dropped. */
     bool is_json;
-    bool leaves_stdout;    /* standard output carries data, so messages go to standard error */
-    bool is_muted;         /* prints nothing: for attempts whose failure is expected */
-    bool says_yes;         /* --cluster-yes */
-    bool has_document;     /* JSON has been printed */
-    struct buffer input;   /* owned: unconsumed bytes of standard input */
-    struct json result;    /* owned: members for console_print_result, without the braces */
+    bool leaves_stdout;  /* standard output carries data, so messages go to standard error */
+    bool is_muted;       /* prints nothing: for attempts whose failure is expected */
+    bool says_yes;       /* --cluster-yes */
+    bool has_document;   /* JSON has been printed */
+    struct buffer input; /* owned: unconsumed bytes of standard input */
+    /* The fields of the JSON object that console_print_result will print, without the braces;
+     * owned. */
+    struct json result;
     struct buffer failure; /* owned: the errors so far, as one line */
 
     size_t refused_login_count; /* WRONGPASS and NOAUTH replies so far */

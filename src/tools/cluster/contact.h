@@ -5,7 +5,7 @@
 #include "tools/cluster/view.h"
 
 struct contact {
-    const struct view *view;    /* borrowed: its options and console */
+    const struct view *view;    /* supplies the tool's options and console; borrowed */
     struct console muted;       /* a silent console, since a lost connection is no error */
     struct remote_node *server; /* owned; NULL: not connected */
     struct members members;     /* owned: as the last node that answered lists them */

@@ -27,10 +27,10 @@ struct event_source {
     char id[MEMBER_ID_SIZE + 1];
     struct member member; /* holds the node's addresses; port 0: the node has none */
     char address[ADDRESS_TEXT_MAX];
-    bool is_listed;             /* the node is in the last list of members */
-    bool is_failed;             /* marked FAIL in the last list of members */
-    bool is_heard;              /* the last node that was asked for the members hears this node */
-    bool is_reached;            /* the last attempt to reach the node succeeded */
+    bool is_listed;  /* the node is in the last list of members */
+    bool is_failed;  /* marked FAIL in the last list of members */
+    bool is_heard;   /* The node answers on the bus, according to the last list of members. */
+    bool is_reached; /* the last attempt to reach the node succeeded */
     struct remote_node *server; /* owned; NULL: not connected */
     struct resp_value *reply;   /* owned: the node's events from the current poll */
     int64_t last_id;
@@ -47,7 +47,9 @@ struct event_entry {
 
 struct history {
     struct view *view;
-    struct console muted; /* for the connections: losing one is no error */
+    /* A silent console for the connections to the nodes, because losing a connection is no
+     * error. */
+    struct console muted;
     struct route route;
     struct event_source *sources;
     size_t count;

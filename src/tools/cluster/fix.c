@@ -1,4 +1,4 @@
-/* The subcommand fix: runs the checks in order, and repairs what each one finds. */
+/* eir-cli --cluster fix: runs the cluster checks in order, and repairs what each check finds. */
 #include "tools/cluster/adopt.h"
 #include "tools/cluster/check.h"
 #include "tools/cluster/run.h"

@@ -146,8 +146,9 @@ static void exchange(struct layout *layout, size_t a, size_t b)
     layout->nodes[node].primary = layout->primaries[primary_of_position(layout, b)];
 }
 
-/* A swap that lowers the cost of the two replicas also lowers the total, because sibling costs are
- * symmetric. So the search terminates. */
+/* Swaps replica `a` with one of another primary if that lowers their cost, the penalty for sharing
+ * a host within a shard. The penalty between two replicas is symmetric, so each swap also lowers
+ * the total, and the search terminates. */
 static bool improve_position(struct layout *layout, size_t a)
 {
     size_t cost = cost_of(layout, a);

@@ -35,7 +35,8 @@ void layout_fini(struct layout *layout);
  * a sibling. One conflict with a primary outweighs all conflicts between siblings. */
 size_t layout_cost(const struct layout *layout);
 size_t layout_shared_primaries(const struct layout *layout);
-/* Swaps replicas as long as that lowers the cost. */
+/* Swaps replicas between primaries while that lowers layout_cost, the penalty for nodes of one
+ * shard that share a host. */
 void layout_improve(struct layout *layout);
 
 #endif

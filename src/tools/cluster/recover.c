@@ -22,7 +22,9 @@ struct recover {
     struct buffer said;  /* the last line of progress */
     struct buffer steps; /* the commands sent in the last SETTLE_MS, one on each line */
     time_ms steps_ms;
-    time_ms worse_ms; /* since when more is missing than in the plan that was approved; or 0 */
+    /* Since when recovery seems to require that absent nodes are stopped, although the plan that
+     * the operator approved did not; or 0. */
+    time_ms worse_ms;
 };
 
 static void say_waiting(struct recover *recover, const struct recover_survey *survey)
@@ -82,8 +84,9 @@ static void forget(struct recover *recover, const struct recover_survey *survey,
             STEP(recover, &survey->nodes[i], "CLUSTER", "FORGET", absent->member.id);
 }
 
-/* Without a quorum the absent nodes may know later config epochs, which only CLUSTER RECOVER
- * outbids. Returns false if that command is not needed, or the node is too old for it. */
+/* Sends CLUSTER RECOVER to `node` if the cluster has no quorum. The absent nodes may then know
+ * later config epochs, and only this command picks an epoch above those. Returns false if the
+ * command is not needed, or the node's release does not have it. */
 static bool outbid(struct recover *recover, const struct recover_node *node,
                    const struct recover_node *primary)
 {
@@ -125,8 +128,9 @@ static void promote(struct recover *recover, const struct recover_survey *survey
     const struct recover_plan *plan = &survey->plan;
     const struct recover_node *best = shard->best;
     if (shard->primary->answers && !shard->primary->is_waiting) {
-        /* Right after other recovery commands, the primary may be about to get its lease, so its
-         * absent replicas are not forgotten yet. */
+        /* Votes for an absent replica can keep this primary from getting its lease, until that
+         * replica is forgotten. But wait a while after other recovery commands, which may be enough
+         * to bring the lease back. */
         if (clock_now_ms() - recover->steps_ms >= SETTLE_MS)
             forget_absent_replicas(recover, survey, shard->primary);
         return;
@@ -183,7 +187,8 @@ static bool assign(struct recover *recover, const struct recover_survey *survey,
 static bool knows_slots_of(const struct recover_node *node, const struct recover_node *primary)
 {
     struct members listed;
-    /* A node that does not answer is taken to know the slots, until the recovery asks it again. */
+    /* If the node does not answer, assume that it knows which slots `primary` owns, until the
+     * recovery asks it again. */
     if (!server_refresh(node->server, &listed)) return true;
     bool knows = false;
     for (size_t i = 0; i < listed.count; i++)
@@ -323,8 +328,8 @@ static bool carry_out(struct recover *recover)
     return is_done;
 }
 
-/* Repeats the survey until the cluster serves, or has had the time to and no temporary obstacle
- * remains. */
+/* Polls the nodes until the cluster serves again, or until it has had time to recover by itself and
+ * no temporary obstacle to a manual recovery remains. */
 static bool observe(struct recover *recover)
 {
     struct recover_survey *survey = &recover->approved;

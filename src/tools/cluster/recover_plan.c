@@ -89,8 +89,9 @@ static void find_quorum(struct recover_plan *plan, const struct node_span *clust
     if (owner_count == 0) block(plan, RECOVER_NO_CLUSTER, NULL);
 }
 
-/* Blocks the plan while a node has not heard of the last failover. Without a quorum in consensus
- * mode the views cannot agree; they do so later in classic mode, before any promotion. */
+/* Blocks the recovery plan while a node has not heard of the last failover. The check is skipped in
+ * consensus mode without a quorum, where nodes cannot catch up. They catch up after the switch to
+ * classic mode, before any promotion. */
 static void check_views(struct recover_plan *plan, const struct node_span *cluster,
                         const struct recover_node *former)
 {

@@ -52,7 +52,9 @@ enum recover_obstacle {
     RECOVER_NODE_RUNS,      /* a node would be given up, but only this tool cannot reach it */
     RECOVER_NETWORK_CUT,    /* nodes that answer do not hear each other */
     RECOVER_NODES_DISAGREE, /* a node has not heard of the last failover */
-    RECOVER_NO_STEP,        /* the cluster does not serve, and no node or data are missing */
+    /* The cluster does not serve, but no node or data are missing, so this tool has nothing to
+     * fix. */
+    RECOVER_NO_STEP,
 };
 
 /* A plan borrows the nodes from which it was made. */

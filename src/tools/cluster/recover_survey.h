@@ -9,7 +9,7 @@ struct recover_survey {
     struct recover_node *nodes; /* owned; the entry node is first */
     size_t count;
     struct recover_plan plan;
-    char summary[512];       /* of the health verdict; empty if no node gives one */
+    char summary[512];       /* the summary of the cluster's health; empty if no node gives one */
     char refusal[512];       /* why a node refuses writes; or empty */
     char classic_reason[80]; /* why consensus mode is off */
     struct route route;

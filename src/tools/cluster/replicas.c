@@ -20,7 +20,7 @@
 #define HANDSHAKES_OF_WAITING 4
 
 enum link_state {
-    LINK_DOWN, /* the only state that is polled again */
+    LINK_DOWN, /* the replication link is down; only in this state is a replica polled again */
     LINK_UP,
     LINK_DIVERGED,
     LINK_SYNC_WAITS,

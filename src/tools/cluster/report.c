@@ -62,8 +62,9 @@ static bool report(struct view *view, struct json *json)
     return true;
 }
 
-/* Prints which failures the cluster survives, in the entry node's words. Valkey and earlier
- * releases answer with an error, and so does a node to a user without the permission. */
+/* Prints which failures the cluster survives, as the entry node's CLUSTER CONSENSUS describes it.
+ * Prints nothing if that command fails: on Valkey, on earlier releases, or if the user lacks the
+ * permission. */
 static void report_survival(struct view *view, struct json *json)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("CONSENSUS") };

@@ -331,8 +331,8 @@ static bool has_opened(const struct restore_targets *targets, int64_t run)
     return false;
 }
 
-/* All closed primaries are flushed before any is opened, so that clients never see half a restore,
- * even after an interruption. */
+/* Flushes all primaries that a restore has closed to clients, and only then reopens them. So
+ * clients never see half a restore, even if this tool is interrupted. */
 static bool empty_and_open(struct restore_targets *targets)
 {
     TARGETS_EACH(targets, target)
@@ -392,8 +392,9 @@ static bool reload_targets(struct cluster_restore *restore)
     return restore_targets_load(&restore->targets, run);
 }
 
-/* Has another restore taken over? The restore mark of an earlier run does not count: a replica
- * shows that mark if it was promoted before it had this run's. */
+/* Whether another restore has taken over, as shown by an unknown restore mark. A mark left by an
+ * earlier restore does not count: a replica still has that mark if it was promoted before the
+ * current restore's mark reached it. */
 static bool is_displaced(const struct restore_targets *before, const struct restore_targets *now)
 {
     TARGETS_EACH(now, target)

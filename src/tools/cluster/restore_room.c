@@ -63,8 +63,9 @@ static bool seems_to_fit(struct restore_targets *targets, const struct restore_t
 
 /* A restore fills the backlog, which counts against maxmemory. A node ignores the backlog when it
  * decides whether the backup fits, since the backlog may have been emptier when the backup was
- * taken. So this only warns, unless no key would be left. `all` and `least` come from LOADBACKUP
- * FITS. */
+ * taken. So this function only warns, unless eviction would leave no key. `all` and `least` come
+ * from LOADBACKUP FITS: the bytes needed with all keys, and after evicting all that may be
+ * evicted. */
 static bool fits_beside_backlog(struct restore_targets *targets,
                                 const struct restore_target *target, uint64_t all, uint64_t least)
 {
@@ -113,7 +114,8 @@ static bool fits(struct restore_targets *targets, struct restore_target *target)
                               : "let maxmemory-policy evict keys");
 }
 
-/* Nodes without maxmemory begin and end a dry run too, so that their connections do not time
+/* Measures the memory that the keys will take, by a dry run of the restore. Nodes without maxmemory
+ * need no measuring, but begin and end the dry run too, so that their connections do not time
  * out. */
 static bool measure(struct restore_targets *targets, struct backup_source *source)
 {
@@ -155,8 +157,8 @@ bool restore_room_check(struct restore_targets *targets, struct backup_source *s
 
 /* ---- eviction ---- */
 
-/* Flushed keys are freed in the background. Until then a node only estimates their size, and would
- * evict by that estimate. */
+/* The restore waits until the flushed keys are freed, which happens in the background. Before that
+ * a node only estimates their size, and might evict restored keys by that estimate. */
 bool restore_room_prepare(struct restore_targets *targets)
 {
     time_ms deadline_ms = clock_now_ms() + targets->run->options->timeout_ms;

@@ -3,7 +3,8 @@
 
 #include "base/number.h"
 
-/* Replicas are waited for after so many bytes, or a slow one would overflow its output buffer. */
+/* After sending this many bytes to a primary, the tool waits for that primary's replicas. Otherwise
+ * the output buffer for a slow replica would overflow. */
 #define UNCONFIRMED_MAX (16 * MIB)
 
 struct sending {

@@ -9,8 +9,8 @@ struct sent_keys {
     uint64_t loaded_count, expired_count;
 };
 
-/* Reads the source once. A dry run goes only to the targets that need one. On failure, prints an
- * error. */
+/* Reads the backup once, and sends it to the primaries in `targets`. In a dry run it is sent only
+ * to those that need a dry run. On failure, prints an error. */
 bool restore_send(struct restore_targets *targets, struct backup_source *source, bool is_dry_run,
                   struct sent_keys *keys);
 

@@ -178,8 +178,9 @@ static bool read_count(const struct cluster_options *options, size_t index, int6
     return *count < 0 && number_parse(bytes_text(options->words[index]), count) && *count >= 0;
 }
 
-/* The subcommand that follows would refuse to work while some node has an older view. A node that
- * is down does not matter here. */
+/* Waits until the running nodes agree on the cluster's configuration. Otherwise the user's next
+ * subcommand would refuse to work, because some node has an older view. Nodes that are down are
+ * ignored. */
 static void await_agreement(struct scale_watch *watch)
 {
     const struct cli_link *link = &watch->contact.server->link;
@@ -245,7 +246,8 @@ int subcommand_drain(struct cluster_run *run)
     struct console *console = run->view.console;
     struct scale_watch watch = { .run = run };
     if (!contact_init(&watch.contact, &run->view, run->host, run->port)) return 1;
-    /* CLUSTER DRAIN always names the node, because it may be repeated at another node. */
+    /* Always pass a node id to CLUSTER DRAIN, because this tool may have to send the command again
+     * to a different node. */
     const char *id =
         run->options->word_count > 1 ? run->options->words[1] : watch.contact.server->self.id;
     const struct member *member = find_member(&watch.contact.members, id);

@@ -12,7 +12,9 @@
 
 #define WORDS_MAX          16
 #define TIMEOUT_DEFAULT_MS 10000 /* unless -t is given */
-#define WORK_MS            3000  /* CLUSTER SETSLOT waits two seconds for replicas */
+/* This is added to a request's timeout, because CLUSTER SETSLOT may wait two seconds for
+ * replicas. */
+#define WORK_MS 3000
 /* Maximum number of pipelined requests. Their replies fit into the socket buffers, so neither side
  * blocks waiting for the other to read. */
 #define BATCH_MAX 1024
@@ -107,7 +109,8 @@ bool server_connect(struct remote_node *server, const struct cli_options *option
         cli_link_close(&server->link);
         return false;
     }
-    /* Detects an unreachable host even during a request with a long timeout. */
+    /* Have the kernel end the connection if the host becomes unreachable, even during a request
+     * with a long timeout. */
     connect_watch_host(server->link.channel.fd, MAX(timeout_of(server), TIMEOUT_DEFAULT_MS));
     return true;
 }
@@ -408,7 +411,7 @@ struct node_address server_inner_address(struct remote_node *server)
     if (inner.host[0] != '\0') return inner;
     if (server->self.host[0] != '\0' && server->self.port > 0)
         return (struct node_address){ server->self.host, server->self.port };
-    /* The node does not know its own address. */
+    /* The node does not know its own address, so use the one at which this tool has reached it. */
     return (struct node_address){ server->link.host, server->link.port };
 }
 

@@ -60,8 +60,8 @@ int64_t server_count(struct remote_node *server, ...) __attribute__((sentinel));
 /* Like server_ask, but returns an error reply without printing it. NULL: the connection was
  * lost. */
 struct resp_value *server_try(struct remote_node *server, size_t argc, const struct bytes *argv);
-/* Like server_try, for a read. Where synchronous commands are the default and cannot run, it turns
- * them off for this connection. */
+/* Like server_try, for a read-only command. If the node makes commands synchronous by default and
+ * cannot run them that way now, this turns synchronous mode off for the connection. */
 struct resp_value *server_try_read(struct remote_node *server, size_t argc,
                                    const struct bytes *argv);
 /* Like server_try, for a request that may legitimately take `work_ms` longer. */
@@ -83,8 +83,8 @@ struct node_address server_ask_inner_address(struct remote_node *server);
 
 /* Sends CLUSTER SETSLOT slot state [id]. */
 bool server_set_slot(struct remote_node *server, size_t slot, const char *state, const char *id);
-/* Returns the node's pinned databases. Sets `hides_pinned` if it does not say, or keeps no
- * slots. */
+/* Returns the node's pinned databases, as its INFO lists them. Sets `hides_pinned` if INFO cannot
+ * be read, or if the node is in standalone client mode and so keeps no slots. */
 const struct database_set *server_pinned(struct remote_node *server);
 /* Is a pinned database of this server in the slot? */
 bool server_pins_slot(struct remote_node *server, size_t slot);
@@ -98,8 +98,8 @@ int64_t server_database_count(struct remote_node *server);
 /* DBSIZE of database 0, also where synchronous commands are the default and cannot run. On failure,
  * prints an error and returns -1. */
 int64_t server_database_size(struct remote_node *server);
-/* Only a primary that is no witness (cluster-voter-only) can own slots. A witness appears as a
- * primary without slots, so such a node is asked. */
+/* Whether the node is a primary and not a witness. A witness looks like any primary without slots,
+ * so such a node is asked for its option cluster-voter-only. */
 bool server_can_own_slots(struct remote_node *server);
 /* Counts the slot's keys in all databases. On failure, prints an error and returns -1. */
 int64_t server_count_keys(struct remote_node *server, size_t slot);

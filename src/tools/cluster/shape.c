@@ -1,4 +1,5 @@
-/* Showing a cluster's shape. The server words the reason, so that all tools say the same. */
+/* Prints a cluster's shape and the planner's state. The text that explains this state comes from
+ * the server, so that all tools say the same. */
 #include "tools/cluster/shape.h"
 
 bool shape_is(const struct resp_value *plan, const char *state)

@@ -9,7 +9,7 @@
 
 struct backup_source {
     struct console *console; /* borrowed */
-    const char *path;        /* borrowed; empty for several files */
+    const char *path;        /* the backup's path; borrowed; empty if several files were given */
     struct disk *disk;       /* owned */
     bool is_pipe;            /* the backup can be read only once */
     enum source_index index;

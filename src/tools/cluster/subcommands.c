@@ -123,7 +123,8 @@ static bool is_address_list(const char *word)
     return word[0] != '\0';
 }
 
-/* "host port", as other subcommands take it, would write the backup to a directory named "port". */
+/* Whether `backup` was given only "host port", as other subcommands take an address. The port would
+ * be mistaken for the directory to write the backup to. */
 static bool lacks_directory(const struct subcommand_row *row, const struct cluster_options *given)
 {
     int64_t port;

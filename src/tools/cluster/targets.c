@@ -44,7 +44,8 @@ bool target_read_state(struct remote_node *server, struct target_state *state)
         .evicted_count = info_reply_unsigned(info, "evicted_keys"),
         .replica_count = info_reply_unsigned(info, "connected_slaves"),
     };
-    /* A backlog that only the AOF reads is ignored: it does not count against maxmemory. */
+    /* The node's memory needs leave out a replication backlog that only the AOF reads, because such
+     * a backlog does not count against maxmemory. */
     if (info_reply_unsigned(info, "repl_backlog_active") == 1 &&
         (state->replica_count > 0 || info_reply_unsigned(info, "aof_enabled") == 0)) {
         state->backlog_held = info_reply_unsigned(info, "repl_backlog_histlen");
@@ -320,7 +321,8 @@ static bool is_replica_of_target(const struct restore_targets *targets,
     return false;
 }
 
-/* The connection to a replica is idle while the keys are loaded, and may have timed out. */
+/* Reconnects to a replica if needed: its connection was idle while the keys were loaded, and may
+ * have timed out. */
 static bool reach_replica(struct restore_targets *targets, struct remote_node *server)
 {
     targets->console->is_muted = true;

@@ -16,7 +16,8 @@ struct target_state {
     uint64_t replica_count, evicted_count;
     /* `memory_counted` is the part of the used memory that counts against maxmemory. */
     uint64_t memory_max, memory_at_start, memory_counted;
-    uint64_t backlog_held, backlog_max; /* 0 if the backlog does not count against maxmemory */
+    /* The backlog's current and maximum size; both 0 if it does not count against maxmemory. */
+    uint64_t backlog_held, backlog_max;
     bool can_evict;  /* maxmemory-policy lets the node evict some key that it may have */
     bool is_freeing; /* deleted keys are being freed in the background */
 };
@@ -25,9 +26,11 @@ struct restore_target {
     struct remote_node *server; /* borrowed from the view */
     struct slot_bitmap slots;
     struct target_state state;
-    bool has_new_steps;   /* the node has LOADBACKUP MEASURE, FITS, FLUSH and EVICT (after 0.3) */
-    bool needs_flush;     /* the node had keys when this restore closed it to clients */
-    bool is_displaced;    /* the node has ended this run's restore or dry run */
+    bool has_new_steps; /* the node has LOADBACKUP MEASURE, FITS, FLUSH and EVICT (after 0.3) */
+    bool needs_flush;   /* the node had keys when this restore closed it to clients */
+    /* The node has replied that this tool's restore or dry run is no longer in progress, as when
+     * another restore has taken over. */
+    bool is_displaced;
     size_t awaited_count; /* replies to target_send that are still due */
     uint64_t unconfirmed; /* bytes sent to the node since its replicas were last waited for */
 };
@@ -38,9 +41,11 @@ struct restore_targets {
     struct restore_target *items; /* owned */
     size_t count;
     bool is_cluster;
-    bool hides_cluster;          /* cluster-client-mode standalone */
-    bool changes_slots;          /* keys may change slots: the backup may pin other databases */
-    char name[ADDRESS_TEXT_MAX]; /* for --cluster-flush: the cluster's id, or the given address */
+    bool hides_cluster; /* cluster-client-mode standalone */
+    bool changes_slots; /* keys may change slots: the backup may pin other databases */
+    /* The name that the user must give to --cluster-flush: the cluster's id or, if it has none, the
+     * entry node's address. */
+    char name[ADDRESS_TEXT_MAX];
     int64_t run_id;
 };
 
@@ -64,14 +69,15 @@ static inline bool target_needs_dry_run(const struct restore_target *target)
  * waits for some of them. */
 bool target_send(struct restore_targets *targets, struct restore_target *target, size_t argc,
                  const struct bytes *argv);
-/* Reads the replies that are due, and sends one more request. The caller owns its reply, which is
- * no error; NULL on failure. */
+/* Reads the outstanding replies to earlier requests, then sends this request and returns its reply,
+ * which the caller owns. Returns NULL on failure, which includes an error reply. */
 struct resp_value *target_ask(struct restore_targets *targets, struct restore_target *target,
                               size_t argc, const struct bytes *argv);
-/* Sends `command`, `word` and "-", to see whether the ACL or rename-command stands in the way. The
- * request must be one that the command itself refuses. */
+/* Whether the ACL and rename-command let the tool run `command`. It finds out by sending `command`
+ * with the arguments `word` and "-". These must be invalid for the command, so that nothing is
+ * changed. */
 bool target_may_run(struct restore_target *target, const char *command, const char *word);
-/* Sends LOADBACKUP step [number]. A negative number is left out. */
+/* Sends LOADBACKUP with the subcommand `step`, followed by `number` unless that is negative. */
 bool target_step(struct restore_targets *targets, struct restore_target *target, const char *step,
                  int64_t number);
 bool target_close(struct restore_targets *targets, struct restore_target *target, bool is_forced);

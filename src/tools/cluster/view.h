@@ -8,7 +8,7 @@ struct view {
     struct console *console;      /* borrowed */
     int database;                 /* the value of option -n; connections begin in database 0 */
     struct cli_options options;   /* for the connections; its strings are borrowed */
-    struct route route;           /* set by view_load */
+    struct route route;           /* decides which node addresses are tried; set by view_load */
     struct remote_node **servers; /* owned; the entry node is first */
     size_t count;
     struct members absent;        /* owned: unreachable nodes, as the entry node lists them */
@@ -28,8 +28,12 @@ struct remote_node *view_add(struct view *view, const char *host, uint16_t port,
 bool view_load(struct view *view, const char *host, uint16_t port);
 /* Which absent nodes a subcommand should have reached. An owner of slots always counts. */
 enum view_need {
-    NEEDS_HEARD,      /* nodes that the entry node hears: the others are known to be in trouble */
-    NEEDS_NOT_FAILED, /* all nodes that are not marked FAIL, heard or not */
+    /* Only nodes that answer the entry node must be reachable; the others are already known to be
+     * in trouble. */
+    NEEDS_HEARD,
+    /* All nodes that are not marked FAIL must be reached, even those that the entry node does not
+     * hear. */
+    NEEDS_NOT_FAILED,
 };
 /* Prints an error and returns true if the subcommand should have reached this absent node. */
 bool view_reports_missed(const struct view *view, const struct member *absent, enum view_need need);

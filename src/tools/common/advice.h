@@ -7,7 +7,8 @@
 /* Begins to guess which option a word means, ignoring any "=value". The guess knows the long names
  * of -h, -p and the like. */
 struct guess advice_begin(const char *word);
-/* Prints advice about the refused word, if there is any. Offer all options to the guess first. */
+/* Prints advice, if there is any, about an argument that the tool has refused. The caller must
+ * first give `guess` all valid option names, so that it can suggest the closest. */
 void advice_print(const struct guess *guess, const char *word);
 
 #endif

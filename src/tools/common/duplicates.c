@@ -10,14 +10,20 @@
 #include "os/disk.h"
 
 #define BUCKET_COUNT 1024
-#define BLOCK_NOTES  255       /* fingerprints per block: a block takes 4 KB, one per bucket 4 MB */
-#define TABLE_SIZE   (1 << 19) /* 8 MB; half filled, it searches 268 million keys in one pass */
-#define PART_MASK    0xffff
+/* Key fingerprints per block. A block then takes 4 KB, and one block for every bucket takes 4
+ * MB. */
+#define BLOCK_NOTES 255
+/* Entries of the hash table that finds duplicate keys. The table takes 8 MB. Half filled, it is
+ * enough to check 268 million keys in one pass. */
+#define TABLE_SIZE (1 << 19)
+#define PART_MASK  0xffff
 
 /* The fingerprint of one key. All zero marks a free entry of the hash table. */
 struct note {
     uint64_t high;
-    uint64_t low; /* the fingerprint's low half; its last 16 bits are the snapshot's index + 1 */
+    /* The low half of the key's hash. Its lowest 16 bits are replaced by 1 + the index of the
+     * snapshot that has the key. */
+    uint64_t low;
 };
 
 struct block {
@@ -29,7 +35,8 @@ struct block {
 struct duplicates {
     uint64_t seeds[4];
     size_t table_size;
-    struct file *file; /* owned; NULL until a block is full */
+    /* The temporary file for full blocks of key fingerprints; owned; NULL until a block is full. */
+    struct file *file;
     uint64_t block_count;
     enum err err;
     struct block buckets[BUCKET_COUNT];

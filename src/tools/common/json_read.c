@@ -1,4 +1,4 @@
-/* The tokens of JSON. Callers know the shape that they expect, so no tree is built. */
+/* Reads JSON token by token. Callers know the structure that they expect, so no tree is built. */
 #include "tools/common/json_read.h"
 
 #define DEPTH_MAX 16

@@ -16,7 +16,7 @@ enum tool_option_kind {
 struct tool_option {
     const char *name;
     int kind;             /* an enum tool_option_kind, or a kind of the program's own */
-    size_t offset;        /* of the field in the program's struct of options */
+    size_t offset;        /* where the value is stored in the program's struct of options */
     const char *argument; /* the value's name in the help; NULL: the option takes no value */
     int64_t low, high;    /* the range of a number */
     const char *help;     /* NULL: the help does not list the option */

@@ -11,7 +11,7 @@ struct resp_endpoint {
     const char *socket_path; /* NULL: connect to host and port */
     const char *host;
     uint16_t port;
-    unsigned family; /* as connect_tcp takes it */
+    unsigned family; /* the IP address family: an enum connect_family */
     const struct channel_tls *tls;
     time_ms timeout_ms; /* for connecting and for the TLS handshake; 0: none */
 };

@@ -167,8 +167,8 @@ bool local_announce(struct local *local)
     if (!announce_check_ports(local, 0, state->node_count) || !check_proxy(local) ||
         !ask_prepare(local))
         return false;
-    /* The state is saved last: a node must not be restarted with options that its server
-     * refuses. */
+    /* Save the new addresses in cluster.json only after the running nodes have accepted them: a
+     * node must not be restarted with options that its server refuses. */
     for (struct local_node *node = all.first; node != all.end; node++) {
         if (!check_family(local, node) || !tell(local, node, was_for_proxy)) return false;
         local_note_change(local, node);

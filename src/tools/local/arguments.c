@@ -1,4 +1,5 @@
-/* The options of a node: its command line, and the part of them that verbs change later. */
+/* Builds the options of a node of a local cluster: its command line, and the options that
+ * subcommands of `--cluster local` change later. */
 #include "tools/local/internal.h"
 
 #include "base/memory.h"
@@ -17,7 +18,8 @@ void arguments_add_addresses(const struct local_state *state, const struct local
     const struct mapping *mapping = &state->mapping;
     if (mapping->host == NULL) return;
     enum host_kind kind = mapping_host_kind(mapping->host);
-    /* All address options are set, so that nothing remains of an earlier `announce`. */
+    /* Set even the unused address options, to clear what an earlier `--cluster local announce` has
+     * set. */
     words_add(pairs, "cluster-announce-client-ipv4", kind == HOST_IPV4 ? mapping->host : "",
               "cluster-announce-client-ipv6", kind == HOST_IPV6 ? mapping->host : "",
               "cluster-announce-hostname", kind == HOST_NAME ? mapping->host : "",
@@ -59,8 +61,8 @@ static void add_user_option(struct word_list *argv, const char *option)
     while (bytes_next_part(&rest, separator, &value)) words_adopt(argv, bytes_copy_text(value));
 }
 
-/* The first nodes form the cluster through node 0. One that is added later asks them all, since any
- * of them may be down or removed by then. */
+/* The nodes that form the cluster get node 0 as their only seed. A node that is added later gets
+ * all earlier nodes, up to SEEDS_MAX, since any of them may be down or removed by then. */
 static void add_seeds(const struct local_state *state, const struct local_node *node,
                       struct word_list *argv)
 {

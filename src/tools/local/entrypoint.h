@@ -2,8 +2,9 @@
 #ifndef EIR_TOOLS_LOCAL_ENTRYPOINT_H
 #define EIR_TOOLS_LOCAL_ENTRYPOINT_H
 
-/* Becomes the server, the test cluster or another command, as the container's arguments and
- * variables say. NULL follows the last word. Returns only on failure, with the exit status. */
+/* Runs the server, the test cluster or another command in this process, as the container's
+ * arguments and environment variables say. `words` holds the arguments, and ends with NULL. Returns
+ * only on failure, with the exit status. */
 int entrypoint_run(const char *program, char **words);
 
 #endif

@@ -101,7 +101,7 @@ bool store_load(struct local *local);
 bool store_save(struct local *local);
 /* Fails if something is where a directory of these nodes, or of certificates, would be made. */
 bool store_check_unused(struct local *local, size_t first, size_t count, bool with_tls);
-/* Records more nodes, and makes their directories. */
+/* Adds `count` nodes to the local cluster's state, and makes their directories. */
 bool store_add_nodes(struct local *local, size_t count);
 /* Removes the directories of the nodes, which must have ended, and forgets the nodes. */
 bool store_remove_nodes(struct local *local);
@@ -122,7 +122,8 @@ bool store_prepare_config(struct local *local, const char *path, bool *has_conte
 int ports_find_taken(const struct local_state *state, size_t first, size_t count);
 /* Like ports_find_taken, but waits for ports that a node which has just ended may still have. */
 int ports_await(const struct local_state *state, size_t first, size_t count);
-/* Sets the plan's first port. No other run chooses these ports until ports_release. */
+/* Chooses free ports for `count` nodes, and stores the first in `plan`. No other run of this tool
+ * chooses them until ports_release. */
 bool ports_choose(struct local *local, struct local_state *plan, size_t count);
 void ports_release(struct local *local);
 
@@ -165,7 +166,7 @@ struct role_reply {
     char link[16];
 };
 
-/* Prepares connections to nodes. Call it once the state is known, before any node is asked. */
+/* Prepares connections to nodes. Call it once `local` has its settings, before any request. */
 bool ask_prepare(struct local *local);
 void ask_link_init(struct local *local, const struct local_node *node, struct cli_link *link);
 /* Sends a request, connecting and logging in if needed. Returns any reply, even an error, or
@@ -204,7 +205,8 @@ typedef bool node_condition(struct local *local, const struct local_node *node);
 /* Finds the nodes that a name means: a number, a port, primary:N, replica:N or all. */
 bool nodes_find(struct local *local, const char *name, struct node_range *range);
 size_t nodes_count_running(const struct local *local);
-/* Has the server check the options of the plan, if it can do that without starting. */
+/* Runs the server program to validate the options of the planned cluster, if the program can do
+ * that without starting a node. */
 bool nodes_check_options(struct local *local, const struct local_state *plan);
 /* Starts a node's process. The caller must hold the lock of the cluster's directory. */
 bool nodes_start(struct local *local, struct local_node *node);
@@ -245,8 +247,9 @@ struct obstacle {
 void settled_judge(struct local *local, struct obstacle *obstacle);
 void settled_judge_node(struct local *local, const struct local_node *node,
                         struct obstacle *obstacle);
-/* The three wait functions load the state anew, so pointers to nodes become invalid.
- * wait_for_formation takes the lock, and succeeds also if no cluster appears. */
+/* wait_for_formation, wait_until_settled and wait_for_sync reload cluster.json, so pointers to
+ * nodes become invalid. wait_for_formation takes the local cluster's lock, and succeeds also if no
+ * cluster appears. */
 bool wait_for_formation(struct local *local);
 bool wait_until_settled(struct local *local, const struct local_step *step);
 /* Waits until each node of the range is in sync, or cannot get in sync because other nodes are

@@ -1,4 +1,5 @@
-/* The arguments of `announce`: a host, and the numbers under which ports are published there. */
+/* Parses the arguments of `eir-cli --cluster local announce`: a host, and the ports on that host
+ * that lead to the nodes' ports, as Docker publishes them. */
 #include "tools/local/mapping.h"
 
 #include "base/ensure.h"

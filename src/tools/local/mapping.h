@@ -8,7 +8,8 @@
 
 enum host_kind { HOST_INVALID, HOST_IPV4, HOST_IPV6, HOST_NAME };
 
-/* All zero: clients use the nodes' own addresses. */
+/* The host and ports at which clients reach the nodes, for example from outside a container. If the
+ * struct is all zero, clients use the nodes' own addresses. */
 struct mapping {
     char *host; /* owned; an IPv6 address has no brackets */
     /* Owned: the published port, indexed by the node's own port. NULL: both are equal. */

@@ -28,11 +28,15 @@ enum local_verb {
 /* The options of --cluster local. Their strings are borrowed from the command line. */
 struct local_options {
     enum local_verb verb;
-    const char *argument;  /* a node, the count of `add`, or the host of `announce` */
-    struct word_list more; /* the further arguments of `announce` */
-    const char *host;      /* of --announce; may be NULL */
+    /* The word after the verb: a node, the number of nodes for the verb `add`, or the host for the
+     * verb `announce`. */
+    const char *argument;
+    /* The arguments after `announce HOST`: pairs of an inner and a published port, such as
+     * 7000=32771, or "-". */
+    struct word_list more;
+    const char *host; /* the host given with --announce, or NULL */
     const char *directory;
-    const char *server; /* NULL: look for one */
+    const char *server; /* the path of the server program; NULL: search for it */
     const char *form;
     const char *signal;
     struct word_list server_options; /* NAME=VALUE */

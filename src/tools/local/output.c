@@ -32,7 +32,8 @@ void local_write_result(struct local *local, struct bytes text)
     write_out(local, text);
 }
 
-/* What a supervisor reports after the JSON document goes to standard error. */
+/* Prints text for people. With JSON output it is dropped, except after the JSON result has been
+ * printed: what the tool reports then, while it supervises the nodes, goes to standard error. */
 void local_write(struct local *local, struct bytes text)
 {
     if (!local->options.is_json)

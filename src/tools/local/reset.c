@@ -87,7 +87,8 @@ static bool replace_all(struct local *local)
            up_start_and_form(local);
 }
 
-/* Do the server options define users? Then replacing the nodes cannot cure a refused login. */
+/* Whether the server options may define ACL users. If so, recreating the nodes does not help when
+ * they refuse the tool's login, since the new nodes get the same users. */
 static bool has_own_users(const struct local_state *state)
 {
     for (size_t i = 0; i < state->options.count; i++) {

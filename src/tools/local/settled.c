@@ -275,8 +275,9 @@ static bool restores_nothing(struct cluster_survey *survey, int index)
            note_obstacle(survey, OBSTACLE_OTHER, "node %d is in the middle of a restore", index);
 }
 
-/* A spare takes a vacant place by itself if it was started with a shape, or when the planner tells
- * it to. Other servers have no spares. */
+/* Whether the node is not a spare that is about to join a shard with too few replicas. A spare does
+ * so by itself if it was started with a shape, or when the planner tells it to. Servers other than
+ * Eir have no spares. */
 static bool has_no_place_to_take(struct cluster_survey *survey, int index)
 {
     const struct local_state *state = &survey->local->state;
@@ -301,8 +302,8 @@ static bool has_settled(struct cluster_survey *survey)
     const struct local_state *state = &survey->local->state;
     size_t present = 0;
     for (size_t i = 0; i < state->node_count; i++) {
-        /* A removed node is tolerated, except by `reset`: the next test expects the whole
-         * cluster. */
+        /* The cluster counts as settled without a node that was removed from it, except for
+         * `--cluster local reset`: the test that runs after a reset expects all nodes. */
         if (is_outside(survey, (int)i) &&
             (survey->local->options.verb == VERB_RESET || !was_removed(survey, (int)i)))
             return note_obstacle(survey, OBSTACLE_OTHER, "node %zu is not in the cluster", i);

@@ -201,7 +201,7 @@ static void append_escaped(struct buffer *into, const char *text)
     }
 }
 
-/* In `pattern`, ' stands for a quote and @ for the text. */
+/* Appends `pattern`, with each ' replaced by a double quote, and each @ by the escaped `text`. */
 static void append_with(struct buffer *into, const char *pattern, const char *text)
 {
     for (; *pattern != '\0'; pattern++) {

@@ -20,7 +20,7 @@ struct local_node {
     int index;
     int port;
     struct program process;
-    bool is_paused; /* by `pause` */
+    bool is_paused; /* `--cluster local pause` has suspended the node */
     bool is_isolated;
     bool stays_down; /* `kill` or `stop` ended the node, so a supervisor does not restart it */
 };

@@ -84,8 +84,9 @@ bool store_load(struct local *local)
     struct buffer text = { 0 };
     char *path = store_path(local, STATE_NAME);
     local_state_fini(&local->state);
-    /* The owner of cluster.json matters: the file names a program to run, and `docker exec` comes
-     * as root to another user's nodes. */
+    /* The tool must run as the owner of cluster.json, because the file names a program to run. Root
+     * switches to that user, since `docker exec` runs as root even if the nodes belong to another
+     * user. */
     enum err err = owner_read_as(path, LOCAL_STATE_SIZE_MAX, &text);
     if (!err && !local_state_parse(buffer_bytes(&text), &local->state)) err = ERR_INVALID;
     if (!err)
@@ -162,8 +163,8 @@ bool store_add_nodes(struct local *local, size_t count)
     return is_good;
 }
 
-/* Removes the paths, but leaves a link that stands in place of a directory. With `ends_with_file`
- * the last path is removed in any case. */
+/* Removes the directories in `paths`, but leaves a symbolic link that has replaced one of them.
+ * With `ends_with_file` the last path is a file, and is removed in any case. */
 static bool remove_paths(struct local *local, struct word_list paths, bool ends_with_file)
 {
     enum err err = ERR_NONE;

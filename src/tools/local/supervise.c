@@ -16,7 +16,8 @@
  * is given up. */
 #define RESTARTS_MAX 3
 #define STABLE_MS    10000
-/* Container runtimes send SIGKILL 10 s after SIGTERM. */
+/* The time that nodes get to shut down. It is well below the 10 s after which container runtimes
+ * follow SIGTERM with SIGKILL. */
 #define GRACE_MS 3000
 #define LOCK_MS  2000
 

@@ -20,7 +20,8 @@ static bool is_being_made(const struct local_state *state)
     return state->is_forming && program_state(state->supervisor) != PROGRAM_ENDED;
 }
 
-/* After the restart of a container, its directory still has the cluster of the last run. */
+/* Whether a new cluster may be about to appear in the directory. That is so even if the directory
+ * has a stopped cluster, because a restarted container still has the files of its last run. */
 static bool may_be_replaced(const struct local *local)
 {
     const struct local_state *state = &local->state;
@@ -103,9 +104,9 @@ static bool needs_others(const struct local *local, const struct local_node *nod
     return 2 * present <= count || clock_now_ms() - copied_ms >= WITHOUT_OTHERS_MS;
 }
 
-/* Waits until a node is in sync. `copied_ms` is when waiting began, or last saw data being copied.
- * All nodes that a command waits for share it, since a full wait for each would outlast the
- * timeout. */
+/* Waits until a node is in sync. `copied_ms` is when the wait began, or when data were last seen
+ * being copied; the wait may give up some time after that. A command uses one `copied_ms` for all
+ * its nodes, since a full wait for each node would outlast the command's timeout. */
 static bool wait_until_in_sync(struct local *local, const struct local_step *step, int index,
                                time_ms *copied_ms, bool *is_in_sync)
 {

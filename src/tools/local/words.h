@@ -13,7 +13,7 @@ struct word_list {
 
 void words_fini(struct word_list *words);
 void words_adopt(struct word_list *words, char *word);
-/* Copies the texts up to a NULL. */
+/* Appends a copy of each string argument to the list. The last argument must be NULL. */
 void words_add(struct word_list *words, ...) __attribute__((sentinel));
 /* The line that a shell reads as these words; the caller owns it. */
 char *words_quote(const struct word_list *words);

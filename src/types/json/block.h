@@ -18,9 +18,9 @@ static inline bool json_block_is_long(size_t text_size)
     return text_size > BLOCK_SIZE_MAX;
 }
 
-/* The bytes to allocate for a text, and for a header before it. Long blocks come in 16 sizes for
- * each doubling, so that a growing string seldom moves under any allocator. jemalloc's size classes
- * are among these, so there the room takes no memory of its own. */
+/* Returns the bytes to allocate for a JSON text and a header before it. Long blocks are rounded up
+ * to one of 16 sizes per doubling, so that a growing string seldom moves under any allocator.
+ * jemalloc's size classes are among these sizes, so with it the rounding costs no extra memory. */
 static inline size_t json_block_size(size_t header_size, size_t text_size)
 {
     if (!json_block_is_long(text_size)) return header_size + text_size;
@@ -29,7 +29,8 @@ static inline size_t json_block_size(size_t header_size, size_t text_size)
     return (size + step - 1) & ~(step - 1);
 }
 
-/* Returns the summary of escapes that a long block stores after its text, which ends at `end`. */
+/* Returns how many bytes JSON escapes add to a text, and whether one stands for a zero byte. A long
+ * block stores this right after its text, which ends at `end`. */
 static inline struct json_escapes json_block_escapes(const char *end)
 {
     struct json_escapes escapes;
@@ -45,7 +46,8 @@ static inline void json_block_fill(char *block, struct bytes text)
     memcpy(block + text.size, &escapes, sizeof(escapes));
 }
 
-/* Puts `more` before the closing quote of a long block, which already has its new size. */
+/* Appends `more` to the long JSON string in `block`, before the closing quote. The caller must
+ * already have enlarged the block. */
 static inline void json_block_extend(char *block, size_t text_size, struct bytes more)
 {
     char *quote = block + text_size - 1;

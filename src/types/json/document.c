@@ -41,7 +41,8 @@ static size_t document_memory(const void *value, size_t samples)
     return slabs_class(block_size(document->text_size)) + (node ? json_node_memory(node) : 0);
 }
 
-/* Creates a document from a text, or from a root node if one is given, which it adopts. */
+/* Creates a document from `text`. If `node` is not NULL, that is the root instead, and the document
+ * takes ownership of it. */
 static struct json_document *document_create(struct bytes text, void *node)
 {
     struct json_document *document = slabs_alloc(block_size(text.size));

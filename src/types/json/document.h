@@ -32,7 +32,8 @@ size_t json_document_vacate(struct json_document **document, size_t offset);
 struct json_totals {
     size_t count;
     size_t memory;
-    uint64_t created; /* documents created since the process started; an edit may count too */
+    /* Documents created since the process started. An edit that rebuilds a document counts too. */
+    uint64_t created;
 };
 struct json_totals json_totals_read(void);
 
@@ -42,8 +43,9 @@ struct json_value {
     const struct json_node *node; /* NULL unless the value is a large container */
     uint32_t offset;
     uint32_t size;
-    uint32_t name_size; /* of a member: its name and colon, which stand right before `text` */
-    uint32_t depth;     /* how many containers enclose the value */
+    /* For a member of an object: the size of its name and colon, which are right before `text`. */
+    uint32_t name_size;
+    uint32_t depth; /* how many containers enclose the value */
 };
 
 struct json_value json_root(const struct json_document *document);

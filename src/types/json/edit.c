@@ -16,7 +16,8 @@ static struct bytes text_of(const struct json_edits *edits, const struct json_ed
                                 : bytes_of(edits->texts + edit->text_start, edit->text_size);
 }
 
-/* Takes the next edit, as far as it lies before `end`. A removal may go on in the next run. */
+/* Pops the next edit from the list. A removal that reaches past the text offset `end` is split
+ * there, and its rest stays in the list for the next run. */
 static struct json_edit edit_take(struct json_edits *edits, uint32_t end)
 {
     struct json_edit edit = *edits->next;
@@ -172,8 +173,10 @@ void json_node_edit(struct json_node *node, uint32_t start, struct json_edits *e
     struct edit_pass pass = { .node = node, .edits = edits };
     uint32_t closer = start + json_node_size(node) - 1;
     for (struct json_edit *edit; (edit = edit_until(edits, closer)) != NULL;) {
-        /* Only the text behind this edit is unchanged, so offsets are reckoned from the closing
-         * bracket. Where the node has grown, the origin and a run's start may wrap below zero. */
+        /* An edit's offset refers to the original text, but earlier edits have changed the text
+         * before it. So `origin`, the offset of the node's contents, is computed backwards from the
+         * closing bracket. If the node has grown, `origin` and a run's start may wrap below
+         * zero. */
         uint32_t origin = closer + 1 - json_node_sums(node).size;
         struct json_place place = json_tree_find_offset(&node->tree, edit->offset - origin);
         ensure(place.id != NO_RUN || node->tree.count == 0);

@@ -1,8 +1,9 @@
-/* From edits to writes: one walk down to the edited places, which spells their paths on the way.
+/* Turns the edits of a JSON plan into simple write commands. One walk descends to the edited
+ * values, and builds their paths on the way.
  *
- * A container is set as a whole if a child of it cannot be named, or if that is shorter. This shows
- * only after some of its writes are made, so all are kept until the walk ends, and a value is
- * printed only then. */
+ * A container is set as a whole if no path can name an edited child, or if that takes fewer bytes.
+ * This is known only after some commands for its children have been generated. So all commands are
+ * kept until the walk ends, and their values are printed only then. */
 #include "types/json/effect.h"
 
 #include "base/ensure.h"
@@ -89,8 +90,9 @@ struct pending {
     size_t numbers[2];
     uint32_t number_count;
     bool needs_quotes;
-    struct bytes text; /* the last argument, unless empty; points into the plan */
-    /* If the write has `edits`, its last argument is this value with those edits applied. */
+    struct bytes text; /* the command's last argument, unless empty; points into the plan */
+    /* If `edits` is not empty, the last argument of this JSON command is `value` with those edits
+     * applied. */
     struct json_value value;
     struct json_edits edits;
 };
@@ -151,7 +153,9 @@ static bool enter(struct effect *effect, const struct json_value *container,
 struct level {
     struct walk walk;
     struct json_edits edits;
-    size_t shift;    /* how far earlier writes move array indexes; wraps if they remove */
+    /* How far the writes generated so far have shifted the array's indexes. After removals it wraps
+     * around, and acts as a negative number. */
+    size_t shift;
     size_t size_max; /* above this total size of writes, the container is set as a whole */
 };
 

@@ -15,8 +15,8 @@ struct json_write {
 };
 
 struct json_effect_sink {
-    bool is_for_module; /* valkey-json must read the writes too */
-    size_t key_size;    /* each write repeats the key */
+    bool is_for_module; /* the generated commands must also work in the module valkey-json */
+    size_t key_size;    /* the length of the key, which adds to the size of each write */
     void (*take)(void *context, const struct json_write *write);
     void *context;
 };

@@ -29,13 +29,14 @@ struct json_sums {
 };
 
 struct json_run {
-    char *text;              /* owned; allocated as block.h describes */
-    struct json_node *child; /* owned; or NULL */
+    char *text; /* owned; allocated as block.h describes */
+    /* Owned; the large nested container that this run stands for, or NULL. */
+    struct json_node *child;
     uint32_t text_size;
     uint16_t count; /* the number of JSON values in this run */
     /* Only tree.c writes the remaining fields. */
     uint8_t height;
-    struct json_sums sums; /* of this run and its left subtree */
+    struct json_sums sums; /* the bytes and JSON values in this run and its left subtree */
     uint32_t below[2];     /* the ids of the run's left and right subtrees */
     uint32_t parent;       /* the parent in the tree; in an unused entry, the next free id */
     uint32_t beside[2];    /* the ids of the previous and the next run in the text */
@@ -77,10 +78,11 @@ void json_tree_init(struct json_tree *tree);
 /* Inserts `run` before the run `next`, without copying its text, and returns its id. */
 uint32_t json_tree_insert(struct json_tree *tree, uint32_t next, const struct json_run *run);
 void json_tree_remove(struct json_tree *tree, uint32_t id);
-/* Updates the sums in the tree. Call it after each change of a run's size or number of children. */
+/* Updates the total sizes and child counts that the tree keeps of its runs. Call it after each
+ * change of a run's size or number of children. */
 void json_tree_adjust(struct json_tree *tree, uint32_t id, struct json_sums change);
-/* Moves the runs into a smaller array if theirs is half empty. Returns their new ids by their old
- * ones, which the caller frees, or NULL if nothing has moved. */
+/* Shrinks the tree's array of runs if it is half empty, which renumbers the runs. Returns an array
+ * that maps old ids to new ids, which the caller frees; or NULL if nothing has moved. */
 uint32_t *json_tree_shrink(struct json_tree *tree);
 
 static inline uint32_t json_tree_next(const struct json_tree *tree, uint32_t id)
@@ -144,9 +146,10 @@ bool json_index_next(const struct json_index *index, struct json_probe *probe, u
 /* ---- edit.c ---- */
 
 enum json_edit_kind {
-    EDIT_INSERT,  /* children, before the child or the closing bracket at the offset */
-    EDIT_REMOVE,  /* adjacent children */
-    EDIT_REPLACE, /* one value, or a part of a string */
+    /* Inserts elements or members before the child or closing bracket at the edit's offset. */
+    EDIT_INSERT,
+    EDIT_REMOVE,  /* removes adjacent elements or members of a container */
+    EDIT_REPLACE, /* replaces one JSON value, or a part of a string */
 };
 
 /* Edits leave out the commas around them, which depend on what else is edited. */

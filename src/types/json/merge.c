@@ -1,7 +1,8 @@
 /* Merge patches (RFC 7396) as edits, so that a small patch costs little in a large document. */
 #include "types/json/plan.h"
 
-/* Merging may compare this many bytes of a patch with its targets, plus four times their size. */
+/* Limits the work of applying one merge patch to many values. The patch bytes compared may total
+ * this much, plus four times the size of those values; a costlier merge is refused. */
 #define PATCH_BYTES_ALLOWED (32 * MIB)
 
 /* A merge patch, and a copy without its null members. Edits take all their texts from the copy. */

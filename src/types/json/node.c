@@ -23,7 +23,8 @@ static size_t run_memory(const struct json_run *run)
            (run->child == NULL ? 0 : json_node_memory(run->child));
 }
 
-/* Adds the run that is being gathered, which begins at `text`, and clears it for the next. */
+/* Inserts `run` into the JSON node with a copy of its `text`, and resets `run` so that the caller
+ * can build the next one. */
 static void run_finish(struct json_node *node, struct json_run *run, const char *text,
                        uint32_t next)
 {
@@ -179,8 +180,8 @@ struct text_range {
     size_t size;
 };
 
-/* Takes the part of the range that lies in the next `size` bytes. The rest of the range then counts
- * from the end of those bytes. */
+/* Removes from `range` and returns the part that lies in the next `size` bytes of text. Afterwards
+ * the start of `range` is relative to the end of those bytes. */
 static struct text_range range_take(struct text_range *range, size_t size)
 {
     struct text_range part = { .start = MIN(range->start, size) };

@@ -15,8 +15,9 @@
 #include <math.h>
 #include <stdlib.h>
 
-#define PADDING     SPAN_MAX
-#define MEMBERS_FEW 64 /* the names of larger objects are sorted to find duplicates */
+#define PADDING SPAN_MAX
+/* An object with more members than this is checked for duplicate names by sorting them. */
+#define MEMBERS_FEW 64
 /* A number with so few digits and an exponent below 100 cannot overflow a double. */
 #define DIGITS_SMALL 200
 
@@ -24,8 +25,10 @@
 #define INLINED inline __attribute__((always_inline))
 
 struct parsed_member {
-    const char *name;  /* points to the member's name in the parser's output */
-    const char *place; /* only while duplicates are removed: where the member is to stand */
+    const char *name; /* points to the member's name in the parser's output */
+    /* Set only while duplicate names are removed: where this name first occurs in the object, which
+     * decides the member's position. */
+    const char *place;
     uint32_t name_size;
     uint32_t size; /* the size of name and value; set only while duplicates are removed */
 };
@@ -56,7 +59,8 @@ static inline char *output_of(const struct json_parser *parser, const char *at)
     return parser->write + (at - parser->kept);
 }
 
-/* Moves what was checked up to `at` into the output, and goes on at `next`. */
+/* Moves the JSON text that was parsed up to `at` into the output, and leaves out the bytes from
+ * there to `next`. */
 static void cut(struct json_parser *parser, char *at, char *next)
 {
     size_t size = (size_t)(at - parser->kept);

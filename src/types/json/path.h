@@ -9,7 +9,7 @@
 
 #define JSON_PATH_SIZE_MAX     (128 * KIB)
 #define JSON_PATH_DESCENTS_MAX 20
-#define JSON_PATH_DEPTH_MAX    200 /* parentheses and filters inside each other */
+#define JSON_PATH_DEPTH_MAX    200 /* the deepest nesting of parentheses and filters */
 #define JSON_PLAIN_STEPS_MAX   32 /* far from the 200 levels of recursion that valkey-json allows */
 
 /* A range of consecutive items in one of the arrays that hold a parsed JSON path. */
@@ -39,15 +39,17 @@ struct json_step {
     bool has_wildcard;           /* STEP_FILTER: `[*][?(...)]`, which is one step */
     uint32_t test;               /* the index of a filter step's test */
     struct json_range selectors; /* the names or indexes that STEP_CHILDREN selects */
-    int64_t start, end, stride;  /* for STEP_SLICE */
+    int64_t start, end, stride;  /* for STEP_SLICE: the array slice [start:end:stride] */
 };
 
 enum json_test_kind {
     TEST_ANY,     /* one of the tests from `inner` on passes */
-    TEST_ALL,     /* all tests from `inner` on pass */
+    TEST_ALL,     /* `&&`: all tests pass in the chain that starts at index `inner` */
     TEST_EXISTS,  /* the operand exists */
     TEST_ELEMENT, /* some element of the filter's operand passes the test `inner` */
-    TEST_COMPARE, /* compares the operand with `constant`, or else with the value at `root` */
+    /* Compares the filter's operand with a literal (`constant`) or, if there is none, with another
+     * value of the document (`root`). */
+    TEST_COMPARE,
 };
 
 enum json_order { ORDER_LESS = 1, ORDER_EQUAL = 2, ORDER_GREATER = 4 };
@@ -61,7 +63,9 @@ struct json_test {
     unsigned orders; /* the comparison results that pass the test: enum json_order */
     /* The names and indexes after a filter's `@`; adjacent tests share an equal operand. */
     struct json_range operand;
-    struct json_range root;     /* the names and indexes of a `$...` value to compare with */
+    /* If the filter compares with another value of the document, as in `@.a == $.b`: the names and
+     * indexes after the `$`. */
+    struct json_range root;
     struct json_range constant; /* the literal to compare with, in the path's `texts` */
 };
 
@@ -92,8 +96,8 @@ enum json_syntax {
 enum json_fault json_path_init(struct json_path *path, struct bytes text, enum json_syntax syntax);
 void json_path_fini(struct json_path *path);
 
-/* Whether a write of valkey-json may go astray at a member of this name, a canonical string. It
- * takes `/` and `~` as a JSON Pointer does. */
+/* Whether valkey-json may write to the wrong place if a path leads through a member with this name,
+ * a canonical JSON string. valkey-json treats `/` and `~` in a name as a JSON Pointer does. */
 bool json_name_is_misread(struct bytes name);
 /* Whether valkey-json reads a member's name correctly, and the name needs no escape. */
 bool json_name_is_plain(struct bytes name);

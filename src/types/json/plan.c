@@ -136,8 +136,8 @@ enum json_fault json_plan_check(struct json_plan *plan, const struct json_docume
     if (count > 1) qsort(edits, count, sizeof(*edits), by_offset);
 
     size_t before = json_document_size(document);
-    /* An upper bound of the new size: an insertion may need no comma, and a removal may take
-     * one. */
+    /* The document's size after the edits. It is an upper bound: a comma is counted for every
+     * insertion, and none is subtracted for a removal. */
     size_t after = before;
     size_t kept = 0;
     uint32_t end = 0;

@@ -47,8 +47,9 @@ size_t json_stored_string_length(const struct json_value *string)
     return string->size - 2 - escapes_size;
 }
 
-/* The `has_zero` flag of a long block also covers the member's name. So if the flag is set, the
- * string itself must be searched. */
+/* A long string is stored with a flag, `has_zero`, that tells whether it contains a NUL character.
+ * A NUL in its object key sets the flag too, so the string must still be searched if the flag is
+ * set. */
 bool json_stored_string_has_zero(const struct json_value *string)
 {
     bool may_have = !json_block_is_long(string->size) ||

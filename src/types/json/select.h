@@ -1,7 +1,8 @@
-/* Evaluating a path in a document, and comparing values, at a cost that the document bounds.
+/* Evaluating a JSON path and comparing values, within a work limit that depends on the document's
+ * size.
  *
- * The bounds count only what the text of the document decides, never how it is cut into runs. So a
- * primary can tell whether a replica of release 0.4 will find a write affordable. */
+ * The counted work depends only on the document's text, never on how that is cut into runs. So a
+ * primary can tell whether a write will stay within the limit on a replica of release 0.4. */
 #ifndef EIR_TYPES_JSON_SELECT_H
 #define EIR_TYPES_JSON_SELECT_H
 
@@ -23,22 +24,27 @@ struct json_values {
 enum json_purpose {
     JSON_TO_READ,
     JSON_TO_WRITE, /* no value is matched twice */
-    JSON_TO_ADD,   /* no value is matched twice, and `parents` is filled */
+    /* For a write that may add a member: no value is matched twice, and the objects that lack the
+     * member are collected in `parents`. */
+    JSON_TO_ADD,
 };
 
 /* The values that paths have matched in a document. A zeroed struct is empty. */
 struct json_selection {
     struct json_values matches;
-    size_t size; /* of the texts of all matches */
+    size_t size; /* the total size of the JSON text of all matches */
     /* Why a path that names a single place has found nothing there; otherwise JSON_OK. */
     enum json_fault miss;
     struct json_values parents; /* the objects that lack the member in which the path ends */
-    struct bytes name;          /* of the missing member; borrowed from the path */
+    /* The name of the missing member in which the path ends; borrowed from the path. */
+    struct bytes name;
     /* After a union such as `[a,b]`, a step of the path has met a value of the wrong type or
      * length. */
     bool has_misfit_in_union;
-    int64_t work;       /* the cost of evaluating the last path */
-    int64_t work_saved; /* how much more the path would cost in release 0.4, at most */
+    int64_t work; /* the cost of evaluating the last path */
+    /* At most how much more work release 0.4 would need to evaluate the path, for checking that it
+     * fits that release's budget too. */
+    int64_t work_saved;
 };
 
 #define JSON_ANY_WORK INT64_MAX

@@ -34,7 +34,8 @@ static inline __attribute__((always_inline)) unsigned string_span(const char *at
 #define SPAN_MAX  WORD_SIZE
 #define WORD_ONES UINT64_C(0x0101010101010101)
 
-/* Sets the top bit of the first byte below the limit; the bytes behind that one mean nothing. */
+/* Finds the first byte of `word` that is less than `limit`, and sets that byte's top bit in the
+ * result. Later bytes of the result are meaningless. */
 static inline uint64_t word_below(uint64_t word, unsigned char limit)
 {
     return (word - WORD_ONES * limit) & ~word & WORD_ONES * 0x80;

@@ -49,7 +49,7 @@ class TestCase(eirtest.TestCase):
             return file.read()
 
     def make(self, line):
-        """Runs a shell line that makes f."""
+        """Runs a shell command that creates a backup named "f", and returns that backup's path."""
         subprocess.run("rm -rf f x; mkdir x; " + line, shell=True, cwd=self.folder, check=True)
         return self.path("f")
 

@@ -78,7 +78,8 @@ class Libraries(proxies.ProxyCase):
                               if (driver.name, error) != ("glide", "TimeoutError: timed out")], [])
 
     def crash(self):
-        """Only what was written or published around the crash may be missing."""
+        """Kills a primary, and checks that only writes and messages from around that moment are
+        missing."""
         primary = self.cluster.primary_of(SLOT)
         replicated = [driver.keys() for driver in self.drivers]
         with primary.client() as client:

@@ -86,8 +86,8 @@ class PythonLock(eirtest.TestCase):
         self.work(client, lambda: client.script_flush() and client)
 
     def test_over_a_failover(self):
-        """The lock gets a new client: that of redis-py 4.3 goes on taking the successor for a
-        replica, and loads no script into it."""
+        """After the failover, redis-py's lock is used through a new client. In redis-py 4.3 the old
+        client still treats the new primary as a replica, and loads no script into it."""
         cluster = self.start_cluster()
 
         def connect():

@@ -48,8 +48,9 @@ class Frameworks(one_shard.TestCase):
         return counts
 
     def note_replicated(self, when):
-        """Only jobs that wait in the server count: one that a worker is just taking is lost with
-        its connection, unless the framework has acknowledgements."""
+        """Records the jobs that must survive a failover. Only jobs that wait in the server count: a
+        job that a worker is just taking is lost with its connection, unless the framework has
+        acknowledgements."""
         counts = self.wait_working(when)
         for driver in self.drivers:
             self.replicated[driver].update(number for number in driver.sent[counts[driver]:]

@@ -65,7 +65,9 @@ class Outages(proxies.ProxyCase):
         try:
             frameworks.wait_for(self.drivers, lambda driver: not driver.waiting_live_jobs()
                                 & jobs[driver], "the earlier jobs have run", 5)
-        except OutOfTime as error:  # later jobs have run, so this is no case to try again
+        # Later jobs have run, so the missing ones are lost. Do not raise OutOfTime, for which
+        # tools/test would retry the case.
+        except OutOfTime as error:
             raise AssertionError("jobs are lost: %s" % error) from None
         frameworks.check_jobs_run_once(jobs)
 
@@ -88,8 +90,9 @@ class Outages(proxies.ProxyCase):
 
     @needs_cables
     def test_the_entry_node_loses_power(self):
-        """The workers come back through another node, and their old pops still wait at the primary.
-        Jobs of the first quarter of a second can go to those, as an AOF loses its last second."""
+        """The workers reconnect through another node, while their old blocking pops still wait at
+        the primary. In the first quarter of a second those pops can take jobs, which are then lost.
+        That is accepted, like the loss of an AOF's last second."""
         self.form_shards(2)
         other, = self.cluster.replicas_of(self.primary)
         balancer = self.enterContext(RoundRobin([proxies.proxy_port(self.entry)]))
@@ -106,7 +109,9 @@ class Outages(proxies.ProxyCase):
         self.start_idle_workers(proxies.proxy_port(self.entry))
         with outages.without_power(self.primary):
             self.resume()
-            self.let_pass(2 * PROXY_TIMEOUT_SECONDS)  # it takes a while to ask a quiet primary
+            # Wait twice the timeout, because the proxy probes the primary only after it has been
+            # quiet for a while.
+            self.let_pass(2 * PROXY_TIMEOUT_SECONDS)
         self.primary.start()
         self.check_all_go_on()
 

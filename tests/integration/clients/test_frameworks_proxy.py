@@ -12,7 +12,8 @@ from clients.frameworks import Driver, RoundRobin
 from clients.node_libraries import SCRIPTS, modules
 from eirtest import wait_until
 
-# A shard gives away its highest slots, and these databases are among them.
+# The pinned database of each queue library. The numbers are chosen so that the databases move
+# during scaling: their slots are among a shard's highest, which it gives away first.
 QUEUES = {"sidekiq": 6, "plain-celery": 14, "rq": 7, "bullmq": 15}
 DATABASES = {**QUEUES, "django": proxies.SPLIT, "rails": proxies.SPLIT}
 SOCKET_IO = ("ioredis@5.11.1", "socket.io@4.8.4", "@socket.io/redis-adapter@8.3.0")
@@ -45,9 +46,11 @@ class Applications(proxies.ProxyCase):
         self.assertEqual(stayed, [], "these queues have not moved")
 
     def kill_primary(self):
-        """Returns the jobs that a crash may lose or repeat: those sent after the last that is known
-        to be replicated, and before a replica has taken over. One being popped is among them."""
-        # RQ's worker quits if it loses any server in the middle of a job.
+        """Kills a primary, and returns the jobs that this may lose or repeat: those sent after the
+        last job known to be replicated, and before a replica has taken over. They include any job
+        that a worker is popping at the crash."""
+        # Let RQ's worker become idle before the crash. With any server, it quits if it loses its
+        # connection in the middle of a job.
         rq, = (driver for driver in self.drivers if driver.library == "rq")
         frameworks.pause_until_idle([rq], self.owners()["rq"])
         # Workers take jobs in order, so after this wait they have finished all jobs before the

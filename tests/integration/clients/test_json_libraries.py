@@ -67,7 +67,8 @@ class Tours(eirtest.TestCase):
         self.assertEqual((json.arrtrim(key, "$.a", 1, 2), json.arrlen(key, ".a")), ([2], 2))
         self.assertEqual((json.strappend(key, "x", "$.s"), json.strlen(key, "$.s")), ([3], [3]))
         self.assertEqual(json.toggle(key, "$.t"), [0])
-        # In RESP3, releases before 8 expect the reply of Redis, and leave Valkey's as it is.
+        # In RESP3, redis-py before version 8 expects Redis's form of this reply, and returns
+        # Valkey's JSON text unparsed.
         self.assertIn(json.numincrby(key, "$.n", 2), ([3], "[3]") if is_resp3 else ([3],))
         self.assertEqual(json.type(key, ".o"), "object")
         self.assertEqual(json.resp(key, ".a"), ["[", 1, 2])

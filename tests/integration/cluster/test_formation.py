@@ -127,7 +127,7 @@ class Views(eirtest.TestCase):
 
             def closed():
                 return client.cluster_info()["total_cluster_links_buffer_limit_exceeded"]
-            for _ in range(40):  # more than the kernel's buffers take
+            for _ in range(40):  # 40 MB, more than the kernel's socket buffers hold
                 client.call("PUBLISH", "news", "x" * (1 << 20))
             self.assertGreater(memory(), 8 << 20)
             stats = client.call("MEMORY", "STATS")
@@ -143,7 +143,8 @@ class Views(eirtest.TestCase):
                        for _ in range(2))
 
         def fill_disk():
-            with contextlib.suppress(FileExistsError):  # the save of the start is under way
+            # The node's first save of nodes.conf may still be using this file name.
+            with contextlib.suppress(FileExistsError):
                 os.symlink("/dev/full", os.path.join(node.folder, "nodes.conf.later"))
                 return True
             return False

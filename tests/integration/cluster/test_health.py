@@ -215,7 +215,8 @@ class Health(VotersCase):
                           str(node.client().ask("CONFIG", "SET", "cluster-sync-copies", 3)))
         self.assertIn("acknowledges writes again", primary.log())
 
-        # Without the old primary's report, the new one would date the problem from the failover.
+        # A failover must not change the time since which the replica is shown as not replicating.
+        # The new primary learns that time from the old primary's report.
         since = worst(first)["since"]
         first.call("CLUSTER", "FAILOVER")
         wait_until(lambda: is_primary(first) and worst(first)["kind"] == "not-replicating", 30)

@@ -55,7 +55,7 @@ class Shared(eirtest.TestCase):
                          ["OK", "MOVED", "EXECABORT", "OK"])
 
     def test_a_select_in_a_pipeline_or_transaction_changes_the_slot(self):
-        # b hashes to a slot of `low`.
+        # In an ordinary database, the key b is in a slot of the node `low`.
         self.assertEqual(codes(ask(self.low, 2, ("SET", "b", 1), ("SELECT", 1), ("SET", "b", 2),
                                    ("SELECT", 0), ("SET", "b", 3))),
                          ["OK", "OK", "MOVED", "OK", "OK"])

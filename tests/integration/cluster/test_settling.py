@@ -6,7 +6,8 @@ import voters
 
 class Settling(voters.VotersCase):
     def expect_obstacle(self, nodes, reason):
-        """Other obstacles may pass by first."""
+        """Waits until wait_settled gives `reason` as why the cluster has not settled. It may give
+        other reasons first."""
         def is_named():
             with self.assertRaises(eirtest.OutOfTime) as caught:
                 eirtest.wait_settled(nodes, seconds=0)

@@ -20,16 +20,18 @@ JSON_ID = bytes.fromhex("8145e25238df912c")
 TOO_COSTLY = "LIMIT JSON path needs too much time or memory"
 ROWS = [{"id": number, "name": "row %d" % number} for number in range(3000)]
 
-# Cases that the recording marks as faults of valkey-json, in which Eir answers otherwise.
+# Cases in tests/data/json whose recorded replies are marked as faults of valkey-json, and in which
+# Eir replies differently.
 DIFFERENT = {
     "parse-041", "parse-048", "parse-049",  # Eir refuses invalid or too deeply nested JSON
     # JSON.TYPE calls a number such as 3 an integer, whichever operation produced it.
     "number-007", "number-021", "number-022", "number-023",
-    "number-024", "number-028", "number-035", "number-036",  # the reply is the stored number
-    "number-031", "array-028", "set-059",  # a write that fails changes nothing
+    # JSON.NUMINCRBY and JSON.NUMMULTBY reply with the number that they store.
+    "number-024", "number-028", "number-035", "number-036",
+    "number-031", "array-028", "set-059",  # in Eir, a JSON write that fails changes nothing
     "path-019", "path-113", "filter-062",  # Eir refuses these malformed paths
     "filter-037",  # a filter may look deeper than one member
-    "filter-029",  # matches come in the order of the document
+    "filter-029",  # unlike valkey-json, Eir returns a filter's matches in document order
     "get-021", "key-018",
 }
 
@@ -57,7 +59,7 @@ class Commands(eirtest.TestCase):
         return str(reply)
 
     def replay(self, case):
-        """The bytes of each reply."""
+        """Sends the requests of a recorded case, and returns all raw replies as one string."""
         with Client(self.server.port, protocol=case["resp"]) as client:
             for request, _ in case["steps"]:
                 client.send(*(word.encode("latin-1") for word in request))
@@ -280,7 +282,9 @@ class Commands(eirtest.TestCase):
             if "dump_hex" in sample:
                 call("RESTORE", key, 0, bytes.fromhex(sample["dump_hex"]))
                 self.assertEqual(call("JSON.GET", key).decode(), sample["value"])
-        for key in "integer", "null", "string", "numbers", "expiring":  # not compressed
+        # The payloads of these keys are not compressed, so DUMP must give exactly the recorded
+        # bytes.
+        for key in "integer", "null", "string", "numbers", "expiring":
             self.assertEqual(call("DUMP", key).hex(), samples[key]["dump_hex"])
         for rest in b"\x02\x00", b"\x02\x01\x05\x01a\x05\x01b":
             call("RESTORE", "early", 0, payload(2, b"\x05\x04[1 ]" + rest), "REPLACE")
@@ -371,7 +375,8 @@ class WritesOfRedis(eirtest.TestCase):
 
     def test_an_aof_of_any_redis_is_refused(self):
         server = self.new_server(appendonly="yes")
-        base = rdb_files.snapshot(document(b"d", b"[1]"))  # version 11, without valkey-ver
+        # The base looks like a file of Redis: RDB version 11, without the field valkey-ver.
+        base = rdb_files.snapshot(document(b"d", b"[1]"))
         pathlib.Path(server.folder, "appendonly.aof").write_bytes(base + self.TRIM)
         self.assertIn('1 RedisJSON ("d")', self.refuse_to_start(server))
 

@@ -144,7 +144,8 @@ class ReplayedWrites(eirtest.TestCase):
         return primary, replica
 
     def replay(self, document, verb, *words):
-        """The document after a write of the module; None if the replica has refused it."""
+        """Sends a JSON write to a replica as valkey-json would. Returns the resulting document, or
+        None if the replica has refused the write."""
         primary, replica = self.follow()
         primary.send(encode("JSON.SET", "d", "$", text(document))
                      + encode("JSON." + verb, "d", *words) + encode("SET", "end", 1))

@@ -28,7 +28,8 @@ class WaitReasons(PagesCase):
         return found and (found.group(1), int(found.group(2)))
 
     def totals(self, reason):
-        """(clients, requests, milliseconds) from INFO, or None."""
+        """Returns INFO's counters for this wait reason as (clients, requests, milliseconds), or
+        None if INFO has none."""
         found = re.search(r"^eir_wait_%s:clients=(\d+),requests=(\d+),ms=(\d+)\r$" % reason,
                           self.operator.text("INFO", "clients"), re.M)
         return found and tuple(map(int, found.groups()))

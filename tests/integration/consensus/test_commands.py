@@ -63,7 +63,7 @@ class Verbs:
         self.assertEqual(slots_of(added), set(range(5)))
         wait_until(lambda: replica.call("DBSIZE") == 5)
 
-        # An interrupted move, and a slot without an owner.
+        # `--cluster fix` repairs an interrupted slot move, and then a slot without an owner.
         wait_consensus(nodes + [added, replica])
         second.call("CLUSTER", "SETSLOT", 7, "IMPORTING", first.id)
         first.call("MIGRATE", "127.0.0.1", second.port, keys[7], 0, 5000)
@@ -148,12 +148,12 @@ class Orders(eirtest.TestCase):
         wait_until(lambda: target.call("DBSIZE") == 1)
         wait_consensus(cluster.nodes)
 
-        # The source's data are older than the move.
+        # Restart the source with data from before the slot moved. It must drop the moved key.
         source.kill()
         source.start()
         wait_until(lambda: source.call("KEYS", "*") == [kept.encode()])
         wait_consensus(cluster.nodes)
-        # The target's view is older than the move.
+        # Restart the target with its nodes.conf and metadata file from before the slot migration.
         target.call("SAVE")
         target.kill()
         for name in names:

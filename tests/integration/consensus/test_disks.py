@@ -246,7 +246,8 @@ class SilentSeeds(PagesCase):
             with node.client() as client:
                 wait_until(lambda: int(client.info("server")["uptime_in_seconds"]) > 4, pause=0.2)
             self.assertEqual(ask(node.pages, "/ready")[0], 503)
-        # Until its next attempt, the seed may count as unreachable.
+        # The seed's port now refuses connections, but the node may report the seed as unreachable
+        # until it tries again.
         wait_until(lambda: "refuses" in ask(node.pages, "/ready")[1])
         self.wait_page(node, "/ready", 200, "refuses")
 

@@ -13,7 +13,8 @@ GIVEN_UP = "serves again without waiting for node "
 
 class GivenUp(NamesCase):
     def form_with_old_snapshots(self, **options):
-        """One shard, whose snapshots have "before" and whose memory has "newer"."""
+        """Forms one shard whose keys have the value "before" in all snapshots, and "newer" in
+        memory."""
         self.cluster = self.new_cluster(1, 3, node_timeout_ms=2000, save=(3600, 1),
                                         cluster_accept_loss="yes", **options).start()
         voters.write_everywhere(self.cluster, "before")

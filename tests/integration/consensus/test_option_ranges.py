@@ -15,10 +15,12 @@ from eirtest import wait_until
 
 INT64_MAX = 2 ** 63 - 1
 Range = collections.namedtuple("Range", "min max is_immutable")
-# 0 often switches a feature off, so the other low end is 1.
+# The values at which each numeric option is tested. 1 is tested as well as the minimum, since 0
+# often switches a feature off.
 ENDS = {"min": lambda row: row.min, "one": lambda row: min(max(row.min, 1), row.max),
         "max": lambda row: row.max}
-# Numbers inside other values, of which CONFIG INFO tells no range.
+# Extreme values for options that hold lists of numbers. CONFIG INFO gives no range for these
+# options.
 LISTS = {"min": {"save": "1 0", "client-output-buffer-limit": "replica 0 0 0"},
          "one": {"save": "1 1", "client-output-buffer-limit": "pubsub 1 1 1",
                  "latency-tracking-info-percentiles": "0"},
@@ -162,7 +164,8 @@ class RangesCase(voters.VotersCase):
 
     def shared(self, values):
         cluster = self.start()
-        # This node takes any list that may be shared, and no other.
+        # A separate server shows which options may be shared: it accepts exactly those in
+        # cluster-share.
         judge = self.start_server(cluster_secret="sesame", cluster_secret_required="yes", **values)
         with judge.client() as client:
             names = [name for name in values
@@ -251,7 +254,8 @@ class Alone(eirtest.TestCase):
                     self.refuse_to_start(server)
                 else:
                     server.start()
-                    # With maxclients 1, the connection that awaited the start may still count.
+                    # Retry, because with maxclients 1 the connection that checked the server's
+                    # start may still take the only place.
                     wait_until(lambda server=server: work(server) is None)
                     server.kill()
 
@@ -327,7 +331,8 @@ class Warnings(RangesCase):
                 node.program, node.options["maxmemory"] = program, size
                 node.start()
                 cluster.wait_ok()
-            # A real change of the files shows that their digests have been compared.
+            # Wait for the new maxmemory, which shows that the cluster has compared the digests of
+            # the nodes' configuration files. The other options must keep their values.
             for node in cluster.nodes:
                 wait_until(lambda: int(node.call("CONFIG", "GET", "maxmemory")[1]) == size)
                 for name, value in later.items():
@@ -336,9 +341,10 @@ class Warnings(RangesCase):
 
 @eirtest.soak
 class Singly(RangesCase):
-    """One option can hide another, as a limit of memory keeps the encodings from being used."""
+    """Tests the extreme values of one option at a time, since one option can hide another's effect.
+    For example, a low memory limit keeps the encodings from being used."""
 
-    PARTS = 8  # so that each case ends within its time
+    PARTS = 8  # the options are split over this many test cases, so that none times out
 
     def each_at(self, end, part):
         for name, value in sorted(values_at(end).items())[part::self.PARTS]:

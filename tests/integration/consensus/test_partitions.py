@@ -39,7 +39,8 @@ class Partitions(voters.VotersCase):
         self.expect_healed(cluster)
 
     def test_a_crash_behind_stalled_links_loses_no_write_of_the_aof(self):
-        # A busy kernel may take seconds to close the sockets in a dead process's io_uring.
+        # Use epoll, because a busy kernel may take seconds to close the sockets in a dead process's
+        # io_uring.
         cluster = self.form_wired(1, 3, appendonly="yes", node_timeout_ms=600000,
                                   loop_backend="epoll")
         primary = cluster.primary_of(0)
@@ -61,8 +62,9 @@ class Partitions(voters.VotersCase):
         self.assertEqual(voters.wait_writer(replicas).call("GET", "late"), b"kept")
 
     def test_a_replaced_primary_keeps_no_other_one_writing(self):
-        """In classic mode `first` lives on the grants of `second`, which has been replaced without
-        hearing of it, and of `third`, which does not hear the successor of `first`."""
+        """The primary `first` must stop accepting writes once it is replaced. In classic mode it
+        would still get lease grants from `second`, which has been replaced without hearing of it,
+        and from `third`, which cannot hear the successor of `first`."""
         cluster = self.form_wired(5, 2, node_timeout_ms=3000)
         first, second, third = map(cluster.primary_of, (0, 4000, 8000))
         successor, = cluster.replicas_of(first)

@@ -32,7 +32,8 @@ class NoQuorum(voters.VotersCase):
                              set(pages.ask(port, "/metrics")[1].splitlines()))
 
         others[0].start()
-        # The refused command may still take effect. Repeating it leaves no doubt.
+        # The DELSLOTS that got NOQUORUM may still take effect. Repeat it, so that the slot is
+        # certainly unassigned before ADDSLOTS.
         with primary.client() as client:
             wait_until(lambda: re.search("^OK|already unassigned",
                                          str(client.ask("CLUSTER", "DELSLOTS", 9))), 60)

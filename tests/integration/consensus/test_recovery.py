@@ -33,7 +33,8 @@ def wait_bound(node):
 
 
 def lose_power(cluster, *gone):
-    """All machines but these boot again."""
+    """Simulates a power cut of all machines. Every node except those in `gone` then starts
+    again."""
     voters.kill_all(cluster)
     for node in cluster.nodes:
         conf = pathlib.Path(node.folder, "nodes.conf")

@@ -91,7 +91,9 @@ class StaleFile(voters.VotersCase):
                 with old.client() as client:
                     client.call("SET", "confirmed", 1)
                     self.assertEqual(client.call("WAIT", 1, 0), 1)
-                old.call("CLUSTER", "SAVECONFIG")  # the record is saved in the background
+                # Save nodes.conf now: its record for the restart check is otherwise saved in the
+                # background.
+                old.call("CLUSTER", "SAVECONFIG")
                 with voters.stopped(replica):
                     old.kill()
                     old.start()

@@ -222,7 +222,7 @@ class Files(SharedCase):
         self.wait_everywhere(cluster, samples, "8")
         self.wait_everywhere(cluster, lambda node: admits(node, "app", "x"), True)
 
-        # The rest of the rolling restart does not undo a command.
+        # A CONFIG SET during a rolling restart is not undone by the last node's new configuration.
         first.call("CONFIG", "SET", "maxmemory-samples", 9)
         self.restart(cluster, third, maxmemory_samples=8, cluster_share="")
         third.call("ACL", "SETUSER", "later")
@@ -277,7 +277,8 @@ class Functions(SharedCase):
         self.wait_everywhere(cluster, libraries, [one])
         dump = here.call("FUNCTION", "DUMP")
 
-        # Its primary never hears of this change, so the replica cannot have it from the stream.
+        # Load a function while a primary is paused, and kill that primary. Its replica must then
+        # get the function from the metadata, not by replication.
         with voters.stopped(there):
             wait_until(lambda: ask(here, "FUNCTION", "LOAD", two) == b"two", 20)
             there.signal(9)

@@ -5,7 +5,7 @@ import pathlib
 import eirtest
 from eirtest import key_in_slot, wait_replicated, wait_until
 
-UNHEARD = 0  # the first slot of the source
+UNHEARD = 0  # the slot whose claim no other node has heard; it is the source's first slot
 KEY = key_in_slot(6000)
 
 

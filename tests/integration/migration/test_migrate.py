@@ -89,7 +89,7 @@ class OpenSlot(eirtest.TestCase):
 
 class InFlight(eirtest.TestCase):
     def take_off(self, timeout_ms=600000):
-        """The key `a` is on its way to self.far, which has not answered."""
+        """Starts a MIGRATE of the key `a` to the socket self.far, and leaves it unanswered."""
         self.source = self.start_server()
         self.source.call("MSET", "a", 5, "b", 5)
         self.mover = self.source.client()

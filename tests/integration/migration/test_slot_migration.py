@@ -258,7 +258,8 @@ class Unseen(Moves):
 
 class PlannedFailover(Moves):
     def lands_first(self, begin_failover):
-        """The successor lacks a key that was in flight when the failover was asked for."""
+        """Begins a failover while MIGRATE is moving a key away. The failover must wait for MIGRATE
+        to finish, so that the new primary no longer has the key."""
         self.form(shards=3, replicas=1)
         successor, mover, writer = self.cluster.nodes[3], self.source.client(), self.source.client()
         mover.pipeline([("SET", KEY, 1), ("WAIT", 1, 0)])
@@ -382,7 +383,8 @@ class Ends(Moves):
         successor.call("CLUSTER", "FAILOVER")
         for node in (self.source, successor):
             self.assertIn("A failover occurred", wait_state(node, "failed")["message"])
-        # The source may hear of the successor, and hang up, before the old target does.
+        # The old target may report a lost connection instead of the failover: the source may learn
+        # of the failover first, and close the connection.
         self.assertRegex(wait_state(self.target, "failed")["message"],
                          "A failover occurred|Connection lost to source")
         for node in (successor, self.target):

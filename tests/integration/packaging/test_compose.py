@@ -26,7 +26,8 @@ class Compose(eirtest.TestCase):
         self.services = self.compose["services"]
 
     def place(self, service, ports, port):
-        """A server, not started yet, that finds the programs by their names in the image."""
+        """Returns a server for a Compose service, not started yet. Its PATH has Eir's programs
+        under the names that they have in the container image."""
         program, *words = shlex.split(service["entrypoint"] + service["command"])
         words = [re.sub(r"^([\w-]+):6379$", lambda seed: "127.0.0.1:%d" % ports[seed[1]], word)
                  for word in words]

@@ -297,7 +297,8 @@ class Hook(unittest.TestCase):
     INFO = "cluster_state:%s\neir_consensus:on\neir_shards_wanted:%d\neir_replicas_wanted:1"
 
     def hook(self, others, info=INFO % ("ok", 2), scale_status=0):
-        """(status, the commands that change something)"""
+        """Runs the chart's scale.sh against a mock. Returns its exit status, and the SCALE and
+        del-node commands that it issued."""
         done = subprocess.run(
             ["sh", "-c", self.MOCK + (CHART / "files" / "scale.sh").read_text()], check=False,
             capture_output=True, text=True,

@@ -154,7 +154,8 @@ class Hooks(JobsCase):
         self.assertRegex(client.info()["eir_restore_mark"], "^open:")
 
     def test_a_cluster_that_a_released_chart_restored_is_not_restored_again(self):
-        """The sample has the nodes.conf of the only pod, and what the hook left in the claim."""
+        """The test data come from a released chart: the nodes.conf of its only pod, and the files
+        that its restore hook left on the backup volume."""
         sample = os.path.join(eirtest.ROOT, "tests", "data", "released", "chart")
         objects = render(shards=1, replicas=0, **BACKUPS)
         node = new_pod(self, objects, self.password, "eir-0", "{port}")

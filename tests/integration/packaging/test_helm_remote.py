@@ -292,7 +292,7 @@ class Jobs(JobsCase):
         container = containers_of(pods_of(objects)[JOBS["backup"]])[0]
         volumes = {"auth": self.mounts + "/secrets/auth", "backup": self.mounts + "/backup",
                    "transfer": tempfile.mkdtemp(dir=self.mounts)}
-        # BusyBox's tar ends like this when /transfer is full.
+        # A fake tar exits with status 1, as BusyBox's tar does when /transfer is full.
         tar = pathlib.Path(tempfile.mkdtemp(dir=self.mounts), "tar")
         tar.write_text("#!/bin/sh\nexit 1\n")
         tar.chmod(0o755)

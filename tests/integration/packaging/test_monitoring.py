@@ -117,7 +117,7 @@ class RealNodes(PagesCase):
         wait_until(are_active, 60, "the alerts are %s" % sorted(wanted))
 
     def use_everything(self):
-        """Gives each panel something to show."""
+        """Takes a backup and runs commands, so that each panel of the dashboard has data."""
         backups.take(self.primary, os.path.join(self.new_server().folder, "backup"))
         with self.primary.client() as client:
             for words in ("SET k v", "GET k", "LPUSH k v", "BLPOP empty 0.01", "DEBUG SLEEP 0.02"):
@@ -133,7 +133,8 @@ class RealNodes(PagesCase):
         def unanswered():
             self.primary.call("GET", "k")
             return {title for title, query in QUERIES if not self.ask_panel(query, "eir", "store")}
-        # The store has no TLS, and no alert has waited long enough to fire.
+        # Two panels may stay empty: the cluster "store" has no TLS certificates, and no alert has
+        # waited long enough to fire.
         wait_until(lambda: unanswered() <= {"Certificates expire in", "Firing alerts"}, 30,
                    "these panels answer: %s" % unanswered())
         queries = dict(QUERIES)
@@ -148,7 +149,8 @@ class RealNodes(PagesCase):
                        30, "%s of %s is %s" % (title, namespace, values))
 
     def check_variables(self):
-        """Grafana turns label_values(SELECTOR, LABEL) into this request."""
+        """Checks the dashboard's variables, by sending Prometheus the request that Grafana makes
+        for label_values(SELECTOR, LABEL)."""
         wanted = {"job": ["eir", "single"], "namespace": ["cache", "store"], "cluster": []}
         for variable in DASHBOARD["templating"]["list"][1:]:
             query = variable["query"].replace("$job", "eir").replace("$namespace", "store")

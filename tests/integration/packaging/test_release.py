@@ -91,7 +91,9 @@ class Release(unittest.TestCase):
                                       "eir-chart-%s.tgz" % VERSION})
         checked = run("sha256sum", "--check", "--strict", "SHA256SUMS", cwd=self.out)
         self.assertEqual(checked.stdout.count(": OK\n"), 2, checked.stdout)
-        for path in self.out.glob("eir*"):  # both runs may fall into one second
+        # Check the timestamps directly: two builds in the same second would be equal even if they
+        # recorded the current time.
+        for path in self.out.glob("eir*"):
             self.assertEqual(first[path.name][4:8], bytes(4))  # the time in gzip's header
             with tarfile.open(path) as archive:
                 self.assertEqual({(item.mtime, item.uid) for item in archive}, {(COMMITTED, 0)})

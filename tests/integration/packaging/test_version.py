@@ -32,7 +32,7 @@ class Version(eirtest.TestCase):
         self.assertGreaterEqual([int(part) for part in VERSION.split(".")], [0, 5, 0])
 
     def test_no_source_or_packaging_file_repeats_it(self):
-        # Scripts see the version of the library that Eir imitates, which may be the same number.
+        # Ignore the version of lua-cmsgpack that Eir shows to Lua scripts: it may equal Eir's own.
         literal = re.compile(r"(?<!lua-cmsgpack )(?<![\d.])%s(?!\.?\d)" % re.escape(VERSION))
         paths = [os.path.join(directory, name) for top in ("src", "packaging", "tools")
                  for directory, _, names in os.walk(os.path.join(eirtest.ROOT, top))

@@ -306,7 +306,8 @@ class Snapshots(aof_files.TestCase):
         self.assertIn("was renamed to dump.rdb.replaced-", self.server.log())
 
     def put_valkeys(self, log, written, **keys):
-        shutil.rmtree(self.path("appendonlydir"), ignore_errors=True)  # with Eir's hidden files
+        # Remove the whole AOF directory, so that Eir's hidden files go too.
+        shutil.rmtree(self.path("appendonlydir"), ignore_errors=True)
         self.put_log(log, base=snapshot(50))
         os.utime(self.path(INCREMENT), (written, written))
         self.put("dump.rdb", snapshot(100, **keys))

@@ -111,7 +111,8 @@ class Samples(eirtest.TestCase):
                 eirtest.wait_until(lambda: server.client().info("stats")["sync_partial_ok"] == "1")
 
     def start_alone(self, sample, **options):
-        """One member of a sample, whose peers are at ports that this test holds."""
+        """Starts one cluster member from saved sample files. Its peers' ports in nodes.conf are
+        replaced by ports that this test has reserved."""
         node = self.new_server(cluster_enabled="yes", **options)
         self.copy_into(node, os.path.join(SAMPLES, "marks", sample))
         path = pathlib.Path(node.folder, "nodes.conf")

@@ -129,7 +129,8 @@ class Bounds(proxies.ProxyCase):
         self.assertEqual(entry.client().info("stats")["client_output_buffer_limit_disconnections"],
                          "1")
 
-        # A read that the primary's limit ends is not repeated until the timeout.
+        # If a read exceeds the primary's output buffer limit, the proxy closes the client instead
+        # of retrying the read until the timeout.
         primary.call("CLIENT", "UNPAUSE")
         primary.call("CONFIG", "SET", "client-output-buffer-limit", "normal 1mb 0 0")
         client = connect(entry, PINNED)

@@ -46,7 +46,7 @@ class Away(Case):
     def test_a_stopping_node_answers_no_new_client(self):
         self.form_shards(2)
         replica, = self.cluster.replicas_of(self.last)
-        with voters.stopped(replica):  # so the stop takes a while
+        with voters.stopped(replica):  # the primary's shutdown waits for this replica
             self.last.call("SET", HEALTHY, 1)
             self.last.signal(signal.SIGTERM)
             wait_until(lambda: ask_anew(self.last, "SELECT", PINNED) != "OK")
@@ -154,7 +154,8 @@ class Away(Case):
             worker.send("BLPOP", "jobs", 15)
         wait_blocked(self.primary, len(workers))
         producer = connect(self.primary, PINNED)
-        producer.call("BLPOP", "nothing", 0.3)  # no worker was heard just now
+        # Let time pass, so that the primary must ping each worker's proxy before giving it a job.
+        producer.call("BLPOP", "nothing", 0.3)
         producer.call("RPUSH", "jobs", *range(len(workers)))
         self.assertCountEqual([worker.read() for worker in workers],
                               [[b"jobs", b"%d" % number] for number in range(len(workers))])
@@ -178,7 +179,8 @@ class Away(Case):
             self.assertEqual(producer.pipeline([("LLEN", "jobs"), ("DEL", "jobs")]), [5, 1])
 
     def test_a_promoted_replica_passes_on_a_pop_that_has_waited_for_a_ping(self):
-        """The stream of its former primary has ended with a transaction."""
+        """The pop must be replicated even though the last thing that the promoted replica got from
+        its former primary was a transaction."""
         self.form_shards(2, node_timeout_ms=NEVER_MS, repl_ping_replica_period=3600)
         heir, = self.cluster.replicas_of(self.primary)
         producer, worker = connect(heir, PINNED), connect(self.entry, PINNED)
@@ -191,7 +193,9 @@ class Away(Case):
         eirtest.wait_replicated(heir)
         for _ in range(5):
             worker.send("BRPOP", "jobs", 0)
-            producer.call("BLPOP", "nothing", 0.3)  # the worker's node was not heard just now
+            # Let the worker be idle for so long that the primary pings the worker's node before it
+            # pops an element for it.
+            producer.call("BLPOP", "nothing", 0.3)
             producer.call("LPUSH", "jobs", 1)
             self.assertEqual(worker.read(), [b"jobs", b"1"])
         eirtest.wait_replicated(heir)
@@ -390,7 +394,8 @@ class Cut(Case):
                 self.assertEqual(self.subscribe().read_until_closed(), b"")
 
     def test_a_subscriber_is_closed_if_its_node_has_started_behind_a_cut(self):
-        """The entry node has had no report from the other node, which may publish all the same."""
+        """The subscriber's node restarts while it is cut off from another node. So it has never had
+        a report from that node, which may still publish messages that the subscriber misses."""
         self.form_shards(2, wired=True, proxy_timeout=300)
         other, = self.cluster.replicas_of(self.primary)
         with between(self.entry, other):

@@ -141,7 +141,7 @@ class Replicas(eirtest.TestCase):
                 self.assertEqual(file.read(7), magic)
 
     def traffic(self, of_primary, of_replica):
-        """Bytes of a full sync, and of a stream."""
+        """Returns the bytes that a replica receives for a full sync, and for later writes."""
         primary = self.start_server(repl_compression=of_primary, repl_diskless_sync_delay=0)
         fill(primary, "old")
         replica = self.follow(primary, repl_compression=of_replica)

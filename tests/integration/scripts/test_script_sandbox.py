@@ -35,7 +35,7 @@ for _, value in ipairs{'', 1, true, cjson.null, type, coroutine.create(visit)} d
 end
 return {count, open}
 """
-# Takes all memory, and keeps it while `%s` runs.
+# A script that allocates all the memory it can get, and holds it while the code in `%s` runs.
 STARVED = """
 local hoard, many = nil, {}
 for i = 1, 7000 do many[i] = i end

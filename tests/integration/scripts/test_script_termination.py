@@ -3,7 +3,8 @@
 import eirtest
 from long_scripts import begin, error_of
 
-# The negative keys fill the hash part, so that the others move to the array by a rehash.
+# Negative keys fill the hash part of a Lua table, so that adding positive keys forces a rehash,
+# which moves those to the array part.
 REHASHING = """#!lua name=rehashing
 local kept, last = {}, 0
 redis.register_function('fill', function(_, args)
@@ -65,7 +66,8 @@ class Tables(eirtest.TestCase):
         self.assertEqual(outcomes, {True, False})
 
     def test_a_loop_over_large_values_yields_after_each_call(self):
-        """With a timeout of 1 ms, the number of rounds tells how soon the clock was read."""
+        """The script has a timeout of 1 ms, so the number of loop iterations that it completes
+        shows how soon the server checked the time."""
         client = self.start_server().client()
         client.call("FUNCTION", "LOAD", """#!lua name=large
             local text, list, texts, rounds

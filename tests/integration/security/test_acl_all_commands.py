@@ -98,7 +98,7 @@ class Rows(eirtest.TestCase):
 
     def test_keys_for_reading_are_not_written(self):
         self.fill()
-        # PFCOUNT keeps its result in the value.
+        # PFCOUNT is left out: although it is a read, it caches its result in the key's value.
         heard = self.aim_at_guarded_keys("~[^@]* %R~@*", spared=["pfcount"])
         self.assertIn(SECRET.decode(), str(heard))
 

@@ -40,7 +40,8 @@ class Members(eirtest.TestCase):
         self.assertEqual(primary.call("WAIT", 1, 25000), 1)
 
     def move(self, source, target, *slots):
-        """One job for each slot, all at once; their states and messages."""
+        """Migrates the slots concurrently, in one job each. Returns each job's final state and
+        message."""
         name = target.call("CLUSTER", "MYID")
         source.pipeline([("SET", key_in_slot(slot), slot) for slot in slots])
         source.pipeline([("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", name)

@@ -15,7 +15,8 @@ from encrypted import EncryptedCase
 from resp_client import Client, encode
 from web.pages import ask
 
-# Prints, for each identity, what ioredis and node-redis get for a PING.
+# A Node.js script that prints, for each client certificate, what ioredis and node-redis get for a
+# PING.
 NODE_PINGS = """
 const [port, ca, identities] = JSON.parse(process.argv[1]), read = require('fs').readFileSync;
 (async () => {
@@ -239,7 +240,8 @@ class Options(EncryptedCase):
 
 class Renewal(EncryptedCase):
     def mount(self, name, identity):
-        """As Kubernetes does: a new directory, and one link that is turned to it."""
+        """Installs a certificate and key as Kubernetes updates a mounted secret: it writes a new
+        directory, and switches one symbolic link to it."""
         os.mkdir(os.path.join(self.folder, name))
         for source, file in zip(identity, ("tls.crt", "tls.key")):
             shutil.copy(source, os.path.join(self.folder, name, file))

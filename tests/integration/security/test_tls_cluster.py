@@ -128,7 +128,9 @@ class Clusters(ClusterCase):
             one.call("PUBLISH", "news", "heard")
             self.assertEqual(subscriber.read()[2], b"heard")
         (before,), (after,) = created, outbound_links()
-        self.assertAlmostEqual(after, before, delta=500)  # computed from two clocks
+        # The link's creation time may vary slightly between replies, because it is computed from
+        # two clocks.
+        self.assertAlmostEqual(after, before, delta=500)
 
     def test_a_foreign_primary_is_not_followed(self):
         replica = self.start_encrypted()

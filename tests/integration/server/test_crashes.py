@@ -65,7 +65,8 @@ class Crashes(eirtest.TestCase):
     def test_a_signal_from_outside_kills_as_it_should(self):
         for number in signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGABRT, signal.SIGSEGV:
             server = self.start_server()
-            # The report reads the clients as it finds them: none shall be half closed.
+            # The crash report reads the clients in whatever state they are. So wait until earlier
+            # connections are gone, and none is half closed.
             client = server.client()
             self.addCleanup(client.close)
             wait_until(lambda: client.info("clients")["connected_clients"] == "1")

@@ -75,7 +75,8 @@ class Floods(EncryptedCase):
         return server
 
     def flood(self, port, count=FLOOD, is_paced=False):
-        """Connections that say nothing. A listener with a short backlog needs them paced."""
+        """Opens `count` connections that send nothing. With `is_paced`, each must be accepted
+        before the next is opened, for a listener with a short backlog."""
         stack = self.enterContext(contextlib.ExitStack())
         for _ in range(count):
             stack.enter_context(socket.create_connection(("127.0.0.1", port)))
@@ -155,7 +156,8 @@ class Floods(EncryptedCase):
         client = server.client()
         set_limit(server, 64)
         self.flood(server.port, 80)
-        # An earlier connection may have closed late, and left room for one more.
+        # Connect several times, and expect the error only on the last connection: an earlier client
+        # may have closed late, and freed a descriptor.
         callers = [self.enterContext(socket.socket(socket.AF_UNIX)) for _ in range(4)]
         for caller in callers:
             caller.settimeout(30)
@@ -249,7 +251,8 @@ class Renegotiation(EncryptedCase):
 
 
 class Shortages(EncryptedCase):
-    """One primary of a cluster with TLS, proxy-port and an AOF lacks one thing after another."""
+    """A primary with TLS, proxy-port and an AOF runs out of descriptors, then out of inodes, and is
+    then paused."""
 
     def form(self, disk):
         self.cluster = eirtest.Cluster(shards=1, replicas=2, appendonly="yes")
@@ -274,7 +277,8 @@ class Shortages(EncryptedCase):
             self.assertEqual([client.call("GET", key) for key in self.written], self.written)
 
     def recover(self):
-        """The victim settles by itself. It then becomes the primary, and serves its own data."""
+        """Checks that the node which ran out of resources recovers without help. It is then made
+        the primary, and must serve all the data."""
         self.assertTrue(self.victim.is_running())
         self.cluster.wait_ok()
         if not voters.is_primary(self.victim):

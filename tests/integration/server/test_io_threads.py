@@ -43,7 +43,8 @@ def on_thread(server):
 
 
 class Moves(EncryptedCase):
-    """Each change of io-threads recalls connections, and their next request moves them again."""
+    """Tests connections that move between threads. Each change of io-threads returns them to the
+    main thread, and their next request moves them to an I/O thread again."""
 
     def echo(self, server, seed, is_over):
         rng = random.Random(seed)
@@ -67,7 +68,8 @@ class Moves(EncryptedCase):
         return number
 
     def be_killed(self, server, is_over):
-        """Whatever arrives before the end is whole and in order."""
+        """Repeatedly kills a client in the middle of a pipeline. The reply bytes that it gets
+        before its connection closes must be intact and in order."""
         count = 0
         while not is_over.is_set():
             with server.client() as victim, server.client() as killer:
@@ -181,8 +183,9 @@ class FullQueues(eirtest.TestCase):
 class Replicas(eirtest.TestCase):
     @eirtest.quiet
     def test_no_reply_overtakes_its_write_on_the_way_to_a_replica(self):
-        """The main thread runs only while its I/O thread and this test do not, so a reply that
-        could overtake does. Then the primary is stopped, and the replica must get the write."""
+        """The main thread gets the CPU only while its I/O thread and this test are idle. So if a
+        reply can be sent before its write is replicated, that happens here. The primary is paused
+        after each reply, and the replica must still get the write."""
         primary = self.start_server(repl_diskless_sync_delay=0, io_threads=2,
                                     io_threads_always_active="yes")
         replica = self.start_server(replicaof=("127.0.0.1", primary.port))

@@ -107,7 +107,7 @@ class Probes(PagesCase):
         eirtest.wait_replicated(primary)
         replica.signal(signal.SIGSTOP)
         primary.call("SET", "k", "v")
-        primary.signal(signal.SIGTERM)  # waits for the replica
+        primary.signal(signal.SIGTERM)  # the shutdown waits for the frozen replica
         self.wait_page(primary, "/ready", 503, "stopping")
         self.assertEqual(ask(primary.pages, "/live")[0], 200)
         replica.signal(signal.SIGCONT)

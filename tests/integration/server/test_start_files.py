@@ -6,7 +6,8 @@ import eirtest
 
 class Files(eirtest.TestCase):
     def new_with(self, text, *words):
-        """A server that will start from this file; the port and the address come behind it."""
+        """Returns an unstarted server whose configuration file holds `text`. On its command line,
+        --port and --bind follow the file."""
         server = self.new_server(words=["{folder}/eir.conf", "--port", "{port}",
                                         "--bind", "127.0.0.1", *words])
         content = text.encode() if isinstance(text, str) else text

@@ -16,7 +16,9 @@ class Balance(PlannerCase):
         data = Data(cluster).write(1000)
         asked, heavy = cluster.nodes[0], cluster.primary_of(0)
         wait_plan(asked, state="ok", steps=[])
-        data.write(10000, range(2000))  # the same keys: only their size shows the change
+        # Overwrite existing keys with larger values, so that memory use changes but key counts do
+        # not.
+        data.write(10000, range(2000))
         order(asked, "PIN", 0, 99, 5000, 5460)
         shown = wait_plan(asked, rebalance=0, pinned="0-99 5000-5460", steps=bool)["steps"][0]
         self.assertEqual((shown["action"], shown["hypothetical"]), ("move-slots", 1))

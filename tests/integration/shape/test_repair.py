@@ -42,7 +42,7 @@ class Drain(PlannerCase):
             client.send("CLIENT", "REPLY", "SKIP")
             client.send("CLUSTER", "PLAN")
             self.assertEqual(client.call("PING"), "PONG")
-            client.send("CLUSTER", "PLAN")  # its client is gone before the answer
+            client.send("CLUSTER", "PLAN")  # the client disconnects before the reply
         wait_plan(node, pinned="0-9")
 
 

@@ -79,7 +79,8 @@ class Relays(Case):
 
     @eirtest.long
     def test_a_cut_of_the_client_port_ends_requests_and_loses_no_job(self):
-        """The bus still answers, so the primary gives jobs to the workers behind the cut."""
+        """Only the relay's connections to the primary's client port are cut. The relaying node
+        still answers on the bus, so the primary gives jobs to its blocked workers."""
         self.start(cluster_node_timeout=60000)
         worker, leaver, writer = (Client(self.lost.options["primary-port"], timeout=90)
                                   for _ in range(3))
@@ -89,7 +90,9 @@ class Relays(Case):
         wait_until(lambda: blocked_count(self.primary) == 2)
         with self.without_goodbyes():
             leaver.close()
-            self.primary.call("BLPOP", "nothing", 3)  # the writer's hop is the last to time out
+            # Pause for three seconds, so that the hop of the client `writer` times out after the
+            # other hops.
+            self.primary.call("BLPOP", "nothing", 3)
             writer.send("SET", "k", "old")
             self.assertEqual(writer.read_until_closed(), b"")
             self.primary.call("LPUSH", "during", "job")

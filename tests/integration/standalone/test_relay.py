@@ -83,7 +83,7 @@ class Relaying(RelayCase):
         self.assertEqual(sorted(client.read() for client in pool), list(range(1, 301)))
         del pool, client
 
-        # The relaying node runs a script.
+        # The relay keeps working while its node is busy with a script.
         busy = self.replica.application()
         self.replica.call("CONFIG", "SET", "script-read-timeout", 0)
         busy.send("EVAL_RO", "while true do end", 0)
@@ -156,7 +156,9 @@ class Relaying(RelayCase):
         self.assertEqual([writer.read() for _ in range(65)], [[b"go", b"1"]] + [0] * 64)
         sender.join()
 
-    @eirtest.quiet  # a new client that closes later than after 100 ms counts as having given up
+    # Needs a quiet machine: if the client takes over 100 ms to close its sending side, the relay
+    # assumes that it has given up.
+    @eirtest.quiet
     def test_a_client_that_closes_its_side_at_once_is_answered(self):
         for backend in "epoll", "io_uring":
             self.start(loop_backend=backend)
@@ -242,7 +244,9 @@ class Stalls(RelayCase):
                    (seen[-1] > MIB and seen[-5:] == [seen[-1]] * 5))
         kills = [self.primary.call("CLIENT", "KILL", "ADDR", "%s:%d" % client.socket.getsockname())
                  for client in (killed, stranger)]
-        self.assertEqual(kills[0], 1)  # the primary may have closed the stranger by itself
+        # Only the first CLIENT KILL must succeed: the primary may already have closed the
+        # unauthenticated client.
+        self.assertEqual(kills[0], 1)
         stalled = {"draining": draining, "killed": killed, "stranger": stranger, "quit": quitter}
         for name, client in stalled.items():
             wait_until(lambda: not is_established(client), 90, "%s is closed" % name)
@@ -356,7 +360,8 @@ class Failovers(RelayCase):
         self.assertNotIn(b"jobs", direct.read_until_closed())
         self.assertEqual(door(self.primary).call("GET", "late"), b"2")
 
-        # A node that is cut off lets its clients go, and ends the wait with the reason.
+        # A node that is cut off from the others closes its relayed clients. A new client waits for
+        # a primary, and then gets an error that says why there is none.
         self.shard.wait_ok()
         self.find_roles()
         held = door(self.replica)
@@ -397,7 +402,7 @@ class Logins(RelayCase):
         for kind in range(3):
             self.assertIn(b"has not proved that it is a member", forge(self.primary, kind=kind))
         self.assertEqual(field(self.primary, "eir_relay_refusals"), 3)
-        # Through primary-port the greeting is a request like any other.
+        # A relay's handshake sent to primary-port is treated as an ordinary client request.
         for node in self.replica, self.primary:
             client = door(node)
             client.send_bytes(HELLO)
@@ -454,14 +459,15 @@ class Encryption(RelayCase):
             self.assertEqual(door(node, password="sesame").call("PING"), "PONG")
             self.assertEqual(door(node, tls=self.alice).call("ACL", "WHOAMI"), b"alice")
             self.assertEqual(door(node, tls=self.nameless).ask("PING").code, "NOAUTH")
-        # The member's own certificate names no user, and is not tried.
+        # The relaying node's own certificate names no existing user. The primary does not try to
+        # log in with it, so no failure is logged.
         self.assertEqual(self.primary.call("ACL", "LOG"), [])
         self.primary.call("ACL", "SETUSER", "node", "on", "~*", "+@all")
         self.assertEqual(door(self.replica, tls=self.nameless).ask("PING").code, "NOAUTH")
         direct = Client(self.primary.options["tls-port"], tls=self.alice)
         self.assertEqual(direct.call("ACL", "WHOAMI"), b"alice")
 
-        # What arrives encrypted leaves encrypted, or not at all.
+        # A client that connects with TLS is relayed to the primary with TLS, or not at all.
         port = self.primary.options["tls-port"]
         held = door(self.replica, tls=self.alice)
         value = os.urandom(8 * MIB)
@@ -469,9 +475,12 @@ class Encryption(RelayCase):
         with open("/proc/net/tcp", encoding="ascii") as table:
             ends = [row for row in map(str.split, table)
                     if row[2].endswith(":%04X" % port) and row[3] == "01"]
-        self.assertGreaterEqual(len(ends), 2)  # `direct`, and the hop of `held`
+        # The primary's TLS port has at least two connections: the client `direct`, and the relay's
+        # hop for the client `held`.
+        self.assertGreaterEqual(len(ends), 2)
 
-        # The primary's options hold, however lax those of the relaying node are.
+        # The primary's TLS options apply to relayed clients, even if the relaying node's options
+        # are less strict.
         self.primary.call("CONFIG", "SET", "tls-auth-clients", "yes")
         self.assertEqual(str(door(self.replica, tls=self.nameless).ask("PING")),
                          "ERR The primary needs a client certificate")
@@ -481,7 +490,9 @@ class Encryption(RelayCase):
         wait_until(lambda: str(door(self.replica, tls=self.alice).ask("PING"))
                    == "ERR The primary has no tls-port")
 
-    @eirtest.quiet  # a new client that closes later than after 100 ms counts as having given up
+    # Needs a quiet machine: if a new client takes over 100 ms to close, the relay takes it to have
+    # given up.
+    @eirtest.quiet
     def test_only_tls_and_no_password(self):
         self.shard = self.new_shard(each=lambda index: {"primary_port": eirtest.free_port()},
                                     tls_replication="yes", tls_cluster="yes",

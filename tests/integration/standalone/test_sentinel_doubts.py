@@ -30,7 +30,7 @@ class Doubts(sentinels.TestCase):
         self.assertTrue(refuses(first))
         self.assertIn("refuses connections, so that clients ask another node: no primary is known",
                       first.log())
-        # Another program takes the port meanwhile.
+        # Another program takes the sentinel-port while the node is not listening on it.
         with socket.create_server(("127.0.0.1", port_of(first))):
             for node in shard.nodes[1:]:
                 node.start()
@@ -76,7 +76,8 @@ class Doubts(sentinels.TestCase):
         replica.call("CONFIG", "SET", "key-load-delay", 0)
         sentinels.wait_all_shown(shard)
 
-        # No node knows a primary, so the others stay in reach for those who read from replicas.
+        # While the primary restarts, no node can name a primary. The replicas keep their
+        # sentinel-port open, for clients that read from replicas.
         restart_slowly(primary)
         self.assertTrue(refuses(primary))
         wait_until(lambda: "has restarted" in str(ask(other, "MASTER", NAME)))

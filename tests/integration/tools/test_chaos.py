@@ -140,8 +140,9 @@ class Chaos(unittest.TestCase):
         self.assertEqual(os.listdir(self.directory), [])
 
     def test_asynchronous_clients_are_not_linearizable(self):
-        """The fault makes each of these anomalies with a client of its own. The timeouts are long,
-        so that a busy machine causes no failover before the one that it orders."""
+        """The fault lose-write uses its own client to cause a lost write, a nonlinearizable write,
+        a dirty read and a stale read. The timeouts are long, so that a busy machine causes no
+        failover before the fault forces one."""
         status, output, errors = self.finish(self.start(
             "--shards", "1", "--replicas", "2", "--sync-copies", "2", "--confirm", "none",
             "--seed", "1", "--rounds", "1", "--faults", "lose-write", "--rate", "10", "--json",
@@ -155,7 +156,8 @@ class Chaos(unittest.TestCase):
         process = self.start("--shards", "2", "--replicas", "0", "--faults", "migrate", "--json",
                              "--rounds", "4", "--seed", "1", *PATIENT)
         self.wait_for_line(process, "#1 migrate: over")
-        process.send_signal(signal.SIGSTOP)  # so that the run cannot end before the flush
+        # Suspend the chaos tool, so that it cannot finish before FLUSHALL is sent.
+        process.send_signal(signal.SIGSTOP)
         for address in "10.77.0.2", "10.77.1.2":
             subprocess.run(["nsenter", "--net=/proc/%d/ns/net" % process.pid, eirtest.eir_cli(),
                             "-h", address, "FLUSHALL"], capture_output=True, check=True)

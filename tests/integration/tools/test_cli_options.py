@@ -7,8 +7,8 @@ import unittest
 import cli
 import eirtest
 
-# Word lists run against every server; what both clients print must be the same. {folder} and {port}
-# are filled in.
+# Command-line arguments for which eir-cli and valkey-cli must print the same, against every server.
+# {folder} and {port} are filled in.
 SAME = [
     ["-h", "127.0.0.1", "PING"], ["-h", "localhost", "-4", "PING"],
     ["-h", "localhost", "-6", "PING"],

@@ -92,7 +92,8 @@ class Containers(eirtest.TestCase):
         side.tool("restore", first, folder)
         self.assertEqual(key_count(), count)
 
-        # The key "06S" is in slot 0, and a pipeline makes the tool use MIGRATE.
+        # The key "06S" is in slot 0, which is the slot that moves. --cluster-pipeline makes the
+        # tool move it by MIGRATE.
         self.assertEqual(first.ask("SET", "06S", "moved"), "OK\n")
         side.tool("reshard", first, "--cluster-from", ids[0], "--cluster-to", ids[1],
                   "--cluster-slots", 1, "--cluster-pipeline", 10, "--cluster-yes")

@@ -46,7 +46,8 @@ class Local(unittest.TestCase):
 
     def up(self, *words, directory="cluster", port=None):
         self.addCleanup(self.local, "down", directory=directory)
-        # The harness keeps its own ports from the tests that run beside this one.
+        # By default the ports come from the harness, which reserves them so that no parallel test
+        # takes them.
         port = eirtest.free_ports(8) if port is None else port
         return self.local("up", "--port", port, "--server", os.path.abspath(eirtest.eir_server()),
                           *words, directory=directory)["nodes"]
@@ -163,7 +164,7 @@ class Verbs(Local):
         self.local("wait")
         self.local("status", "--check")
         self.assertTrue(self.local("start", "all")["in_sync"])
-        self.local("add", 1)  # although the first seed has left
+        self.local("add", 1)  # a node can still join after the first seed node has left
         self.assertTrue(self.local("wait")["nodes"][-1]["is_replica"])
         self.assertTrue(self.local("reset")["replaced"])
 
@@ -212,7 +213,8 @@ class Verbs(Local):
     def test_a_start_that_is_killed_leaves_no_node_unrecorded(self):
         node, = self.up("--shards", "1", "--replicas", "0")
         self.local("kill", 0)
-        # The tool cannot save its state, as if it were killed before that.
+        # A file size limit of 0 keeps the tool from saving its state, as if it had been killed
+        # before the save.
         done = subprocess.run(
             ["sh", "-c", 'ulimit -f 0; exec "$0" --cluster local start 0 --dir cluster',
              os.path.abspath(eirtest.eir_cli())], cwd=self.place, capture_output=True, check=False)
@@ -288,7 +290,7 @@ class Isolation(Local):
         self.assertEqual(call(new, "SET", "a", 1), "OK")
         self.assertIn(b"silence=1", call(new, "CLUSTER", "INFO"))
         self.assertRaisesRegex(eirtest.ReplyError, "CLUSTERDOWN", call, old, "SET", "a", 2)
-        # Neither its own restart nor that of another node ends the isolation.
+        # The old primary stays isolated when it restarts, and when another node does.
         call(old, "CONFIG", "REWRITE")
         self.assertFalse(self.local("restart", old["port"])["in_sync"])
         self.assertFalse(self.local("start", old["port"])["in_sync"])
@@ -305,7 +307,8 @@ class Isolation(Local):
         self.assertTrue(self.local("restart", old["port"])["in_sync"])
 
     def test_the_failover_does_not_wait_for_the_node_timeout(self):
-        """The primary has a higher number than its replica, and the timeout outlasts `wait`."""
+        """Isolates a primary whose node number is higher than its replica's. The node timeout is so
+        long that the tool's `wait` would give up first."""
         nodes = self.up("--option", "cluster-node-timeout=600000")
         if owner(nodes, "a")["node"] < next(node["node"] for node in nodes
                                             if node["primary_id"] == owner(nodes, "a")["id"]):

@@ -126,7 +126,7 @@ static void append_table(lua_State *lua, struct buffer *reply)
     buffer_fini(&elements);
 }
 
-/* The value on top; it stays there. */
+/* Appends the top value of the Lua stack to `reply` as RESP, without popping it. */
 static void append_value(lua_State *lua, struct buffer *reply)
 {
     size_t size;
@@ -174,7 +174,7 @@ void interpreter_run(struct interpreter *interpreter, struct bytes script, struc
     lua_settop(lua, 0);
 }
 
-/* The chunk is compiled once and kept. */
+/* Pushes `code` as a Lua function. It is compiled once, and cached by its address. */
 static void push_chunk(lua_State *lua, const char *code)
 {
     lua_pushlightuserdata(lua, (void *)(uintptr_t)code);

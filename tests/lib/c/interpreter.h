@@ -8,7 +8,7 @@
 
 struct interpreter {
     lua_State *lua;
-    size_t used, used_max; /* bytes; 0: no limit */
+    size_t used, used_max; /* the bytes that Lua has allocated, and their limit (0: none) */
     size_t failures;       /* allocations that were refused */
     uint64_t steps;        /* counted by script_steps */
     uint64_t steps_max;    /* beyond this, a script fails with "too many steps"; 0: no limit */

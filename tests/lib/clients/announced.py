@@ -33,7 +33,8 @@ def why_missing(name):
 
 
 def command_of(name, folder):
-    """The driver's command, and what it needs in its environment. It may be built in `folder`."""
+    """Returns the command line and environment variables of the test program for the client library
+    `name`. The program may be built in `folder`."""
     if name in NODE_PACKAGES:
         return (["node", DRIVERS + "/with_node.js", name],
                 {"NODE_PATH": os.path.join(modules(NODE_PACKAGES[name]), "node_modules")})
@@ -46,7 +47,8 @@ class Driver(frameworks.Program):
     def __init__(self, name, folder, port):
         command, environment = command_of(name, folder)
         self.name = name
-        self.said = collections.defaultdict(list)  # the rest of each line, by its first word
+        # The client program's output: for each first word of a line, the remainders of those lines.
+        self.said = collections.defaultdict(list)
         self.others = []  # lines that no driver prints: what a library logs, or a crash
         super().__init__([*command, str(port)], environment)
 

@@ -149,8 +149,9 @@ class Driver(Program):
 
 
 def wait_for(drivers, condition, what, seconds=30):
-    """Asks each driver every time. A failure shows those that do not meet the condition. A driver
-    that has ended fails at once."""
+    """Waits until every driver (a process that runs a job framework) meets `condition`, which is
+    called for all of them at each poll. A timeout reports the drivers that do not meet it. Fails at
+    once if a driver has exited."""
     def do_all_meet_it():
         ended = [driver.report() for driver in drivers if not driver.reader.is_alive()]
         assert not ended, "\n".join(["a worker has ended before: " + what, *ended])
@@ -171,7 +172,8 @@ def wait_working(drivers, when):
 
 
 def pause_until_idle(drivers, primary):
-    """Ends when the workers have finished their jobs, and wait at the primary for the next."""
+    """Stops sending jobs. Returns when the workers have finished all jobs, and block at the primary
+    for new ones."""
     def is_idle(driver):
         if not driver.is_paused or driver.waiting_live_jobs():
             return False
@@ -188,7 +190,9 @@ def pause_until_idle(drivers, primary):
 
 
 def check_jobs_run_once(jobs):
-    """Releases the jobs that wait in the server. `jobs` has a set for each driver."""
+    """Lets the queue libraries run the jobs that they have held back in the server, and checks that
+    each runs exactly once. `jobs` maps each library's test program (driver) to a set of job
+    numbers."""
     released = {}
 
     def has_run_all(driver):

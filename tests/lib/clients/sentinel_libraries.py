@@ -19,8 +19,9 @@ def predis() -> list[str]:
 
 
 def go_redis(folder: str, source: str = DRIVERS + "/with_go_redis.go") -> list[str]:
-    """Compiles the driver in `folder`, from Debian's sources alone. Go finds the version in an
-    import path there only for a package that has a go.mod."""
+    """Compiles the go-redis test program in `folder`, from Debian's sources alone. The program
+    needs a go.mod: without it, Go cannot find an import path with a version suffix in those
+    sources."""
     root, package = UNPACKED + "/go-redis/root/usr", folder + "/src/driver"
     os.makedirs(package)
     shutil.copy(source, package)

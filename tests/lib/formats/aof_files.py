@@ -23,7 +23,8 @@ def records(*lines: str) -> bytes:
 
 
 def snapshot(created: int, offset: Optional[int] = None, **keys: str) -> bytes:
-    """An RDB of short strings, without a checksum; an offset refers to REPLICATION_ID."""
+    """Builds an RDB file of short strings, without a checksum. With `offset`, the file records that
+    replication offset under REPLICATION_ID."""
     def text(word: str) -> bytes:
         return bytes([len(word)]) + word.encode()
     fields = {"ctime": str(created)}

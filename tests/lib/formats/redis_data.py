@@ -77,7 +77,7 @@ class Writer:
 
     def anything(self) -> bytes:
         draw = self.random.random()
-        if draw < 0.05:  # compressible
+        if draw < 0.05:  # a repetitive value, which compresses well
             return self.short() * self.random.choice((10, 500))
         if draw < 0.07:
             return self.random.randbytes(self.random.choice((63, 64, 4095, 4096, 16384)))

@@ -23,7 +23,8 @@ def read(version: str, name: str) -> bytes:
 
 
 def recorded(version: str) -> dict[str, Any]:
-    """`contents` of dump.rdb and of the AOFs, and the `payloads` and `functions` in hex."""
+    """Returns what was recorded from this Redis version: the `contents` of its dump.rdb and AOFs,
+    and in hex its DUMP `payloads` and its `functions`."""
     return dict(json.loads(read(version, "recorded.json")))
 
 

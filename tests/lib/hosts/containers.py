@@ -56,7 +56,8 @@ def connect(host, network):
 
 
 def publish(case, port, under=0):
-    """Returns the port of the host, which by default the kernel chooses."""
+    """Forwards the host's port `under` to the container's `port`. Returns the host's port, which by
+    default the kernel chooses."""
     listener = case.enterContext(socket.create_server(("127.0.0.1", under)))
     threading.Thread(target=accept, args=(listener, port), daemon=True).start()
     return listener.getsockname()[1]

@@ -21,8 +21,8 @@ try:
 except ImportError:
     sys.exit(77)
 
-# Filters stack: the kernel takes the strictest action of any. So exceptions are filters of
-# their own, which allow everything else.
+# Seccomp filters stack: the kernel takes the strictest action of any. So each further ban on a
+# system call is a filter of its own, which allows everything else.
 
 
 def calls_of(group, known):
@@ -49,7 +49,8 @@ def read_groups():
 
 
 def allow_only(lines):
-    """The first line lists the allowed calls; a line that begins with ~ removes some."""
+    """Restricts system calls by lines of systemd's SystemCallFilter. The first line lists the
+    allowed calls; a line that begins with ~ removes some."""
     known, allowed = read_groups(), calls_of("@default", read_groups())
     for line in lines:
         words = line.lstrip("~").split()

@@ -16,13 +16,13 @@
 
 #define STEP_US 10000 /* a long sync ends early if the test lowers the delay */
 
-/* Shared with the test. */
+/* The slow disk's settings and counters, which the test shares through a mapped file. */
 static volatile struct {
     int64_t delay_us;
     int64_t failures;    /* still to come */
     int64_t synced_size; /* the file's size when the last completed sync began */
     int64_t holds_writes;
-    int64_t held_writes; /* so far */
+    int64_t held_writes; /* how many writes have been blocked so far */
 } * knobs;
 
 __attribute__((constructor)) static void map_knobs(void)

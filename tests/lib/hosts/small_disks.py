@@ -5,7 +5,8 @@ import unittest
 
 
 def small_disk(case: unittest.TestCase, limits: str = "size=4m,nr_inodes=64") -> pathlib.Path:
-    """The mount lives in a namespace of its own, and is reached through its process."""
+    """Mounts a small tmpfs and returns its path. The mount is in a helper process's own namespace,
+    so the path leads through /proc/PID/root."""
     script = "mount -t tmpfs -o %s none /mnt && echo && exec cat" % limits
     keeper = case.enterContext(subprocess.Popen(
         ["unshare", "-Urm", "sh", "-c", script], stdin=subprocess.PIPE, stdout=subprocess.PIPE))

@@ -285,7 +285,9 @@ void world_start(struct world *world, unsigned index)
     world_trace(world, "n%u starts%s", index, err ? " with a new store" : "");
     node->identity = store.me;
     node->saved_ms = TIME_NEVER;
-    if (err) { /* the file is created before nodes.conf names it */
+    /* Write a new store to the disk at once: a real node creates the metadata file before
+     * nodes.conf refers to it. */
+    if (err) {
         buffer_clear(&node->disk);
         consensus_store_write(&store, &node->disk);
     }

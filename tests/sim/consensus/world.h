@@ -51,7 +51,8 @@ struct world {
     time_ms now_ms;
     bool is_traced;
     enum consensus_plant plant;
-    bool keeps_lost_identity; /* a planted bug of the shell */
+    /* A planted bug: a node that has lost its store keeps its voter identity. */
+    bool keeps_lost_identity;
 
     struct world_node nodes[NODES_MAX];
     unsigned node_count;
@@ -63,8 +64,8 @@ struct world {
     unsigned change_percent; /* the percentage of proposals that try to change the voters */
 
     struct buffer proposals; /* of struct proposal */
-    struct buffer leaders;   /* of struct voter_identity, by term */
-    size_t newest_committed; /* an index in `proposals` */
+    struct buffer leaders;   /* the leader of each term, as a struct voter_identity */
+    size_t newest_committed; /* the index in `proposals` of the newest committed proposal */
     uint64_t commits, activity, digest;
     enum invariant violated;
     char violation[200];

@@ -90,7 +90,8 @@ static void audit_read(struct deep *deep, const struct read *read)
         const struct write *write = ledger_write_at(ledger, number);
         if (write->end == 0 || write->state == WRITE_GONE) continue;
         if (write->acknowledged_ms >= read->sent_ms) continue;
-        /* A write may be lost in one failover, which is allowed, and restored by the next. */
+        /* A read from a later primary may lack a write that exists now: one failover may lose the
+         * write, which is allowed, and the next may bring it back. */
         if (may_be_lost(ledger, write) && write->author.config_epoch < read->author.config_epoch)
             continue;
         if (write->given_up != 0 && write->author.config_epoch <= read->author.config_epoch &&
@@ -163,7 +164,8 @@ static void audit_writes(struct deep *deep)
     for (unsigned i = 0; i < count; i++) {
         const struct write *write = ledger_write_at(ledger, i);
         if (!write->has_partner || (write[0].found == 0) == (write[1].found == 0)) continue;
-        /* Files that were saved between the arrivals of two keys have only the first. */
+        /* Half a transaction may be missing if its two keys were migrated one by one, and then
+         * reloaded from files: a file saved between their arrivals has only the first key. */
         const struct write *missing = &write[write[0].found != 0];
         bool is_of_files = missing->state >= WRITE_OLD && missing->holders == 0;
         if (!is_of_files || !ledger->was_split[write->key / KEYS_A_GROUP])

@@ -14,7 +14,7 @@
 enum step { STEP_NONE, STEP_HOLD, STEP_RELEASE, STEP_READ };
 
 struct shard {
-    uint64_t wire; /* 0: this node is not asked */
+    uint64_t wire; /* the backup tool's connection to the node; 0: the node takes no part */
     struct resp_reader *reader;
     time_ms send_ms; /* when to send the current step; TIME_NEVER: already sent */
     bool is_done;    /* this shard has finished the backup's current step */
@@ -22,7 +22,7 @@ struct shard {
     struct buffer file;
 };
 
-/* A write that a valid cut lacks, although it has a later one. */
+/* A write that is missing from a backup's valid cut, although the cut contains a later write. */
 struct gap {
     unsigned missing, later;
     time_ms cut_ms;
@@ -33,7 +33,8 @@ struct backup_tool {
     time_ms since_ms;
     node_set asked;
     struct shard shards[DEEP_NODES_MAX];
-    uint8_t named_by[SLOT_COUNT]; /* the node's number + 1 */
+    /* For each slot, 1 + the number of the node that has claimed it in this cut; 0: none has. */
+    uint8_t named_by[SLOT_COUNT];
     unsigned named_count;
     struct buffer gaps; /* writes that cuts were found to lack since the last audit */
 };
@@ -188,7 +189,7 @@ static void begin_attempt(struct deep *deep)
     begin_step(deep, STEP_HOLD);
 }
 
-/* False: the attempt has failed. */
+/* Sends the backup requests that are due. Returns false if this attempt at a cut has failed. */
 static bool send_due(struct deep *deep)
 {
     static const char *const requests[] = { [STEP_HOLD] = "CLUSTER BACKUP-HOLD\r\n",

@@ -10,7 +10,9 @@
 #include "node/core/state.h"
 #include "sim/outage/oracle.h"
 
-#define DISK_MS 6000 /* three saves that take two seconds each: job_later, node.c */
+/* The time allowed for slow disks: three saves, each of which the simulator may delay by two
+ * seconds (job_later in node.c). */
+#define DISK_MS 6000
 
 struct outage_settings bounds_settings(const struct deep *deep)
 {

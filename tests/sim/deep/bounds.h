@@ -7,7 +7,8 @@
 #include "sim/outage/outage.h"
 
 struct outage_settings bounds_settings(const struct deep *deep);
-/* Called before each iteration of a node. Tells the ledger when a bound has passed. */
+/* Call this before each turn of a node. When a restarted primary has waited as long as it must for
+ * absent nodes, this tells the ledger of writes that their data may be lost. */
 void bounds_observe(struct deep *deep, unsigned who);
 
 #endif

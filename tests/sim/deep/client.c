@@ -13,7 +13,8 @@
 
 #define SCRIPT "return {redis.call('append',KEYS[1],ARGV[1]),redis.call('append',KEYS[2],ARGV[2])}"
 
-/* Appends to strings and to documents, whose names end with d; and creates both. */
+/* This script appends to each of its keys, and creates those that are missing. A key whose name
+ * ends with "d" is a JSON document; any other is a string. */
 #define DOCUMENTS_SCRIPT                                                                           \
     "local sizes = {} for i, key in ipairs(KEYS) do "                                              \
     "  if key:sub(-1) ~= 'd' then sizes[i] = redis.call('append', key, ARGV[i]) else "             \
@@ -33,7 +34,7 @@ enum phase { IDLE, CONNECTING, ASKED };
 
 struct client {
     unsigned number;
-    uint64_t wires[DEEP_NODES_MAX]; /* 0: none */
+    uint64_t wires[DEEP_NODES_MAX]; /* the client's connection to each node; 0: none */
     /* For each group of keys, the node that the client takes for its owner. */
     unsigned routes[GROUP_COUNT];
     struct buffer input;
@@ -45,8 +46,8 @@ struct client {
     bool is_asking;       /* the request follows an ASK redirect */
     unsigned ask_target;  /* where the next request must go, or DEEP_NOBODY */
     unsigned ask_count;   /* ASK redirects among the request's replies so far */
-    unsigned write;       /* the number of its first write */
-    unsigned replies_due; /* up to and including the command's own */
+    unsigned write;       /* the number of the request's first write */
+    unsigned replies_due; /* outstanding replies, up to and including that to the main command */
     bool waits;           /* the reply to WAIT follows the command's reply */
     node_set shard;       /* the nodes of the target's shard when the request was sent */
     /* The target's config epoch when the request was sent; 0: the target was down. */
@@ -265,7 +266,8 @@ void client_turn(struct deep *deep, unsigned who)
 
 /* ---- replies ---- */
 
-/* "MOVED 1234 10.0.0.103:7000", or the same with ASK. */
+/* Handles an error reply. A redirect, such as "MOVED 1234 10.0.0.103:7000" or an ASK, tells the
+ * client which node to use next. */
 static void take_error(struct deep *deep, struct client *client, struct bytes error)
 {
     char text[128] = "", code[16], ip[46];
@@ -280,7 +282,8 @@ static void take_error(struct deep *deep, struct client *client, struct bytes er
         try_another_node(deep, client);
 }
 
-/* The reply of the command itself; `rest` is what follows its first line. */
+/* Handles the reply to the client's read or write command. `head` is the reply's first line, and
+ * `rest` is what follows. */
 static void take_result(struct deep *deep, struct client *client, struct author author,
                         struct resp_head head, struct bytes rest)
 {
@@ -313,7 +316,8 @@ static void take_result(struct deep *deep, struct client *client, struct author 
     }
 }
 
-/* WAIT must also have counted any replica that joined or left the shard meanwhile. */
+/* Marks the client's writes as confirmed if WAIT has counted every replica, including any that
+ * joined or left the shard during the request. */
 static void take_wait(struct deep *deep, struct client *client, unsigned who, struct resp_head head)
 {
     node_set shard = look_shard(deep, who);

@@ -17,14 +17,14 @@ struct commit {
 
 /* The shard and the primary that own a group of keys. */
 struct holding {
-    uint64_t first_epoch; /* the config epoch with which this primary got the group; 0: unknown */
+    uint64_t first_epoch; /* the config epoch with which the primary got the keys; 0: unknown */
     struct node_id shard;
     node_set members;
     unsigned primary;
 };
 
 struct commits {
-    struct buffer all; /* struct commit */
+    struct buffer all; /* all commits seen so far, as an array of struct commit */
     struct sighting {
         uint32_t incarnation;
         uint64_t group_number, version;
@@ -32,12 +32,12 @@ struct commits {
     } seen[DEEP_NODES_MAX];               /* what each node had after its last iteration */
 
     /* These fields describe the newest commit. */
-    struct commit newest; /* borrowed from `all` */
+    struct commit newest; /* the newest commit; its data belong to its entry in `all` */
     uint64_t highest_epoch;
     unsigned leader;
     struct holding holdings[GROUP_COUNT];
 
-    struct buffer lost; /* struct voter_identity */
+    struct buffer lost; /* a struct voter_identity for each voter that has lost its store */
 };
 
 void commits_create(struct deep *deep)
@@ -245,7 +245,9 @@ static void take_abandonment(struct deep *deep, unsigned who, uint64_t group_num
     commits->newest.group.phase = GROUP_OFF;
 }
 
-/* Every classic election and migration ends in a config epoch that no commit has given. */
+/* Checks that no election or slot migration has followed the classic rules while consensus mode is
+ * on. Either would leave the node with a config epoch that no commit of the metadata has
+ * assigned. */
 static void check_epoch(struct deep *deep, unsigned who)
 {
     struct commits *commits = deep->commits;

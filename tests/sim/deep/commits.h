@@ -19,11 +19,12 @@ void commits_note_abandonment(struct deep *deep);
 bool commits_are_on(const struct deep *deep);
 uint64_t commits_version(const struct deep *deep);
 uint64_t commits_highest_epoch(const struct deep *deep);
-unsigned commits_leader(const struct deep *deep); /* or DEEP_NOBODY */
+unsigned commits_leader(const struct deep *deep); /* DEEP_NOBODY if there is no leader */
 node_set commits_voters(const struct deep *deep);
 /* The members of the shard that owns this group of keys. */
 node_set commits_shard(const struct deep *deep, unsigned group);
-unsigned commits_primary(const struct deep *deep, unsigned group); /* or DEEP_NOBODY */
+/* Returns the primary that owns this group of keys in the newest commit, or DEEP_NOBODY. */
+unsigned commits_primary(const struct deep *deep, unsigned group);
 /* Whether the voters are a majority without these nodes. */
 bool commits_survive(const struct deep *deep, node_set away);
 /* Whether lost stores leave no majority among the voters of the newest consensus value, or of any

@@ -7,7 +7,8 @@
 #include "look.h"
 #include "node/core/state.h"
 
-/* After each reply only the end of a value is compared; after a commit, all of it. */
+/* After each reply, this many bytes at the end of the value that clients saw are compared with the
+ * nodes' copies. After a commit, the whole value is compared. */
 #define COMPARED_BYTES (8 * TOKEN_SIZE)
 
 /* Which process of the simulation a process of the metadata is. */
@@ -18,7 +19,7 @@ struct run {
 };
 
 struct copies {
-    struct buffer runs; /* struct run */
+    struct buffer runs; /* a struct run for each node process seen so far */
     uint32_t observed[DEEP_NODES_MAX];
     /* By node: the files of its processes up to this incarnation are gone. */
     uint32_t lost_until[DEEP_NODES_MAX];
@@ -79,8 +80,9 @@ static node_set with_disk(const struct deep *deep, unsigned group)
 
 /* ---- what members hold ---- */
 
-/* No barrier completes while a process that has ended is in the set. So a node that has restarted
- * with its disk must hold everything too, until the set drops or replaces that process. */
+/* Checks that the in-sync nodes hold all data of this group of keys that replies have shown. No
+ * barrier completes while an ended process is in the in-sync set. So a node that has restarted with
+ * its disk must hold those data too, until the set drops or replaces its old process. */
 static void check_group(struct deep *deep, unsigned group, node_set among, size_t compared_max)
 {
     node_set members = copies_living(deep, group) | with_disk(deep, group);

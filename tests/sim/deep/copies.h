@@ -1,6 +1,6 @@
-/* The in-sync sets, as an observer of all nodes sees them: whether each living member holds what
- * synchronous replies have shown, and when the promise ends because no member is left. All of this
- * does nothing in a history without synchronous clients. */
+/* Checks the in-sync sets across all nodes: each living member must hold the data that synchronous
+ * replies have shown to clients. That guarantee ends when no member of the set is left. Nothing is
+ * checked in a history without synchronous clients. */
 #ifndef EIR_TESTS_DEEP_COPIES_H
 #define EIR_TESTS_DEEP_COPIES_H
 
@@ -13,7 +13,8 @@ void copies_fini(struct deep *deep); /* also safe without copies_init */
 /* Called after each iteration of a node, before its commits are looked at. */
 void copies_observe(struct deep *deep, unsigned who);
 void copies_take_commit(struct deep *deep, const struct metadata *metadata);
-/* Called after a process has ended. */
+/* Call this after a node's process has ended. It exempts keys from the linearizability check if no
+ * member of their in-sync set has kept a copy. */
 void copies_note_end(struct deep *deep);
 /* Called after a node that is down has lost its data files. */
 void copies_note_lost_disk(struct deep *deep, unsigned who);

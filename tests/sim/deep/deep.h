@@ -43,23 +43,28 @@ struct deep_options {
     time_ms silence_timeout_ms;
     bool has_consensus;
     bool has_witness;
-    bool has_seeds;          /* the cluster forms by itself; otherwise the operator builds it */
-    bool has_names;          /* every node has a cluster-member-name */
-    bool saves;              /* nodes have a save point, and save at shutdown */
-    bool has_aof;            /* appendonly yes, with a rewrite every few seconds */
-    bool shares;             /* cluster-share, and administrators who change the shared settings */
-    bool has_documents;      /* the last key of each group is a JSON document with one string */
-    bool has_credential;     /* links wait for a proof by key, as with a password */
-    bool hides_cluster;      /* cluster-client-mode standalone */
-    bool pins;               /* every other group of keys is in a pinned database */
-    bool has_proxy;          /* proxy-port, and its clients. Odd nodes split database 0 */
-    bool restores;           /* backups are restored, and the clients stay paused */
-    bool reads_when_down;    /* cluster-allow-reads-when-down: reads may be stale */
-    bool has_sync_clients;   /* synchronous clients run, and their replies are checked */
-    unsigned sync_copies;    /* cluster-sync-copies */
-    bool syncs_always;       /* appendfsync always */
-    bool has_quick_disks;    /* no job takes longer than 20 ms, so that a script keeps its order */
-    bool stays_asynchronous; /* a planted bug: those clients do not send CLIENT SYNC */
+    bool has_seeds;     /* the cluster forms by itself; otherwise the operator builds it */
+    bool has_names;     /* every node has a cluster-member-name */
+    bool saves;         /* nodes have a save point, and save at shutdown */
+    bool has_aof;       /* appendonly yes, with a rewrite every few seconds */
+    bool shares;        /* cluster-share, and administrators who change the shared settings */
+    bool has_documents; /* the last key of each group is a JSON document with one string */
+    /* Nodes have an optional cluster-secret, so bus links wait for the proof of a member key, as
+     * they do with a password. */
+    bool has_credential;
+    bool hides_cluster; /* cluster-client-mode standalone */
+    bool pins;          /* every other group of keys is in a pinned database */
+    /* Nodes have a proxy-port with clients. Odd-numbered nodes set proxy-split-databases to 0. */
+    bool has_proxy;
+    bool restores;         /* backups are restored, and the clients stay paused */
+    bool reads_when_down;  /* cluster-allow-reads-when-down: reads may be stale */
+    bool has_sync_clients; /* synchronous clients run, and their replies are checked */
+    unsigned sync_copies;  /* cluster-sync-copies */
+    bool syncs_always;     /* appendfsync always */
+    /* No background job takes longer than 20 ms, so that the events of a scripted scenario happen
+     * in the intended order. */
+    bool has_quick_disks;
+    bool stays_asynchronous;      /* a planted bug: synchronous clients do not send CLIENT SYNC */
     bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
     bool keeps_id;            /* a planted bug: a restarted primary continues its replication id */
     bool counts_expired_hold; /* a planted bug: a hold that has expired counts for a cut */
@@ -109,9 +114,10 @@ void deep_wipe_disk(struct deep *deep, unsigned who); /* the node must be down *
 
 /* The traffic that a cut from one node to another blocks. Clients always reach every node. */
 enum deep_cut {
-    CUT_BUS = 1,     /* bytes in this direction on the cluster bus */
-    CUT_DATA = 2,    /* bytes in this direction on the client port: replication, migration */
-    CUT_DIALS = 4,   /* bus links that the first node opens or has opened, in both directions */
+    CUT_BUS = 1,  /* blocks the cluster bus in one direction */
+    CUT_DATA = 2, /* bytes in this direction on the client port: replication, migration */
+    /* Bytes in both directions, on bus links that the node in `from` opens or has opened. */
+    CUT_DIALS = 4,
     CUT_REJECTS = 8, /* added to another CUT_ flag: a connect fails as if nobody listened */
 };
 void deep_cut(struct deep *deep, node_set from, node_set to, unsigned what);

@@ -21,8 +21,9 @@ enum mishap {
     ABANDONS, /* like MUTE, and then an operator ends consensus mode at all nodes */
 };
 
-/* What happens when the target is about to request the move. Either end cancels after a second,
- * and a lease lasts for more than two (NEEDS_LONG_LEASE). */
+/* The faults that strike the source and the target of a slot move, just before the target asks the
+ * voters to commit it. The times assume that either node cancels the move after a second, and that
+ * a lease lasts for more than two seconds (NEEDS_LONG_LEASE). */
 static const struct script {
     const char *name;
     enum mishap source, target;
@@ -80,7 +81,8 @@ void fault_move_in_doubt(struct deep *deep, struct episode *episode)
                            episode->slot, episode->primary, fault_draw_target(deep, episode) };
     /* Skips the script that abandons consensus mode, since that would end synchronous writes. */
     if (doubt.script->target == ABANDONS && deep->options.sync_copies > 0) return;
-    /* A failover of the source would settle the request. */
+    /* Forbid a failover of the source, which would decide the slot move that this scenario needs to
+     * stay in doubt. */
     node_set replicas = look_replicas(deep, doubt.source);
     allow_failover(deep, replicas, false);
     deep->watch = watch_target;
@@ -113,8 +115,9 @@ void fault_move_unreplicated(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * deep->options.node_timeout_ms);
 }
 
-/* An operator takes the slot from an owner that is cut off, as `--cluster fix` does. The owner has
- * failed, or still has a lease and has lost its tenure to a replica that then leaves the shard. */
+/* An operator takes the slot from an owner that is cut off, as `--cluster fix` does. There are two
+ * cases. Either the owner has failed, or it still has a lease although a replica's forced failover
+ * has ended its tenure; that replica then leaves the shard. */
 void fault_forced_move(struct deep *deep, struct episode *episode)
 {
     unsigned target = fault_draw_target(deep, episode);

@@ -1,4 +1,5 @@
-/* The table of fault kinds, and the kinds that need no preparation. */
+/* The table of all kinds of fault that the deep simulator injects, and the code of the simple
+ * kinds, which need no setup. */
 #include "faults.h"
 
 #include "commits.h"
@@ -8,7 +9,8 @@
 #include "operator.h"
 #include "sync_client.h"
 
-/* Allowed on top of the timeouts: a few saves of nodes.conf, which may take two seconds each. */
+/* The time that a failover may take beyond the node timeouts. It covers a few saves of nodes.conf,
+ * which may take two seconds each. */
 #define ELECTION_MS 10000
 
 void fault_expect_service(struct deep *deep, unsigned slot, node_set away)
@@ -17,7 +19,8 @@ void fault_expect_service(struct deep *deep, unsigned slot, node_set away)
     time_ms limit_ms = 2 * deep->options.node_timeout_ms + ELECTION_MS;
     unsigned group = slot / (SLOT_COUNT / GROUP_COUNT), copies = deep->options.sync_copies;
     bool is_served = deep_await(deep, look_is_served, slot, limit_ms);
-    /* Only a member of the in-sync set takes over. */
+    /* With cluster-sync-copies only a member of the in-sync set can take over, so service is
+     * expected only if such a member is left. */
     unsigned left =
         copies > 0 ? (unsigned)__builtin_popcount(copies_living(deep, group) & ~away) : 1;
     if (!is_served && left > 0)
@@ -28,7 +31,8 @@ void fault_expect_service(struct deep *deep, unsigned slot, node_set away)
                      left);
 }
 
-/* The primary keeps its lease, or is replaced. */
+/* Applies the fault to a primary. Its slot must be served afterwards: either the primary keeps its
+ * lease, or a replica replaces it. */
 static void harm_primary(struct deep *deep, struct episode *episode)
 {
     bool has_replica = look_replicas(deep, episode->primary) != 0;

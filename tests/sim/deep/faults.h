@@ -28,7 +28,7 @@ enum fault_need {
     NEEDS_TWO_REPLICAS = 2,
     NEEDS_FOUR_SHARDS = 4,   /* applies in classic mode, where three shards must remain */
     NEEDS_SHORT_SILENCE = 8, /* a silence timeout far below the node timeout */
-    NEEDS_TO_BE_ALONE = 16,  /* no other episode */
+    NEEDS_TO_BE_ALONE = 16,  /* the run may have no other fault */
     NEEDS_TWO_SHARDS = 32,
     NEEDS_CONSENSUS = 64,
     NEEDS_LONG_LEASE = 128,   /* the fault also needs so many voters that two may be cut off */
@@ -37,7 +37,7 @@ enum fault_need {
     /* The fault moves slots even with one shard, so it cannot run in standalone client mode. */
     NEEDS_SLOT_MOVES = 1 << 20,
     NEEDS_FIXED_ROLES = 1024,  /* the planner would upset the fault's fixed sequence */
-    NEEDS_SYNC = 1 << 15,      /* synchronous clients */
+    NEEDS_SYNC = 1 << 15,      /* the run must have clients that send synchronous commands */
     NEEDS_NO_BACKUP = 1 << 17, /* the fault breaks leases, on which a backup's cut relies */
     NEEDS_NO_SYNC = 1 << 16,   /* cluster-sync-copies and proxy-port forbid what the fault does */
     NEEDS_PROXY = 1 << 21,
@@ -52,7 +52,8 @@ struct fault {
     unsigned needs;
     enum harm harm;  /* what is done to the primary, if the fault consists of just that */
     bool has_points; /* this kind of fault supports --sweep */
-    bool is_planned; /* clients of proxy-port may see a delay, and nothing else */
+    /* The fault is planned maintenance, so clients of proxy-port may notice nothing but a delay. */
+    bool is_planned;
 };
 
 extern const struct fault faults[];     /* ends with a row without a name */
@@ -62,19 +63,19 @@ extern const struct fault fault_outage; /* this fault takes up a whole history *
  * In consensus mode, nothing is expected if too many voters are among the nodes that are `away`. */
 void fault_expect_service(struct deep *deep, unsigned slot, node_set away);
 
-/* syncs.c */
+/* syncs.c: faults during a slow full sync. */
 void fault_change_shard(struct deep *deep, struct episode *episode);
 void fault_files_of_two_shards(struct deep *deep, struct episode *episode);
 void fault_slow_sync(struct deep *deep, struct episode *episode);
 void fault_old_history(struct deep *deep, struct episode *episode);
 void fault_short_pause(struct deep *deep, struct episode *episode);
 void fault_force_full_syncs(struct deep *deep, unsigned primary, unsigned group);
-/* members.c */
+/* Faults in which an address or a seed leads to an unexpected node (members.c). */
 void fault_wipe(struct deep *deep, struct episode *episode);
 void fault_reused_address(struct deep *deep, struct episode *episode);
 void fault_fresh_nodes(struct deep *deep, struct episode *episode);
 void fault_foreign_cluster(struct deep *deep, struct episode *episode);
-/* moves.c */
+/* Faults during slot migration (moves.c). */
 void fault_move_slots(struct deep *deep, struct episode *episode);
 void fault_move_keys(struct deep *deep, struct episode *episode);
 void fault_crossing_moves(struct deep *deep, struct episode *episode);
@@ -83,13 +84,14 @@ void fault_first_keys(struct deep *deep, struct episode *episode);
 void fault_scale_in(struct deep *deep, struct episode *episode);
 /* Another owner that may take the episode's slot, or DEEP_NOBODY. */
 unsigned fault_draw_target(struct deep *deep, const struct episode *episode);
-/* Orders a migration of that slot, if there is a target, and does not wait for it. */
+/* Orders a migration of `episode->slot` to `target`, unless that is DEEP_NOBODY. Does not wait for
+ * the migration. */
 void fault_begin_move(struct deep *deep, const struct episode *episode, unsigned target);
-/* doubt.c */
+/* Slot moves in consensus mode that meet several faults at once (doubt.c). */
 void fault_move_in_doubt(struct deep *deep, struct episode *episode);
 void fault_move_unreplicated(struct deep *deep, struct episode *episode);
 void fault_forced_move(struct deep *deep, struct episode *episode);
-/* group.c */
+/* Faults of consensus mode (group.c). */
 void fault_leader(struct deep *deep, struct episode *episode);
 void fault_successor_restarts(struct deep *deep, struct episode *episode);
 void fault_heir_restarts(struct deep *deep, struct episode *episode);
@@ -101,7 +103,7 @@ void fault_switch(struct deep *deep, struct episode *episode);
 /* Ends the process, and removes or damages its metadata file. */
 void fault_lose_store(struct deep *deep, unsigned who);
 void fault_lose_data_files(struct deep *deep, unsigned who); /* the node must be down */
-/* fences.c */
+/* fences.c: faults against which only synchronous clients are protected. */
 void fault_stopped_clock(struct deep *deep, struct episode *episode);
 void fault_false_evidence(struct deep *deep, struct episode *episode);
 void fault_blackout(struct deep *deep, struct episode *episode);
@@ -109,9 +111,9 @@ void fault_outsider(struct deep *deep, struct episode *episode);
 void fault_set_in_doubt(struct deep *deep, struct episode *episode);
 void fault_stale_replica(struct deep *deep, struct episode *episode);
 void fault_restored_successor(struct deep *deep, struct episode *episode);
-/* storm.c */
+/* Many faults in a row, with no rest between them (storm.c). */
 void fault_storm(struct deep *deep, struct episode *episode);
-/* restarts.c */
+/* restarts.c: series of restarts. */
 void fault_rolling_restart(struct deep *deep, struct episode *episode);
 void fault_maintenance(struct deep *deep, struct episode *episode);
 void fault_aof_restarts(struct deep *deep, struct episode *episode);

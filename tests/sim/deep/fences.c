@@ -48,7 +48,7 @@ static void run_split(struct deep *deep, unsigned primary, time_ms duration_ms)
         harm_apply(deep, harm_draw(deep), harm_draw_node(deep, look_shard(deep, primary)));
         deep_run(deep, harm_draw_duration(deep));
     }
-    /* Replication may return before the bus does. */
+    /* In half of the cases, restore the replication links while the bus is still cut. */
     if (prng_chance(&deep->prng, 1, 2)) {
         for (unsigned from = 0; from < deep->node_count; from++)
             for (unsigned to = 0; to < deep->node_count; to++)
@@ -168,8 +168,9 @@ void fault_outsider(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * deep->options.node_timeout_ms + 2000);
 }
 
-/* A replica loses its stream when the primary can commit nothing. Later it returns, and loses it
- * again while the primary cannot hear what is committed. */
+/* Leaves a change of the in-sync set in doubt. A replica loses its replication stream while the
+ * primary can commit nothing. Or the replica returns, and loses the stream again while the primary
+ * cannot hear what is committed. */
 void fault_set_in_doubt(struct deep *deep, struct episode *episode)
 {
     unsigned replica, other;

@@ -32,7 +32,8 @@ struct move {
     struct deep *deep;
     struct prng prng;
     unsigned writer;
-    unsigned primary_of[NODE_COUNT]; /* DEEP_NOBODY for the writer */
+    /* The node that each node replicates; DEEP_NOBODY for the node that takes the writes. */
+    unsigned primary_of[NODE_COUNT];
     struct buffer expected[LOG_COUNT];
     uint64_t write_count;
     unsigned fault_count;
@@ -72,7 +73,8 @@ static void follow(struct move *move, unsigned who, unsigned primary)
     (void)operator_call(deep, who, "REPLICAOF %s", target);
 }
 
-/* No client of Eir can put DELEX into the stream. */
+/* Deletes the key on the Eir node that plays Redis, and replicates that as DELEX. The DELEX is
+ * appended to the backlog directly, since no client command makes Eir replicate one. */
 static void delete_as_redis(struct move *move, const char *key)
 {
     (void)operator_call(move->deep, REDIS,
@@ -247,7 +249,8 @@ static void add_nodes(struct move *move)
         deep_add_node(deep, "cluster-enabled no\nrepl-backlog-size 1mb\n");
     deep_run(deep, 1000);
     move->primary_of[REDIS] = DEEP_NOBODY;
-    /* The older node may skip writes that the others get only as part of a snapshot. */
+    /* Attach OLDER, the node that acts as an older release, first. It may then skip Redis-only
+     * writes in the stream that the other replicas get only as part of a snapshot. */
     follow(move, OLDER, draw(move, 2) == 0 ? REDIS : FIRST + draw(move, OLDER - FIRST));
     if (move->primary_of[OLDER] == REDIS) deep_run(deep, 2000);
     for (unsigned count = draw(move, 5); count > 0; count--) write_some(move);

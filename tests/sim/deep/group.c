@@ -9,9 +9,12 @@
 #include "trap.h"
 
 #define METADATA_FILE "nodes.conf.meta"
-#define TRAP_MS       15000 /* a switch may wait ten seconds for an earlier group */
+/* How long to wait for the consensus step that triggers a scheduled fault. A switch to consensus
+ * mode may first wait ten seconds because of an earlier group. */
+#define TRAP_MS 15000
 
-/* A commit is about two steps at each node. */
+/* Draws a fault that strikes the leader after a random number of state changes, within about
+ * `commits` commits. A commit causes about two state changes at each node. */
 static struct trap draw_trap(struct deep *deep, unsigned slot, unsigned commits)
 {
     struct trap trap = { .slot = slot, .harm = harm_draw(deep), .victim = TRAP_LEADER };
@@ -19,7 +22,8 @@ static struct trap draw_trap(struct deep *deep, unsigned slot, unsigned commits)
     return trap;
 }
 
-/* A second harm strikes the leader or a replica while the failover is being committed. */
+/* A fault strikes the primary. A second fault strikes the leader or a replica while the failover is
+ * being committed. */
 void fault_leader(struct deep *deep, struct episode *episode)
 {
     struct trap trap = draw_trap(deep, episode->slot, 2);
@@ -64,8 +68,8 @@ static void run_watched(struct deep *deep, void (*watch)(struct deep *deep, void
     deep->watch = NULL;
 }
 
-/* A successor restarts before its nodes.conf says that it is one, and cannot reach the former
- * primary, which has more data. */
+/* A replica is promoted, and restarts before its nodes.conf records the promotion. It cannot reach
+ * the former primary, which has more data. */
 void fault_successor_restarts(struct deep *deep, struct episode *episode)
 {
     node_set shard = look_shard(deep, episode->primary);
@@ -103,7 +107,7 @@ void fault_heir_restarts(struct deep *deep, struct episode *episode)
     fault_lose_data_files(deep, primary);
     deep_start(deep, primary);
     run_watched(deep, watch_request, episode->group, heir);
-    deep_run(deep, 5000); /* cluster-manual-failover-timeout */
+    deep_run(deep, 5000); /* let cluster-manual-failover-timeout pass */
 }
 
 void fault_lose_store(struct deep *deep, unsigned who)
@@ -139,7 +143,8 @@ void fault_lost_store(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * harm_draw_duration(deep));
 }
 
-/* The primary commits its successor, which is cut off by then, and loses its metadata file. */
+/* The primary commits the promotion of a replica, which is cut off from it by then. The primary
+ * then loses its metadata file. */
 void fault_lost_promotion(struct deep *deep, struct episode *episode)
 {
     unsigned primary = episode->primary;
@@ -166,8 +171,9 @@ static void lose_disks(struct deep *deep, node_set nodes, bool are_all_wiped)
     }
 }
 
-/* A majority of the voters that leaves each shard a node, so that no confirmed write may be lost.
- * A second harm strikes at some step of the rescue. */
+/* Makes a majority of the voters lose their files, which forces a rescue. Each shard keeps one
+ * intact node, so no confirmed write may be lost. A second fault may strike at some step of the
+ * rescue. */
 void fault_lost_voters(struct deep *deep, struct episode *episode)
 {
     node_set lost = 0, left = commits_voters(deep);

@@ -1,4 +1,5 @@
-/* The harms of the deep simulator (harm.h): how each is applied, and which may lose writes. */
+/* Harms (harm.h) are single failures of one node, such as a kill or a network cut. This file
+ * applies each harm in the deep simulator, and says which ones may lose writes. */
 #include "harm.h"
 
 #include "ledger.h"

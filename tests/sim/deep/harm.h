@@ -7,13 +7,14 @@
 
 enum harm {
     HARM_KILL,
-    HARM_CRASH,   /* killed after a save, before the packets that reveal it */
+    /* The node is killed after it has saved a change, but before it has told other nodes. */
+    HARM_CRASH,
     HARM_RESTART, /* killed, and restarted before any node notices */
     HARM_POWER_OFF,
     HARM_PAUSE,
     HARM_CUT,
-    HARM_CUT_BUS,     /* replication and migration continue */
-    HARM_CUT_ONE_WAY, /* it can receive but not send, or the reverse */
+    HARM_CUT_BUS,     /* only bus links are cut; replication and migration continue */
+    HARM_CUT_ONE_WAY, /* the node can receive but not send, or the reverse */
     HARM_NO_DIAL,     /* the node's bus links can be opened in one direction only */
     HARM_SHUTDOWN,    /* SIGTERM */
     HARM_FAILOVER,    /* CLUSTER FAILOVER at the node, or at one of its replicas */

@@ -181,8 +181,8 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
     return options;
 }
 
-/* The last key of each group is left to the clients, so that some keys are created during a
- * fault. */
+/* Creates the initial keys. The last key of each group of keys is left for the clients to create,
+ * so that some keys are created during a fault. */
 static void write_first_keys(struct deep *deep)
 {
     for (unsigned key = 0; key < KEY_COUNT; key++) {
@@ -297,12 +297,15 @@ static void trace_options(struct deep *deep, const struct history_plan *plan)
                    options->syncs_always ? ", appendfsync always" : "");
 }
 
-/* Returns the number of episodes. */
+/* Picks the options and the episodes (one fault each) of a run from its seed. Returns the number of
+ * episodes. */
 static size_t draw_history(const struct history_plan *plan, struct deep_options *options,
                            struct episode episodes[EPISODES_MAX])
 {
     struct prng prng;
-    prng_init(&prng, ~plan->seed); /* the world draws from the seed itself */
+    /* Invert the seed, to get other random numbers than the simulated world, which uses it
+     * unchanged. */
+    prng_init(&prng, ~plan->seed);
     uint64_t kinds;
     const struct shape *shape = draw_shape(plan, &kinds);
     size_t count = draw_episodes(&prng, plan, kinds, episodes);

@@ -15,8 +15,10 @@ struct history_plan {
      * ignored. */
     const struct script *script;
     enum history_mode mode;
-    uint64_t kinds;       /* a bit for each row of `faults` that may be chosen */
-    unsigned point;       /* unless POINT_ANY, there is one episode, with this point */
+    uint64_t kinds; /* a bit for each row of `faults` that may be chosen */
+    /* Unless POINT_ANY, the run has a single fault, and this number selects what happens to which
+     * node at which step. */
+    unsigned point;
     bool reshapes;        /* the faults happen while the planner changes the cluster's shape */
     bool has_outage;      /* the run's only fault is an outage */
     bool draws_outages;   /* one seed in eight has an outage */
@@ -31,7 +33,9 @@ struct history_plan {
     bool has_sync_clients;
     bool stays_asynchronous;
     bool restores;
-    bool moves_in;      /* a history of way_in.c, to which only the seed and the trace apply */
+    /* The run moves a standalone server's data into a cluster (way_in.c). Of the other fields, only
+     * the seed and the trace apply. */
+    bool moves_in;
     bool is_from_redis; /* a history of from_redis.c; only the seed and the trace apply */
     bool shares;
     bool snapshot_iterators_miss;
@@ -47,7 +51,7 @@ struct history_result {
     char invariant[64]; /* the violated invariant's name: `why` up to its first colon */
     uint64_t digest;
     unsigned episodes;
-    bool is_past_last_step; /* no later point is left to try */
+    bool is_past_last_step; /* the fault has no later step at which it could be injected */
     struct ledger_counts counts;
     struct outage_counts outage;
     uint64_t restores, failed_restores;

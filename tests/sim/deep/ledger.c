@@ -99,7 +99,8 @@ void ledger_acknowledged(struct deep *deep, unsigned number, struct author autho
     write->author = author;
     write->end = end;
     write->acknowledged_ms = deep->now_ms;
-    /* The reply may have been on its way while its author restarted without the write. */
+    /* The node that acknowledged the write may no longer have it: the node may have restarted while
+     * its reply was on the way. */
     bool is_gone = is_missing_at_any(deep, write, NODE_BIT(author.who) & write->lacking);
     COVERAGE_MARK("reply-outlives-its-author", is_gone);
     if (!is_gone) write->holders |= NODE_BIT(author.who);
@@ -138,8 +139,8 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
     struct ledger *ledger = deep->ledger;
     struct author latest = ledger->writers[group].author;
     time_ms since_ms = ledger->writers[group].since_ms;
-    /* A reply may leave after the slot has moved, and after its old owner has got a new epoch. That
-     * node has never owned the slot in this epoch. */
+    /* Do not take a slot's old owner for its newest writer. Its reply may leave after the slot has
+     * moved, and after it has got a higher config epoch, in which it has never owned the slot. */
     bool is_newer = is_write && author.config_epoch > latest.config_epoch;
     bool is_of_old_owner = is_newer && author.config_epoch != sent_epoch &&
                            look_owner(deep, ledger->slots[group]) != author.who;
@@ -221,7 +222,8 @@ void ledger_group_moved(struct deep *deep, unsigned group, struct author source,
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
         if (write->key / KEYS_A_GROUP != group || write->holders == 0) continue;
-        /* What the source acknowledged before it was last replaced may have been lost then. */
+        /* Count only the writes that the source acknowledged in its present config epoch as
+         * confirmed. Earlier ones may have been lost when a failover replaced it. */
         if (write->state == WRITE_ACKNOWLEDGED && write->author.who == source.who &&
             write->author.config_epoch >= source.config_epoch)
             write->state = WRITE_CONFIRMED;
@@ -235,9 +237,10 @@ void ledger_group_moved(struct deep *deep, unsigned group, struct author source,
     }
 }
 
-/* A node stops being a holder when its slot or the node itself has gone to another shard, but only
- * while the write is safe with others. One that drops a write in any other way stays a holder, so
- * that no later restart can excuse the loss. */
+/* Updates each write's holders: the nodes that are expected to have it. A node stops being a holder
+ * when the write's slot or the node has moved to another shard, but only if the write is safe on
+ * other nodes. A node that drops a write in any other way stays a holder, so that no later restart
+ * can excuse the loss. */
 void ledger_note_holders(struct deep *deep)
 {
     struct ledger *ledger = deep->ledger;

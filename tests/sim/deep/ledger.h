@@ -19,15 +19,17 @@ enum write_state {
     WRITE_REFUSED,      /* the write must not be applied */
     WRITE_ACKNOWLEDGED, /* the client has the reply, but the write may be lost with its primary */
     WRITE_CONFIRMED,    /* WAIT counted every replica of its shard */
-    WRITE_OLD,          /* an earlier audit found it on every node of its shard */
-    WRITE_GONE,         /* an earlier audit did not find the write, and its loss was allowed */
+    WRITE_OLD,  /* An earlier check of all data found the write on every node of its shard. */
+    WRITE_GONE, /* an earlier audit did not find the write, and its loss was allowed */
 };
 
 struct write {
     enum write_state state;
     unsigned key;
-    bool has_partner;     /* the next write is of the same transaction or script */
-    bool is_moved;        /* a commit has given its slot to another shard since the last audit */
+    bool has_partner; /* the next write is of the same transaction or script */
+    /* Since the last audit, a commit of the metadata has moved the written key's slot to another
+     * shard. */
+    bool is_moved;
     struct author author; /* the node that acknowledged the write */
     size_t end;           /* the value's size after this write, from the reply; 0: unknown */
     size_t floor;  /* the value's size that synchronous replies had shown when the write was sent */
@@ -40,7 +42,7 @@ struct write {
     /* Nodes that have restarted without the write, perhaps before a late reply to WAIT. */
     node_set lacking;
     node_set former; /* the nodes that held the write before any slot move */
-    node_set found;  /* scratch of a search */
+    node_set found;  /* scratch: the nodes on which the last search has found the write */
 };
 
 struct read {
@@ -54,12 +56,12 @@ struct ledger_counts {
     uint64_t acknowledged, confirmed, reads;
     /* Backup cuts that were attempted; cuts that were valid, and checked. */
     uint64_t cut_attempts, cuts;
-    uint64_t lost_unconfirmed; /* lost with a primary that failed */
+    uint64_t lost_unconfirmed; /* unconfirmed writes that were lost when their primary failed */
     /* Writes lost because every node that had them restarted without them. */
     uint64_t lost_in_restarts;
     uint64_t lost_given_up;
     uint64_t sync_replies;                   /* synchronous replies that were checked */
-    uint64_t sync_refused, sync_unconfirmed; /* NOREPLICAS, UNCONFIRMED */
+    uint64_t sync_refused, sync_unconfirmed; /* counts of NOREPLICAS and of UNCONFIRMED errors */
     /* How often a group of keys was exempt from the checks during one fault, because the guarantee
      * for synchronous writes did not cover it. */
     uint64_t sync_excuses;
@@ -73,7 +75,7 @@ struct ledger_counts {
 struct ledger {
     char keys[KEY_COUNT][16];
     unsigned slots[GROUP_COUNT];
-    struct buffer writes;             /* struct write, by number */
+    struct buffer writes;             /* an array of struct write, indexed by write number */
     struct buffer reads, read_values; /* the reads since the last audit, and their values */
     struct {
         struct author author; /* the latest owner that has acknowledged a write */
@@ -85,7 +87,9 @@ struct ledger {
     /* For each group of keys: its keys have at some time been migrated one by one. */
     bool was_split[GROUP_COUNT];
     /* The following facts hold until the next audit. */
-    bool moves_by_keys; /* single keys move, which no commit protects */
+    /* A slot is migrated key by key, so the guarantees of a move by a metadata commit do not
+     * apply. */
+    bool moves_by_keys;
     /* The group of keys whose slot an operator has moved without the keys; GROUP_COUNT: none. */
     unsigned forced_group;
     bool has_void_leases; /* clocks or evidence are false, so two primaries may serve */
@@ -116,8 +120,9 @@ void ledger_acknowledged(struct deep *deep, unsigned number, struct author autho
 void ledger_confirmed(struct deep *deep, unsigned number, node_set shard);
 void ledger_read(struct deep *deep, unsigned key, struct author author, time_ms sent_ms,
                  struct bytes value);
-/* A node served a request as the owner of the group's slot. A violation if a later owner had
- * acknowledged a write before the request was sent. `sent_epoch` is the node's of that time. */
+/* Records that a node served a request as the owner of the slot of key group `group`. Reports a
+ * violation if a later owner had acknowledged a write before the request was sent. `sent_epoch` is
+ * the serving node's config epoch when the request was sent. */
 void ledger_served(struct deep *deep, unsigned group, struct author author, time_ms sent_ms,
                    uint64_t sent_epoch, bool is_write);
 
@@ -127,12 +132,14 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
 void ledger_excuse(struct deep *deep, node_set nodes);
 /* Allows the loss of the writes so far that only these nodes hold, confirmed or not. */
 void ledger_give_up(struct deep *deep, node_set nodes);
-/* What all of these nodes hold now counts as confirmed, though other replicas are away. */
+/* Marks as confirmed each acknowledged write that all of `nodes` hold now, even though other
+ * replicas are away. */
 void ledger_protect(struct deep *deep, node_set nodes);
-/* A commit has moved the group from the primary `source` to the primary `target` of `shard`. */
+/* Records that a commit has moved the slot of a group of keys from the primary `source` to
+ * `target`, the primary of `shard`. */
 void ledger_group_moved(struct deep *deep, unsigned group, struct author source, unsigned target,
                         node_set shard);
-/* Called before a process ends. */
+/* Records which nodes hold each write. Call this before a node's process ends. */
 void ledger_note_holders(struct deep *deep);
 /* Called when a process has loaded its files. */
 void ledger_node_loaded(struct deep *deep, unsigned who);

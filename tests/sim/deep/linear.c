@@ -7,7 +7,7 @@
 #include <stdio.h>
 
 struct queue {
-    size_t popped;       /* bytes of the log whose elements are known to be gone */
+    size_t popped;       /* the total bytes of the elements that are known to have left the queue */
     size_t pops;         /* pop commands that have removed an element, or still may */
     struct buffer taken; /* a byte for each element, set once a reply has returned that element */
 };
@@ -87,7 +87,8 @@ static void extend_with_zeros(struct buffer *buffer, size_t size)
     while (buffer->size < size) buffer_append_byte(buffer, 0);
 }
 
-/* A reply shows this token at this byte of the value. */
+/* Records that a reply has `token`, the unique text of one write, at byte `at` of the key's value,
+ * and checks that against other replies. */
 static void show(struct deep *deep, const struct linear_reply *reply, struct bytes token, size_t at)
 {
     struct buffer *shown = &deep->linear->shown[reply->key];
@@ -185,7 +186,8 @@ void linear_pop_refused(struct deep *deep, unsigned group)
     deep->linear->queues[group].pops--;
 }
 
-/* Each element before this byte of the log is gone, so there must have been a pop for each. */
+/* Notes a reply which shows that a queue was popped up to byte `end` of the key that logs its
+ * elements. Reports a violation if there were too few pops for that. */
 static void show_popped(struct deep *deep, const struct linear_reply *reply, size_t end)
 {
     struct queue *queue = &deep->linear->queues[reply->key / KEYS_A_GROUP];

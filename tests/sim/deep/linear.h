@@ -38,14 +38,16 @@ struct linear_reply {
 void linear_create(struct deep *deep);
 void linear_destroy(struct deep *deep); /* safe without linear_create */
 struct linear_floor linear_floor(const struct deep *deep, unsigned group);
-/* The longest value that replies have shown. Bytes that no reply has named yet are zero. */
+/* Returns the key's value, at the greatest length that any reply has shown. Bytes whose content no
+ * reply has revealed yet are zero. */
 struct bytes linear_shown(const struct deep *deep, unsigned key);
 /* Whether `copy` has all of the key's value that replies have shown. Only the last `compared_max`
  * bytes of that value are compared. */
 bool linear_is_held(const struct deep *deep, unsigned key, struct bytes copy, size_t compared_max);
 
 void linear_read(struct deep *deep, const struct linear_reply *reply, struct bytes value);
-/* Values of the two shared keys that one command has read. */
+/* Reports that one command has read these two values, from the pair of keys that both ordinary and
+ * synchronous clients use. */
 void linear_read_pair(struct deep *deep, const struct linear_reply *reply, struct bytes first,
                       struct bytes second);
 /* Notes that the key's value was `end` bytes long after the write with this number. */

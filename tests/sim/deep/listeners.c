@@ -7,7 +7,8 @@
 #include "resp/read.h"
 #include "trace.h"
 
-#define WINDOW 4 /* reads on their way */
+/* A caching client sends no more reads while this many requests are unanswered. */
+#define WINDOW 4
 /* The time within which listening clients must be notified after the cluster has healed. It covers
  * a report on the bus or a probe, plus the cron period of an idle node. */
 #define NOTICE_MS 1500
@@ -30,7 +31,7 @@ struct message {
 
 struct listener {
     enum role role;
-    uint64_t wire; /* 0: none */
+    uint64_t wire; /* the listener's connection; 0: not connected */
     unsigned target;
     uint32_t incarnation;       /* the incarnation of the node `target` */
     struct resp_reader *reader; /* owned; NULL until the connection is open */
@@ -46,7 +47,7 @@ struct listener {
 
 struct listeners {
     struct listener all[ROLE_COUNT];
-    struct buffer messages; /* of struct message, by number */
+    struct buffer messages; /* a struct message for each published message, indexed by its number */
     size_t audited_count;
 };
 
@@ -112,7 +113,8 @@ static void publish(struct deep *deep, struct listener *publisher, struct buffer
     enum role role = prng_chance(&deep->prng, 1, 2) ? SUBSCRIBER : SHARD_SUBSCRIBER;
     const struct listener *subscriber = &deep->listeners->all[role];
     struct message message = { role, subscriber->is_ready ? subscriber->wire : 0 };
-    /* As for a write, nothing is promised while two primaries serve one slot. */
+    /* Do not expect an SPUBLISH message to arrive while two primaries may serve one slot. Writes
+     * have no guarantee then either. */
     if (role == SHARD_SUBSCRIBER && deep->ledger->has_void_leases) message.wire = 0;
     size_t number;
     (void)messages_of(deep, &number);
@@ -130,7 +132,8 @@ static void read_missing(struct deep *deep, struct listener *cache, struct buffe
         if (left == 2) key = (unsigned)prng_below(&deep->prng, KEY_COUNT);
         unsigned database = ledger_database(deep->ledger->keys[key]);
         if (cache->is_cached[key]) continue;
-        /* A SELECT waits for the earlier replies, and so hides most races. */
+        /* Usually skip a key that needs a SELECT: the proxy makes a SELECT wait for the earlier
+         * replies, which hides most races. */
         if (database != cache->database && database != 0 && prng_chance(&deep->prng, 9, 10))
             continue;
         if (database != cache->database) {

@@ -1,6 +1,7 @@
-/* The clients of proxy-port that rely on being told: subscribers, and clients with a cache. They
- * keep their connections through all episodes. So whatever they miss without losing the connection
- * is still missing at the next audit. */
+/* Simulated clients of proxy-port that rely on pushed messages: subscribers, and clients whose
+ * cache needs invalidations. They keep their connections through all faults of a run. So a message
+ * that they miss without losing the connection is still missing when listeners_audit checks
+ * them. */
 #ifndef EIR_TESTS_DEEP_LISTENERS_H
 #define EIR_TESTS_DEEP_LISTENERS_H
 

@@ -36,7 +36,8 @@ struct author look_author(struct deep *deep, unsigned who)
 {
     struct cluster_status status;
     cluster_status(cluster_of(deep, who), &status);
-    /* In consensus mode there is one writer in any shape, whatever the node says of itself. */
+    /* Consensus mode guarantees one writer per slot in a cluster of any shape, whatever guarantee
+     * the node reports. */
     bool is_guaranteed = status.guarantee == GUARANTEE_LEASE || commits_are_on(deep);
     if (deep->ledger->has_void_leases) is_guaranteed = false;
     return (struct author){ .who = who,

@@ -25,7 +25,7 @@ bool look_has_foreign_data(struct deep *deep, unsigned who);
 /* Whether the node's shard has an in-sync set, in the node's own view. */
 bool look_has_in_sync_set(struct deep *deep, unsigned who);
 node_set look_members(const struct deep *deep);
-/* The running members that claim slots. */
+/* Returns the set of running members that own slots in their own view. */
 node_set look_owners(struct deep *deep);
 /* The running member that claims this slot with the highest epoch, or DEEP_NOBODY. */
 unsigned look_owner(struct deep *deep, unsigned slot);

@@ -225,7 +225,8 @@ static bool keep_kinds_of_one_shard(struct history_plan *plan)
     return plan->kinds != 0;
 }
 
-/* A script chooses its cluster and its fault, so the options that would choose them are dropped. */
+/* A scripted scenario defines its own cluster and fault, so the command-line options that would
+ * choose them are dropped. */
 static bool settle_script(struct run *run)
 {
     const struct history_plan *plan = &run->plan;
@@ -330,7 +331,8 @@ static bool parse(int count, char **words, struct run *run)
 
 /* ---- running ---- */
 
-/* Any other violation could hide that the expected check no longer works. */
+/* Whether the run ended in exactly the expected violation. Accepting any other violation could hide
+ * that the expected check no longer works. */
 static bool is_expected(const struct run *run, const struct history_result *result)
 {
     if (run->expected != NULL && strstr(result->why, run->expected) == NULL) return false;

@@ -66,7 +66,8 @@ void fault_wipe(struct deep *deep, struct episode *episode)
     deep_wipe_disk(deep, who);
     deep_run(deep, harm_draw_duration(deep) / 4);
     deep_start(deep, who);
-    /* Without names, only an operator can replace a sole voter. */
+    /* Without cluster-member-name, the wiped node does not succeed its former self. If it was the
+     * sole voter, only an operator can replace it. */
     if (!has_successor && commits_are_on(deep) && !commits_survive(deep, 0)) {
         /* With cluster-sync-copies, a takeover is refused unless the group is abandoned first. */
         if (deep->options.sync_copies > 0) operator_abandon(deep);

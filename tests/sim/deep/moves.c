@@ -19,7 +19,9 @@
 
 #define SLOTS_MOVED_MAX 1500
 #define MOVE_MS         30000
-#define STEPS_DRAWN     36 /* about as many as a move has; a later step means no harm */
+/* A fault strikes at a random step below this number, which is about the length of a slot move. If
+ * the move ends earlier, there is no fault. */
+#define STEPS_DRAWN 36
 
 enum victim { SOURCE, TARGET, SOURCE_REPLICA, TARGET_REPLICA, LEADER, VICTIM_COUNT };
 
@@ -89,7 +91,8 @@ static bool is_struck_or_over(struct deep *deep)
 
 static void migrate_slots(struct deep *deep, struct move *move)
 {
-    /* A node that is closed for a restore must refuse. */
+    /* Runs with restores allow MIGRATESLOTS to fail, since a node that is closed for a restore must
+     * refuse it. */
     if (!order_migration(deep, move) && !deep->options.restores)
         deep_violate(deep, "no move: MIGRATESLOTS is refused");
     deep_run_until(deep, is_struck_or_over, MOVE_MS);
@@ -122,7 +125,8 @@ static bool migrate_keys(struct deep *deep, const struct move *move, unsigned so
         strcmp(deep->answer.data, ":0\r\n") != 0 ||
         !operator_call(deep, target, "CLUSTER SETSLOT %u NODE %.40s", slot, id))
         return false;
-    /* A source that has lost its last slot may be a replica by now, and refuses. */
+    /* An error from this SETSLOT is ignored: a source that has lost its last slot may be a replica
+     * by now, and replicas refuse the command. */
     operator_call(deep, source, "CLUSTER SETSLOT %u NODE %.40s", slot, id);
     return true;
 }
@@ -192,7 +196,8 @@ static void play_move(struct deep *deep, struct episode *episode, struct move mo
     move.nodes[TARGET_REPLICA] = harm_draw_node(deep, look_replicas(deep, target));
     clients_hurry(deep, 250);
     deep_run(deep, 80);
-    if (!look_is_primary(deep, target)) return; /* a spare has found a place meanwhile */
+    /* Skip the move if the target was a spare, and has become a replica meanwhile. */
+    if (!look_is_primary(deep, target)) return;
     set_trap(deep, &move, episode->point);
     if (move.is_by_keys) {
         migrate_keys(deep, &move, episode->primary, target, false);
@@ -210,7 +215,8 @@ static void play_move(struct deep *deep, struct episode *episode, struct move mo
     if (move.is_by_keys) repair_open_slot(deep, &move);
 }
 
-/* Picks another owner, or DEEP_NOBODY if the move could leave too few voters for an election. */
+/* Picks a primary with slots, other than `source`, as the target of a slot move. Returns
+ * DEEP_NOBODY if the move could leave too few voters for an election. */
 static unsigned draw_target(struct deep *deep, unsigned source, bool takes_all)
 {
     node_set others = look_owners(deep) & ~NODE_BIT(source);

@@ -19,7 +19,9 @@
 #define TRIES     5 /* attempts at a command, which may fail while a leader is being elected */
 #define JOIN_MS   30000
 #define RESCUE_MS 20000
-#define HEAL_MS   90000 /* above repl-timeout, which ends the links to a host without power */
+/* The time that the cluster gets to become healthy. It exceeds repl-timeout, which ends the links
+ * to a host without power. */
+#define HEAL_MS 90000
 
 static void converse(struct deep *deep, unsigned who, const char *command, time_ms timeout_ms,
                      struct buffer *reply)
@@ -250,12 +252,14 @@ void operator_abandon(struct deep *deep)
         operator_ask(deep, who, "CLUSTER ABANDON");
 }
 
-/* With synchronous copies no group ends by itself, not even if a rescue is impossible. */
+/* The operator abandons the group if most voters are lost and no rescue has succeeded. With
+ * cluster-sync-copies no group ends by itself, not even if a rescue is impossible. */
 static void abandon_unless_rescued(struct deep *deep)
 {
     if (deep->options.sync_copies == 0 || !deep->ledger->has_lost_voters) return;
     deep_run_until(deep, is_healthy_once_started, RESCUE_MS);
-    /* The newest commit may name a voter that has never heard of it. */
+    /* Check again whether most voters are lost: the newest commit may name a voter that never
+     * received that commit. */
     if (commits_are_on(deep) && commits_have_lost_majority(deep)) operator_abandon(deep);
 }
 

@@ -37,7 +37,8 @@ void operator_abandon(struct deep *deep);
 /* Removes every cut, starts every node, and waits until the cluster is healthy. On a timeout,
  * reports a violation and returns false. */
 bool operator_heal(struct deep *deep);
-/* Gives an owner without replicas a node that another shard can spare. False: nothing to do. */
+/* Moves a replica that another shard can spare to a primary that has slots but no replicas. Returns
+ * false if there is nothing to do. */
 bool operator_spread_replicas(struct deep *deep);
 
 #endif

@@ -10,7 +10,7 @@
 #include "operator.h"
 #include "trace.h"
 
-#define HANG_MS 3600000 /* longer than any outage */
+#define HANG_MS 3600000 /* how long a hanging node is frozen: longer than any simulated outage */
 
 static bool run(void *context, time_ms duration_ms)
 {
@@ -108,7 +108,7 @@ static void play(struct deep *deep, struct episode *episode)
         .note = note,
         .fail = fail,
     };
-    deep_run(deep, 2500); /* the first records of the data are saved */
+    deep_run(deep, 2500); /* let each node record in nodes.conf that it has data */
     struct outage_result result = outage_play(&world, deep->options.seed);
     episode->outage = result.counts;
     deep->ledger->is_rolling = result.has_only_stops;

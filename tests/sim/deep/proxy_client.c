@@ -46,7 +46,8 @@ static const unsigned write_counts[SELECT + 1] = {
  * first two clients avoid both: they keep to two neighbouring slots of database 0. */
 enum { ORDINARY_CLIENT, SPLIT_CLIENT, LOCAL_CLIENTS, LATE_CLIENT = LOCAL_CLIENTS };
 
-/* The types that a client draws from, and how many requests it keeps on their way. */
+/* For each client: the range of request types from which it picks at random, and how many requests
+ * it keeps in flight. */
 static const struct habit {
     enum request_type first, last;
     unsigned window;
@@ -62,13 +63,13 @@ static const struct habit {
 struct plain_request {
     enum request_type type;
     unsigned key;
-    unsigned write;       /* the number of its first write */
+    unsigned write;       /* the number that identifies the request's first write */
     unsigned replies_due; /* outstanding replies; the last is the request's result */
 };
 
 struct proxy_client {
     unsigned number;
-    uint64_t wire; /* 0: none */
+    uint64_t wire; /* the client's simulated connection; 0: none */
     unsigned target;
     uint32_t incarnation; /* the incarnation of the node `target` */
     unsigned database;
@@ -87,7 +88,9 @@ struct proxy_clients {
     struct proxy_client all[PROXY_CLIENTS];
     struct scan scan;
     bool is_calm;
-    int64_t queued; /* elements, by the last audit and the replies since */
+    /* The expected number of elements in the job queues: the count at the last audit, adjusted by
+     * the pushes and pops answered since. */
+    int64_t queued;
     int64_t pushes_in_doubt, pops_in_doubt;
 };
 
@@ -420,7 +423,8 @@ static bool take_error(struct deep *deep, struct proxy_client *client,
            (request->type == SCRIPT_BY_DIGEST && resp_value_is_error(error, "NOSCRIPT"));
 }
 
-/* False: the request cannot have such a reply. */
+/* Records the reply to the client's oldest request. Returns false if the reply is impossible for
+ * that type of request. */
 static bool take_result(struct deep *deep, struct proxy_client *client,
                         const struct resp_value *reply)
 {

@@ -107,7 +107,8 @@ void reshape_begin(struct deep *deep, const struct episode *episode)
 {
     static void (*const others[])(
         struct deep * deep, const struct episode *episode) = { scale, drain, pin, pause_plan };
-    /* Virtual work takes no time: without a delay no write would ever meet an open snapshot. */
+    /* Slow snapshots down. In the simulator they would otherwise take no time, so no write would
+     * ever arrive during a snapshot. */
     for (unsigned who = 0; who < deep->node_count; who++)
         operator_ask(deep, who, "CONFIG SET rdb-key-save-delay 3000");
     (prng_chance(&deep->prng, 3, 4) ? scale : drain)(deep, episode);

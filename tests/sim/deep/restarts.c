@@ -23,7 +23,8 @@ static bool has_exited(struct deep *deep, unsigned who)
     return !deep_is_up(deep, who);
 }
 
-/* A late start that an earlier episode has scheduled may follow the exit within one poll. */
+/* Waits until the node's process exits. A new incarnation counts as an exit too: a start that an
+ * earlier fault has scheduled may bring the node back between two polls. */
 static void await_exit(struct deep *deep, unsigned who, uint32_t incarnation)
 {
     if (!deep_await(deep, has_exited, who, HEAL_MS) && deep->nodes[who].incarnation == incarnation)
@@ -70,7 +71,8 @@ void fault_maintenance(struct deep *deep, struct episode *episode)
     for (int left = 4; left > 0 && operator_heal(deep); left--) {
         unsigned owner = look_owner(deep, episode->slot);
         uint64_t change = episode->point != POINT_ANY ? episode->point : prng_below(&deep->prng, 4);
-        /* On a slow network a proxy can hear of the new primary before the old one answers. */
+        /* Usually slow the network down, so that a proxy can hear of the new primary before the old
+         * primary answers. */
         deep->lag_ms = prng_chance(&deep->prng, 1, 3) ? 0 : prng_between(&deep->prng, 5, 25);
         clients_hurry(deep, 400);
         deep_run(deep, 20);
@@ -125,7 +127,8 @@ static bool settle(struct deep *deep)
 {
     for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
     deep_run(deep, SETTLE_MS);
-    if (deep->options.sync_copies > 0) operator_heal(deep); /* a loss may need consent */
+    /* A recovery that loses synchronous writes may need the operator's consent. */
+    if (deep->options.sync_copies > 0) operator_heal(deep);
     if (!deep_run_until(deep, look_is_healthy, HEAL_MS))
         deep_violate(deep, "not healthy after a restart");
     if (deep_violation(deep) != NULL) return false;
@@ -176,7 +179,8 @@ static void a_replica_with_more_takes_over(struct deep *deep)
         deep_violate(deep, "a deposed primary did not continue from its log");
 }
 
-/* No replica is up to take over, so the primary writes a new tail in place of the lost one. */
+/* The primary restarts without its last writes while all replicas are down. So it stays the
+ * primary, and new writes reuse the offsets of the lost ones. */
 static void a_lost_tail_ends_the_id(struct deep *deep)
 {
     unsigned primary = owner(deep);

@@ -1,7 +1,9 @@
-/* The restores (restoring.h). Like the operator's, the tool's connections bypass the network.
+/* Simulated restores of a backup (restoring.h). The restoring tool's connections bypass the
+ * simulated network, as the simulated operator's do.
  *
- * Each run has a number, and its backup has that number as the value of every key. Both parts hold
- * all keys, with another value in the slots that they do not name. */
+ * Each restore has a number, which is the value of every key in its backup. The backup has two
+ * files, each responsible for half of the slots. Both files hold all keys, but with a different
+ * value outside their own slots. */
 #include "restoring.h"
 
 #include "cluster/view.h"

@@ -1,6 +1,7 @@
-/* Restores during the faults: a model of `eir-cli --cluster restore --cluster-flush`, which is
- * interrupted now and then and repeated until it succeeds, and a reader that looks for a part of a
- * backup. These histories have no other clients, whose keys would be flushed. */
+/* Restores of a backup during faults. A model of `eir-cli --cluster restore --cluster-flush` is
+ * interrupted now and then, and repeated until it succeeds. A reading client checks that partly
+ * restored data are never served. These histories have no other clients, because their keys would
+ * be flushed. */
 #ifndef EIR_TESTS_DEEP_RESTORING_H
 #define EIR_TESTS_DEEP_RESTORING_H
 
@@ -8,7 +9,7 @@
 
 void restoring_create(struct deep *deep);
 void restoring_destroy(struct deep *deep);
-/* Asks for one or two restores. */
+/* Schedules one or two restores of a backup by the simulated eir-cli. */
 void restoring_begin(struct deep *deep);
 /* Whether a restore that restoring_begin asked for is still to come; false in a history without
  * restores. */

@@ -47,7 +47,8 @@ void runs_forget(struct deep *deep, unsigned number)
     deep->runs.size = kept * sizeof(*runs);
 }
 
-/* Where the write ends in the node's value; 0: it is not there. */
+/* Returns the offset at which the write's appended text ends in its key's value on node `who`; 0 if
+ * that node lacks the write. */
 static size_t find_end(struct deep *deep, unsigned who, unsigned number)
 {
     const char *name = deep->ledger->keys[ledger_write_at(deep->ledger, number)->key];

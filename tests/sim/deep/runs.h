@@ -1,8 +1,8 @@
-/* Where and when the writes that go through proxy-port run.
+/* Finds out on which node, and when, each write sent through proxy-port runs.
  *
- * Their replies come from the proxy, so they tell neither. Instead, each node is searched for the
- * outstanding writes after each of its turns. The first one that has a write has run it, and is its
- * author in the ledger from that moment. */
+ * The reply comes from the proxy, so it shows neither the node nor the time. Instead, each node is
+ * searched for the outstanding writes after each of its turns. The first node that has a write has
+ * run it, and is at once recorded as its author in the simulator's ledger of writes. */
 #ifndef EIR_TESTS_DEEP_RUNS_H
 #define EIR_TESTS_DEEP_RUNS_H
 

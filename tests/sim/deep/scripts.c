@@ -75,7 +75,8 @@ static void aim_at(struct deep *deep, struct episode *episode, unsigned group)
     clients_focus(deep, group);
 }
 
-/* Turns to a shard without the leader, so that commits go on whatever happens to the shard. */
+/* Aims the fault and the clients at a shard that does not contain the consensus leader, so that
+ * commits go on whatever happens to that shard. */
 static void avoid_leader(struct deep *deep, struct episode *episode)
 {
     unsigned group = 0;
@@ -92,7 +93,8 @@ static void pause_clients(struct deep *deep)
     deep_run(deep, 400); /* longer than the timeout of the clients' WAIT */
 }
 
-/* One write, which does not depend on what the clients know of the cluster. */
+/* Sends one write directly to node `who`, so that it does not depend on what the simulated clients
+ * know of the cluster. */
 static void write_at(struct deep *deep, const struct episode *episode, unsigned who)
 {
     unsigned key = episode->group * KEYS_A_GROUP, number = ledger_sent(deep, key, false);
@@ -178,8 +180,8 @@ void script_tear_increment(struct deep *deep, unsigned who)
 
 /* ---- restarts ---- */
 
-/* The only AOF with the last write names its epoch only in the base. It must still outrank the AOF
- * of a replica that has missed a failover. */
+/* Only one AOF has the last write, and its increment is torn, so only its base records the data
+ * epoch. It must still outrank the AOF of a replica that has missed a failover. */
 static void torn_increment(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -253,8 +255,8 @@ static void late_wait(struct deep *deep, struct episode *episode)
     wires_drop_held(deep, primary);
 }
 
-/* A primary restarts without a write whose reply is still on its way. The audit must not take it
- * for a holder of that write. */
+/* A primary restarts and loses a write before the client has received the reply. The audit must not
+ * expect the restarted process to have that write. */
 static void late_reply(struct deep *deep, struct episode *episode)
 {
     unsigned primary = episode->primary, key = episode->group * KEYS_A_GROUP;
@@ -363,15 +365,18 @@ static void second_heir(struct deep *deep, struct episode *episode)
 
 /* ---- in-sync sets ---- */
 
-/* A shard is idle until a ping has moved its offset, and then loses power. */
+/* A shard gets no writes until the primary's PING to its replicas has advanced the replication
+ * offset. Then all nodes lose power. */
 static void idle_blackout(struct deep *deep, struct episode *episode)
 {
     pause_clients(deep);
     operator_ask(deep, episode->primary, "CONFIG SET repl-ping-replica-period 1");
     size_t sizes[DEEP_NODES_MAX] = { 0 };
     for (unsigned who = 0; who < deep->node_count; who++) sizes[who] = increment_of(deep, who).size;
-    deep_run(deep, 12000); /* the first ping may still follow the default period */
-    /* A commit makes every node renew the record of its AOF in nodes.conf. */
+    /* The next ping may still be scheduled by the default repl-ping-replica-period. */
+    deep_run(deep, 12000);
+    /* Change a shared option to force a commit of the metadata. Every node then updates what its
+     * nodes.conf records about its AOF. */
     operator_call(deep, episode->primary, "CONFIG SET cluster-accept-loss no");
     deep_run(deep, 200);
     cut_power(deep, look_members(deep));
@@ -501,7 +506,7 @@ static bool has_replica_in_view(struct deep *deep, unsigned who)
     return operator_ask(deep, who, "CLUSTER REPLICAS %.40s", ID_OF(deep, who))[1] == '1';
 }
 
-/* Changes only this node's view, and asks no other node. */
+/* Makes node `who` the slot's owner in its own view only, without asking any other node. */
 static void claim_slot(struct deep *deep, unsigned who, unsigned slot)
 {
     operator_ask(deep, who, "CLUSTER DELSLOTS %u", slot);
@@ -521,7 +526,8 @@ static void old_header(struct deep *deep, struct episode *episode)
     operator_introduce(deep, successor);
     if (!operator_heal(deep) || !operator_replicate(deep, successor, target)) return;
     if (!operator_heal(deep)) return;
-    /* A target that had the highest epoch would not raise it. */
+    /* Give the slot's owner the highest config epoch. If the importing node had the highest, it
+     * would not raise its epoch. */
     operator_ask(deep, look_owner(deep, slot), "CLUSTER BUMPEPOCH");
     operator_call(deep, target, "CLUSTER SETSLOT %u IMPORTING %.40s", slot,
                   ID_OF(deep, look_owner(deep, slot)));
@@ -535,12 +541,14 @@ static void old_header(struct deep *deep, struct episode *episode)
     harm_apply(deep, HARM_CUT_BUS, target);
     operator_ask(deep, target, "CLUSTER BUMPEPOCH");
     deep_mend(deep, NODE_BIT(successor));
-    deep_run(deep, 1500); /* the promises of the voters end, so the first attempt wins */
+    /* Let the voters' lease grants expire, so that the forced failover wins its first election. */
+    deep_run(deep, 1500);
     operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
     await(deep, look_is_primary, successor);
     claim_slot(deep, successor, slot);
     await(deep, is_replica, target);
-    deep_run(deep, deep->options.node_timeout_ms); /* the successor gives up its own link */
+    /* Let the successor's outbound link to the former primary time out. */
+    deep_run(deep, deep->options.node_timeout_ms);
     memset(deep->cut, 0, sizeof(deep->cut));
     deep_cut(deep, NODE_BIT(target), NODE_BIT(successor), CUT_DIALS);
     cut_between(deep, NODE_BIT(target), ~NODE_BIT(successor), CUT_BUS);
@@ -553,7 +561,8 @@ static void old_header(struct deep *deep, struct episode *episode)
     operator_call(deep, successor, "CLUSTER SETSLOT %u STABLE", slot);
 }
 
-/* Asks a replaced primary for two seconds, since it may begin to answer when a pause ends. */
+/* Checks that a replaced primary serves no reads. It keeps trying for two seconds, since a paused
+ * primary may begin to answer when its pause ends. */
 static void expect_no_reads(struct deep *deep, const struct episode *episode)
 {
     const char *key = deep->ledger->keys[episode->group * KEYS_A_GROUP];
@@ -564,8 +573,9 @@ static void expect_no_reads(struct deep *deep, const struct episode *episode)
     }
 }
 
-/* The request of the successor reaches the leader after the hand-over has timed out. The primary
- * does not hear of the commit, and still runs, since it waits for a replica that lags. */
+/* A primary shuts down, and its successor's request for promotion reaches the leader only after the
+ * planned failover has timed out. The primary does not hear that the promotion was committed, and
+ * still runs, since it waits for a replica that lags. */
 static void late_hand_over(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -645,7 +655,8 @@ static bool is_replaced(struct deep *deep, unsigned who)
     return (look_owners(deep) & look_shard(deep, who) & ~NODE_BIT(who)) != 0;
 }
 
-/* A primary of two shards agrees to consensus mode, and is cut off before it hears the outcome. */
+/* In a cluster of two shards, one primary agrees to switch to consensus mode, and is cut off before
+ * it hears whether the switch took place. */
 static void cut_during_switch(struct deep *deep, struct episode *episode)
 {
     operator_set_consensus(deep, true);

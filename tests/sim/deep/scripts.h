@@ -1,7 +1,8 @@
-/* Scripts: histories that build one rare situation on purpose, whatever the seed draws.
+/* Scripts: simulator runs that build one rare situation on purpose, with any seed.
  *
- * A script has a cluster of its own and is the only episode. No other history draws it, so a new
- * script changes no seed. tests/sim/deep/meson.build names the coverage mark that it must reach. */
+ * A script runs on its own cluster, without other faults. Random runs never choose a script, so
+ * adding one does not change what any seed does. tests/sim/deep/meson.build names the coverage mark
+ * that each script must reach. */
 #ifndef EIR_TESTS_DEEP_SCRIPTS_H
 #define EIR_TESTS_DEEP_SCRIPTS_H
 

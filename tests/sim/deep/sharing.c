@@ -1,8 +1,10 @@
-/* The administrators (sharing.h). Like the operator's, their connections bypass the network.
+/* Simulated administrators, who change the cluster's shared settings (sharing.h). Like the
+ * simulated operator, they reach the nodes without going through the simulated network.
  *
- * Each command has a number. All administrators add a selector with that number to one user, which
- * shows a change that was lost or applied twice. Each has an option and a library of its own, whose
- * number must not fall below the last that was acknowledged. */
+ * Each command has a number. All administrators add ACL selectors with these numbers to the same
+ * user, so that user's selectors reveal a change that was lost or applied twice. Each administrator
+ * also writes its numbers to an option and a function library of its own. The number found there
+ * must not be lower than the last one acknowledged. */
 #include "sharing.h"
 
 #include "cluster/shared_view.h"
@@ -18,11 +20,13 @@
 
 #define ADMINISTRATORS 3
 #define RECORDS_MAX    600
-#define FIRST_NUMBER   1000 /* above the values in the files */
-#define THINK_MS_MAX   600
-#define POLL_MS        10
-#define EQUAL_MS       30000
-#define USER           "tenant"
+/* The first of the numbers that commands store in shared settings. It is above all values in the
+ * nodes' configuration files. */
+#define FIRST_NUMBER 1000
+#define THINK_MS_MAX 600
+#define POLL_MS      10
+#define EQUAL_MS     30000
+#define USER         "tenant"
 
 static const char *const options[ADMINISTRATORS] = {
     "acllog-max-len",
@@ -110,7 +114,7 @@ static void send_command(struct deep *deep, unsigned own)
     unsigned who = (unsigned)prng_below(&deep->prng, deep->node_count);
     struct deep_node *shell = &deep->nodes[who];
     if (!node_shell_runs(shell) || shell->membership != MEMBER) return;
-    /* A node that is alone is a cluster of its own. */
+    /* Skip a node that knows no others: a setting changed there would not reach the cluster. */
     if (cluster_peer_count(shell->node->cluster) == 1) return;
     struct record *record = &sharing->records[sharing->count];
     *record = (struct record){ (enum subject)prng_below(&deep->prng, SUBJECT_COUNT), own };
@@ -245,7 +249,8 @@ static unsigned number_held(const char *text, const struct record *record)
     return number_parse_unsigned(bytes_of(at, strcspn(at, " \n")), &number) ? (unsigned)number : 0;
 }
 
-/* A new group starts with the values of its founder, so only this group's changes must be there. */
+/* Checks one recorded change against the shared settings in `text`. A change from an earlier group
+ * may be missing, because a new group starts with the settings of the node that founds it. */
 static void check_record(struct deep *deep, const char *text, unsigned index, uint64_t group_number)
 {
     const struct record *record = &deep->sharing->records[index];

@@ -5,13 +5,16 @@
 
 #include "internal.h"
 
-/* Only for a world whose options have `shares`. */
+/* Creates the simulated administrators who change shared settings. Call it only if the simulation's
+ * option `shares` is set. */
 void sharing_create(struct deep *deep);
 void sharing_destroy(struct deep *deep);
-/* The lines of a node's configuration. No two nodes have the same users or values in theirs. */
+/* Appends the configuration lines for the shared settings of node `who`. Each node gets different
+ * ACL users and option values. */
 void sharing_write_config(unsigned who, struct buffer *into);
 void sharing_turn(struct deep *deep, unsigned administrator);
-/* Paused administrators wait for their reply, and send no other command. */
+/* Pauses or resumes the simulated clients that change shared settings. While paused, they still
+ * wait for outstanding replies, but send no new command. */
 void sharing_pause(struct deep *deep, bool is_paused);
 /* For a healthy cluster: pauses the administrators, waits until all members have the same shared
  * settings, and checks these against the record of changes. */

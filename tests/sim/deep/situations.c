@@ -9,7 +9,7 @@
 #include "node/aof/aof.h"
 #include "node/core/state.h"
 
-#define RECORD_MS 1000 /* the records of the data in nodes.conf lag by up to so much */
+#define RECORD_MS 1000 /* what nodes.conf says about the node's data may be this old */
 /* At shutdown, the hand-over to a replica times out this long before the node gives up waiting for
  * the cluster core. */
 #define PASS_ON_MS 2500
@@ -62,7 +62,8 @@ void situations_note_commit(struct deep *deep)
         if (node == NULL || node->cluster == NULL) continue;
         struct group_view view;
         cluster_group_view(node->cluster, &view);
-        /* With one or two shards, a primary has needed no lease in classic mode. */
+        /* A primary is replaced, without knowing it, while it is still switching to consensus mode.
+         * This matters with one or two shards, where it has needed no lease in classic mode. */
         COVERAGE_MARK("switching-primary-replaced",
                       view.mode == MODE_PREPARING && deep->options.shards <= 2 &&
                           unheard_successor(deep, who) != DEEP_NOBODY);
@@ -92,8 +93,9 @@ void situations_note_power_cut(struct deep *deep, unsigned who)
                                                     runs_alone_in_shard(deep, who));
 }
 
-/* A replica was promoted with exactly its snapshot, and its first write is younger than the next
- * regular record in nodes.conf. */
+/* Sets a coverage mark if a process ends in this situation: it was promoted with only the data that
+ * it had loaded from its snapshot, and its first write is too recent for the periodic update of
+ * nodes.conf to have recorded it. */
 void situations_note_end(struct deep *deep, unsigned who)
 {
     const struct deep_node *shell = &deep->nodes[who];

@@ -9,11 +9,11 @@
 void situations_note_load(struct deep *deep, unsigned who);
 /* Called after each iteration of a node. */
 void situations_observe(struct deep *deep, unsigned who);
-/* Called after each new commit. */
+/* Call this after each new commit of the metadata, to record the coverage marks that it reaches. */
 void situations_note_commit(struct deep *deep);
 /* Called before a running node loses power. */
 void situations_note_power_cut(struct deep *deep, unsigned who);
-/* Called before a process ends. */
+/* Call this before a node's process ends, to record the coverage marks that its end reaches. */
 void situations_note_end(struct deep *deep, unsigned who);
 
 #endif

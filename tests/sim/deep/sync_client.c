@@ -26,7 +26,7 @@ enum command_type {
     BLOCKING_POP,
     WATCH_AND_GET,
     /* The remaining command types are never drawn at random. */
-    SET_IF_UNCHANGED, /* follows WATCH_AND_GET */
+    SET_IF_UNCHANGED, /* a transaction that writes the key watched by WATCH_AND_GET */
     GREET,
 };
 #define READ_TYPES APPEND
@@ -60,8 +60,9 @@ struct sync_clients {
     time_ms written_ms[GROUP_COUNT]; /* when the latest acknowledged write was sent */
 };
 
-/* A client that only reads stays with a replaced primary for as long as that answers. The patient
- * one waits until it gets UNCONFIRMED. */
+/* How each synchronous client behaves. The read-only client stays with a replaced primary for as
+ * long as that node answers. The client with the longest timeout waits until it gets the error
+ * UNCONFIRMED. */
 static const struct habit {
     bool only_reads;
     time_ms patience_ms;
@@ -200,8 +201,8 @@ static void take_result(struct deep *deep, struct sync_client *client, struct au
 
 enum keys { ANY_KEY, SHARED_KEY, OWN_KEY_ONLY, LOG_KEY_ONLY };
 
-/* In the text, K is the key, P its partner, Q its queue, T and U are tokens, and N is the size that
- * was read under WATCH. */
+/* Templates of requests. K stands for the key, P for the other key of its pair, Q for the name of
+ * its queue, T and U for unique values to write, and N for the size that was read under WATCH. */
 /* clang-format off */
 static const struct {
     const char *text;
@@ -322,7 +323,8 @@ static void try_another_node(struct deep *deep, struct sync_client *client)
     client->routes[client->group] = (unsigned)prng_below(&deep->prng, deep->node_count);
 }
 
-/* The outcome of what has no reply yet stays unknown. */
+/* Closes the client's connection, and picks a node to try next. It stays unknown whether its
+ * unanswered commands have run. */
 static void give_up(struct deep *deep, struct sync_client *client, struct wire *wire)
 {
     if (wire != NULL && wire->ends[0].is_open) wire_close(deep, wire, 0, CLOSE_BY_PEER);
@@ -404,7 +406,8 @@ static void take_refusal(struct deep *deep, const struct command *command)
     if (forms[command->type].pops) linear_pop_refused(deep, command->reply.key / KEYS_A_GROUP);
 }
 
-/* The rest of a pipeline runs after the command that has just been answered. */
+/* The rest of a pipeline runs after the command that was just answered. So its replies must show at
+ * least `end` bytes of that command's key. */
 static void raise_floors(struct sync_client *client, const struct command *command, size_t end)
 {
     for (unsigned i = client->answered + 1; i < client->sent; i++) {

@@ -19,7 +19,8 @@ bool sync_clients_are_idle(const struct deep *deep);
 /* Makes the first two clients send all requests to node `who`, and the other clients none. A call
  * with DEEP_NOBODY ends that. */
 void sync_clients_pin(struct deep *deep, unsigned who);
-/* Runs until a write to the group that is sent from now on is acknowledged; false on a timeout. */
+/* Runs the simulation until a synchronous write to this group of keys, sent after the call, is
+ * acknowledged. Returns false on a timeout. */
 bool sync_clients_await_write(struct deep *deep, unsigned group, time_ms duration_ms);
 
 void sync_client_received(struct deep *deep, unsigned who, const struct deep_event *event);

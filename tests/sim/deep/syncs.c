@@ -46,7 +46,8 @@ static void leave_behind(struct deep *deep, const struct episode *episode, node_
     deep_run(deep, 100);
 }
 
-/* A replica that is in sync must win over one that is not, so its data counts as confirmed. */
+/* Harms the primary during a full sync. A replica that is in sync must win the election over one
+ * that is not, so its writes count as confirmed and must not be lost. */
 static void harm_during_sync(struct deep *deep, unsigned primary, node_set slowed)
 {
     deep_run(deep, prng_between(&deep->prng, 0, prng_chance(&deep->prng, 1, 4) ? 20 : 3000));
@@ -69,7 +70,8 @@ static unsigned draw_other_group(struct deep *deep, unsigned primary)
     return group;
 }
 
-/* The newcomer usually has the higher offset, as if its old shard had been busier. */
+/* Moves a replica from another shard to this primary, and injects a fault during its full sync. The
+ * replica usually has a higher offset than its new primary, as if its old shard had been busier. */
 void fault_change_shard(struct deep *deep, struct episode *episode)
 {
     unsigned group = draw_other_group(deep, episode->primary);

@@ -1,4 +1,5 @@
-/* Traps (trap.h): counts the steps, by a signature of the state of all nodes. */
+/* Traps (trap.h) inject a fault after a given number of changes in the nodes' state. A change is
+ * detected by comparing a hash of the state of all nodes. */
 #include "trap.h"
 
 #include "base/hash.h"

@@ -23,7 +23,8 @@ struct trap {
     bool has_struck;
 };
 
-/* The trap is borrowed until it has struck or is removed. There is one at a time. */
+/* Arms a trap: a fault that strikes after a given number of changes in the nodes' state. `trap` is
+ * borrowed until it has struck or is removed. Only one trap can be armed at a time. */
 void trap_set(struct deep *deep, struct trap *trap);
 void trap_remove(struct deep *deep);
 bool trap_is_gone(struct deep *deep);

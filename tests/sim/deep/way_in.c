@@ -29,7 +29,7 @@ struct way_in {
     struct deep *deep;
     struct prng prng;
     unsigned first;         /* the node number of the first of the three members */
-    struct buffer expected; /* the value of the key */
+    struct buffer expected; /* the value that the test's key must have after the writes so far */
     unsigned token;
     uint64_t write_count;
     unsigned fault_count;
@@ -70,7 +70,8 @@ static void watch_writers(struct deep *deep, void *context)
         deep_violate(deep, "two writers: n%u and the source", find_writer(deep));
 }
 
-/* Every member runs, and each replicates from the primary, which writes or has its source. */
+/* Whether all members run, the replicas replicate from the primary, and the primary either accepts
+ * writes or replicates the cluster's source. */
 static bool is_settled(struct deep *deep)
 {
     unsigned owner = look_owner(deep, 0);
@@ -187,7 +188,8 @@ static void move_offline(struct way_in *way)
     harm(way);
 }
 
-/* The members lose power just after a rewrite of their AOFs, while they replicate the source. */
+/* While the cluster replicates an outside server, all its nodes lose power just after rewriting
+ * their AOFs. */
 static void tear_increments(struct way_in *way)
 {
     struct deep *deep = way->deep;

@@ -134,7 +134,8 @@ static void check_leaving(struct sim *sim, const struct metadata *before,
         if (!copies_has_process(before, node) || copies_has_process(after, node)) continue;
         const struct metadata_shard *shard = metadata_find_shard(after, &old->id);
         if (shard == NULL || !in_sync_set_binds(after, shard)) continue;
-        /* An outsider has been promoted, or an operator has taken the node for dead. */
+        /* The in-sync set may become too small in two cases: a node outside the set has been
+         * promoted, or an operator has removed this node as dead. */
         if (shard->primary.version != old->primary.version) continue;
         if (metadata_find_member(after, &node->id) == NULL) continue;
         if (in_sync_set_count(after, shard) <

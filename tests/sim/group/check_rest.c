@@ -106,7 +106,8 @@ bool sim_is_at_rest(struct sim *sim)
         if (!holds_nothing_back(sim, node)) return false;
         struct group_view view;
         cluster_group_view(node->core, &view);
-        /* A node that was reset, forgotten or wiped may have stayed outside. */
+        /* Skip non-members: a node that was reset, forgotten or wiped may never have rejoined the
+         * cluster. */
         if (sim->members_may_change && !view.is_member) continue;
         if (first == NULL) first = node;
         if (view.mode != first->group.mode) return complain(sim, node, "its mode is another");

@@ -49,7 +49,8 @@ static bool reaches_all(const struct sim *sim, uint32_t index, uint64_t set)
     return true;
 }
 
-/* Adds voters greedily: a set that it misses only makes the check more lenient. */
+/* Tries to extend `set` to a majority of healthy voters that all reach each other. The search is
+ * greedy and may miss such a majority, which only makes the check of availability more lenient. */
 static bool extend_to_majority(const struct sim *sim, const struct voter_config *config,
                                uint64_t *set)
 {
@@ -119,8 +120,8 @@ static bool could_be_served(const struct sim *sim, const struct group_record *re
 
 /* --- the clock --- */
 
-/* A bit for each sample slot that has a writer. cluster_state is not asked: another shard may be
- * without one. */
+/* Returns a bit for each sample slot that some node may write to. cluster_state is ignored, since
+ * it may be "fail" only because another shard has no primary. */
 static uint64_t served_slots(struct sim *sim)
 {
     uint64_t served = 0;
@@ -155,7 +156,7 @@ static bool follows_a_lone_death(const struct sim *sim, time_ms settle_ms)
         const struct sim_node *node = &sim->nodes[i];
         if (node->state == NODE_DOWN ? node->down_us != world->died_us : !is_well(node))
             return false;
-        /* Another node that starts in that very moment has not seen the death. */
+        /* A node that started at the very moment when another node died has not seen that death. */
         if (node->started_us == world->died_us && node->down_us != world->died_us) return false;
     }
     return world->died_us == world->changed_us && !sim->has_cuts &&

@@ -53,14 +53,16 @@ static bool has_lost_majority(const struct sim *sim, const struct voter_config *
     unsigned left = 0;
     for (unsigned i = 0; i < config->count; i++) {
         const struct sim_node *node = group_node_of(sim, &config->voters[i]);
-        /* A node that restarts before it has prepared draws another id for its store. */
+        /* A voter counts only while it has the same store id. A node that restarts before it has
+         * prepared for consensus mode draws a new id. */
         left += node != NULL && (node->core == NULL || node->is_classic ||
                                  node->core->group->store_id == config->voters[i].store_id);
     }
     return left < voter_config_majority(config);
 }
 
-/* A proposal cannot be withdrawn, so the voters that it names count too. */
+/* Whether most voters are lost. This is checked for the committed voters, and also for the voters
+ * named in each accepted proposal, because a proposal cannot be withdrawn. */
 static bool group_has_lost_majority(const struct sim *sim, const struct group_record *record)
 {
     const struct consensus_value *last = group_last_value(record);
@@ -177,7 +179,8 @@ static void note_last_value(struct sim *sim, struct group_record *record, struct
                             const struct consensus_value *value)
 {
     check_on_disk(sim, record, node, value);
-    /* A rescue may undo commits, and the group works again unless it was given up meanwhile. */
+    /* A rescue may undo commits, so its value is not checked as an ordinary successor of the last
+     * one. After a rescue the group must work again, unless it was abandoned meanwhile. */
     const struct consensus_value *last = group_last_value(record);
     bool is_rescue = last != NULL && last->stamp.version < record->rescue_ballot &&
                      value->stamp.version >= record->rescue_ballot;
@@ -288,7 +291,8 @@ static void check_stays(struct sim *sim, const struct sim_node *node)
              node->index);
 }
 
-/* Whether a member of the group in force has this store, whose loss nothing has reported yet. */
+/* Whether this store id belongs to a member of the current group, and is not yet recorded as
+ * lost. */
 static bool is_store_admitted(const struct sim *sim, uint64_t store_id)
 {
     for (size_t i = 0; i < sim->group.lost_store_count; i++)
@@ -304,7 +308,9 @@ void check_group_step(struct sim *sim, struct sim_node *node)
     struct group_view view;
     cluster_group_view(node->core, &view);
     struct group_node *seen = &node->group;
-    /* A crash before the first save loses a store that others may have admitted. */
+    /* A node that crashes before it first saves its metadata file returns with a new store id.
+     * Count the old store as lost, because the group may already have admitted the node under that
+     * id. */
     if (view.store != NULL && view.store->me.store_id != seen->store_id && seen->lacks_file) {
         COVERAGE_MARK("admitted-store-was-never-saved", is_store_admitted(sim, seen->store_id));
         check_store_lost(sim, node);

@@ -20,7 +20,8 @@ static bool takes_writes(const struct sim_node *node, unsigned sample)
            !cluster_slot_is_in_transfer(node->core, slot);
 }
 
-/* `node->status` must be fresh. */
+/* Returns a record of the process, epoch and metadata version under which the node accepts writes
+ * now. `node->status` must be up to date. */
 static struct writer_record right_of(const struct sim *sim, const struct sim_node *node)
 {
     bool is_agreed = node->group.mode == MODE_CONSENSUS;

@@ -41,7 +41,9 @@ static void cut_graph(struct sim *sim, const struct shape *shape, uint64_t seed)
         fault_cut_pairs(sim, &(struct fault){ .mask = prng_next(&prng) });
         return;
     }
-    /* An odd factor permutes the graphs, so that the first few seeds are a fair sample. */
+    /* Each bit of `graph` cuts one direction of one link. Multiplying the seed by an odd number
+     * still reaches every combination, but shuffles them, so that the first few seeds are a fair
+     * sample. */
     uint64_t graph = seed * 2531 % graph_count(shape);
     for (unsigned from = 0; from < node_count(shape); from++) {
         for (unsigned to = 0; to < node_count(shape); to++) {
@@ -86,7 +88,8 @@ static void print_cuts(const struct sim *sim)
     printf("\n");
 }
 
-/* A node that holds a primary for failed refuses all commands, unless it may serve partly. */
+/* Whether no node has marked an owner of slots as FAIL. A node that has done so refuses all
+ * commands, unless cluster-require-full-coverage is off. */
 static bool nobody_sees_a_failed_owner(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -115,7 +118,9 @@ static bool survives(size_t index, uint64_t seed, bool is_verbose)
         sim_fail(sim, "convergence", "%s", sim_complaint(sim));
     sim_run(sim, 3000 + (time_ms)(seed * 97 % 1000)); /* replicas are in sync by then */
     sim->group.service_bound_ms = 3 * SILENCE_MS;
-    sim->group.service_lag_ms = SILENCE_MS; /* a primary that is cut off uses up its lease */
+    /* A replica that lags by this much still counts as fit to take over, because a primary that is
+     * cut off goes on writing until its lease ends. */
+    sim->group.service_lag_ms = SILENCE_MS;
     cut_graph(sim, shape, seed);
     if (is_verbose) print_cuts(sim);
     if (needs_node_timeout(sim, shape)) sim->group.service_bound_ms += TIMEOUT_MS;

@@ -1,4 +1,4 @@
-/* Faults and orders that only histories with consensus draw. */
+/* Faults and operator commands that the simulator picks only in runs with consensus mode. */
 #include "sim/group/faults.h"
 
 #include "sim/world.h"

@@ -5,8 +5,9 @@
 #include "base/prng.h"
 #include "sim/history.h"
 
-/* faults.c */
-uint32_t fault_aim(struct sim *sim, const struct fault *fault); /* the node that it hits now */
+/* faults.c: faults and operator commands for runs with consensus. */
+/* Returns the node that the fault would hit now. */
+uint32_t fault_aim(struct sim *sim, const struct fault *fault);
 void fault_crash_many(struct sim *sim, const struct fault *fault);
 void fault_back_without_store(struct sim *sim, const struct fault *fault);
 void fault_crash_voters(struct sim *sim, const struct fault *fault);
@@ -25,21 +26,23 @@ void fault_replicate(struct sim *sim, const struct fault *fault);
 void fault_abandon(struct sim *sim, const struct fault *fault);
 void fault_set_copies(struct sim *sim, const struct fault *fault);
 
-/* stalls.c */
+/* Faults that stall disks (stalls.c). */
 void fault_stall_disks(struct sim *sim, const struct fault *fault);
 void fault_end_stall(struct sim *sim, const struct fault *fault);
 
-/* history.c */
+/* history.c: choosing a run's faults, and checking its outcome. */
 void group_history_draw(struct history *history, uint64_t seed);
 /* Gives some seeds cluster-sync-copies. Call it after the history's options and faults are
  * drawn. */
 void group_history_draw_copies(struct history *history);
 /* Adds a disk stall for some seeds; call it after the other faults are drawn. */
 void group_history_draw_stall(struct history *history);
-void group_history_set_copies(struct sim *sim); /* before the first fault */
+/* Sets cluster-sync-copies if this history uses it. Call it before the first fault. */
+void group_history_set_copies(struct sim *sim);
 struct fault *group_history_draw_fault(struct history *history, struct prng *prng,
                                        enum fault_kind kind, time_ms at_ms);
-/* When everything is healed: what an operator has to do, where the nodes may wait for one. */
+/* Call when all faults have ended. Acts as the operator, and repairs the states from which the
+ * nodes are not required to recover by themselves. */
 void group_history_operate(struct sim *sim);
 /* Call when the nodes agree on the slot owners. Checks that they come to agree on the rest of the
  * metadata, and then commit nothing more. */

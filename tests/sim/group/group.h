@@ -14,20 +14,21 @@
 
 #include "sim/model.h"
 
-/* disk.c */
+/* disk.c: simulated saves of the metadata file and nodes.conf. */
 /* Takes ownership of the content of `file`. */
 void disk_save_metadata(struct sim *sim, struct sim_node *node, struct buffer *file);
 void disk_on_metadata_saved(struct sim *sim, struct sim_node *node);
 void disk_save_conf_later(struct sim *sim, struct sim_node *node);
 void disk_on_conf_saved(struct sim *sim, struct sim_node *node);
-/* Of the saves under way, the oldest may have reached the disk. */
+/* Ends the unfinished saves of a node whose process has died. The oldest of them may still have
+ * reached the disk. */
 void disk_process_died(struct sim *sim, struct sim_node *node);
 void disk_lose_metadata(struct sim *sim, struct sim_node *node, bool is_damaged);
 void disk_roll_back_metadata(struct sim *sim, struct sim_node *node);
-/* Leaves on the disk what a Valkey node would. */
+/* Changes the node's files to what they would be after it had run Valkey. */
 void disk_downgrade(struct sim *sim, struct sim_node *node);
 
-/* stalls.c */
+/* stalls.c: many disks stall at once, and reads must go on. */
 /* Until sim_set_disk, no save ends; or, with `fails`, each one fails at once. */
 void stall_disk(struct sim *sim, struct sim_node *node, bool fails);
 /* Stalls the disks of a majority of the voters. */
@@ -35,7 +36,7 @@ void stall_majority(struct sim *sim, unsigned first, bool fails);
 unsigned stall_alarms(const struct sim *sim, const struct sim_node *node);
 void check_reads(struct sim *sim);
 
-/* check_values.c */
+/* check_values.c: checks the metadata that the consensus commits. */
 /* Call this after a step of the node's core, before the step's effects are performed. */
 void check_group_step(struct sim *sim, struct sim_node *node);
 void check_classic_election(struct sim *sim, struct sim_node *winner);
@@ -54,7 +55,7 @@ struct sim_node *group_node_of(const struct sim *sim, const struct voter_identit
 /* Whether the group with this number has permanently lost its majority of voters. */
 bool group_is_without_majority(const struct sim *sim, uint64_t number);
 
-/* check_writers.c */
+/* Checks of which nodes may write to each slot (check_writers.c). */
 /* Notes the node as the writer of each sample slot to which a client could write now. */
 void check_writer(struct sim *sim, struct sim_node *node);
 /* A client writes to the slot, or deletes its keys. False: the node does not take that. */
@@ -67,7 +68,7 @@ void barriers_tick(struct sim *sim, struct sim_node *node);
 void barriers_acknowledge(const struct sim *sim, struct sim_node *replica);
 bool barriers_have_passed(const struct sim *sim, const struct sim_node *node, uint64_t offset);
 
-/* check_copies.c */
+/* check_copies.c: checks synchronous writes and in-sync sets. */
 bool copies_has_process(const struct metadata *metadata, const struct sim_node *node);
 /* Call this when the node's barrier has completed. */
 void check_barrier(struct sim *sim, struct sim_node *node);
@@ -77,17 +78,18 @@ void check_copy_died(struct sim_node *node);
 /* Call this when the node says that its recovery needs an operator's consent. */
 void check_consent_needed(struct sim *sim, const struct sim_node *node);
 
-/* check_service.c */
+/* check_service.c: checks how long a slot is without a node that accepts writes. */
 void check_changed(struct sim *sim); /* a fault begins or ends */
 /* Notes that the node's process has died. Call it after the node's links have ended. */
 void check_death(struct sim *sim, const struct sim_node *node);
 void check_service(struct sim *sim);
 
-/* check_rest.c */
+/* check_rest.c: checks of the cluster after all faults have ended. */
 void group_print_nodes(struct sim *sim); /* prints one line for each node */
 
-/* faults.c */
-/* The node has taken a step of the protocol. */
+/* faults.c: faults at a chosen step of the protocol. */
+/* Counts a consensus message or save of this node. If a fault was scheduled for that step, it hits
+ * the node. */
 void step_trap_count(struct sim *sim, struct sim_node *node);
 
 #endif

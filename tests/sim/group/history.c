@@ -1,4 +1,5 @@
-/* Histories of worlds that use consensus: how they are drawn, and how their end is judged. */
+/* Simulator runs that use consensus mode: the random choice of their options and faults, and the
+ * checks at their end. */
 #include "sim/group/faults.h"
 
 #include "cluster/consensus/requests.h"
@@ -63,7 +64,8 @@ static struct fault *draw_fault(struct history *history, struct prng *prng, enum
     const struct sim_options *options = &history->options;
     uint32_t count =
         options->primaries * (1 + options->replicas) + options->spare_members + options->witnesses;
-    /* Some troubles end before anybody may notice, and some outlast every bound of service. */
+    /* A fault's longest duration, in node timeouts. Some faults end before any node can notice
+     * them, and some outlast every deadline by which the cluster must serve again. */
     static const time_ms timeouts[] = { 1, 1, 1, 5, 5, 12 };
     time_ms most_ms = options->node_timeout_ms * timeouts[prng_below(prng, COUNT_OF(timeouts))];
     ensure(history->fault_count < HISTORY_FAULTS_MAX);
@@ -179,8 +181,8 @@ void group_history_draw_copies(struct history *history)
     }
 }
 
-/* One seed in thirteen has a stall. It comes last, because reads are checked only in a calm world.
- */
+/* Adds a disk stall for one seed in thirteen. The stall follows all other faults, because reads are
+ * checked only while nothing else disturbs the cluster. */
 void group_history_draw_stall(struct history *history)
 {
     const struct sim_options *options = &history->options;
@@ -217,7 +219,8 @@ static void close_open_slots(struct sim *sim, struct sim_node *node)
     }
 }
 
-/* In classic mode a node may have missed the claim of a primary that is gone since. */
+/* Whether some node thinks that the slot belongs to a primary that is gone. All nodes are checked,
+ * since in classic mode a node may have missed that primary's claim. */
 static bool has_owner_that_is_gone(struct sim *sim, unsigned slot)
 {
     for (uint32_t i = 0; i < sim->member_count; i++) {
@@ -266,7 +269,8 @@ static void assign_free_slots(struct sim *sim)
             sim_order_slot(sim, taker, ORDER_ADD_SLOTS, slot);
             continue;
         }
-        /* In classic mode only the node that was told forgets a slot. */
+        /* In classic mode DELSLOTS affects only the node that gets it, so the owner may have
+         * dropped a slot that others still assign to it. Add the slot there again. */
         const struct sim_node *node = sim_find_node(sim, cluster_peer_id(core, (size_t)owner));
         if (node == NULL || node->state != NODE_RUNNING || node->group.mode != MODE_CLASSIC)
             continue;
@@ -280,7 +284,8 @@ static void assign_free_slots(struct sim *sim)
     }
 }
 
-/* Whether the shard of the node has no copy left of what a primary of it has served. */
+/* Whether this node's shard has lost its data: none of its nodes has a copy of what its primaries
+ * have served. */
 static bool has_lost_all(const struct sim *sim, const struct sim_node *node)
 {
     const struct group_record *record = group_in_force(sim);
@@ -299,7 +304,8 @@ static bool has_lost_all(const struct sim *sim, const struct sim_node *node)
     return true;
 }
 
-/* Reset and wiped nodes may have met only spares, or each other. */
+/* Whether the node knows no primary with slots. That can happen to nodes that were reset or wiped,
+ * which may have met only spares, or each other. */
 static bool knows_no_owner(struct sim *sim, const struct sim_node *node)
 {
     for (uint32_t i = 0; i < sim->member_count; i++)
@@ -342,8 +348,9 @@ static unsigned count_saying(const struct sim *sim, enum consensus_setting setti
     return count;
 }
 
-/* Nothing replaces the former id of a named node once no node has the metadata of a running group:
- * they are all lost, or the group was switched off. */
+/* Whether a node with cluster-member-name can no longer replace its former id. That takes the
+ * metadata of a running group, and either all nodes have lost them or the group was switched
+ * off. */
 static bool is_succession_impossible(const struct sim *sim)
 {
     if (!sim->options.loses_voters || sim->group.group_count == 0) return false;
@@ -356,7 +363,8 @@ static bool is_succession_impossible(const struct sim *sim)
     return false;
 }
 
-/* An order to abandon the group may have been too late for some nodes, or have reached none. */
+/* Whether cluster-sync-copies is still in force on any running node. That is possible even after
+ * CLUSTER ABANDON, which may have come too late for some nodes, or have reached none. */
 static bool has_copies(const struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -390,8 +398,9 @@ static void consent_to_loss(struct sim *sim, struct sim_node *node)
         node->data.was_emptied = false;
 }
 
-/* A forgotten owner that has also lost its metadata, by a downgrade, is a stranger with slots. MEET
- * makes no member of such a node (docs/internals/consensus.md), so the operator resets it. */
+/* A slot owner that was forgotten, and has also lost its metadata by a downgrade, claims slots
+ * without being a member. MEET does not make such a node a member (docs/internals/consensus.md), so
+ * the operator resets it. */
 static void reset_forgotten_owner(struct sim *sim, struct sim_node *node)
 {
     const struct group_record *record = group_in_force(sim);
@@ -407,7 +416,8 @@ void group_history_operate(struct sim *sim)
 {
     if (sim->group.operated_us == 0) sim->group.operated_us = sim->now_us;
     sim->members_may_change |= is_succession_impossible(sim);
-    /* While a member insists on consensus, a downgraded one cannot take part. */
+    /* If a member requires consensus mode, upgrade the downgraded members again, since they cannot
+     * run in that mode. */
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (sim->nodes[i].is_classic && is_required(sim)) sim_restart_as(sim, i, false);
     for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -426,7 +436,8 @@ void group_history_operate(struct sim *sim)
             sim_order(sim, i, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL);
             node->data.was_emptied = false;
         }
-        /* Voters that have come back as other nodes are never heard again. */
+        /* Abandon a group that is stuck without a majority. Voters that have come back with new
+         * identities will never vote in it again. */
         bool is_stuck = (sim->members_may_change || awaits_abandon(sim)) &&
                         node->group.mode != MODE_CLASSIC &&
                         group_is_without_majority(sim, node->group.group_number);
@@ -453,7 +464,9 @@ static sim_condition final_condition(const struct sim *sim)
     return is_wanted ? sim_has_consensus : sim_is_at_rest;
 }
 
-/* A gone primary stays while no replica has data to replace it with. */
+/* Whether the metadata still list a member that a new node with the same name has replaced.
+ * Primaries do not count: a gone primary stays listed while no replica has the data to take
+ * over. */
 static bool has_gone_member(struct sim *sim)
 {
     const struct group_record *record = group_in_force(sim);

@@ -38,7 +38,9 @@ static const struct shape {
 
 struct game {
     const struct shape *shape;
-    uint64_t order; /* its digits, to the base of the number of nodes, name the nodes */
+    /* The order in which nodes are lost. Written in base N, for N nodes, each digit is a node's
+     * index. */
+    uint64_t order;
     bool stops;
     bool returns_at_once;
 };
@@ -98,7 +100,7 @@ static void lose(struct sim *sim, const struct game *game, unsigned index)
     else
         sim_crash(sim, index);
     for (unsigned i = 0; i < 100 && sim->nodes[index].core != NULL; i++) sim_run(sim, 50);
-    /* A voter is replaced after two and a half time-outs. */
+    /* Wait until a lost voter has been replaced, which takes two and a half node timeouts. */
     sim_run(sim, TIMEOUT_MS * 7 / 2);
     for (unsigned shard = 0; shard < sim->options.primaries; shard++) {
         bool must = !is_fatal && shard_lives(sim, shard);
@@ -161,8 +163,9 @@ static void play_order(const struct game *game, struct tally *tally)
     sim_destroy(sim);
 }
 
-/* Each turn of the outer loop is a process that is one loss further than its parent. A process that
- * dies leaves its orders unplayed, which the tally shows. */
+/* Simulates every order in which nodes can be lost. Each iteration of the outer loop adds one loss,
+ * and forks so that every choice of node gets its own process. If a process dies, the orders that
+ * it had left to simulate are missing from `tally`. */
 static _Noreturn void play_all_orders(struct game game, struct tally *tally)
 {
     struct sim *sim = begin(&game);

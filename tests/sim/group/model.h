@@ -66,10 +66,11 @@ struct sim_barrier {
     uint32_t shown_before[SAMPLE_SLOTS];
 };
 
-/* What the checkers know of a node's data, through its restarts. */
+/* What the checkers know of a node's data. It is kept when the node restarts. */
 struct sim_copy {
     uint64_t incarnation; /* the process whose acknowledged writes are all on the disk; 0: none */
-    uint64_t consent;     /* the process that an operator has last told to take over anyway */
+    /* The incarnation that an operator last told to take over despite data loss. */
+    uint64_t consent;
 };
 
 struct sync_node {
@@ -90,12 +91,12 @@ struct sync_world {
     uint64_t change_count, barrier_count, recovery_count;
 };
 
-/* A group, as far as any node has shown it. */
+/* What the simulator has observed of one consensus group, on all nodes together. */
 struct group_record {
     struct metadata_group group;
     struct consensus_value **values; /* owned; the committed ones, sorted by version */
     size_t value_count;
-    struct metadata *metadata; /* owned; of the last value */
+    struct metadata *metadata; /* owned; decoded from the last committed value */
     bool may_be_off;           /* a node has accepted a value that ends the group */
     /* The group may be abandoned, by order or because most voters have lost their stores. */
     bool may_be_abandoned;
@@ -104,20 +105,22 @@ struct group_record {
     struct stamp rescue_base; /* the stamp of the value from which the last rescue continues */
 };
 
-/* The process that could last acknowledge writes to a sample slot, and by which right. */
+/* The process that could last acknowledge writes to one of the slots that the simulator checks,
+ * with the epoch and metadata version that entitled it to. */
 struct writer_record {
     bool is_set;
     uint32_t node, process;
     uint64_t epoch;
-    uint64_t group_number, version; /* 0: in classic mode */
+    uint64_t group_number, version; /* the writer's group and metadata version; 0 in classic mode */
     time_us at_us;
 };
 
 enum step_fault { STEP_CRASH, STEP_POWER, STEP_FREEZE, STEP_ISOLATE, STEP_LOSE_STORE, STEP_FAULTS };
 
-/* Hits whichever node takes the n-th step of the consensus protocol: a message or a save. */
+/* A fault that strikes at the n-th message or save of the consensus protocol, on whichever node
+ * performs that step. */
 struct step_trap {
-    unsigned countdown; /* 0: not set */
+    unsigned countdown; /* protocol steps left until the fault strikes; 0: no fault is planned */
     enum step_fault fault;
     time_ms freeze_ms;
 };
@@ -131,7 +134,7 @@ struct group_world {
     uint64_t commits;
 
     struct writer_record writers[SAMPLE_SLOTS];
-    uint32_t writes[SAMPLE_SLOTS]; /* acknowledged so far */
+    uint32_t writes[SAMPLE_SLOTS]; /* the writes acknowledged so far in each sample slot */
     bool keeps_writes;             /* nothing has happened that may lose an acknowledged write */
     bool was_rolled_back;          /* a metadata file was rolled back, so no guarantee holds */
     time_us valkey_us;             /* when a Valkey node last ran; 0: never */

@@ -49,7 +49,8 @@ static void fail_over(struct sim *sim, struct sim_node *primary)
         if (sim->nodes[i].data.follows != primary->index) continue;
         if (!primary->is_classic && !sim->nodes[i].is_classic) continue;
         await(sim, &sim->nodes[i], is_ready, "ready");
-        /* Voters refuse a second vote in one shard for two time-outs. */
+        /* Wait before the failover, because voters refuse a second vote for the same shard for two
+         * node timeouts. */
         sim_run(sim, 2 * sim->options.node_timeout_ms);
         sim_failover(sim, i, FAILOVER_PLAIN);
         await(sim, primary, is_replica, "replaced");
@@ -71,7 +72,8 @@ static void roll_once(struct sim *sim, bool to_valkey)
         else
             sim_restart_as(sim, node->index, to_valkey && !node->options.is_witness);
         await(sim, node, is_ready, "ready");
-        sim_run(sim, prng_between(&sim->prng, 1, 1000)); /* the period of the probe */
+        /* The delay until Kubernetes next probes for readiness. */
+        sim_run(sim, prng_between(&sim->prng, 1, 1000));
     }
 }
 

@@ -1,9 +1,10 @@
-/* Disks that stop many nodes at once, as shared storage does, and the invariant reads-go-on.
+/* Disks that stall on many nodes at once, as shared storage does, and the invariant reads-go-on.
  *
- * Such a disk raises alarms, so its primary asks for a successor. If a majority of the voters
- * cannot save, no failover can be committed. Each primary that served reads before must then go on
- * serving them, until the stall ends or anything else happens to the world. Reads need the lease
- * and wait during a pause, as writes do; so data_may_write stands for them. */
+ * A primary whose disk stalls gets disk alarms, and asks a replica to take over. If a majority of
+ * the voters cannot save, no failover can be committed. Each primary that served reads before must
+ * then go on serving them, until the stall ends or anything else happens to the cluster. Reads need
+ * the lease and wait during a pause, as writes do; so data_may_write also tells whether a node
+ * serves reads. */
 #include "sim/group/faults.h"
 
 #include "cluster/group/group.h"

@@ -85,9 +85,11 @@ START_TEST(a_replica_that_was_asked_to_take_over_may_win_with_less_than_its_sibl
     expect_within(sim, is_asked(sim, one) || is_asked(sim, other), 3000);
     sim_who asked = is_asked(sim, one) ? one : other, sibling = asked == one ? other : one;
     sim_crash(sim, PRIMARY(0));
-    /* The end of the stream has reached only the sibling, and only now. */
+    /* The crashed primary's last writes arrive only now, and only at the replica that was not asked
+     * to take over. */
     sim_set_offset(sim, sibling, sim_offset(sim, asked) + 1000);
-    /* The sibling must not follow the winner before that has heard of its own promotion. */
+    /* Delay the other replica's packets, so that it does not follow the promoted replica before the
+     * latter has learned of its own promotion. */
     sim->lag =
         (struct lag){ sim_index(sim, sibling), 100 * MS, sim->now_us, sim->now_us + 200 * MS };
     expect_within(sim, sim_may_write(sim, asked), 3000);

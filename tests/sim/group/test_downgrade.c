@@ -4,7 +4,9 @@
 
 #include "cluster/state/rules.h"
 
-/* A silent primary sends no PING, and answers none: the upgraded replica would wait for ever. */
+/* A primary that restarts empty stops sending and answering PINGs, so that its Valkey replica takes
+ * over. If that replica is upgraded to Eir, the primary must answer again, or the replica would
+ * wait for it for ever. */
 START_TEST(a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgraded)
 {
     struct sim *sim = shape_in_classic(1, 1, _i);
@@ -85,7 +87,8 @@ START_TEST(a_valkey_replica_that_keeps_crashing_is_given_up)
 }
 END_TEST
 
-/* In odd runs the voters are there, and never hear the Valkey replica. */
+/* In odd runs the voters keep running, so there is a quorum, but they never hear the Valkey
+ * replica. */
 START_TEST(the_wait_for_a_valkey_replica_counts_only_while_there_is_a_quorum)
 {
     const sim_who valkey = REPLICA(0, 0), eir = REPLICA(0, 1);
@@ -133,7 +136,8 @@ START_TEST(a_spare_that_alone_has_kept_the_cluster_id_is_no_stranger)
 }
 END_TEST
 
-/* The primary loses the last writes, and then makes up for their offsets in classic mode. */
+/* The primary loses its last writes in a power cut. It then takes new writes in classic mode, until
+ * its offset exceeds that of the replicas, which still have the lost writes. */
 START_TEST(a_recovery_does_not_prefer_a_primary_that_has_written_more_since_a_downgrade)
 {
     struct sim *sim = world_in_consensus((struct sim_options){

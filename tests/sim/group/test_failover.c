@@ -91,8 +91,8 @@ static struct sim *shape_at_default_timeouts(struct sim_options shape, int seed)
     return world_in_consensus(shape);
 }
 
-/* The leader learns that the primary has lost its first replica. The voters that fail the primary
- * never do. */
+/* Cuts the primary off from its first replica, and then from all nodes but the leader. The leader
+ * learns of the lost replica, but the voters that mark the primary as failed never learn of it. */
 static void leave_only_the_leader(struct sim *sim, unsigned primary, time_ms replica_first_ms)
 {
     unsigned leader = sim_leader(sim);
@@ -145,7 +145,8 @@ static struct sim *crash_while_current_replica_hangs(int seed, time_ms hang_ms)
     }
     sim_node(sim, REPLICA(0, 0))->group.gets_no_writes = true;
     sim_run(sim, 4000);
-    /* The writes end, so that gossip shows the voters a current replica. */
+    /* Pause the primary's writes, so that the offsets in gossip show the voters that one replica is
+     * up to date. */
     sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER;
     sim_run(sim, 8000);
     sim_freeze(sim, REPLICA(0, 1), hang_ms);
@@ -593,7 +594,8 @@ START_TEST(a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing)
 }
 END_TEST
 
-/* A node that returns is killed, a millisecond later in each run, while the voters grow. */
+/* Two nodes return, and one is killed while they are being made voters again. The kill comes a
+ * millisecond later in each run. */
 START_TEST(a_sole_voter_goes_on_whenever_a_returning_node_dies)
 {
     struct sim *sim = shape_in_consensus(1, 2, 1);
@@ -613,8 +615,9 @@ START_TEST(a_sole_voter_goes_on_whenever_a_returning_node_dies)
 }
 END_TEST
 
-/* One voter has accepted a proposal whose voters need the leader, and the other one has not.
- * Neither can be elected. */
+/* The leader proposes a new set of voters that has no majority without the leader. Only one of the
+ * two other voters accepts that before the leader loses its store, so neither of them can be
+ * elected. */
 START_TEST(a_leader_that_loses_its_store_amid_a_change_of_voters_does_not_stop_the_cluster)
 {
     struct sim *sim = shape_in_consensus(1, 2, _i);

@@ -53,7 +53,8 @@ START_TEST(two_owners_with_one_shard_id_switch_to_consensus)
 }
 END_TEST
 
-/* A rolling restart that took the spare for ready would go on, and stop the only copy. */
+/* A removed replica returns empty, as a spare. If it reported ready, a rolling restart would go on
+ * to stop the primary, which has the shard's only copy of the data. */
 START_TEST(a_node_whose_former_self_was_removed_is_not_ready_until_it_is_a_replica)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 3,
@@ -76,14 +77,17 @@ START_TEST(a_node_whose_former_self_was_removed_is_not_ready_until_it_is_a_repli
 }
 END_TEST
 
-/* The leader handles all inputs that have waited for its loop in one millisecond. */
+/* Inputs queue up while the leader's event loop is busy. The leader then handles them all within
+ * the same millisecond. */
 START_TEST(a_leader_whose_shard_changes_as_it_measures_its_load_asks_itself_only_once)
 {
     struct sim *sim = world_in_consensus((struct sim_options){
         .primaries = 2, .replicas = 1, .spare_members = 2, .seed = (uint64_t)_i });
     struct sim_node *leader = sim_node(sim, sim_leader(sim));
     unsigned other = 1 - leader->index;
-    order_about(sim, other, ORDER_BUMP_EPOCH, other); /* the highest epoch is not raised */
+    /* Give the other primary the highest epoch, or the leader's BUMPEPOCH below might change
+     * nothing. */
+    order_about(sim, other, ORDER_BUMP_EPOCH, other);
     ck_assert(sim_scale(sim, leader->index, 3, 1));
     expect_within(sim, leader->shape.is_load_wanted, 5000);
     leader->shape.is_load_wanted = false;
@@ -103,7 +107,8 @@ static bool sees_failed(struct sim *sim, sim_who viewer, sim_who who)
     return index >= 0 && (cluster_peer_flags(sim_core(sim, viewer), (size_t)index) & NODE_FAIL);
 }
 
-/* The FAIL is sent once, and gossip does not name a dead node without slots or replicas. */
+/* A spare that was down can easily miss a failure: the FAIL message is sent only once, and gossip
+ * does not mention a dead node without slots or replicas. */
 START_TEST(a_spare_that_has_missed_a_fail_learns_of_it_and_takes_the_place)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 3,

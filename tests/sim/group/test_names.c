@@ -53,7 +53,8 @@ static void shorten_removal(struct sim *sim)
     }
 }
 
-/* Starts the world's spare, which has been down since the start, under the name of a member. */
+/* Starts the simulation's spare node, which has been down so far, with the cluster-member-name of
+ * an existing member. */
 static void start_namesake(struct sim *sim, unsigned member)
 {
     unsigned spare = sim_node_count(sim) - 1;
@@ -366,7 +367,8 @@ START_TEST(formation_spreads_each_shard_and_the_primaries_over_zones)
 }
 END_TEST
 
-/* In both modes. The replica hangs before it has read the request, or just after. */
+/* Runs in classic and in consensus mode. The replica hangs before it has read its restarted
+ * primary's request to take over, or just after. */
 START_TEST(a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primary)
 {
     struct sim *sim = sim_create(&(struct sim_options){ .primaries = 3,
@@ -396,7 +398,8 @@ START_TEST(a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primar
 }
 END_TEST
 
-/* In even runs the request waits in the replica's socket, in odd ones in the network. */
+/* A restarted primary asks a replica to take over. That request is delayed: in the replica's socket
+ * in even runs, and in the network in odd runs. */
 START_TEST(a_request_that_a_replica_reads_late_does_not_depose_a_primary_that_serves)
 {
     struct sim *sim = world_in_classic((struct sim_options){

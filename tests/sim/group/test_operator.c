@@ -1,5 +1,6 @@
-/* Scenarios of states that only an operator can end. The operator is the one of random histories,
- * which fail without cause if it lacks one of these steps. */
+/* Scenarios of cluster states that only an operator can repair. They test the simulated operator
+ * that random histories use: if it could not repair one of these states, those histories would fail
+ * although the server has no bug. */
 #include "sim/group/faults.h"
 #include "sim/group/story_test.h"
 
@@ -24,7 +25,8 @@ static void reset(struct sim *sim, sim_who who, bool is_hard)
     ck_assert(sim_order(sim, who, &order, NULL));
 }
 
-/* In classic mode the other nodes do not follow a DELSLOTS. */
+/* In classic mode, the other nodes still list a node as a slot's owner after it has dropped the
+ * slot by DELSLOTS. */
 START_TEST(a_slot_that_only_its_owner_has_dropped_is_added_there_again)
 {
     struct sim *sim = classic_without_keys(3, 0, _i);

@@ -226,7 +226,7 @@ START_TEST(shards_are_spread_and_repaired_when_a_zone_is_lost_and_spread_when_it
     scale(sim, 3, 1);
     expect_even_and_still(sim);
     ck_assert(!is_any_shared(sim, false));
-    sim_run(sim, 70000); /* the voters are spread too */
+    sim_run(sim, 70000); /* wait until the voters are spread over the zones */
     for (unsigned i = (unsigned)_i; i < 9; i += 3) sim_power_off(sim, i);
     sim_run(sim, 5000);
     expect_even_and_still(sim);
@@ -265,7 +265,8 @@ static void abandon(struct sim *sim)
     sim_run(sim, 1000);
 }
 
-/* Each node has only what it has saved. */
+/* Abandons consensus mode on each node after a power cut. The nodes restart isolated, so each knows
+ * only what it has saved. */
 static void abandon_after_power_cut(struct sim *sim)
 {
     sim_run(sim, 1000);
@@ -280,7 +281,8 @@ static void abandon_after_power_cut(struct sim *sim)
     sim_heal(sim);
 }
 
-/* In runs 1 and 4 all nodes restart between the groups, and in run 2 a founding is cancelled. */
+/* Consensus mode is abandoned and then switched on again. In iterations 1 and 4 all nodes restart
+ * in between. In iteration 2 an attempt to switch it on is cancelled. */
 START_TEST(what_an_operator_has_declared_outlasts_an_abandoned_group)
 {
     struct sim *sim = world((struct sim_options){ .primaries = 3, .replicas = 1 });
@@ -421,7 +423,8 @@ static bool has_balanced(struct sim *sim)
     return sim->shape.slots_moved > 0 && sim_is_in_shape(sim) && sim_is_even(sim);
 }
 
-/* The slots that have moved grow, so that their new shard would give them away first. */
+/* After a change of leader, the test enlarges slots that have just moved, which makes them the
+ * planner's first choice for another move. They must not move again so soon. */
 static void a_new_leader_lets_moved_slots_rest(struct sim *sim)
 {
     load_set_slot_bytes(sim, 12000, SLOT_COUNT - 1, 3ull * SLOT_BYTES);
@@ -480,7 +483,9 @@ static void a_shard_stays_while_its_data_would_not_fit_elsewhere(struct sim *sim
 
 static void a_draining_replica_stays_until_another_is_synced(struct sim *sim)
 {
-    sim_run(sim, 15000); /* until the check trusts what the planner knows */
+    /* Wait until the invariant checker no longer allows for the planner acting on outdated
+     * reports. */
+    sim_run(sim, 15000);
     order_about(sim, PRIMARY(1), ORDER_DRAIN, REPLICA(0, 0));
     expect_even_and_still(sim);
 }

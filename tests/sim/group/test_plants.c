@@ -22,7 +22,8 @@ static unsigned voters_restart_during_a_lease(struct sim *sim)
     return 1;
 }
 
-/* Voters confirm a fence at once when they know a later process of the primary. */
+/* A restarted primary must not go on serving in its old tenure: voters that know of the restart
+ * confirm that tenure's fence at once, without waiting for a lease to end. */
 static unsigned a_restarted_primary_is_cut_off(struct sim *sim)
 {
     sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
@@ -126,7 +127,8 @@ static unsigned the_voters_change_during_a_lease(struct sim *sim)
     return sim_index(sim, REPLICA(primary, 0));
 }
 
-/* The classic voters are the two primaries, which have granted nothing. */
+/* Consensus mode ends while an isolated primary holds a lease. The two other primaries, which vote
+ * in classic mode, have had no part in granting that lease. */
 static unsigned the_group_ends_during_a_lease(struct sim *sim)
 {
     all_say(sim, CONSENSUS_AUTO);
@@ -140,8 +142,9 @@ static unsigned the_group_ends_during_a_lease(struct sim *sim)
     return replica;
 }
 
-/* The primary keeps three of the five voters that it knows. One of them helps to remove another,
- * and never hears that this was committed. The leader and the replica then become a majority. */
+/* A network cut leaves the primary in contact with three of the five voters. One of the three
+ * accepts the removal of another, but never hears that the removal was committed. After a second
+ * change of the voters, the leader and the primary's replica are a majority by themselves. */
 static unsigned a_primary_misses_two_changes_of_the_voters(struct sim *sim)
 {
     unsigned primary = primary_without_vote(sim), leader = sim_leader(sim);

@@ -182,7 +182,8 @@ START_TEST(a_replica_that_lags_awaits_a_sibling_that_loads)
 }
 END_TEST
 
-/* Each replica in turn has the failing disk, so one of them would have come first by its id. */
+/* The test runs with the failing disk on each replica in turn. So in one run it is on the replica
+ * that would otherwise win the election by its node id. */
 START_TEST(a_replica_with_a_failing_disk_leaves_the_shard_to_its_sibling)
 {
     struct sim *sim = world_of(3, 2, PLANT_NONE);
@@ -194,7 +195,8 @@ START_TEST(a_replica_with_a_failing_disk_leaves_the_shard_to_its_sibling)
     sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER;
     sim_run(sim, 500);
     (_i / 2 ? sim_crash : sim_stop)(sim, PRIMARY(0));
-    /* The primary cannot know which replica will decline, and gives it a second. */
+    /* A stopping primary may first ask the replica with the failing disk to take over, since it
+     * cannot know that this replica will decline. That costs a second. */
     expect_within(sim, sim_may_write(sim, healthy), _i / 2 ? 900 : 1900);
     sim_destroy(sim);
 }
@@ -356,7 +358,8 @@ START_TEST(a_replica_does_not_grow_old_while_nothing_can_be_written)
 }
 END_TEST
 
-/* Each replica counts the minute from its own start. */
+/* Each replica waits a minute for the absent primary, counted from its own restart. So the replica
+ * with less data, which restarts first, ends its wait first. */
 START_TEST(the_worse_of_two_restarted_replicas_waits_for_the_better)
 {
     struct sim *sim = world_of(3, 2, PLANT_NONE);

@@ -45,7 +45,8 @@ static uint64_t all_but(struct sim *sim, uint64_t nodes)
     return (bit_of(sim_node_count(sim)) - 1) & ~nodes;
 }
 
-/* A majority of the voters, primaries first, that leaves each shard a node. */
+/* Chooses a majority of the voters, preferring primaries, but never all nodes of a shard. Returns a
+ * bit for each chosen node. */
 static uint64_t most_voters(struct sim *sim)
 {
     unsigned left = view_of(sim, 0).voter_count / 2 + 1;
@@ -176,7 +177,8 @@ START_TEST(successors_that_restart_before_the_rescue_stay_fresh)
 }
 END_TEST
 
-/* The leader's last proposal admits one successor, and the only other voter cannot save it. */
+/* The leader's last proposal admits a fresh node in place of a wiped member. It is never committed,
+ * because the only other voter cannot save it. */
 START_TEST(a_rescue_does_not_wait_for_a_successor_whose_admission_is_not_committed)
 {
     struct sim *sim = named_world(1, 2, 1, PLANT_NONE);
@@ -210,7 +212,8 @@ START_TEST(voters_that_lose_their_stores_keep_the_group_and_every_write)
 }
 END_TEST
 
-/* The survivor that is behind would be the first to stand, in some of these worlds. */
+/* With some of the seeds, the surviving node that has the older metadata and data would be the
+ * first to attempt the rescue. */
 START_TEST(a_rescue_waits_for_every_member_and_keeps_the_newest_commit_and_data)
 {
     struct sim *sim = named_world(1, 4, _i, PLANT_NONE);
@@ -330,7 +333,8 @@ START_TEST(a_member_that_has_voted_returns_to_a_group_that_works_after_all)
 }
 END_TEST
 
-/* A sole voter's own save commits the new voters, so their death cannot block that proposal. */
+/* A sole voter commits the addition of voters just by saving it, so the death of a new voter cannot
+ * block that commit. */
 START_TEST(a_sole_voter_goes_on_if_a_new_voter_dies)
 {
     struct sim *sim = shape_in_consensus(1, 2, _i);

@@ -77,7 +77,8 @@ START_TEST(without_the_commit_it_loses_its_lease_until_they_can)
 }
 END_TEST
 
-/* The primary leads, and is one of three or of five voters. The first alarm comes after 1.5 s. */
+/* The primary is also the leader of the voters, of which there are three or five. Its stalled disk
+ * raises the first alarm after 1.5 s. */
 START_TEST(a_primary_whose_disk_alone_fails_hands_over_at_the_first_alarm)
 {
     struct sim *sim = shape_in_consensus(shapes[_i % 2].primaries, shapes[_i % 2].replicas, _i);

@@ -82,7 +82,8 @@ START_TEST(a_primary_that_came_back_empty_feeds_nobody_after_the_group_has_ended
 }
 END_TEST
 
-/* The others forget the group in a downgrade, and stay Valkey or are upgraded again. */
+/* One node is down while consensus mode ends. The other two forget the group by being downgraded to
+ * Valkey, and then either keep running Valkey or are upgraded again. */
 START_TEST(a_node_that_missed_the_end_of_its_group_does_not_bring_it_back)
 {
     struct sim *sim = shape_that_may_switch_off(1, 2, _i);
@@ -127,7 +128,8 @@ END_TEST
 START_TEST(a_primary_in_doubt_about_its_hand_over_writes_again_when_the_group_ends)
 {
     struct sim *sim = shape_that_may_switch_off(3, 1, _i);
-    sim_cut(sim, PRIMARY(0), REPLICA(0, 0)); /* or the replica may be promoted before it crashes */
+    /* Without this network cut, the replica might be promoted before it crashes. */
+    sim_cut(sim, PRIMARY(0), REPLICA(0, 0));
     sim_failover(sim, REPLICA(0, 0), FAILOVER_PLAIN);
     expect_within(sim, !sim_may_write(sim, PRIMARY(0)), 100);
     sim_crash(sim, REPLICA(0, 0));

@@ -233,7 +233,8 @@ START_TEST(a_power_cut_of_all_heals_by_itself_if_every_write_is_synced)
     for (int cuts = 0; cuts < 3; cuts++) {
         cut_power(sim);
         start_all(sim);
-        sim_run(sim, cuts == 0 ? 30 : 8000); /* the second cut comes amid the recovery */
+        /* The second power cut comes during the recovery from the first. */
+        sim_run(sim, cuts == 0 ? 30 : 8000);
     }
     ck_assert_uint_ge(sim->sync.recovery_count, 2 * sim->options.primaries);
     heal_and_finish(sim, has_all_copies);
@@ -383,7 +384,8 @@ START_TEST(a_recovery_promotes_an_outsider_that_has_more)
 }
 END_TEST
 
-/* The one member that has not restarted may not stand, so no election can be held. */
+/* The only node that has not restarted has cluster-replica-no-failover, so no election can be held.
+ * The restarted primary must recover the shard itself. */
 START_TEST(a_recovery_needs_no_member_that_may_stand)
 {
     struct sim *sim = one_shard(1, 1, ALL_NODES);
@@ -588,7 +590,8 @@ static void a_replica_is_cut_off_while_it_is_added(struct sim *sim)
     cut_both_ways(sim, 0, 2);
 }
 
-/* The former primary is in the set. Its files end in writes that its successor never had. */
+/* The former primary is still in the in-sync set. Its files end in writes that its successor never
+ * had. */
 static void a_former_primary_returns_with_a_high_offset(struct sim *sim)
 {
     struct sim_data old = sim_node(sim, 0)->data;

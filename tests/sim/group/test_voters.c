@@ -17,7 +17,8 @@ static struct sim *world_without_node_2(int seed, enum cluster_plant plant)
     return sim;
 }
 
-/* Returns the other one of nodes 0 and 1, which has been the sole voter meanwhile. */
+/* Restarts the primary, which is node 0 or 1. Returns the other of these two nodes, which was the
+ * sole voter while the primary was down. */
 static unsigned restart_primary(struct sim *sim)
 {
     unsigned primary = writer_of(sim, 0), other = 1 - primary;
@@ -73,7 +74,8 @@ END_TEST
 START_TEST(the_voters_get_over_a_heartbeat_timeout_of_a_millisecond)
 {
     struct sim *sim = shape_in_consensus(3, 1, _i);
-    sim->options.is_late = true; /* no bound on time holds with such a timeout */
+    /* Do not check deadlines: with a heartbeat timeout of 1 ms, the cluster cannot meet any. */
+    sim->options.is_late = true;
     for (unsigned i = 0; i < sim_node_count(sim); i++) sim_set_silence(sim, i, 1);
     sim_run(sim, 1000);
     for (unsigned i = 0; i < sim_node_count(sim); i++) sim_set_silence(sim, i, 1000);

@@ -47,7 +47,8 @@ static time_ms overhead_ms(const struct outage *outage, const struct oracle_shar
     return sum_ms;
 }
 
-/* In classic mode a primary without a lease does not vote either. */
+/* Whether too few running primaries have a lease to form a quorum. In classic mode a primary
+ * without a lease does not vote. */
 static bool lacks_voters_with_lease(struct outage *outage)
 {
     unsigned able = 0, barred = 0;
@@ -139,7 +140,8 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
     const struct outage_settings *settings = outage->settings;
     struct oracle_shard facts = truth_of_shard(outage, shard, true);
     struct oracle_answer answer = oracle_ask(settings, &facts);
-    /* A failure is timed from the primary's last message, with or without a quorum. */
+    /* The wait for a failover may run even without a quorum, because a failure is timed from the
+     * primary's last message. */
     bool is_timed = has_quorum || facts.has_eligible || settings->accept_loss == LOSS_YES;
     /* In classic mode a voter that hangs counts for the quorum until it is suspected. */
     if (has_quorum) shard->quorum_ms = outage->now_ms;
@@ -207,7 +209,8 @@ static void check_winner(struct outage *outage, struct outage_node *winner)
         data_epoch_compare(&winner->copy.epoch, &shard->served.epoch) < 0)
         outage_fail(outage, "best-copy-serves", "node %u deposes node %u with an older history",
                     winner->who, server->who);
-    if (shard->has_in_sync_set) return; /* the checks of the synchronous class apply */
+    /* A shard with an in-sync set is covered by the checks for synchronous writes instead. */
+    if (shard->has_in_sync_set) return;
     NODES_EACH(outage, node)
     {
         if (node->shard != shard || !truth_has_more(&node->copy, &winner->copy)) continue;

@@ -26,11 +26,12 @@ struct outage_copy {
 /* What a node has seen of the process of a shard's last tenure. */
 enum sight { SIGHT_NONE, SIGHT_RUNS, SIGHT_RAN_UNTIL_CRASH, SIGHT_FAILED };
 
-/* A node that is down stays as it was last seen. */
+/* What the outage checker knows of one node. While the node is down, its last observed state is
+ * kept. */
 struct outage_node {
     unsigned who;
     struct node_id id;
-    const struct cluster *core; /* borrowed; NULL: down */
+    const struct cluster *core; /* the node's cluster core; borrowed; NULL: the node is down */
     struct outage_shard *shard; /* borrowed; NULL: the node is in no shard that has slots */
     struct outage_copy copy;
     /* The node is in `shard` in its own view too; a successor only after its admission. */
@@ -113,8 +114,9 @@ struct outage {
     time_ms changed_ms; /* when a node last came or went */
     uint64_t group_number, version;
     struct voter_config voters; /* the voters of `version`, the newest committed version */
-    unsigned actions;           /* a bit for each kind that was done */
-    bool shuffles;              /* nodes return at each other's addresses */
+    /* A bit for each kind of action, such as a stop or a power cut, that this outage has used. */
+    unsigned actions;
+    bool shuffles; /* nodes return at each other's addresses */
     bool is_operated, has_failed;
     struct outage_result result;
 };
@@ -124,17 +126,19 @@ static inline bool outage_node_runs(const struct outage_node *node)
     return node->core != NULL && !node->hangs;
 }
 
-/* truth.c */
+/* truth.c: tracks what has really become of the nodes, shards and voters. */
 void truth_find_shards(struct outage *outage);
 void truth_refresh(struct outage *outage);
 void truth_note_service(struct outage *outage, struct outage_node *server);
-struct outage_node *truth_find_node(struct outage *outage, const struct node_id *id); /* or NULL */
+/* Returns the simulated node with this id, or NULL. */
+struct outage_node *truth_find_node(struct outage *outage, const struct node_id *id);
 bool truth_has_quorum(struct outage *outage);
 bool truth_allows_rescue(struct outage *outage);
 /* In classic mode: an absent replica has got votes against the primary, and may have won. */
 bool truth_awaits_candidate(struct outage *outage, const struct outage_shard *shard);
 bool truth_has_more(const struct outage_copy *a, const struct outage_copy *b);
-/* A replica can sync, and get the winner's first writes, between two polls. */
+/* Whether `node` has already synced from `winner`, the shard's new primary. A replica can sync, and
+ * get that primary's first writes, between two of the simulator's polls of the nodes. */
 bool truth_has_synced_from(const struct outage_node *node, const struct outage_node *winner);
 /* Returns the shard's facts in the best or the worst case, since some depend on which packet or
  * save came first. A shard must serve by the time that the worst case gives, and must not serve
@@ -142,7 +146,7 @@ bool truth_has_synced_from(const struct outage_node *node, const struct outage_n
 struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_shard *shard,
                                    bool at_best);
 
-/* knowledge.c */
+/* knowledge.c: what the voters can know about absent primaries and the age of each node's data. */
 void knowledge_refresh(struct outage *outage);
 void knowledge_note_action(struct outage *outage, struct outage_node *node,
                            enum outage_action action);
@@ -153,14 +157,15 @@ bool knowledge_is_recent(struct outage *outage, const struct outage_node *node, 
 bool knowledge_has_crashed_load(const struct outage *outage, const struct outage_node *node,
                                 bool at_best);
 
-/* check.c */
-void outage_step(struct outage *outage); /* runs the world for a poll, and checks it */
+/* Running and checking an outage (check.c). */
+/* Runs the simulation for OUTAGE_POLL_MS, and checks the invariants. */
+void outage_step(struct outage *outage);
 void outage_act(struct outage *outage, struct outage_node *node, enum outage_action action);
 bool outage_is_over(struct outage *outage); /* all shards are served */
 void outage_fail(struct outage *outage, const char *invariant, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* recover.c */
+/* The simulated steps of `eir-cli --cluster recover` (recover.c). */
 bool outage_can_recover(struct outage *outage); /* each shard has a member that is heard */
 void outage_recover(struct outage *outage);
 

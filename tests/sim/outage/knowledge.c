@@ -8,8 +8,11 @@
 #include "cluster/in_sync_view.h"
 #include "cluster/state/rules.h"
 
-#define SETTLE_MS      2500  /* two nodes have met by then, and have saved what they learnt */
-#define PING_PERIOD_MS 10000 /* repl-ping-replica-period, which the limit of the age includes */
+/* The time in which two running nodes meet, and save what they have learnt from each other. */
+#define SETTLE_MS 2500
+/* repl-ping-replica-period, which is part of the limit on the age of a replica's data in a
+ * failover. */
+#define PING_PERIOD_MS 10000
 
 static bool is_voter(const struct outage *outage, const struct outage_node *node)
 {
@@ -133,7 +136,9 @@ void knowledge_note_action(struct outage *outage, struct outage_node *node,
     }
     if (action == OUTAGE_START_WIPED) {
         memset(node->counted_ms, 0, sizeof(node->counted_ms));
-        node->highest_age_ms = UINT32_MAX; /* a newcomer is too old until it has the stream */
+        /* To the voters, a wiped node's data count as too old until it replicates from its
+         * primary. */
+        node->highest_age_ms = UINT32_MAX;
         node->has_crashed_load = node->has_marked_load = false;
     }
     SHARDS_EACH(outage, shard)

@@ -14,11 +14,13 @@ enum oracle_presence {
     ORACLE_GONE
 };
 
-/* A shard that nobody serves. All facts but the first three are about nodes that are heard. */
+/* The facts about a shard that no node serves. All fields but `primary`, `has_unheard` and
+ * `has_loading` describe only nodes that are heard. */
 struct oracle_shard {
     enum oracle_presence primary;
-    bool has_unheard, has_loading; /* a node that loads is not heard either. If its load has
-                                    * crashed before, it is only unheard */
+    /* Whether some node is not heard, and whether some node is loading. A loading node sets both,
+     * but only `has_unheard` if its loading has crashed before. */
+    bool has_unheard, has_loading;
     bool has_heard, has_copy;
     bool has_same_primary; /* the primary is still the process that served last */
     bool is_primary_complete;

@@ -1,5 +1,6 @@
-/* The course of an outage: one or two waves of faults, and the wait for what must heal. The rest
- * is ended by the late return of all nodes, or by an operator. */
+/* Runs a simulated outage: one or two waves of faults, and then a wait for the shards that must
+ * recover by themselves. Any other shard recovers by the late return of all nodes, or by an
+ * operator's command. */
 #include "sim/outage/internal.h"
 
 #include "base/prng.h"
@@ -78,7 +79,7 @@ static time_ms draw_long_ms(const struct outage *outage, struct prng *prng)
     return prng_between(prng, 20000, 50000 + 14 * timeout_ms);
 }
 
-/* One replica goes long before the others, and returns only after them. */
+/* Makes one replica fail long before the other failing nodes, and return only after them. */
 static void let_replica_go_first(struct outage *outage, struct prng *prng, struct fate *fates)
 {
     const struct outage_node *first = draw_victim(outage, prng, fates, false);
@@ -92,9 +93,9 @@ static void let_replica_go_first(struct outage *outage, struct prng *prng, struc
     }
 }
 
-/* A primary goes after the other victims, and stays away for over a minute after their return. So
- * its shard has to decide whether to go on without it. Stops take the whole cluster, since a voter
- * that kept running would simply hear the primary's word. */
+/* Makes a primary fail after the other failing nodes, and stay away for over a minute after they
+ * return. So its shard has to decide whether to go on without it. With `only_stops`, all nodes are
+ * shut down, since a voter that kept running would simply hear the primary announce its stop. */
 static void let_primary_stay_away(struct outage *outage, struct prng *prng, bool only_stops,
                                   const struct outage_node *primary, struct fate *fates)
 {
@@ -151,7 +152,8 @@ static void bring_back(struct outage *outage, struct outage_node *node, enum out
     if (!outage_node_runs(node)) outage_act(outage, node, node->hangs ? OUTAGE_RESUME : start);
 }
 
-/* Containers that start together get their addresses in any order. */
+/* Swaps the addresses of `node` and a random node if both are down, because containers that start
+ * together get their addresses in any order. */
 static void shuffle_address(struct outage *outage, struct prng *prng,
                             const struct outage_node *node)
 {
@@ -175,7 +177,8 @@ static void let_return(struct outage *outage, struct prng *prng, struct outage_n
         return;
     }
     bring_back(outage, node, OUTAGE_START_LOADING);
-    /* A voter that never runs for the length of a lease would confirm no fence. */
+    /* Let the loading node run for longer than a lease before its next restart. A voter that never
+     * runs that long could not confirm a fence. */
     time_ms lease_ms =
         settings->silence_timeout_ms > 0 ? settings->silence_timeout_ms : settings->node_timeout_ms;
     fate->returns_ms = outage->now_ms + 2 * lease_ms + prng_between(prng, 3000, 6000);
@@ -262,7 +265,8 @@ static void await_healing(struct outage *outage, time_ms patience_ms)
               (!outage_is_over(outage) && outage->now_ms - outage->changed_ms < patience_ms)));
 }
 
-/* No command brings back a shard of which nothing runs. */
+/* Starts one node in each shard that has none running, since no operator's command can recover such
+ * a shard. */
 static void bring_back_one_of_each_shard(struct outage *outage)
 {
     for (unsigned who = outage->settings->node_count; who-- > 0;) {

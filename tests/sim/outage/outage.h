@@ -67,7 +67,8 @@ struct outage_process {
     time_ms local_ms;
 };
 
-/* A simulator. Each function gets `context`. */
+/* The callbacks through which an outage test drives a simulator. Each gets `context` as its first
+ * argument. */
 struct outage_world {
     struct outage_settings settings;
     void *context;
@@ -99,7 +100,8 @@ struct outage_result {
     bool has_only_stops;
 };
 
-/* The cluster is healthy, and its replicas are in sync. */
+/* Simulates the outage that `seed` determines. At the call, the cluster must be healthy and its
+ * replicas in sync. */
 struct outage_result outage_play(const struct outage_world *world, uint64_t seed);
 void outage_counts_add(struct outage_counts *sum, const struct outage_counts *counts);
 void outage_counts_print(const struct outage_counts *counts);

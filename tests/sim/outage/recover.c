@@ -5,7 +5,9 @@
 #include "cluster/recovery_view.h"
 #include "cluster/state/rules.h"
 
-#define REPEAT_MS 6000 /* a failover that was ordered has five seconds */
+/* How often a recovery command is repeated: just above the five seconds after which CLUSTER
+ * FAILOVER times out. */
+#define REPEAT_MS 6000
 
 static bool all_are_in(struct outage *outage, enum cluster_mode mode)
 {
@@ -112,7 +114,8 @@ static void forget_absent(struct outage *outage)
 static void repeat_until(struct outage *outage, void (*step)(struct outage *outage),
                          bool (*is_done)(struct outage *outage), const char *complaint)
 {
-    /* A group is founded ten seconds after the last one has ended. */
+    /* The time limit allows for the ten seconds between the end of one consensus group and the
+     * founding of the next. */
     time_ms limit_ms = 25000 + 4 * outage->settings->node_timeout_ms + outage->settings->disk_ms;
     for (time_ms ms = 0; !outage->has_failed; ms += OUTAGE_POLL_MS) {
         if (ms % REPEAT_MS == 0) step(outage);

@@ -168,7 +168,9 @@ void truth_note_service(struct outage *outage, struct outage_node *server)
     shard->server = server;
     shard->server_id = server->id;
     shard->served = server->copy;
-    /* Without heartbeats, the voters have the offset from a ping. */
+    /* Sample the primary's position, to judge later whether a replica may count as up to date. The
+     * period includes a node timeout: without heartbeats, voters learn the primary's offset only
+     * from a PING. */
     if (outage->now_ms - shard->earlier_ms > UP_TO_DATE_MS + outage->settings->node_timeout_ms) {
         shard->earlier[1] = shard->earlier[0];
         shard->earlier[0] = shard->served;
@@ -182,7 +184,8 @@ void truth_note_service(struct outage *outage, struct outage_node *server)
         if (node != server && !follows) continue;
         node->has_lost_power = node->has_lost_files = node->has_crashed = false;
         node->process.has_streamed = true;
-        /* The link of a replica that has just resumed is up, but has brought nothing yet. */
+        /* A replica that has just resumed after a hang shows its replication link as up, but has
+         * received nothing on it yet. So its data do not count as fresh. */
         bool is_stale = node != server && node->process.hung_link_ms != 0 &&
                         node->process.hung_link_ms == node->core->facts.link_active_ms;
         COVERAGE_MARK("resumed-replica-has-no-stream-yet",
@@ -283,7 +286,8 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
     if (!node->copy.exists || !node->process.has_streamed) return;
     if (at_best) {
         facts->has_eligible = facts->is_best_eligible = true;
-        /* Without heartbeats the voters know no offset, so after a crash any replica will do. */
+        /* Without heartbeats the voters do not know the primary's offset, so after its crash every
+         * replica counts as up to date. */
         const struct outage_node *primary = truth_find_node(outage, &shard->primary);
         bool has_ended = primary != NULL && primary->core == NULL && !primary->is_powered_off;
         facts->has_up_to_date |= !truth_has_more(&shard->earlier[1], &node->copy) ||
@@ -306,7 +310,8 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
             is_best &= truth_has_more(&node->copy, &other->copy);
     }
     facts->is_best_eligible |= is_best;
-    /* A voter that has restarted has forgotten the primary's offset. */
+    /* A replica counts as up to date only if the voters know the primary's offset, which a voter
+     * forgets when it restarts. */
     bool is_offset_known = !node->was_struck;
     NODES_EACH(outage, other) is_offset_known &= other->shard == shard || !other->was_struck;
     /* A successor that failed right after its promotion has not told the voters any offset. */
@@ -383,7 +388,7 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
     const struct outage_node *primary = truth_find_node(outage, &shard->primary);
     if (primary != NULL && knowledge_has_crashed_load(outage, primary, at_best) && !at_best)
         facts.has_up_to_date = false;
-    /* An ordinary election does not wait for a sibling that loads. */
+    /* An ordinary election does not wait for another replica that is still loading its data. */
     if (at_best && facts.has_eligible) facts.has_loading = false;
     return facts;
 }

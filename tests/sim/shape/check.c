@@ -27,7 +27,7 @@ static const struct metadata *metadata_at(const struct sim_node *node)
     return view.metadata;
 }
 
-/* A node may end a pause a second before its time. */
+/* Whether the planner must still be paused. A node may end that pause up to a second early. */
 static bool is_paused(const struct sim *sim, const struct metadata_shape *shape)
 {
     if (shape->pause_s == 0 || shape->pause_version != sim->shape.pause_version) return false;
@@ -157,7 +157,8 @@ static void check_planned_move(struct sim *sim, unsigned slot, const struct shap
     if (*last_us > world->began_us && rested_ms < SLOT_REST_MS * 100 / FASTEST_CLOCK_PERCENT)
         sim_fail(sim, "slots-rest", "slot %u moves for balance again after %lld ms", slot,
                  (long long)rested_ms);
-    /* A move that ends while the cluster grows or shrinks counts as part of that. */
+    /* Do not record a move as rebalancing if the cluster began to grow or shrink during it. It then
+     * counts as part of the scaling. */
     if (source->granted_goal == world->goal) *last_us = sim->now_us;
 }
 
@@ -288,7 +289,8 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
         check_member(sim, before, after, &after->members[i].identity.node);
 }
 
-/* A rescue may undo commits, and may commit a proposal that no check has seen. */
+/* Relaxes the checks of the planner after a rescue, which may undo commits, or commit a proposal
+ * that the checks have not seen. */
 void check_shape_rescued(struct sim *sim)
 {
     struct shape_world *world = &sim->shape;

@@ -1,4 +1,4 @@
-/* Orders and faults that only histories with a shape draw. */
+/* Operator commands and faults that the simulator picks only if the cluster has a shape. */
 #include "sim/shape/faults.h"
 
 #include "sim/world.h"

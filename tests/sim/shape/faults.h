@@ -1,10 +1,12 @@
-/* Orders and faults that only histories with a shape draw; ../history.c has their table. */
+/* Orders and faults that the simulator picks only in histories whose cluster has a shape. They are
+ * listed in the table of ../history.c. */
 #ifndef EIR_TESTS_SIM_SHAPE_FAULTS_H
 #define EIR_TESTS_SIM_SHAPE_FAULTS_H
 
 #include "sim/history.h"
 
-/* faults.c */
+/* Each fault_* function (faults.c) applies one operator command or failure to the simulated
+ * cluster. */
 void fault_scale(struct sim *sim, const struct fault *fault);
 void fault_raise_options(struct sim *sim, const struct fault *fault);
 void fault_drain(struct sim *sim, const struct fault *fault);
@@ -17,7 +19,7 @@ void fault_skew(struct sim *sim, const struct fault *fault);
 void fault_limit_memory(struct sim *sim, const struct fault *fault);
 void fault_lose_zone(struct sim *sim, const struct fault *fault);
 
-/* history.c */
+/* history.c: choosing a run's options and operator commands, and checking its outcome. */
 void shape_history_draw_options(struct sim_options *options, uint64_t seed);
 void shape_history_draw_orders(struct history *history);
 /* Checks, after all faults are healed, that the planner stops taking steps, and reaches the shape

@@ -59,7 +59,8 @@ static time_ms draw_moment(const struct history *history, struct prng *prng)
     return MAX(at_ms, 0);
 }
 
-/* Keeps the first three faults, and those that an option of the simulator has asked for. */
+/* Removes all faults from the history except the first three, and those that an option of the
+ * simulator has asked for. */
 static void thin_out(struct history *history)
 {
     unsigned count = 0;
@@ -77,7 +78,8 @@ void shape_history_draw_orders(struct history *history)
 {
     struct prng prng;
     prng_init(&prng, history->seed * 5 + 2);
-    /* Primaries need spreading only where they share hosts. */
+    /* Put several nodes on one host in some runs, or the planner would never have to spread
+     * primaries over hosts. */
     bool shares_hosts = prng_chance(&prng, history->options.rebalances ? 3 : 1, 4);
     if (shares_hosts && !history->options.by_formation)
         history->options.nodes_per_host = history->options.rebalances ? 3 : 2;
@@ -107,7 +109,8 @@ static bool is_anything_pending(const struct sim *sim)
     return false;
 }
 
-/* Gives at most one order. False: nothing hinders the planner. */
+/* Gives at most one operator's command to remove what keeps the planner from reaching the shape.
+ * Returns false if there is no such obstacle. */
 static bool remove_obstacle(struct sim *sim, const struct metadata *metadata, unsigned leader)
 {
     const struct metadata_shape *shape = &metadata->shape;
@@ -211,7 +214,8 @@ void shape_history_judge(const struct history *history, struct sim *sim, sim_con
     sim->members_may_change = history->members_may_change;
     sim->shape.has_settled = has_settled;
     await(sim, has_planner_ended, "planner-ends");
-    /* Shards may have lost all their nodes or data, which only an operator can make good. */
+    /* Do not expect the wanted shape after destructive faults: shards may have lost all their nodes
+     * or data, which only an operator can repair. */
     if (sim->violation != NULL || history->members_may_change) return;
     for (uint32_t i = 0; i < sim->node_count; i++) load_set_limit(sim, &sim->nodes[i], 0);
     await(sim, has_reached_shape, "reaches-shape");

@@ -4,7 +4,7 @@
 
 #include "sim/group/model.h"
 
-#define SLOT_BYTES   10000        /* of each slot, unless a story says otherwise */
+#define SLOT_BYTES   10000        /* the memory of each slot, unless a test sets another */
 #define BASE_BYTES   (2000000ull) /* of a node without keys */
 #define SLOT_REST_MS 600000       /* how long a slot stays in place after a move for balance */
 
@@ -12,7 +12,8 @@ enum export_state {
     EXPORT_NONE,
     EXPORT_ORDERED, /* the target has not accepted the export yet */
     EXPORT_COPYING,
-    EXPORT_GRANTED, /* the core holds the slots */
+    /* The target may claim the slots, and the cluster core now carries out their transfer. */
+    EXPORT_GRANTED,
 };
 
 struct sim_export {
@@ -28,7 +29,7 @@ enum import_state {
     IMPORT_COPYING,
     IMPORT_GRANTED,  /* the source's grant is on its way */
     IMPORT_WAITING,  /* the target waits for a barrier that follows the imported keys */
-    IMPORT_CLAIMING, /* the core holds the slots */
+    IMPORT_CLAIMING, /* the target has ordered its cluster core to claim the slots */
 };
 
 struct sim_import {
@@ -46,7 +47,7 @@ struct sim_import {
 };
 
 struct shape_node {
-    uint64_t limit_bytes; /* 0: plenty */
+    uint64_t limit_bytes; /* the node's memory limit; 0: too large to matter */
     bool is_load_wanted;  /* CLUSTER_MEASURE_LOAD has not been answered */
     struct sim_export export;
     struct sim_import import;
@@ -63,9 +64,11 @@ struct shape_node {
 };
 
 struct shape_world {
-    uint64_t *slot_bytes; /* owned; NULL: SLOT_BYTES each. They go wherever their slot goes */
-    uint64_t exports;     /* ordered so far */
-    uint64_t exported;    /* a bit for each sample slot that an export has granted to its target */
+    /* The simulated data size of each slot, whichever shard has the slot; owned. NULL: each slot
+     * has SLOT_BYTES. */
+    uint64_t *slot_bytes;
+    uint64_t exports;  /* the number of slot exports ordered so far */
+    uint64_t exported; /* a bit for each sample slot that an export has granted to its target */
     /* Each sample slot's last write at the time when an export granted the slot. */
     uint32_t exported_writes[SAMPLE_SLOTS];
     uint64_t steps, slots_moved;
@@ -73,17 +76,20 @@ struct shape_world {
     time_us spread_us; /* the time of the last failover that spread the primaries */
 
     /* The remaining fields are for the invariant checkers. */
-    time_us began_us;        /* when the shape was declared */
-    time_us changed_us;      /* when an owner, a role or a mark last changed */
+    time_us began_us; /* when the shape was declared */
+    /* The last change of a slot's owner, a node's role, or a shard's mark as filling or leaving. */
+    time_us changed_us;
     time_us load_changed_us; /* when a slot's size or a memory limit last changed */
-    time_us unreplicated_us; /* when no replicas were last wanted */
+    time_us unreplicated_us; /* the last time that the shape asked for zero replicas */
     uint64_t pause_version;
     time_us paused_us;
     time_us *balanced_us; /* owned; by slot, when it last moved for balance; NULL: none has */
     /* The metadata version that last changed the wanted number of shards, or began a new shard. */
     uint64_t goal;
     struct slot_set moved; /* the slots that have moved since `goal` last changed */
-    bool was_hindered;     /* by pins, limits or an operator's moves: quotas may be unequal */
+    /* Pinned slots, memory limits or an operator's slot moves have hindered the planner, so shards
+     * may end up with unequal numbers of slots. */
+    bool was_hindered;
     bool may_shrink;
     bool has_measured; /* some node has measured its load */
     bool is_judged;    /* this run has checked that the cluster reaches its shape */

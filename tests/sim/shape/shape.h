@@ -10,19 +10,21 @@
 
 #include "sim/model.h"
 
-/* load.c */
+/* load.c: the simulated memory use of slots and nodes. */
 uint64_t load_slot_bytes(const struct sim *sim, unsigned slot);
 uint64_t load_set_bytes(const struct sim *sim, const struct slot_set *slots);
 void load_set_slot_bytes(struct sim *sim, unsigned first, unsigned last, uint64_t bytes);
-void load_set_limit(struct sim *sim, struct sim_node *node, uint64_t bytes); /* 0: plenty */
+/* Sets the node's memory limit; 0 means a limit too high to matter. */
+void load_set_limit(struct sim *sim, struct sim_node *node, uint64_t bytes);
 /* The node must be running. */
 uint64_t load_used_bytes(const struct sim *sim, const struct sim_node *node);
 uint64_t load_limit_bytes(const struct sim_node *node);
-/* `slot_bytes` has room for all slots; the result borrows it. */
+/* Returns the node's simulated load. `slot_bytes` must have an element for the size of each slot;
+ * the result borrows that array. */
 struct cluster_load load_measure(struct sim *sim, const struct sim_node *node,
                                  uint64_t *slot_bytes);
 
-/* exports.c */
+/* exports.c: the model of atomic slot migrations. */
 void exports_order(struct sim *sim, struct sim_node *node, const struct node_id *target,
                    const struct slot_set *slots);
 void exports_tick(struct sim *sim, struct sim_node *node);
@@ -30,7 +32,7 @@ void exports_process_died(struct sim_node *node);
 void exports_add_facts(const struct sim_node *node, struct cluster_facts *facts);
 void exports_keys_dropped(const struct sim *sim, struct sim_node *node);
 
-/* check.c */
+/* Checks of the planner's steps and their results (check.c). */
 void check_planned(struct sim *sim, struct sim_node *leader, const struct event *event);
 /* Checks a slot export that has just begun. */
 void check_export(struct sim *sim, const struct sim_node *source);
@@ -38,7 +40,7 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
                         const struct metadata *after, uint64_t version);
 void check_shape_rescued(struct sim *sim);
 
-/* check_rest.c */
+/* Helpers for checking a cluster that has reached its shape (check_rest.c). */
 unsigned shape_count_primaries_at(struct sim *sim, const char *ip);
 /* True if no failover could move a primary to a host with at least two fewer primaries than its
  * present host. */

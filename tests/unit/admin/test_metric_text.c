@@ -68,7 +68,9 @@ TEST(no_text_breaks_out_of_its_label)
 TEST(labels_are_utf8_whatever_they_were_made_of)
 {
     expect_label("\u00e9 \u20ac \U0001f600 \U0010ffff", "\u00e9 \u20ac \U0001f600 \U0010ffff");
-    /* Each of these is no character: alone, cut off, too long, a surrogate, too high, a control. */
+    /* These byte sequences must be escaped, because they are not printable UTF-8: stray bytes,
+     * truncated sequences, overlong encodings, a surrogate, a code point that is too high, and a
+     * control character. */
     static const char *const wrong[] = {
         "\x80",     "\xff",         "\xc3",         "\xe2\x82",         "\xf0\x9f\x98",
         "\xc0\xaf", "\xe0\x9f\xbf", "\xed\xa0\x80", "\xf0\x8f\xbf\xbf", "\xf4\x90\x80\x80",

@@ -132,7 +132,8 @@ static struct slot_memory_walk measure(unsigned slot, int64_t step_effort, unsig
     return walk;
 }
 
-/* Runs a line for each number below the count. Returns the memory that this has taken. */
+/* For each number below `count`, runs the command made of `before`, the number and `after`. Returns
+ * the growth of used memory. */
 static double repeat(const char *before, const char *after, int count)
 {
     size_t used = memory_used();

@@ -27,7 +27,8 @@ TEST(every_kind_has_a_level_and_a_sentence_of_its_own_that_begins_with_a_capital
         event.kind = kind;
         const char *text = texts[kind] = event_text(&event);
         ck_assert_int_lt(event_level(kind), LOG_LEVEL_NOTHING);
-        /* Valkey's "== CRITICAL ==" has signs in front of its first word. */
+        /* Each event's text must begin with a capital letter, after any leading "== " as in
+         * Valkey's "== CRITICAL ==". */
         ck_assert_msg(isupper((unsigned char)text[strspn(text, "= ")]), "%s", text);
         ck_assert_msg(strpbrk(text, "{}%\n") == NULL, "%s", text);
         for (unsigned earlier = 0; earlier < kind; earlier++)

@@ -17,11 +17,11 @@ TEST(only_the_part_of_a_pause_that_lies_within_a_wait_is_left_out)
     } waits[] = {
         { 200, 1000, 800 },    /* before the first turn */
         { 1000, 1500, 500 },   /* a long sleep */
-        { 1500, 9000, 0 },     /* a pause */
+        { 1500, 9000, 0 },     /* the process is paused for the whole wait */
         { 1000, 20300, 900 },  /* two pauses */
         { 5000, 9100, 100 },   /* the wait begins within a pause, as after DEBUG SLEEP */
         { 1200, 9050, 350 },   /* the wait ends before the last pause */
-        { 20000, 20400, 400 }, /* a short turn is under way */
+        { 20000, 20400, 400 }, /* the current turn is too short to count as a pause */
         { 20000, 30000, 300 }, /* a long turn is under way */
         { 25000, 30000, 0 },   { 20400, 20300, -100 },
     };

@@ -93,7 +93,8 @@ static void check_combine(void)
     }
 }
 
-/* `first` holds any bytes, `second` sextets. */
+/* Compares the vector and scalar loops for six-bit values. The input `first` may hold any bytes,
+ * and `second` only bytes below 64. */
 static void check_sextets(void)
 {
     size_t packed_size = size / 4 * 3;

@@ -9,7 +9,7 @@
 enum { A, B, B1, B2, NODE_COUNT };
 
 enum condition {
-    BRIEF = 1,   /* all trouble began within the timeout */
+    BRIEF = 1,   /* all problems began less than a heartbeat timeout ago */
     PARTIAL = 2, /* cluster-require-full-coverage no */
     REFUSING = 4,
     NO_QUORUM = 8,
@@ -85,7 +85,8 @@ static const struct situation {
     { "down fail 16384/8192/0 promotes cannot-save cannot-save", REFUSING | FULL_DISKS,
       { [B] = CONTACT_FAILED }, { [A] = PROBLEM_SEES_DOWN, [B1] = PROBLEM_PROMOTES } },
 
-    /* After a start, "ok" waits for every shard. */
+    /* After a node starts, it reports the cluster as "ok" only when it knows that every shard
+     * serves. */
     { "partly-down fail 8192/0/0 primary-unheard", STARTING | BRIEF, { [B] = CONTACT_UNHEARD } },
     { "partly-down fail 8192/0/0 not-serving", STARTING | BRIEF,
       .reports[B] = PROBLEM_NOT_SERVING },
@@ -99,7 +100,7 @@ static const struct situation {
     { "at-risk ok 0/0/8192 node-suspected", STARTING, { [B] = CONTACT_SUSPECTED } },
     { "serving ok 0/0/0", REPORT_DUE },
 
-    /* No quorum. */
+    /* Cases in which the voters have no quorum. */
     { "down fail 16384/16384/0 no-quorum", NO_QUORUM | PARTIAL,
       .reports = { PROBLEM_NO_LEASE, PROBLEM_CUT_OFF } },
     { "down fail 16384/8192/8192 no-quorum node-suspected", NO_QUORUM,
@@ -107,7 +108,7 @@ static const struct situation {
     { "down ok 16384/0/0 no-quorum", NO_QUORUM | BRIEF },
     { "down fail 16384/0/0 no-quorum", NO_QUORUM | BRIEF | STARTING },
 
-    /* Slots without an owner. */
+    /* Cases in which some or all slots have no owner. */
     { "down fail 16384/0/0 unassigned", GAP | REFUSING, .reports[A] = PROBLEM_SEES_DOWN },
     { "partly-down ok 1/0/0 unassigned", GAP | PARTIAL },
     { "down fail 16384/0/0 no-cluster", EMPTY | REFUSING | STARTING },

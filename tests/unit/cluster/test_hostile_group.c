@@ -13,7 +13,8 @@
 
 static struct toy *toy;
 static struct prng prng;
-/* The receiver's last committed value, and what that says. Both are owned. */
+/* The last committed value of the node that gets the forged messages, and the metadata decoded from
+ * that value. Both are owned. */
 static struct consensus_value *known;
 static struct metadata *metadata;
 static uint64_t store_ids[NODES];
@@ -279,7 +280,8 @@ static void give_any_order(void)
     toy_order(toy, (int)below(NODES), order);
 }
 
-/* One node cannot save, so the others wait for its yes for a while. */
+/* Creates a cluster in the middle of switching to consensus mode. One node cannot save its metadata
+ * at first, so the others have to wait for it to agree. */
 static struct toy *create_preparing(uint64_t seed)
 {
     struct toy *created = toy_settled(NODES, 3, seed);

@@ -46,7 +46,8 @@ TEST(the_last_complete_window_is_reported_hottest_first)
                      "*2\r\n*6\r\n$3\r\nkey\r\n$1\r\na\r\n$2\r\ndb\r\n:3\r\n$3\r\nqps\r\n:3\r\n"
                      "*6\r\n$3\r\nkey\r\n$1\r\na\r\n$2\r\ndb\r\n:0\r\n$3\r\nqps\r\n:2\r\n");
     world_ask(world, "GET a");
-    ck_assert_uint_eq(look_after(2000, &keys), 0); /* the window in between was empty */
+    /* The last GET was two sampling windows ago, and the window after it had no requests. */
+    ck_assert_uint_eq(look_after(2000, &keys), 0);
     world_ask(world, "GET a");
     ck_assert_uint_eq(look_after(1000, &keys), 1);
     world_ask(world, "HOTKEYS RESET");

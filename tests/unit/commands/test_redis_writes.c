@@ -170,7 +170,8 @@ TEST(clients_do_not_get_what_only_redis_has)
 
 TEST(bitop_selects_bits)
 {
-    replay("MSET x 77777777777 y 1111111111 z 333333333"); /* 0x37, 0x31 and 0x33 */
+    /* The digits 7, 1 and 3 are the bytes 0x37, 0x31 and 0x33. */
+    replay("MSET x 77777777777 y 1111111111 z 333333333");
     replay_new("BITOP DIFF d x y z");
     expect("GET d", "$11\r\n\4\4\4\4\4\4\4\4\4\0067\r\n");
     replay_new("BITOP DIFF1 d y z x");

@@ -97,7 +97,8 @@ TEST(an_error_replaces_no_reply_that_waits_only_for_the_aof)
     ck_assert_str_eq(world_heard(world, world->me), "-LATE x\r\n-LATE x\r\n+OK\r\n:3\r\n");
 }
 
-/* Whether a reply to these requests is not confirmed by a barrier that passes after `delay_ms`. */
+/* Runs the requests as a synchronous client, and lets their barrier pass after `delay_ms`. Returns
+ * whether a reply has expired by then, and so stays unconfirmed. */
 static bool expires(const char *requests, time_ms delay_ms)
 {
     struct session *session = world_session(world);

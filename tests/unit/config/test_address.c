@@ -1,4 +1,4 @@
-/* The value of proxy-announce: what is an address, and what the option needs. */
+/* Tests which addresses proxy-announce accepts, and what else the option requires. */
 #include "config/config.h"
 #include "lib/unit.h"
 
@@ -18,7 +18,7 @@ static void tear_down(void)
 
 TEST_FIXTURE(set_up, tear_down);
 
-/* The error, or else the value as CONFIG GET shows it. */
+/* Sets proxy-announce. Returns the error text, or on success the value as CONFIG GET shows it. */
 static const char *set(struct bytes value)
 {
     struct config_set_result result;

@@ -17,7 +17,8 @@ static const struct {
     { { .silent_ms = 5000,  .timeout_ms = 5000, .accepts = true },   VERDICT_SILENT },
     { { .silent_ms = 29999, .timeout_ms = 5000, .accepts = true },   VERDICT_SILENT },
     { { .silent_ms = 30000, .timeout_ms = 5000, .accepts = true },   VERDICT_GONE },
-    /* A short proxy-timeout fails requests early, but puts no write in doubt for one lost SYN. */
+    /* A short proxy-timeout fails requests early. But one lost SYN must not make the member count
+     * as gone, which would leave the outcome of forwarded writes unknown. */
     { { .silent_ms = 100,   .timeout_ms = 100 },                     VERDICT_SILENT },
     { { .silent_ms = 2000,  .timeout_ms = 100 },                     VERDICT_GONE },
     { { .silent_ms = 59999, .timeout_ms = 60000, .accepts = true },  VERDICT_LATE },

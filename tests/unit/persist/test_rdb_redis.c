@@ -18,7 +18,8 @@
 #define ITEMS  "\x01\x05\x02\x06\x03....\x04.eight..\x05\x03xyz\x00"
 #define ID_1   "\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\1"
 #define ID_2   "\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\1"
-/* Type 27 without entries, up to the consumers of its group, in which 1-1 is pending. */
+/* The start of a Redis RDB file with an empty stream (type 27). The stream has one consumer group,
+ * in which the id 1-1 is pending. The bytes end before the group's consumers. */
 #define GROUP                                                                                      \
     "REDIS0014\x1b" KEY "\0\0\0\0\0\0\0\0\0\x01\x01g\0\0\0\x01" ID_1 "\0\0\0\0\0\0\0\0\x01"
 #define UNUSED "\x40\x64\x40\x64\0\0\0" /* a stream's idempotency state, with no producers */

@@ -51,7 +51,8 @@ TEST(compressing_pauses_behind_much_noise_and_comes_back_when_it_pays)
     rdb_writer_fini(&writer);
 }
 
-/* Octal escapes, which unlike hex escapes have a fixed length. */
+/* Keys in RDB format whose values are stored as one string each. The escapes are octal, because a
+ * hex escape has no length limit and would swallow the characters after it. */
 #define ONE_STRING_EACH                                                                            \
     "\0\1a\2hi"                  /* a string */                                                    \
     "\37412345678\0\1b\301\1\1"  /* with an expiry, as an integer */                               \

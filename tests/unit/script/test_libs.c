@@ -105,7 +105,8 @@ TEST(sorting_needs_no_memory)
     interpreter_destroy(interpreter);
 }
 
-/* Lua's string.format and tonumber call the C library. */
+/* Compares cjson's numbers with those of the C library, which Lua's string.format and tonumber
+ * call. */
 TEST(json_numbers_are_those_of_the_c_library)
 {
     static const char code[] =

@@ -27,7 +27,7 @@ static const struct {
 } shapes[] = { { "32", "0" },   { "37", "33" },   { "127", "60" }, { "128", "124" },
                { "543", "52" }, { "543", "539" }, { "2048", "1" } };
 
-/* The comparisons that it takes to find every string once. */
+/* Returns how many comparisons it takes to look up every string of the hash table once. */
 static size_t comparisons_of(const struct string_table *table)
 {
     size_t sum = 0;

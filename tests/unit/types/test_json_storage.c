@@ -91,7 +91,8 @@ static struct json_value child_at(size_t index)
 
 /* ---- Invariants ---- */
 
-/* Returns the sums of a subtree. `last` is the run before it, and becomes its last run. */
+/* Checks a subtree of runs, and returns their total size and number of children. `*last` is the run
+ * before the subtree on entry, and the subtree's last run on return. */
 static struct json_sums check_subtree(const struct json_run *runs, uint32_t parent,
                                       enum json_side side, uint32_t *last)
 {
@@ -202,7 +203,8 @@ static void write_random(struct buffer *into, size_t size)
     }
 }
 
-/* One plan: the chances of its edits in 1000, and the text that it must result in. */
+/* One round of random JSON edits: the probability of each kind of edit, in thousandths, and the
+ * text that the document must have afterwards. */
 struct round {
     unsigned inserts, removals, changes;
     struct buffer expected;
@@ -305,7 +307,8 @@ static size_t apply_counted(void)
     return work;
 }
 
-/* `in` and `out` are 0 for the front, 1 for the middle and 2 for the back. */
+/* Uses a JSON container as a queue, and returns the work that the edits took. Children are inserted
+ * at `in` and removed at `out`: 0 is the front, 1 the middle and 2 the back. */
 static size_t queue_work(bool is_object, size_t count, size_t length, size_t in, size_t out)
 {
     size_t work = 0;

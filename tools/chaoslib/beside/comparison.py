@@ -34,7 +34,8 @@ class Task(NamedTuple):
 
 
 def work(task: Task, parent: int, pipe: Connection) -> None:
-    """This process ends with its parent, the servers with it, and their files with them."""
+    """Runs one trial in a child process. The child ends when its parent does; the child's servers
+    then end too, and their files are removed."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, int(signal.SIGKILL))
     if os.getppid() != parent:

@@ -28,7 +28,7 @@ WITH_BOOT_ID = ["unshare", "--mount", "sh", "-c",
 
 
 class Setup(NamedTuple):
-    """One of the two servers."""
+    """How to run one of the two systems that are compared, Eir or Valkey."""
     program: str
     cli: str | None  # eir-cli; None for Valkey
     shards: int
@@ -112,7 +112,8 @@ class Host:
         self.node.command = [*WITH_BOOT_ID, str(boot_id), *self.node.command]
 
     def begin(self, hit: Hit) -> None:
-        """The network has been cut already, so a power loss closes no connection."""
+        """Applies a fault to this host. For a power loss the network has been cut already, so peers
+        do not see the connections close."""
         if hit.kind == CRASH:
             self.node.kill()
         elif hit.kind == POWER:
@@ -126,7 +127,8 @@ class Host:
                 and not all([one.has_stopped() for one in self.processes]))
 
     def end_if_due(self, tick: int) -> bool:
-        """A graceful stop takes the time that it needs."""
+        """Ends the host's fault if its time is over, and returns whether it did. A graceful stop
+        lasts at least until the processes have exited."""
         hit = self.hit
         if hit is None:
             return False

@@ -12,9 +12,10 @@ from .schedule import (CRASH, CUT, ENDING, NO_FILES, SILENT, STOP, TICK_SECONDS,
 
 STAYS_DOWN, LOSES_WRITES = "stays_down", "loses_writes"
 SUCCESSOR_LOST = "the successor is lost before the former primary has synced"
-HEARTBEAT_TICKS = ticks(0.5)  # a third of a second, rounded up to ticks
+# The heartbeat interval of a third of a second, rounded up to whole ticks of 0.25 s.
+HEARTBEAT_TICKS = ticks(0.5)
 SILENCE_TICKS = ticks(2)
-SYNC_TICKS = ticks(1)  # for a replica to start and attach
+SYNC_TICKS = ticks(1)  # the time that a replica needs to start and attach to its primary
 VOTER_TICKS = ticks(3)  # for a replica to start, sync, be seen healthy and become a voter
 # The recovery's one-minute wait, counted from the fault: the primary was last heard up to two
 # seconds before the fault.
@@ -116,8 +117,8 @@ def has_no_live_replica(case: Case, primary: Role) -> bool:
 
 
 def has_no_witness(case: Case, failure: Hit) -> bool:
-    """Whether every other node has ended before it could miss the primary, and most voters were
-    stopped. Nothing then tells the failure from a stop."""
+    """Whether no node can tell that the primary failed rather than was stopped: every other node
+    ended before it could notice the failure, and most voters were stopped cleanly."""
     others = [hit for hit in case.plan.hits if hit != failure and hit.kind in ENDING
               and hit.start <= failure.start + ticks(case.node_timeout + 1)
               and (hit.end is None or hit.end > failure.start - SYNC_TICKS)]
@@ -131,7 +132,9 @@ def is_awaited_for_ever(case: Case, primary: Role) -> bool:
     acts: the last row of the table in docs/recovery.md."""
     failure = case.hit_of(primary)
     assert failure
-    limit = ticks(10 + 10 * case.node_timeout)  # by the default cluster-replica-validity-factor
+    # The greatest age of a replica's data that still allows a failover, with the default
+    # cluster-replica-validity-factor.
+    limit = ticks(10 + 10 * case.node_timeout)
     is_too_old = all(hit and failure.start - hit.start > limit for hit in case.others(primary))
     may_have_only_copy = case.plan.persistence == NO_FILES and failure.kind in SILENT
     return has_no_live_replica(case, primary) and (
@@ -177,7 +180,7 @@ DOWN_PRICES: dict[str, Callable[[Case], bool]] = {
 
 
 def successor_of(case: Case, write: Acknowledged) -> Acknowledged | None:
-    """The shard's next write that was kept."""
+    """Returns the first write to the same shard after `write` that was not lost, or None."""
     return next((other for other in case.eir.writes
                  if other.shard == write.shard and other.tick > write.tick and other.is_kept), None)
 
@@ -196,7 +199,8 @@ def is_among_last(case: Case, write: Acknowledged, kinds: tuple[str, ...], count
 
 
 def needs_last_resort(case: Case, failure: Hit, successor: Acknowledged) -> bool:
-    """Whether the successor has restarted or was the primary, and had no stream since."""
+    """Whether the node that took over could be promoted only as a last resort: it has restarted or
+    was the primary before, and has not replicated since."""
     hit = case.hit_of(successor.node)
     if not hit or hit == failure or (hit.end or 0) <= failure.start:
         return False
@@ -234,8 +238,9 @@ LOSS_PRICES: dict[str, Callable[[Case, Acknowledged], bool]] = {
 
 
 def kept_only_by_valkey(case: Case) -> list[Acknowledged]:
-    """A write counts if both have acknowledged it, for the same shard in the same tick. One that
-    Valkey has refused shows only in the totals."""
+    """Returns the writes that Eir lost and Valkey kept. A write counts if both servers have
+    acknowledged it, for the same shard in the same tick. A write that Valkey has refused shows only
+    in the totals."""
     kept = {(write.shard, write.tick) for write in case.valkey.writes if write.is_kept}
     # With two primaries at once, Valkey may have both kept and lost writes in one tick.
     kept -= {(write.shard, write.tick) for write in case.valkey.lost()}

@@ -6,11 +6,12 @@ from .schedule import TICK_SECONDS, Role
 
 
 class Acknowledged(NamedTuple):
-    """A write. Both servers are sent one for each shard in each tick."""
+    """An acknowledged write. In each tick, Eir and Valkey are both sent a write for each shard."""
     shard: int
     tick: int
     node: Role
-    is_kept: bool | None  # None: the cluster stayed down, so nobody can tell
+    # Whether the write survived. None: the cluster stayed down, so nobody can tell.
+    is_kept: bool | None
 
 
 @dataclasses.dataclass

@@ -57,7 +57,7 @@ class Round(NamedTuple):
     number: int
     story: str
     persistence: str
-    hits: list[Hit]  # by start; at most one for each role
+    hits: list[Hit]  # the faults, sorted by start time; at most one for each role
 
     @property
     def last_tick(self) -> int:
@@ -82,7 +82,8 @@ class Dice(random.Random):
         return self.choice([CRASH, CRASH, STOP, POWER, POWER, HANG, CUT])
 
     def hit(self, role: Role, kind: str, start: int = FIRST_TICK, final: float = 0.4) -> Hit:
-        """`final` is the chance that a host which goes down is lost or replaced."""
+        """Returns a fault of random duration for one host. `final` is the chance that a host which
+        goes down never returns, or returns empty."""
         hit = Hit(role, kind, start, start + self.span())
         if kind not in (STOP, POWER) or self.random() >= final:
             return hit
@@ -118,7 +119,7 @@ def power_loss(dice: Dice) -> list[Hit]:
 
 
 def one_site(dice: Dice) -> list[Hit]:
-    """All replicas, all primaries, or one node of each shard."""
+    """A site fails: the same fault hits all replicas, all primaries, or one node of each shard."""
     roles = dice.choice([[role for role in dice.roles() if role.rank],
                          [shard[0] for shard in dice.shards],
                          [dice.choice(shard) for shard in dice.shards]])

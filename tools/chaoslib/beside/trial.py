@@ -20,9 +20,11 @@ from .outcome import Acknowledged, Outcome
 from .schedule import POWER, SNAPSHOT_TICK, SNAPSHOTS, TICK_SECONDS, Role, Round, ticks
 from .writers import SentinelWriter, Writer, tick_of
 
-BOUND_SECONDS = 60  # Eir's longest bounded wait
+BOUND_SECONDS = 60  # the longest that Eir waits before it recovers a shard by itself
 STEADY_TICKS = ticks(3)
-STOP_TICKS = ticks(30)  # a hand-over and shutdown-timeout take half of that
+# The longest wait for nodes to stop. Handing over to a replica and shutdown-timeout together take
+# half of this time.
+STOP_TICKS = ticks(30)
 RECOVER_TICKS = ticks(120)
 
 
@@ -101,7 +103,8 @@ class Trial:
                 self.writes[write.key, write.value] = write
                 if write.outcome == ACKNOWLEDGED:
                     self.takers[write.key, tick_of(write)].add(write.node)
-        # Even a late tick leaves time to replicate, or a busy machine would decide what is lost.
+        # Sleep for at least a quarter of a tick even when behind schedule, so that the writes can
+        # replicate. Otherwise the machine's load would decide which writes are lost.
         time.sleep(max(self.times[-1] + TICK_SECONDS - self.now(), TICK_SECONDS / 4))
 
     def audit(self) -> bool:
@@ -129,7 +132,8 @@ class Trial:
         return False
 
     def run_recover(self, entry: Node, *words: str) -> bool:
-        """The writers go on meanwhile: the command must not make two writers either."""
+        """Runs --cluster recover. The clients keep writing meanwhile, to check that it never lets
+        two nodes accept writes for one shard."""
         command = [str(self.setup.cli), "--cluster", "recover", "%s:%d" % (entry.address, PORT),
                    "--cluster-yes", *words]
         self.tell(" ".join(command[1:]))
@@ -168,7 +172,8 @@ class Trial:
             self.outcome.anomalies["failed_recoveries"] = "no service after --cluster recover"
 
     def conclude(self, tick_count: int) -> None:
-        """`tick_count` ticks have passed without an operator."""
+        """Fills in the trial's outcome. `tick_count` is the number of ticks before any operator's
+        command."""
         outcome, history = self.outcome, self.history
         history.writes = list(self.writes.values())
         for anomaly in find_anomalies(history):
@@ -204,7 +209,8 @@ class Trial:
         while len(self.times) <= last or (len(self.times) < last + STOP_TICKS
                                           and any(host.is_stopping() for host in self.hosts)):
             self.step()
-        # A primary may serve for a while after the fault that stops it.
+        # Wait before testing for recovery, since a primary may serve for a while after the fault
+        # that stops it.
         for _ in range(ticks(2 * setup.node_timeout)):
             self.step()
         self.outcome.needs_operator = not self.serves_within(BOUND_SECONDS + 5 + setup.node_timeout)

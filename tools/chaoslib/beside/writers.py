@@ -18,7 +18,9 @@ from .hosts import SERVICE
 # later tick.
 REPLY_SECONDS = 0.02
 GLANCE_SECONDS = 0.001
-VALUES_PER_TICK = 1000  # more than there are nodes
+# A written value is tick * VALUES_PER_TICK + the node's index, so this must exceed the number of
+# nodes.
+VALUES_PER_TICK = 1000
 
 
 def tick_of(write: Write) -> int:
@@ -71,7 +73,8 @@ class Writer:
         self.refusals: dict[str, str] = {}  # the last refusal for each key
 
     def turn(self, tick: int) -> Iterator[Write]:
-        """Each write appears when it is sent, as unknown, and again with its reply."""
+        """Sends this tick's writes. Yields each write twice: with an unknown outcome when it is
+        sent, and again when its reply has come."""
         yield from self.collect(GLANCE_SECONDS)
         if self.connection.awaited or self.node.process is None or not self.may_write():
             return

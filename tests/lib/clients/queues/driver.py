@@ -17,7 +17,8 @@ def say(word, number):
 
 
 def persist(work, *words):
-    """An application reports an error, and goes on with the same client."""
+    """Calls `work`, and returns whether it succeeded. An error is only printed, as by an
+    application that goes on with the same client."""
     try:
         work(*words)
         return True
@@ -63,7 +64,8 @@ def start_apart(send, release):
 
 
 def end_with_thread(event):
-    """A worker that has lost a thread may still run jobs, and no test would notice."""
+    """Ends the process when a thread dies of an exception. Otherwise the worker might still run
+    jobs, and no test would notice."""
     threading.__excepthook__(event)
     os._exit(1)
 

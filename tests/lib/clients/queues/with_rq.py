@@ -16,7 +16,9 @@ held, live = (rq.Queue(name, connection=client) for name in ("held", "live"))
 
 def send(kind, number):
     if kind == "live":
-        while live.count > 2:  # a job takes many round trips, so a busy machine falls behind
+        # Wait for the worker to catch up. A job takes many round trips, so on a busy machine the
+        # worker falls behind.
+        while live.count > 2:
             time.sleep(0.05)
         live.enqueue("driver.say", "done", number)
     else:

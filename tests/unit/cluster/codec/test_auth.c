@@ -12,7 +12,7 @@ struct end {
 
 static struct end caller, called;
 
-/* Each letter is a secret. */
+/* Resets one end of the link. Each letter of `secrets` stands for a secret that this end knows. */
 static void end_init(struct end *end, const char *secrets)
 {
     buffer_fini(&end->said);

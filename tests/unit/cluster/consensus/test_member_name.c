@@ -1,4 +1,4 @@
-/* Names in the metadata and in statuses. */
+/* Tests member names (cluster-member-name) in the metadata and in status messages. */
 #include "cluster/consensus/group_messages.h"
 #include "lib/unit.h"
 

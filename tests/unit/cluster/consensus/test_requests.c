@@ -87,7 +87,7 @@ static void complete_fence(char shard)
     ck_assert_uint_eq(shard_of(shard)->revision, version);
 }
 
-/* `successor` is 0 if there is none. */
+/* Checks a shard's state, primary and successor. `successor` is 0 if the shard has none. */
 static void expect_shard(char id, enum shard_state state, char primary, char successor)
 {
     const struct metadata_shard *shard = shard_of(id);
@@ -315,7 +315,7 @@ TEST_LOOP(any_requests_in_any_order_keep_the_metadata_valid_and_apply_at_most_on
             requests[at] = request_of((enum metadata_request_type)type, shard, target,
                                       "12345"[prng_below(&prng, 5)]);
             requests[at].promotion = (enum promotion_kind)prng_below(&prng, PROMOTION_KIND_COUNT);
-            /* An id is never used twice. */
+            /* Each new shard needs an id that was never used before. */
             if (has_made_shard) prng_hex(&prng, requests[at].new_shard.hex, NODE_ID_SIZE);
             has_made_shard |= type == REQUEST_NEW_SHARD;
             is_settled[at] = false;

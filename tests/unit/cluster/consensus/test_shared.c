@@ -201,7 +201,7 @@ TEST(a_malformed_change_or_note_is_impossible)
         BYTES("\0\0\0\2" ITEM("\0", "\0", "b") ITEM("\0", "\0", "a")),
         BYTES("\0\0\0\2" ITEM("\0", "\0", "a") ITEM("\0", "\0", "a")),
         BYTES("\0\0\0\1" ITEM("\0", "\1", "a")), /* a removed item that still has a value */
-        BYTES("\0\0\0\1" ITEM("\4", "\0", "a")), /* a note */
+        BYTES("\0\0\0\1" ITEM("\4", "\0", "a")), /* a change of settings may not contain a note */
         BYTES("\0\0\0\1" ITEM("\5", "\0", "a")),
     };
     struct metadata_request request = { .type = REQUEST_SHARE, .change_id = 1 };

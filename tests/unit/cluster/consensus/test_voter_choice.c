@@ -97,7 +97,7 @@ static const struct {
     { 0x3, "HHRf", "HHrF" },     /* three members remain */
     { 0x3, "HRFf", "Hrff" },     /* three members remain, of which no majority would run */
     { 0x3, "HHf", "HHF" }, /* two voters are a passing state: add a third, even a failed one */
-    { 0x1, "Hhf", "HHF" }, /* a sole voter needs only one other */
+    { 0x1, "Hhf", "HHF" }, /* one other healthy member lets a sole voter grow to three voters */
     { 0x1, "Hsf", "Hsf" }, /* a sole voter adds no voter that is stopping */
     { 0x1, "Hff", "Hff" }, /* a sole voter adds no voter if the others have failed */
     { 0x1, "Hhr", "Hhr" }, /* a sole voter stays alone without a third member that may return */

@@ -34,7 +34,8 @@ TEST(reads_need_the_lease_before_the_former_primary_has_become_a_replica)
     struct toy *toy = toy_settled(6, 3, 1);
     toy_crash(toy, 0);
     ck_assert_int_ge(toy_await(toy, FIRST, 0, 1000), 0);
-    /* Node 0 can return, hear of its successor from others, and be elected. */
+    /* The successor's reads need the lease although it has no replica now: node 0 can return, hear
+     * of its successor from others, and be elected in its place. */
     ck_assert(toy_status(toy, FIRST).reads_need_lease);
     toy_destroy(toy);
 

@@ -14,7 +14,8 @@ enum fault { CRASH, QUICK_RESTART, CUT, PLANNED_FAILOVER, FAULTS };
 
 struct story {
     struct toy *toy;
-    int winner; /* the shard that has served the slot since the grant, or has seen its keys go */
+    /* The shard that has ended up with the slot since the source offered it; -1: none yet. */
+    int winner;
     bool has_failed_over[3];
 };
 
@@ -177,7 +178,8 @@ TEST_LOOP(a_fault_of_any_node_at_any_step_leaves_one_owner_that_has_the_keys, 0,
     all_agree(&story);
 }
 
-/* The claim stands in nodes.conf and has reached nobody, or only one node. */
+/* The target of a slot move has saved its claim to the slots in nodes.conf, but at most one other
+ * node has heard the claim. */
 TEST_LOOP(a_claim_that_was_saved_and_hardly_heard_wins_nothing_back, 0, 2 * NODES)
 {
     int hearer = _i % NODES;
@@ -218,7 +220,7 @@ TEST(a_source_keeps_its_place_until_its_last_slots_are_confirmed_elsewhere)
     toy_destroy(toy);
 }
 
-/* Returns when the target has sent its claim. */
+/* Starts a slot transfer, and runs the cluster until the target has claimed the slots. */
 static void run_to_claim(struct toy *toy, bool gives_all)
 {
     struct slot_set slots =
@@ -238,7 +240,8 @@ TEST(a_replica_stays_with_the_source_until_its_last_slots_are_confirmed_elsewher
     toy_run(toy, 100);
     ck_assert(is_in_doubt(toy, TARGET));
     ck_assert_uint_eq(toy->nodes[SOURCE_REPLICA].follows, follows);
-    toy_crash(toy, SOURCE); /* so the replica has to find out by itself */
+    /* The source's replica must now learn by itself that the slots have moved. */
+    toy_crash(toy, SOURCE);
     toy->nodes[VOTER].save_fails = false;
     toy_run(toy, 2000);
     struct node_id target = toy_id(toy, TARGET), primary = toy_self(toy, SOURCE_REPLICA).primary_id;
@@ -277,8 +280,9 @@ TEST_LOOP(the_successor_of_the_source_takes_back_slots_that_were_never_confirmed
     toy_destroy(toy);
 }
 
-/* The source has deleted the keys, and its replica has not heard the outcome. The replica's own
- * epoch is above that of the claim by now, which must not win it the slots. */
+/* A slot transfer has succeeded and the source has deleted the keys, but the source's replica has
+ * not heard of that. When the replica takes over, it must not get the slots back, although its
+ * epoch is then above that of the target's claim. */
 TEST_LOOP(the_successor_of_the_source_leaves_slots_that_were_confirmed, 0, 4)
 {
     enum { SHARDS = 5, REPLICA = SOURCE + SHARDS };

@@ -104,7 +104,8 @@ TEST(a_node_that_moves_is_no_copy)
     toy_destroy(toy);
 }
 
-/* Its machine is unreachable: the node counts as gone once it was silent for a timeout. */
+/* If a node's machine is unreachable, its old process counts as ended after a node timeout of
+ * silence, and a new process may use its id. */
 TEST(a_node_whose_machine_is_unreachable_may_start_elsewhere)
 {
     struct toy *toy = formed(5);

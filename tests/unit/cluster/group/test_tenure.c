@@ -115,7 +115,8 @@ TEST_LOOP(a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved, 0, 2)
     toy_destroy(toy);
 }
 
-/* The replica may have been promoted without a fence, so the end of the pause is not enough. */
+/* In a planned failover the replica may have been promoted without a fence. So the primary must not
+ * resume writes just because its pause has ended. */
 TEST(a_primary_that_has_offered_its_place_writes_again_only_after_a_commit)
 {
     struct toy *toy = toy_in_group(6, 3, 8);

@@ -60,7 +60,7 @@ TEST_LOOP(a_node_starts_only_with_well_formed_variables, 0, COUNT_OF(variables))
 #define HEADER_SIZE    25 /* type 1, incarnation 8, group 8, version 8 */
 #define STATUS_BITS_AT (HEADER_SIZE + 27)
 
-/* The first `size` bytes of a message, with a checksum that fits. */
+/* Parses a message after cutting it to `size` bytes and appending a valid checksum. */
 static enum err read_part(const struct buffer *bytes, size_t size, struct group_message *message)
 {
     struct buffer part = { 0 };

@@ -32,7 +32,7 @@ static const struct row {
     { SILENT,    { 50, 0 },        0, OPEN,   49, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { SILENT,    { UNNAMED, 90 },  0, CLOSED, 90, FAILOVER_NO_SUCCESSOR,    TIMEOUT_MS },
     { SILENT,    { 50, 0 },        0, ABSENT,  0, FAILOVER_NO_REPLICA,      NEVER },
-    /* A crash without an AOF. */
+    /* In these rows a primary without an AOF has crashed. */
     { CRASHED,   { 50, 0 },        0, OPEN,   50, FAILOVER_DUE,             NEVER },
     { CRASHED,   { 50, 0 },        0, CLOSED, 49, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { CRASHED,   { 50, 0 },        0, ABSENT,  0, FAILOVER_NO_REPLICA,      NEVER },

@@ -54,7 +54,8 @@ static const struct {
     /* The nodes with the highest member names end up as the spares. */
     { "8192 a10 a2, 8192 a9 a1", 1, 1, "16384 a2 a1, 0 a9, 0 a10", SHAPE_OK, "", true },
     { "16384 a1 a3, 0 a2?", 1, 1, "16384 a1 a3, 0 a2", SHAPE_WAITING, "lower name", true },
-    /* A node with other pinned databases is passed over, and named if nothing else helps. */
+    /* The planner does not use a node whose pinned databases differ (marked ^). If no other node
+     * will do, the plan's reason names that node. */
     { "16384 a1, 0 a2^, 0 a3", 2, 0, "8192 a1, 0 a2, 8192 a3", SHAPE_OK, "" },
     { "16384 a1, 0 a2^", 2, 0, "16384 a1, 0 a2", SHAPE_WAITING, "02" DIFFERS },
     { "16384 a1 a2, 0 a3, 0 a4^", 2, 1, "16384 a1 a2, 0 a3, 0 a4", SHAPE_WAITING, "04" DIFFERS },

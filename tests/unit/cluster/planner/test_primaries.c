@@ -14,7 +14,8 @@ static void want_rebalancing(unsigned replicas)
     for (size_t i = 0; i < NODES_MAX; i++) model.facts[i].host = model.facts[i].zone;
 }
 
-/* Returns the number of failovers. */
+/* Runs the planner until it has spread the primaries over the hosts. Returns how many failovers
+ * that took. */
 static unsigned spread(void)
 {
     for (unsigned failovers = 0;; failovers++) {
@@ -37,7 +38,7 @@ static const struct {
     { "5461 a1 b2, 5461 a3 c4, 5462 b5 c6", "5461 a1 b2, 5461 c4 a3, 5462 b5 c6", 1 },
     /* The hosts differ by only one primary, so a failover would just reverse the imbalance. */
     { "5461 a1 b2, 5461 a3 b4, 5462 b5 a6", "5461 a1 b2, 5461 a3 b4, 5462 b5 a6", 0 },
-    /* Host b must first make room. */
+    /* Host b must pass its primary role to host c before it can take one from host a. */
     { "5461 a1 b2, 5461 a3 b4, 5462 b5 c6", "5461 b2 a1, 5461 a3 b4, 5462 c6 b5", 2 },
     /* clang-format on */
 };
@@ -99,7 +100,8 @@ TEST(a_replica_outside_the_in_sync_set_does_not_take_over)
     ck_assert_uint_eq(spread(), 1);
 }
 
-/* Shard n has a node on host n modulo their number, so an even spread exists. */
+/* Shard n always has a node on host `n % hosts`, so the primaries can be spread evenly over the
+ * hosts. */
 TEST(from_any_roles_each_host_ends_with_its_share)
 {
     struct prng prng;

@@ -89,7 +89,8 @@ TEST(a_forced_failover_without_a_quorum_is_refused)
     toy_destroy(toy);
 }
 
-/* The later history began with an election, or with a restart of the primary. */
+/* The replica with the newer data epoch wins, although its offset is lower. Depending on the
+ * iteration, that epoch began with an election or with a restart of the primary. */
 TEST_LOOP(a_higher_offset_of_an_older_history_loses, 0, 6)
 {
     struct toy *toy = toy_settled(9, 3, (uint64_t)_i);

@@ -90,13 +90,14 @@ TEST(every_reason_has_a_complete_row_with_a_unique_name)
         ck_assert_uint_eq(strspn(row->name, "abcdefghijklmnopqrstuvwxyz_"), strlen(row->name));
         ck_assert_msg(row->stops != 0 || row->decided_by != NULL, "%s stops nothing", row->name);
         ck_assert((row->timeout == TIMEOUT_FAILS) == (row->error != NULL));
-        ck_assert_str_ne(row->name, "commit"); /* CLIENT LIST uses it for deferred replies */
+        /* The name "commit" is reserved: CLIENT LIST shows it for deferred replies. */
+        ck_assert_str_ne(row->name, "commit");
         for (enum wait_reason other = WAIT_NONE + 1; other < reason; other++)
             ck_assert_str_ne(row->name, wait_row(other)->name);
     }
 }
 
-/* This covers a new row without a change to the test. */
+/* The test loops over the table of wait reasons, so it covers a new reason automatically. */
 TEST(setting_a_reason_stops_writes_and_lifting_it_wakes_them)
 {
     unsigned tried = 0;

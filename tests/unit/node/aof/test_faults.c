@@ -11,13 +11,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define WRITES       24
-#define WRITES_MAX   64
-#define CAPACITY     (4 * MIB)
-#define FAULT_MS     700
-#define EVERYSEC_MS  1100
-#define STALLED_MS   2100
-#define ELEMENT_SIZE 300 /* records cross the sectors that a cut tears */
+#define WRITES      24
+#define WRITES_MAX  64
+#define CAPACITY    (4 * MIB)
+#define FAULT_MS    700
+#define EVERYSEC_MS 1100
+#define STALLED_MS  2100
+/* Large enough for AOF records to span disk sectors, so that a power cut can tear them. */
+#define ELEMENT_SIZE 300
 
 enum policy { ALWAYS, EVERYSEC, NEVER, POLICIES };
 enum fault { FAILS_ONCE, KIND_FAILS, ALL_FAILS, RUNS_FULL, FULL_BEYOND_RESERVE, FAULTS };
@@ -42,7 +43,7 @@ static struct story {
     struct prng prng;
     enum policy policy;
     enum fault fault;
-    unsigned fault_at; /* 0: never */
+    unsigned fault_at; /* the number of the disk operation at which the fault begins; 0: never */
     unsigned operations;
     time_ms heals_ms; /* 0: no fault is pending */
     long written;
@@ -56,7 +57,8 @@ static void keep_warning(void *context, enum log_level level, const char *text)
     if (level == LOG_LEVEL_WARNING) snprintf(last_warning, sizeof(last_warning), "%s", text);
 }
 
-/* On a failing disk, `everysec` bounds what is acknowledged after the first lost write. */
+/* Returns how many acknowledged writes must survive a power cut. With `everysec` on a failing disk,
+ * writes may be acknowledged for at most STALLED_MS after the first write that is lost. */
 static long promised(void)
 {
     if (story.policy == ALWAYS || story.written == 0) return story.written;

@@ -12,7 +12,7 @@ TEST(a_sync_waits_for_the_answered_clients_or_for_its_timeout)
     ck_assert(group_commit_waits(&gather, MS + 1, 69));
     ck_assert(!group_commit_waits(&gather, MS + 1, 70));
     ck_assert(!group_commit_waits(&gather, 2 * MS, 50));
-    /* No write arrived, so the next sync does not wait. */
+    /* Waiting has brought no further write, so the next sync does not wait for more writes. */
     group_commit_sync_begins(&gather, 2 * MS, 50);
     group_commit_sync_ended(&gather, 3 * MS, 60);
     ck_assert(!group_commit_waits(&gather, 3 * MS, 60));

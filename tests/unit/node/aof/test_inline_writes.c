@@ -52,7 +52,8 @@ static void set_up(void)
     shell.node->options.ticks = ticks;
     append_ns = 10000;
     memory_disk_watch(disk, before_operation);
-    ck_assert(!writes_inline()); /* the disk has proved nothing yet */
+    /* The first write goes to the worker thread, because the disk is not yet known to be fast. */
+    ck_assert(!writes_inline());
     ck_assert(writes_inline());
 }
 
@@ -91,7 +92,8 @@ TEST(the_worker_appends_while_a_sync_runs)
     for (int i = 0; i < 3; i++) ck_assert(!writes_inline());
     shell.are_syncs_stalled = false;
     shell_pass(&shell, 5);
-    (void)writes_inline(); /* the next sync may be due */
+    /* This write is not checked: it goes to the worker if the next sync is already due. */
+    (void)writes_inline();
     ck_assert(writes_inline());
 }
 
@@ -109,7 +111,9 @@ TEST(a_slow_disk_holds_up_the_loop_once)
     ck_assert(writes_inline());
     for (int i = 0; i < 1000; i++) ck_assert(!writes_inline());
     append_ns = 10000;
-    for (int i = 0; i < 390; i++) ck_assert(!writes_inline()); /* 1.95 s of a pause of 2 s */
+    /* After the slow append, the event loop leaves AOF writes to the worker for 2 s. This covers
+     * 1.95 s of that time. */
+    for (int i = 0; i < 390; i++) ck_assert(!writes_inline());
     shell_pass(&shell, 100);
     (void)writes_inline();
     ck_assert(writes_inline());

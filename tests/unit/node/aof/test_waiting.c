@@ -301,7 +301,8 @@ TEST(a_kill_after_a_failed_sync_loses_no_acknowledged_write)
     ASK(READER, "GET a", "$1\r\n2\r\n");
 }
 
-/* The records were written again after the last failure, so the kernel cannot have dropped them. */
+/* The restarted node may append to the same increment: its records were written again after the
+ * last failed sync, so the kernel cannot have dropped them. */
 TEST(a_start_on_the_repaired_disk_continues_the_increment)
 {
     kill_while_syncs_fail();
@@ -336,7 +337,8 @@ TEST(a_start_outlives_the_error_that_a_killed_process_has_left_to_the_next_sync)
     ck_assert(!memory_disk_exists(disk, INCREMENT(1)) && holds(INCREMENT(2), "INCR"));
 }
 
-/* A rewrite would need room for all data, and would stop writes for as long as it takes. */
+/* One failed sync must not cause an AOF rewrite, which would need disk space for all data, and
+ * would stop writes for as long as it takes. */
 TEST(one_failed_sync_causes_no_rewrite_and_no_error)
 {
     shell_start(&shell, disk, "");

@@ -1,4 +1,5 @@
-/* The policy for the in-sync set: a primary P with the replicas B and C, and S = 2 s. */
+/* Tests the policy for the in-sync set, with a primary P, the replicas B and C, and a heartbeat
+ * timeout S of 2 s. */
 #include "node/bus/in_sync_policy.h"
 
 #include "lib/unit.h"
@@ -9,7 +10,8 @@ static struct in_sync_policy policy;
 static struct in_sync_facts facts;
 static struct in_sync_decision decision;
 
-/* A capital letter is the first process of a node, a small one its second. */
+/* The tests name processes by letters: 'B' is the first process of node b, and 'b' is its process
+ * after a restart. */
 static struct process process_of(char name)
 {
     struct process process = { .incarnation = name >= 'a' ? 2 : 1 };

@@ -1,4 +1,4 @@
-/* Which replicas a primary reports, and for how long. */
+/* Tests which replicas a primary reports as not acknowledging its writes, and for how long. */
 #include "lib/unit.h"
 #include "node/bus/replica_acks.h"
 

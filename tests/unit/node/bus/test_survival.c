@@ -1,4 +1,5 @@
-/* Survival: the number and the sentence, for the shapes and placements that operators have. */
+/* Tests how many node failures a cluster is reported to survive, and the sentence that explains it,
+ * for common shapes and placements of nodes. */
 #include "base/bytes.h"
 #include "lib/unit.h"
 #include "node/bus/survival.h"
@@ -46,7 +47,7 @@ static const struct {
     { "0va. 0vb. 0vc.", 1, "survives the loss of any one node" },
     { "0va. 0vb. -vc.", 1, "survives the loss of any one node" },
     { "0va. 0vb. 0vc. 3vd. 3ve. 3.f.", 2, "survives the loss of any 2 nodes at once" },
-    /* Five voters could spare two, but the shards cannot. */
+    /* Five voters keep a quorum without two nodes, but a shard could lose both of its nodes. */
     { "0va. 0vb. 2vc. 2vd. 4ve. 4.f.", 1, "survives the loss of any one node" },
     { "0va. 0vb. 2vb. 2vc. 4vc. 4.a.", 1, "survives the loss of any one host" },
     { "0vL. 0vb. 2vb. 2vc. 4vc. 4.L.", 1, "survives the loss of any one node" },
@@ -61,7 +62,7 @@ static const struct {
     { "0vax 0.bx 2vcy 2vdz", 1,
       "survives the loss of any one node, but not of zone x, which holds every usable copy of "
       "primary 0" },
-    /* With a voter down, two of five on one host are too many. */
+    /* One of five voters is down, so losing a host with two more would leave no majority. */
     { "0va. 0va. 0vb. 0vc. 0vd.!", 1,
       "survives the loss of any one node, but not of host a, which holds 2 of the 5 voters" },
     { "0va. 0.b.", 0,

@@ -191,7 +191,8 @@ TEST(half_a_request_and_a_transaction_evict_nothing_either)
 
 TEST(over_the_bound_stalled_clients_are_closed_largest_first)
 {
-    start("maxmemory 20mb\n"); /* 64 MiB may wait, as under any small maxmemory */
+    /* Client buffers may take 64 MiB in total, as under any small maxmemory. */
+    start("maxmemory 20mb\n");
     connection_number client = shell_connect(&shell);
     fill_list(client);
     connection_number large = hoard(30);

@@ -209,7 +209,7 @@ TEST(replacing_the_data_voids_the_synced_offset_and_fails_deferred_replies)
     ck_assert_uint_eq(commit_deferred_count(shell.node), 0);
 }
 
-/* What CLUSTER SETSLOT and MIGRATE do after their write. */
+/* Blocks the client until the replicas have its last write, as CLUSTER SETSLOT and MIGRATE do. */
 static void confirm(int who, time_ms timeout_ms)
 {
     struct session *session = node_link_find(shell.node, shell.clients[who])->session;

@@ -80,7 +80,8 @@ static void own_all_slots(void)
     ck_assert_str_eq(shell_ask(&shell, 0, "CLUSTER ADDSLOTSRANGE 0 16383\r\n"), "+OK\r\n");
     shell_pass(&shell, 3000);
     ck_assert_str_eq(shell_ask(&shell, 0, "SET a 0\r\n"), "+OK\r\n");
-    shell_pass(&shell, 30000); /* the first write changes nodes.conf */
+    /* The first write changes nodes.conf; let that be saved before the test begins. */
+    shell_pass(&shell, 30000);
 }
 
 TEST(a_timeline_ends_with_the_first_write_of_a_client_and_outlives_the_process)

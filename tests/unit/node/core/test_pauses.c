@@ -1,6 +1,6 @@
-/* One node waits for each kind of peer. A pause of its own is held against none of them, and a
- * peer that stays silent is found, whether the node is idle or runs one slow command after another.
- * A new timeout that blames somebody gets a row in `waits`. */
+/* Tests the timeouts with which a node waits for each kind of peer. A pause of the node itself must
+ * not make a peer time out. A silent peer must time out, whether the node is idle or runs one slow
+ * command after another. Add each new timeout of this kind to the table `waits`. */
 #include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/aof/aof.h"
@@ -69,7 +69,8 @@ static void await_request(void)
     ck_assert_str_eq(shell_ask(&shell, PEER, "PING\r\n"), "+PONG\r\n");
 }
 
-/* The shell delivers only to the connections in its list. */
+/* Requests a large reply and drops the effect that would send it, so that the node waits for the
+ * client to read. */
 static void await_reading(void)
 {
     (void)shell_ask(&shell, PEER, "SETRANGE key 1000000 x\r\n");

@@ -6,7 +6,7 @@
 #define SNAPSHOT_BYTES (20 * MIB)
 
 struct outcome {
-    time_ms ended_ms; /* 0: never */
+    time_ms ended_ms; /* when the migration's target had caught up; 0: never */
     time_ms longest_wait_ms;
     time_ms last_wait_ms; /* when writers waited last */
 };

@@ -61,7 +61,8 @@ TEST(every_command_has_a_fitting_route)
     }
 }
 
-/* A misspelled row would leave its command to the general rule. */
+/* If a name in the proxy's table of routes were misspelled, its command would silently get the
+ * default route. */
 TEST(every_row_names_a_command)
 {
     const char *name;
@@ -95,7 +96,7 @@ static struct proxy_request *split(const char *const *lines, size_t count)
     return request;
 }
 
-/* Destroys the request. */
+/* Checks that the replies `first` and `second` merge into `expected`, and destroys the request. */
 static void expect_merged(struct proxy_request *request, const char *first, const char *second,
                           const char *expected)
 {

@@ -20,7 +20,7 @@ static const struct {
     { { 7001, 0, 1000 }, 0, EVICTS_NO_KEY, false },
     { { 7600, 0, 7600 }, 0, EVICTS_NO_KEY, true },
     { { 7601, 0, 7601 }, 0, EVICTS_NO_KEY, false },
-    /* The limit was lowered below what the node holds. */
+    /* In the next two rows, maxmemory was lowered below the memory that the node already uses. */
     { { 9000, 0, 10 }, 9400, EVICTS_NO_KEY, true },
     { { 9001, 0, 10 }, 9400, EVICTS_NO_KEY, false },
     { { 90000, 90000, 10 }, 0, EVICTS_NO_KEY, false },

@@ -175,7 +175,7 @@ static inline bool writes_run(struct writes *writes, const char *form)
     return keyspace_dirty(world->keyspace) != dirty;
 }
 
-/* A collection of several pieces. */
+/* Makes a random collection so large that a snapshot encodes it in several pieces. */
 static inline void writes_enlarge(struct writes *writes)
 {
     static const char *const heads[] = { "RPUSH", "SADD", "ZADD", "HSET", "XADD", "JSON.MERGE" };

@@ -31,8 +31,9 @@ static enum err keep(struct sink *sink, struct bytes bytes)
     return ERR_NONE;
 }
 
-/* What value_digest leaves out: the times of fields and, unless commands made it, a stream's
- * nodes and groups. */
+/* Appends to `text` what value_digest leaves out: the expiry times of hash fields, and a stream's
+ * nodes and consumer groups. Streams are described only with `is_exact`, which is false for data
+ * that were rebuilt from commands. */
 static void describe(const struct entry *entry, bool is_exact, struct buffer *text)
 {
     if (entry_type(entry) == VALUE_STREAM && is_exact)

@@ -28,8 +28,9 @@ TEST_FIXTURE(read_arguments, NULL);
 
 struct witness {
     struct snapshot_iterator_encoder encoder;
-    struct snapshot_iterator *iterator; /* NULL: none is open */
-    struct number_map wanted; /* not yet returned: the hash of each value by that of its key */
+    struct snapshot_iterator *iterator; /* the iterator under test; NULL: none is open */
+    /* The keys that the iterator has yet to return: maps each key's hash to its value's hash. */
+    struct number_map wanted;
     unsigned pieces_left;
     size_t mistakes;
     size_t pieces;
@@ -108,8 +109,9 @@ static void witness_close(struct witness *witness)
     witness->pieces_left = 0;
 }
 
-/* Mostly the smallest slice. Iterators are short-lived, since only the first write to a bucket can
- * show that a command bypasses them. */
+/* Randomly opens, advances or closes a snapshot iterator; most advances read as little as possible.
+ * Iterators are short-lived, since only the first write to a bucket can show that a command
+ * bypasses them. */
 static void witness_step(struct witness *witness, struct writes *writes, bool misses_changes)
 {
     unsigned lot = writes_draw(writes, 200);

@@ -14,7 +14,8 @@ struct played {
     uint64_t longest_ns;        /* the longest time worked in one turn */
 };
 
-/* One second, in which a command that takes `busy_ns` comes `gap_ns` after the last one ended. */
+/* Simulates one second of snapshot work beside a client. Each command takes `busy_ns`, and arrives
+ * `gap_ns` after the previous one has ended. */
 static struct played play(struct job_budget *pace, uint64_t busy_ns, uint64_t gap_ns)
 {
     struct played played = { 0 };

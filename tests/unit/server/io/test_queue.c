@@ -8,7 +8,7 @@
 
 static struct io_message head_of(uint64_t number)
 {
-    /* Sizes that are no multiple of anything, with a few of the largest. */
+    /* The messages have irregular sizes, and a few have the maximum size. */
     size_t size = number % 97 == 0 ? IO_MESSAGE_BYTES : number * 7919 % 5000;
     return (struct io_message){ .connection = number, .type = 1, .size = size };
 }

@@ -61,7 +61,7 @@ TEST(what_is_no_cluster_is_refused)
         ID_A " 10.0.0.1:7000@99999 master - 0 0 3 connected\n",
         ID_A " \033[2J:7000@17000 master - 0 0 3 connected\n", /* a terminal escape sequence */
         ID_A " 10.0.0.1:7000@17000 master - 0 0 x connected\n",
-        ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected 16384\n", /* no such slot */
+        ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected 16384\n", /* slot too high */
         ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected 0-16384\n",
         ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected 9-8\n",
         ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected [5->-" ID_B "\n",

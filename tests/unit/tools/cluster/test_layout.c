@@ -57,7 +57,8 @@ TEST(plans_are_those_of_valkey_cli)
         { "aaabbb", 1, "0 3 1", "0>5 3>2 1>4" },
         { "abcdabcd", 1, "0 1 2 3", "0>5 1>6 2>7 3>4" },
         { "abcabcabc", 2, "0 1 2", "0>4 0>5 1>6 1>8 2>7 2>3" },
-        { "abcabca", 1, "0 1 2", "0>4 1>5 2>6 0>3" }, /* the last is one more than asked for */
+        /* The node that is left over becomes an extra replica of node 0. */
+        { "abcabca", 1, "0 1 2", "0>4 1>5 2>6 0>3" },
     };
     for (size_t i = 0; i < COUNT_OF(plans); ++i) expect_plan(&plans[i]);
 }

@@ -22,7 +22,8 @@ TEST(a_key_is_the_same_only_in_the_same_database)
     duplicates_destroy(duplicates);
 }
 
-/* Each bucket has two blocks in the file, and takes several rounds with a table of this size. */
+/* There are so many keys that each bucket of key fingerprints spills two blocks to the file, and
+ * the small hash table needs several rounds to search it. */
 TEST(all_copies_are_found_among_more_keys_than_the_memory_holds)
 {
     struct duplicates *duplicates = duplicates_create(256);

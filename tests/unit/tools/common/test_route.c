@@ -3,8 +3,9 @@
 
 #include "lib/unit.h"
 
-/* The first node has the inner port 7000, and the second 7001. With `published` they announce that
- * port and the next to clients. A `?` marks a doubtful address. */
+/* Two nodes reach each other at the ports 7000 and 7001, and announce the ports `published` and
+ * `published` + 1 to clients. In the expected results, `?` marks an address that probably does not
+ * lead to the node. */
 /* clang-format off */
 static const struct {
     const char *listed, *hostname, *inner;
@@ -30,7 +31,8 @@ static const struct {
       "127.0.0.1:32001 127.0.0.1:7001?", "127.0.0.1:32001" },
     { "127.0.0.1", "", "127.0.0.1", 32000, "localhost", "127.0.0.1", 7000,
       "127.0.0.1:7001 127.0.0.1:32001?", "127.0.0.1:7001" },
-    /* A public IP address with the same ports. */
+    /* The nodes announce a public IP address, with the ports that they also use among
+     * themselves. */
     { "192.0.2.1", "", "10.0.0.1", 7000, "db", "192.0.2.1", 7000,
       "192.0.2.1:7001 10.0.0.1:7001?", "192.0.2.1:7001" },
     { "192.0.2.1", "", "10.0.0.1", 7000, "localhost", "127.0.0.1", 7000,
