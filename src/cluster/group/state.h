@@ -6,7 +6,7 @@
 #include "cluster/codec/eir_messages.h"
 #include "cluster/consensus/consensus.h"
 #include "cluster/consensus/group_messages.h"
-#include "cluster/state/recovery_wait.h"
+#include "cluster/group/recovery_state.h"
 #include "cluster/state/status.h"
 
 /* A consensus value, and the metadata decoded from it. Both are owned, or both NULL. */
@@ -134,24 +134,6 @@ struct durability {
     bool is_checked, has_run_unsynced, has_vouched;
 };
 
-/* What a node of this shard holds, while the shard has no primary. */
-struct copy_report {
-    struct process process;
-    uint64_t revision;
-    time_ms heard_ms;
-    struct position position;
-    bool is_complete, may_stand;
-};
-
-/* A voter's last answer about this shard: voter_answers.c. */
-struct voter_answer {
-    struct node_id voter;
-    /* The shard and tenure version about which this node asked the voter. */
-    struct shard_revision tenure;
-    time_ms heard_ms;
-    struct buffer body; /* owned */
-};
-
 /* The state of tenure_watch.c that is not kept in each peer. */
 struct tenure_watch {
     uint64_t version;         /* the metadata version whose tenures were last examined */
@@ -161,49 +143,6 @@ struct tenure_watch {
 
 /* The state of `eir-loading` in nodes.conf. A mark found at the start shows a crash in loading. */
 enum load_mark { LOAD_MARK_NONE, LOAD_MARK_SET, LOAD_MARK_FOUND };
-
-/* The state of a shard's recovery. It is cleared when the shard has a serving primary again. */
-struct recovery {
-    struct node_id primary; /* the primary whose process is lost */
-    struct recovery_wait wait;
-    time_ms since_ms; /* when the recovery began; 0: the shard has a primary */
-    time_ms decided_ms, told_ms, log_ms;
-    time_ms no_quorum_ms; /* when this node last lacked a quorum */
-    time_ms waited_ms;
-    unsigned heard_count_max;
-    time_ms heard_ms; /* when the number of the shard's heard nodes last reached a new maximum */
-
-    /* The next fields are used while this node is a restarted primary whose shard has no in-sync
-     * set. */
-    uint64_t needed_offset; /* the offset that makes a replica up to date; 0: unknown */
-    struct process asked;   /* the replica that was asked to take over */
-    time_ms first_asked_ms, asked_ms;
-    struct node_id passed_over;
-    unsigned valkey_asked_count;
-    /* The last replica whose return made this primary end its deliberate silence on the bus. */
-    struct process woken_by;
-    time_ms deferred_ms; /* time spent waiting for the node with most data to take over */
-
-    /* The fields of a replica without an in-sync set. */
-    struct voter_answer answers[VOTERS_MAX];
-    time_ms voters_asked_ms;
-
-    /* The fields of a shard with an in-sync set. */
-    struct copy_report *reports; /* owned */
-    size_t report_count;
-    bool is_behind;    /* another node has more of the shard's surviving data */
-    bool lacks_report; /* a running node, which may have more data, has not reported */
-    bool is_wanted;    /* this node is to request a promotion of `kind` */
-    enum promotion_kind kind;
-
-    /* The shard waits for better data, so a promotion by an operator counts as a data loss. */
-    bool is_waiting;
-    uint64_t orders_before; /* how often operators have promoted this node so far */
-    bool is_loss;
-    struct node_id recorded_for; /* the node for whose promotion the data loss was recorded */
-    struct node_id given_up[16];
-    size_t given_up_count;
-};
 
 struct group {
     /* The fields that nodes.conf keeps. */
