@@ -117,7 +117,7 @@ START_TEST(a_replica_that_fails_when_it_is_asked_gets_a_wait_of_its_own)
 }
 END_TEST
 
-/* The primary may lack only unacknowledged writes. But it may as well have started on old files, and
+/* The primary may lack only unacknowledged writes. But it may also have started on old files, and
  * then only the absent replica has the last writes. */
 START_TEST(a_replica_that_is_ahead_puts_even_a_synced_aof_in_doubt)
 {
