@@ -126,6 +126,7 @@ class Rolling(mixed_stories.InPlace):
                                               appendonly="yes", repl_diskless_sync_delay=0)
                             for kind in (VALKEY, EIR))
         primary.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        primary.call("CLUSTER", "BUMPEPOCH")
         replica.call("CLUSTER", "MEET", "127.0.0.1", primary.port)
         wait_agreed([primary, replica], 2)
         replica.call("CLUSTER", "REPLICATE", primary.id)
@@ -139,6 +140,8 @@ class Rolling(mixed_stories.InPlace):
         primary.program = program_of(EIR)
         nodes = [replica.start(), primary.start()]
         self.assertEqual(voters.wait_writer(nodes).call("GET", "k"), b"new")
+        # Nothing proves that the AOF was the newer one.
+        wait_until(lambda: glob.glob(os.path.join(replica.folder, "removed-*.rdb")))
 
     @eirtest.needs_release(1)
     def test_from_the_first_release_and_back_and_past_the_aof_that_it_ignored(self):

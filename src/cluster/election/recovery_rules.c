@@ -40,6 +40,7 @@ bool recovery_has_history(const struct position *position)
 bool recovery_may_have_more(const struct copy *copy, const struct copy *winner)
 {
     if (copy->presence != COPY_HEARD) return copy->presence != COPY_GONE;
+    if (copy->is_incomparable && winner->is_primary) return true;
     return position_compare(&copy->position, &winner->position) > 0;
 }
 

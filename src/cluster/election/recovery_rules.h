@@ -29,6 +29,8 @@ struct copy {
     bool is_set_process; /* the node's current process is in the in-sync set */
     /* The following fields are valid only for a node that answers (COPY_HEARD). */
     struct position position;
+    /* The node has keys that cannot be compared with the primary's, so `position` is empty. */
+    bool is_incomparable;
     bool is_below_minimum; /* the node lacks the keys of slots moved to its shard */
     /* The node still has every write that it acknowledged as a primary or in the in-sync set. */
     bool is_complete;

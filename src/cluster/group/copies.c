@@ -337,8 +337,12 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
     } else {
         copy->presence = COPY_HEARD;
         copy->position = position_of(cluster, peer);
-        if (mine->is_primary && (replaces_by_backup(&mine->position, &copy->position) ||
-                                 prefers_valkeys_aof(cluster, &mine->position, report)))
+        bool prefers_aof =
+            mine->is_primary && prefers_valkeys_aof(cluster, &mine->position, report);
+        copy->is_incomparable =
+            prefers_aof && copy->position.has_keys && copy->position.epoch.config_epoch != 0;
+        if (prefers_aof ||
+            (mine->is_primary && replaces_by_backup(&mine->position, &copy->position)))
             copy->position = (struct position){ 0 };
         copy->needs_election = mine->is_primary && !peer->is_eir;
         /* A replica that has sent no report of its position may have restarted from old files. So

@@ -294,6 +294,9 @@ static const char *why_primary_serves(const struct recovery_case *shard,
 static void record_loss_as_primary(struct cluster *cluster, const struct recovery_case *shard,
                                    const struct copy *winner)
 {
+    /* Valkey's AOF may be old or cut short, so a replica that loses to it sets its data aside. */
+    for (size_t i = 0; i < shard->count; i++)
+        cluster->group->recovery.is_loss |= shard->copies[i].is_incomparable && winner->is_primary;
     note_stakes(&cluster->group->recovery, shard, winner);
     record_loss(cluster, &winner->id);
     /* Note what would be lost if CLUSTER SERVE-EMPTY made this node serve instead. */
