@@ -98,17 +98,25 @@ static const char *why_in_doubt(const struct node *node)
     return group.has_quorum ? NULL : "this node has no quorum";
 }
 
+/* Wakes the clients whose PUBLISH waits for this process's first quorum. Loading data is no
+ * obstacle, since messages only need the bus. */
+static void note_first_quorum(struct node *node)
+{
+    struct group_view group;
+    cluster_group_view(node->cluster, &group);
+    if (!group.has_quorum) return;
+    node->proxy->had_quorum = true;
+    LIST_EACH(&node->proxy->clients, struct proxy_client, client, in_proxy)
+    forward_make_due(node, client);
+}
+
 /* A node that is cut off hears of no failover. When it has not known the cluster's state for
  * proxy-timeout, it closes its clients, so that they can try another node. */
 static void review_quorum(struct node *node)
 {
     struct proxy *proxy = node->proxy;
     const char *why = why_in_doubt(node);
-    if (why == NULL && !proxy->had_quorum) {
-        proxy->had_quorum = true;
-        LIST_EACH(&proxy->clients, struct proxy_client, client, in_proxy)
-        forward_make_due(node, client); /* the client's PUBLISH may be waiting */
-    }
+    if (!proxy->had_quorum) note_first_quorum(node);
     if (why == NULL || proxy->doubted_ms == 0)
         proxy->doubted_ms = why != NULL ? node->clock.now_ms : 0;
     /* A node that was removed from the cluster closes its proxy clients without delay: their

@@ -445,6 +445,17 @@ class Cut(Case):
             self.assertNotIn("cmdstat_publish", other.client().info("commandstats"))
         self.assertEqual(publisher.read(), 0)
 
+    def test_a_node_publishes_while_it_loads(self):
+        self.form_shards(1, proxy_timeout=NEVER_MS, appendonly="no")
+        self.entry.call("DEBUG", "POPULATE", 20000)
+        eirtest.save(self.entry)
+        self.assertEqual(self.entry.stop(), 0)
+        self.entry.options["key-load-delay"] = 10000
+        self.entry.start(wait=False)
+        wait_until(lambda: ask_anew(self.entry, "PUBLISH", "news", "loading") == 0)
+        self.assertEqual(self.entry.client().info()["loading"], "1")
+        self.entry.kill()
+
     def test_a_node_that_stopped_before_the_entry_node_started_closes_no_subscriber(self):
         self.form_shards(2, proxy_timeout=300, node_timeout_ms=4000)
         other, = self.cluster.replicas_of(self.primary)
