@@ -328,7 +328,7 @@ static bool is_better_heir(const struct cluster *cluster, const struct peer *pee
 {
     unsigned asked = peer->election.asked_at_alarm, other_asked = other->election.asked_at_alarm;
     if (asked != other_asked) return asked < other_asked;
-    /* Classic mode has no second offer, for the case that the preferred replica hangs. */
+    /* Classic mode goes by offsets alone: it cannot ask another replica if the first one hangs. */
     if (cluster->mode->has_classic_voters) return peer->offset > other->offset;
     COVERAGE_MARK("heir-lacks-aof-base", is_more_ready(other, peer) || is_more_ready(peer, other));
     if (is_more_ready(other, peer)) return false;

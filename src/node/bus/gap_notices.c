@@ -1,13 +1,11 @@
-/* Sends and forwards the notices that a node has missed a PUBLISH. proxy_reports.c receives them.
- */
+/* Sends and forwards notices that a node has missed a PUBLISH. proxy_reports.c receives them. */
 #include "node/bus/gap_notices.h"
 
 #include "cluster/view.h"
 #include "node/auth/admission.h"
 #include "node/core/state.h"
 
-/* Every publisher sends notices for as long as any node is down, so each goes to only a few nodes.
- */
+/* Every publisher sends notices while any node is down, so each goes to only a few nodes. */
 #define FORWARDERS_MAX 8
 /* Looking for missing links costs a walk over all nodes, so a busy publisher does it this often. */
 #define REVIEW_MS 100
