@@ -181,6 +181,19 @@ static void take_notice(struct node *node, const struct gap_notice *notice)
     if (reporter->gossiped_ms == 0) reporter->gossiped_ms = node->clock.now_ms;
 }
 
+/* Whether a node other than `except` seems stopped or failed. If it has run all the same, only a
+ * gap notice would tell, and a notice is lost with its link. */
+static bool misses_another(const struct node *node, const struct reporter *except)
+{
+    for (size_t index = 1; index < cluster_peer_count(node->cluster); index++) {
+        const struct reporter *other = find_reporter(node, cluster_peer_id(node->cluster, index));
+        if (other == except) continue;
+        if (cluster_peer_flags(node->cluster, index) & NODE_FAIL) return true;
+        if (other != NULL && other->report.is_last) return true;
+    }
+    return false;
+}
+
 /* A peer's report of its PUBLISH count waits on its link until the cluster core knows the sender,
  * who does not repeat it. */
 static void take_pending_report(struct node *node, struct link *link)
@@ -190,6 +203,10 @@ static void take_pending_report(struct node *node, struct link *link)
     if (report.run == 0 || !cluster_link_peer(node->cluster, link->bus_link, &id)) return;
     link->pending_report = (struct proxy_report){ 0 };
     struct reporter *reporter = find_or_add_reporter(node, &id);
+    bool has_reconnected =
+        report.run == reporter->report.run && reporter->connection != link->number;
+    if (has_reconnected && misses_another(node, reporter))
+        note_gap(node, "a bus link was down while another node was away");
     if (reporter->connection != 0 && reporter->connection != link->number)
         leave_link(reporter, node_link_find(node, reporter->connection));
     bool has_restarted = reporter->report.run != 0 && report.run != reporter->report.run;

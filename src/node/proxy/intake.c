@@ -431,8 +431,8 @@ static enum offer info(const struct intake *intake)
 static enum offer publish(const struct intake *intake)
 {
     /* Nobody knows yet that this process runs, so nobody would notice a lost message. The wait ends
-     * with a quorum, or when the client is closed after proxy-timeout. */
-    if (!intake->node->proxy->had_quorum) {
+     * soon after a quorum, or when the client is closed after proxy-timeout. */
+    if (!intake->node->proxy->may_publish) {
         intake->client->awaited_flags = FORWARD_ALONE;
         session_await_proxy(intake->node->engine, intake->client->session);
         return OFFER_WAITS;

@@ -26,6 +26,8 @@
  * repeat its requests elsewhere, and the originals must not run after the repeats. A client that
  * half-closes at once, such as `echo SET a 1 | nc`, is still served. */
 #define HALF_CLOSE_MS 100
+/* After its first quorum, a process lets PUBLISH wait this long for the other nodes to answer. */
+#define FIRST_ANSWERS_MS 250
 
 /* ---- clients ------------------------------------------------------------------------------- */
 
@@ -98,14 +100,18 @@ static const char *why_in_doubt(const struct node *node)
     return group.has_quorum ? NULL : "this node has no quorum";
 }
 
-/* Wakes the clients whose PUBLISH waits for this process's first quorum. Loading data is no
- * obstacle, since messages only need the bus. */
-static void note_first_quorum(struct node *node)
+/* Lets PUBLISH run once this process has a quorum, and all nodes have answered it or have had the
+ * time to. They then notice if it crashes. Loading is no obstacle: messages need only the bus. */
+static void review_publishing(struct node *node)
 {
     struct group_view group;
     cluster_group_view(node->cluster, &group);
     if (!group.has_quorum) return;
-    node->proxy->had_quorum = true;
+    if (node->proxy->first_quorum_ms == 0) node->proxy->first_quorum_ms = node->clock.now_ms;
+    bool is_early = node_waited_ms(node, node->proxy->first_quorum_ms) < FIRST_ANSWERS_MS;
+    for (size_t index = 1; is_early && index < cluster_peer_count(node->cluster); index++)
+        if (cluster_peer_answered_ms(node->cluster, index) == 0) return;
+    node->proxy->may_publish = true;
     LIST_EACH(&node->proxy->clients, struct proxy_client, client, in_proxy)
     forward_make_due(node, client);
 }
@@ -116,7 +122,7 @@ static void review_quorum(struct node *node)
 {
     struct proxy *proxy = node->proxy;
     const char *why = why_in_doubt(node);
-    if (!proxy->had_quorum) note_first_quorum(node);
+    if (!proxy->may_publish) review_publishing(node);
     if (why == NULL || proxy->doubted_ms == 0)
         proxy->doubted_ms = why != NULL ? node->clock.now_ms : 0;
     /* A node that was removed from the cluster closes its proxy clients without delay: their
@@ -152,7 +158,7 @@ static void proxy_accepted(struct node *node, struct link *link)
     if (session->close != SESSION_STAYS) return;
     /* Check the quorum again before refusing the client: the reason to refuse may have ended since
      * the last cron, and CLUSTER INFO would already show that. */
-    if ((proxy->why_closed != NULL || !proxy->had_quorum) && node->cluster != NULL)
+    if ((proxy->why_closed != NULL || !proxy->may_publish) && node->cluster != NULL)
         review_quorum(node);
     /* Keep a quarter of maxclients free: if clients took all connections, no hop could be opened
      * for them. */

@@ -249,9 +249,10 @@ struct proxy {
     struct list served;
     size_t served_count;
 
-    bool had_quorum;        /* this process has reached a majority of the voters at least once */
-    time_ms doubted_ms;     /* since when this node has not known the cluster's state; 0: it does */
-    bool had_others;        /* this node has known another node */
+    time_ms first_quorum_ms; /* when this process first reached a majority of the voters; or 0 */
+    bool may_publish;   /* the other nodes know that this process runs, so PUBLISH need not wait */
+    time_ms doubted_ms; /* since when this node has not known the cluster's state; 0: it does */
+    bool had_others;    /* this node has known another node */
     const char *why_closed; /* why clients must go elsewhere; static. NULL: they are served */
     time_ms warned_ms;
     enum proxy_plant TEST_FIELD(plant);

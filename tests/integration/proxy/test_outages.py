@@ -434,6 +434,30 @@ class Cut(Case):
                 other.start()
             self.assertEqual(subscriber.read_until_closed(), b"")
 
+    def test_a_subscriber_is_closed_if_no_node_could_tell_of_a_brief_return(self):
+        self.form_shards(2, wired=True, proxy_timeout=NEVER_MS, node_timeout_ms=NEVER_MS)
+        other, = self.cluster.replicas_of(self.primary)
+        subscriber = self.subscribe()
+        self.assertEqual(other.stop(), 0)
+        with outages.cut(self.entry):
+            for node in self.cluster.running():
+                if node is not self.entry:
+                    node.call("DEBUG", "CLUSTERLINK", "KILL", "TO", self.entry.id)
+            connect(other.start()).call("PUBLISH", "news", "missed")
+            self.assertEqual(other.stop(), 0)
+        self.assertEqual(subscriber.read_until_closed(), b"")
+
+    def test_a_subscriber_learns_of_a_publisher_that_crashes_right_after_its_start(self):
+        self.form_shards(2, proxy_timeout=2000, node_timeout_ms=NEVER_MS)
+        other, = self.cluster.replicas_of(self.primary)
+        subscriber = self.subscribe()
+        self.assertEqual(other.stop(), 0)
+        other.start(wait=False)
+        wait_until(lambda: ask_anew(other, "PUBLISH", "news", "first") == 0)
+        other.kill()
+        subscriber.read_until_closed()
+        self.assertRegex(self.entry.log(), "silent on the bus|has published")
+
     def test_a_new_process_publishes_only_when_it_has_reached_the_cluster(self):
         self.form_shards(2, wired=True, proxy_timeout=NEVER_MS, node_timeout_ms=NEVER_MS)
         other, = self.cluster.replicas_of(self.primary)
