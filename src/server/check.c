@@ -10,6 +10,8 @@
 #include "os/dry_disk.h"
 #include "server/internal.h"
 
+#define ATTEMPTS_MAX 5
+
 static bool check_tls(const struct config *config, struct node_clock clock)
 {
     struct keyring keyring = { 0 };
@@ -18,20 +20,21 @@ static bool check_tls(const struct config *config, struct node_clock clock)
     return is_valid;
 }
 
-static bool check_node(struct config *config, struct node_clock clock)
+/* Sets `is_stale` if the check has failed on files that were changing, as an AOF rewrite does. */
+static bool check_node(const struct config *config, struct node_clock clock, bool *is_stale)
 {
     struct node_options options = {
         /* Include the admin commands, because ACL rules and rename-command may name them. */
-        .rows = admin_rows,      .config = config,     .disk = dry_disk_create(),
+        .rows = admin_rows,      .config = config_copy(config), .disk = dry_disk_create(),
         .seed = clock_entropy(), .ticks = clock_ticks,
     };
     char why[256];
     enum err err = node_check(&options, clock, why);
     if (err) log_warning("%s", why);
     const char *replaced = err ? dry_disk_find_replaced(options.disk) : NULL;
-    if (replaced != NULL)
-        log_warning("A running server replaced %s meanwhile. Change nothing, and check again",
-                    replaced);
+    *is_stale = replaced != NULL;
+    if (*is_stale)
+        log_warning("A running server replaced %s meanwhile, so ignore that error", replaced);
     dry_disk_destroy(options.disk);
     return err == ERR_NONE;
 }
@@ -39,7 +42,12 @@ static bool check_node(struct config *config, struct node_clock clock)
 bool server_check(struct config *config)
 {
     struct node_clock clock = { .now_ms = clock_now_ms(), .wall_ms = clock_wall_ms() };
+    bool has_files = false, is_stale = true;
+    for (unsigned i = 0; i < ATTEMPTS_MAX && is_stale; i++)
+        has_files = check_node(config, clock, &is_stale);
+    if (is_stale) log_warning("The node's files keep changing. Change nothing, and check again");
     bool has_ports = listeners_check(config);
     bool has_tls = check_tls(config, clock);
-    return check_node(config, clock) && has_ports && has_tls;
+    config_destroy(config);
+    return has_files && has_ports && has_tls;
 }

@@ -1,9 +1,12 @@
 """eir-server --check-config agrees with a start, and changes nothing."""
+import concurrent.futures
+import fcntl
 import grp
 import itertools
 import os
 import pathlib
 import shutil
+import signal
 import socket
 import subprocess
 import tempfile
@@ -248,6 +251,24 @@ class Check(eirtest.TestCase):
         code, said = run(server.folder, *server.process.args[1:], "--check-config")
         self.assertEqual(code, 0, said)
         self.assertEqual(server.call("PING"), "PONG")
+
+    def test_it_passes_although_the_node_rewrites_its_aof_meanwhile(self):
+        server = self.start_server(appendonly="yes")
+        base = next(pathlib.Path(server.folder).glob("appendonlydir/*.base.*"))
+        manifest = next(base.parent.glob("*.manifest"))
+        self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
+        # A file lease holds the check in its open() of the manifest, until the file is closed here.
+        with concurrent.futures.ThreadPoolExecutor() as pool, manifest.open() as held:
+            fcntl.fcntl(held, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            check = pool.submit(run, server.folder, *server.process.args[1:], "--check-config")
+            eirtest.wait_until(lambda: fcntl.fcntl(held, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
+            # The server opens the manifest too, so it gets a copy without the lease.
+            manifest.unlink()
+            manifest.write_text(held.read())
+            server.call("BGREWRITEAOF")
+            eirtest.wait_until(lambda: not base.exists())
+        code, said = check.result()
+        self.assertEqual(code, 0, said)
 
 
 if __name__ == "__main__":
