@@ -89,7 +89,7 @@ enum group_flag {
     GROUP_IS_RESETTING = 1 << 11,   /* CLUSTER RESET waits until the node votes no more */
     GROUP_IS_UNSYNCED = 1 << 12,    /* a replica whose data are of unknown age, or being replaced */
     GROUP_IS_IN_MINORITY = 1 << 13, /* a primary with slots that hears no majority of voters */
-    GROUP_HEARS_ALL = 1 << 14,      /* a voter to which no voter is silent */
+    GROUP_HEARS_ALL = 1 << 14,      /* the sender hears all voters, and none is being removed */
     GROUP_IS_FRESH = 1 << 15,       /* a named node that is no member, and has no data to lose */
     /* The node is loading its files, and its last process crashed while loading. Only nodes with
      * EIR_CAN_AGE get this flag. */

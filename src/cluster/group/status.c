@@ -170,7 +170,9 @@ static uint32_t own_flags(const struct cluster *cluster)
     if (group->standing == STANDING_IN && peer_has_slots(cluster->me) &&
         !group_hears_majority(cluster, group_config(cluster)))
         flags |= GROUP_IS_IN_MINORITY;
-    if (group->standing == STANDING_IN && peer_is_voter(cluster->me) && group_hears_all(cluster))
+    /* A status can overtake a proposal to remove a voter, which a stopping voter must wait for. */
+    if (group->standing == STANDING_IN && peer_is_voter(cluster->me) && group_hears_all(cluster) &&
+        group_electing_config(cluster)->count >= group_config(cluster)->count)
         flags |= GROUP_HEARS_ALL;
     return flags;
 }

@@ -39,6 +39,19 @@ static bool others_are_majority(struct cluster *cluster, const struct voter_conf
     return running >= voter_config_majority(config);
 }
 
+/* A change of the voters cannot be withdrawn, so the voters that it names count already. And a
+ * leader that misses a voter may be proposing its removal, although this node hears that voter. */
+static bool is_vote_needed(struct cluster *cluster, time_ms since_ms)
+{
+    const struct voter_identity *identity = consensus_view(cluster->group->core).leader;
+    const struct peer *leader = identity != NULL ? group_find_voter(cluster, identity) : NULL;
+    if (peer_is_voter(cluster->me) && group_hears_all(cluster) && is_running(cluster, leader) &&
+        !group_peer_says(cluster, leader, GROUP_HEARS_ALL))
+        return true;
+    return !others_are_majority(cluster, group_config(cluster), since_ms) ||
+           !others_are_majority(cluster, group_electing_config(cluster), since_ms);
+}
+
 static bool has_running_member(const struct cluster *cluster)
 {
     PEERS_EACH(cluster, peer)
@@ -78,8 +91,7 @@ static bool is_needed(struct cluster *cluster)
     if (!group_has_quorum(cluster) || !has_running_member(cluster)) return false;
     if (in_sync_can_be_left(cluster) && cluster->now_ms - group->leaving_ms < LEAVING_MS / 2)
         return true;
-    if (!others_are_majority(cluster, group_config(cluster), group->leaving_ms))
-        return can_others_go_on(cluster);
+    if (is_vote_needed(cluster, group->leaving_ms)) return can_others_go_on(cluster);
     if (!consensus_view(group->core).is_leader) return false;
     const struct voter_config *config = group_config(cluster);
     for (unsigned i = 0; i < config->count; i++)
@@ -101,7 +113,7 @@ bool stopping_holds_reset(struct cluster *cluster, time_ms began_ms)
     group->resetting_until_ms = began_ms + LEAVING_MS;
     status_ask_voters(cluster, 2 * LOOK_MS);
     return peer_is_voter(cluster->me) || in_sync_can_be_left(cluster) ||
-           !others_are_majority(cluster, group_config(cluster), began_ms);
+           is_vote_needed(cluster, began_ms);
 }
 
 void stopping_review(struct cluster *cluster)

@@ -84,6 +84,29 @@ START_TEST(the_voters_get_over_a_heartbeat_timeout_of_a_millisecond)
 }
 END_TEST
 
+/* The leader removes a paused voter, so that it can do without a stopping one. The pause ends at
+ * each moment of that change, which slow disks draw out. */
+START_TEST(a_stopping_voter_stays_for_a_change_that_needs_it)
+{
+    struct sim *sim = world_in_consensus((struct sim_options){
+        .primaries = 1, .replicas = 2, .sync_copies = 2, .seed = (uint64_t)_i });
+    ck_assert(sim_set_copies(sim, 0, _i & 8 ? 2 : 0));
+    sim_run(sim, 2000);
+    unsigned leader = sim_leader(sim), paused = (leader + 1) % 3, other = (leader + 2) % 3;
+    unsigned stopping = _i & 1 ? leader : other;
+    time_ms silent_ms = store_of(sim, leader)->committed->config.silence_ms;
+    sim_set_disk(sim, leader, false, _i & 2 ? 40 : 0);
+    sim_set_disk(sim, other, false, _i & 4 ? 40 : 0);
+    sim_freeze(sim, paused, silent_ms + 90 + _i % 61);
+    sim_run(sim, silent_ms);
+    sim_stop(sim, stopping);
+    expect_within(sim, sim_core(sim, stopping) == NULL, 5000);
+    sim_run(sim, 3 * silent_ms);
+    ck_assert_uint_ne(writer_of(sim, 0), NOBODY);
+    heal_and_finish(sim, sim_has_consensus);
+}
+END_TEST
+
 int main(void)
 {
     TCase *tcase = tcase_create("group voters");
@@ -91,5 +114,6 @@ int main(void)
     tcase_add_loop_test(tcase, the_two_that_run_restart_in_turn_and_lose_no_write, 1, 4);
     tcase_add_loop_test(tcase, a_node_that_has_been_dead_for_long_does_not_get_its_vote_back, 1, 3);
     tcase_add_loop_test(tcase, the_voters_get_over_a_heartbeat_timeout_of_a_millisecond, 1, 4);
+    tcase_add_loop_test(tcase, a_stopping_voter_stays_for_a_change_that_needs_it, 740, 810);
     return run_stories(tcase, "group voters");
 }
