@@ -46,17 +46,12 @@ static struct admission *admission_of(const struct node *node)
     return service_state(node, &admission_service);
 }
 
-static bool is_outbound(const struct link *link)
-{
-    return (link->bus_link & 1) != 0;
-}
-
 static struct link_admission *state_of(const struct node *node, struct link *link)
 {
     if (link->admission != NULL) return link->admission;
     link->admission = memory_alloc_zero(sizeof(*link->admission));
     link->admission->round.proof =
-        (struct auth){ .kind = AUTH_BY_KEY, .is_caller = is_outbound(link) };
+        (struct auth){ .kind = AUTH_BY_KEY, .is_caller = node_link_is_outbound(link) };
     link->admission->created_ms = node->clock.now_ms;
     return link->admission;
 }
@@ -156,7 +151,7 @@ static void begin_proof(struct node *node, struct link *link)
     struct link_admission *state = link->admission;
     /* Start no authentication on an inbound link that is already admitted: the link may be on its
      * way to the heartbeat responder. */
-    if (state->has_begun || (!is_outbound(link) && link->is_admitted)) return;
+    if (state->has_begun || (!node_link_is_outbound(link) && link->is_admitted)) return;
     state->has_begun = true;
     if (admission_of(node)->protection != PROTECTION_BY_CREDENTIAL)
         shorten_hold(node, state);
@@ -164,7 +159,7 @@ static void begin_proof(struct node *node, struct link *link)
         begin_key_round(node, link);
     else if (!link->takes_logins || !credentials_have_requirepass(node) || is_secured(node, link))
         shorten_hold(node, state);
-    else if (is_outbound(link))
+    else if (node_link_is_outbound(link))
         secret_offer_password(node, link);
     else
         begin_check(node, link);
@@ -204,7 +199,8 @@ static enum admission_verdict judge(struct node *node, struct link *link)
         .peer = cluster_acquaintance(node->cluster, link->bus_link, &state->sender),
         .has_key = member_key_find(node, &state->sender) != NULL,
         .is_proved = is_proved(node, link),
-        .is_proving = is_outbound(link) && (link->takes_keys ? state->round.proof.phase != AUTH_IDLE
+        .is_proving =
+            node_link_is_outbound(link) && (link->takes_keys ? state->round.proof.phase != AUTH_IDLE
                                                              : secret_is_proving(node, link)),
         .joins_its_cluster = state->shows_cluster && cluster_is_new(node->cluster),
     };
@@ -245,7 +241,7 @@ static void try_to_admit(struct node *node, struct link *link)
     link->is_admitted = judge(node, link) < ADMIT_END;
     /* Forget the member key of a member that was downgraded: it can no longer prove that key on the
      * links that it opens. */
-    if (link->is_admitted && is_outbound(link) && !link->takes_keys)
+    if (link->is_admitted && node_link_is_outbound(link) && !link->takes_keys)
         member_key_remove(node, &state->sender);
 }
 
@@ -335,7 +331,7 @@ bool admission_on_header(struct node *node, struct link *link,
         state->shows_cluster = introduction_shows_past(message);
     }
     if (secret_blocks(node, link)) return true;
-    if (is_outbound(link)) begin_proof(node, link);
+    if (node_link_is_outbound(link)) begin_proof(node, link);
     try_to_admit(node, link);
     begin_proof(node, link);
     return true;
@@ -349,7 +345,7 @@ bool admission_lets_out(const struct node *node, const struct link *link,
 {
     if (!admission_holds(node, link)) return true;
     if (secret_blocks(node, link)) return false;
-    if (!is_outbound(link) || link->is_for_heartbeats || message->is_light) return false;
+    if (!node_link_is_outbound(link) || link->is_for_heartbeats || message->is_light) return false;
     return message->type != MESSAGE_PUBLISH && message->type != MESSAGE_PUBLISHSHARD;
 }
 
@@ -379,7 +375,7 @@ static void prove_again(struct node *node, struct link *link)
     struct link_admission *state = state_of(node, link);
     struct node_id id;
     state->round.is_current = link->has_unrecorded_key = false;
-    if (!is_outbound(link) && !cluster_link_peer(node->cluster, link->bus_link, &id)) {
+    if (!node_link_is_outbound(link) && !cluster_link_peer(node->cluster, link->bus_link, &id)) {
         state->round.proof.is_proved = state->is_checked = false;
         suspend(node, link);
     }

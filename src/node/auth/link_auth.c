@@ -32,7 +32,7 @@ static struct link_secret *secret_of(struct node *node, struct link *link)
     node->secret->authenticator.id = *cluster_peer_id(node->cluster, 0);
     if (link->secret != NULL) return link->secret;
     link->secret = memory_alloc_zero(sizeof(*link->secret));
-    link->secret->proof.is_caller = (link->bus_link & 1) != 0;
+    link->secret->proof.is_caller = node_link_is_outbound(link);
     bool is_caller = link->secret->proof.is_caller;
     link->secret->password.proof =
         (struct auth){ .kind = AUTH_BY_PASSWORD, .is_caller = is_caller };

@@ -19,7 +19,7 @@ static bool is_connected(const struct node *node, size_t index)
 
 bool gap_notices_may_use(const struct node *node, const struct link *link)
 {
-    bool is_outbound = (link->bus_link & 1) != 0;
+    bool is_outbound = node_link_is_outbound(link);
     return node_link_is_open_bus(link) && is_outbound && link->takes_additions &&
            !link->is_for_heartbeats && !admission_holds(node, link);
 }

@@ -161,14 +161,9 @@ static void tell_changes(struct node *node, struct health_watch *watch)
     }
 }
 
-static bool is_outbound(const struct link *link)
-{
-    return (link->bus_link & 1) != 0;
-}
-
 void health_watch_greet(struct node *node, struct link *link, const struct cluster_message *message)
 {
-    if (link->takes_health || is_outbound(link) || message->type > MESSAGE_MEET) return;
+    if (link->takes_health || node_link_is_outbound(link) || message->type > MESSAGE_MEET) return;
     if (!message->eir.is_present || !(message->eir.capabilities & EIR_CAN_RECOVERY)) return;
     if (node_id_is_none(&message->sender) || cluster_peer_find(node->cluster, &message->sender) < 0)
         return;
@@ -186,7 +181,8 @@ void health_watch_receive(struct node *node, const struct link *link, struct byt
 {
     struct health_watch *watch = node->health;
     struct heard_report heard = { .connection = link->number };
-    if (!is_outbound(link) || health_report_read(message, node->clock.now_ms, &heard.report))
+    if (!node_link_is_outbound(link) ||
+        health_report_read(message, node->clock.now_ms, &heard.report))
         return;
     size_t at = 0;
     while (at < watch->heard_count && watch->heard[at].connection != link->number) at++;

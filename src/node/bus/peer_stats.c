@@ -101,7 +101,7 @@ static void align_rows(const struct node *node, struct peer_table *table)
  * earlier releases are sent nothing. */
 static bool may_ask(const struct node *node, const struct link *link)
 {
-    bool is_outbound = (link->bus_link & 1) != 0;
+    bool is_outbound = node_link_is_outbound(link);
     return node_link_is_open_bus(link) && is_outbound && link->takes_logins &&
            !link->is_for_heartbeats && !admission_holds(node, link);
 }

@@ -35,7 +35,7 @@ struct reporter {
      * messages, or needs no report. */
     time_ms noted_ms;
     /* When third nodes showed that the node runs, although it seems stopped or failed; 0: never. */
-    time_ms gossiped_ms;
+    time_ms seen_running_ms;
     uint64_t notice_run; /* the process whose gap notice has yet to close subscribers; 0: none */
     time_ms notice_ms;   /* when the node's last gap notice came */
 };
@@ -51,11 +51,6 @@ struct proxy_reports {
 static uint64_t key_of(const struct node_id *id)
 {
     return crc64(0, bytes_of(id->hex, NODE_ID_SIZE));
-}
-
-static bool is_outbound(const struct link *link)
-{
-    return (link->bus_link & 1) != 0;
 }
 
 static struct reporter *find_reporter(const struct node *node, const struct node_id *id)
@@ -178,7 +173,7 @@ static void take_notice(struct node *node, const struct gap_notice *notice)
     settle_notice(node, reporter, notice->run);
     reporter->notice_run = notice->run;
     reporter->notice_ms = node->clock.now_ms;
-    if (reporter->gossiped_ms == 0) reporter->gossiped_ms = node->clock.now_ms;
+    if (reporter->seen_running_ms == 0) reporter->seen_running_ms = node->clock.now_ms;
 }
 
 /* Whether a node other than `except` seems stopped or failed. If it has run all the same, only a
@@ -217,7 +212,7 @@ static void take_pending_report(struct node *node, struct link *link)
     link->has_dropped_publication = false;
     settle_notice(node, reporter, report.run);
     reporter->report = report;
-    reporter->gossiped_ms = 0;
+    reporter->seen_running_ms = 0;
     reporter->connection = link->number;
 }
 
@@ -233,7 +228,7 @@ void proxy_reports_receive(struct node *node, struct link *link, struct bytes me
             take_notice(node, &notice);
     }
     struct proxy_report report;
-    if (is_outbound(link) || proxy_report_read(message, &report)) return;
+    if (node_link_is_outbound(link) || proxy_report_read(message, &report)) return;
     link->pending_report = report;
     take_pending_report(node, link);
 }
@@ -253,8 +248,8 @@ static void read_gossip(struct node *node, const struct gossip *entry)
     if (index <= 0 || silent_for_ms(node, (size_t)index) < LATE_MS) return;
     struct reporter *reporter = find_or_add_reporter(node, &entry->id);
     bool has_failed = cluster_peer_flags(node->cluster, (size_t)index) & NODE_FAIL;
-    if (reporter->gossiped_ms == 0 && (reporter->report.is_last || has_failed))
-        reporter->gossiped_ms = node->clock.now_ms;
+    if (reporter->seen_running_ms == 0 && (reporter->report.is_last || has_failed))
+        reporter->seen_running_ms = node->clock.now_ms;
 }
 
 /* Records that a node is running because it was heard, even if its first report has not been
@@ -272,7 +267,7 @@ void proxy_reports_on_message(struct node *node, struct link *link,
                               const struct cluster_message *message)
 {
     struct node_id id;
-    if (message->type == MESSAGE_PUBLISH && !is_outbound(link)) {
+    if (message->type == MESSAGE_PUBLISH && !node_link_is_outbound(link)) {
         link->publication_count++;
         if (!link->is_of_member && sends_reports(node))
             link->has_dropped_publication |= !cluster_link_peer(node->cluster, link->bus_link, &id);
@@ -281,7 +276,7 @@ void proxy_reports_on_message(struct node *node, struct link *link,
     if (message->is_light || !sends_reports(node)) return;
     if (!cluster_link_peer(node->cluster, link->bus_link, &id)) return;
     for (uint32_t i = 0; i < message->gossip_count; i++) read_gossip(node, &message->gossip[i]);
-    if (!link->is_of_member && !is_outbound(link) && !link->takes_additions)
+    if (!link->is_of_member && !node_link_is_outbound(link) && !link->takes_additions)
         note_gap(node, "a node of an earlier release has opened a new bus link");
     if (!link->is_of_member && link->takes_additions) note_running(node, &id);
     link->is_of_member = true;
@@ -290,7 +285,7 @@ void proxy_reports_on_message(struct node *node, struct link *link,
 
 void proxy_reports_on_released(struct node *node, const struct link *link)
 {
-    if (is_outbound(link)) return;
+    if (node_link_is_outbound(link)) return;
     if (link->is_of_member && !link->takes_additions)
         note_gap(node, "the bus link of a node of an earlier release has closed");
     LIST_EACH(&node->proxy_reports->reporters, struct reporter, reporter, link)
@@ -312,21 +307,22 @@ static void review_reporter(struct node *node, struct reporter *reporter)
 {
     ptrdiff_t index = cluster_peer_find(node->cluster, &reporter->id);
     if (index < 0) {
-        if (!reporter->report.is_last || reporter->gossiped_ms != 0)
+        if (!reporter->report.is_last || reporter->seen_running_ms != 0)
             note_gap(node, "a node was removed that has not stopped");
         remove_reporter(node->proxy_reports, reporter);
         return;
     }
     time_ms silent_ms = silent_for_ms(node, (size_t)index);
     if (silent_ms < LATE_MS) reporter->noted_ms = 0;
-    if (silent_ms < LATE_MS && reporter->notice_run == 0) reporter->gossiped_ms = 0;
+    if (silent_ms < LATE_MS && reporter->notice_run == 0) reporter->seen_running_ms = 0;
     /* A restarted peer may connect to other nodes before it connects to this one. So allow a grace
      * period before reporting that its Pub/Sub messages may have been missed. */
     time_ms grace_ms = MAX(node->config->standalone.proxy_timeout_ms, LATE_MS);
-    if (reporter->gossiped_ms != 0 && node_waited_ms(node, reporter->gossiped_ms) >= grace_ms) {
+    if (reporter->seen_running_ms != 0 &&
+        node_waited_ms(node, reporter->seen_running_ms) >= grace_ms) {
         /* Clients subscribe again at once, and may miss what the last gap notice still covers. */
         if (node_waited_ms(node, reporter->notice_ms) > GAP_NOTICE_MS) reporter->notice_run = 0;
-        reporter->gossiped_ms = reporter->notice_run != 0 ? node->clock.now_ms : 0;
+        reporter->seen_running_ms = reporter->notice_run != 0 ? node->clock.now_ms : 0;
         note_gap(node, "a node is silent on the bus, and answers other nodes");
     }
     if (silent_ms < LATE_MS || reporter->report.is_last) return;

@@ -148,7 +148,7 @@ struct link *node_link_to_peer(const struct node *node, const struct node_id *pe
     for (uint32_t place = 0; place < node->links.count; place++) {
         struct link *link = node->links.items[place];
         struct node_id other;
-        if (!node_link_is_open_bus(link) || (link->bus_link & 1) == 0) continue;
+        if (!node_link_is_open_bus(link) || !node_link_is_outbound(link)) continue;
         if (link->is_for_heartbeats || !link->has_spoken) continue;
         if (cluster_link_peer(node->cluster, link->bus_link, &other) && node_id_equal(&other, peer))
             return link;

@@ -140,10 +140,16 @@ struct traffic {
     uint64_t replies_unconfirmed; /* replies replaced by an UNCONFIRMED error (commit.c) */
 };
 
+/* Whether this node has opened the bus link. Accepted links have even numbers. */
+static inline bool node_link_is_outbound(const struct link *link)
+{
+    return (link->bus_link & 1) != 0;
+}
+
 static inline bool node_link_is_open_bus(const struct link *link)
 {
     if (link->number == 0 || link->kind != CONNECTION_BUS || link->is_closing) return false;
-    return link->is_up || (link->bus_link & 1) == 0; /* accepted links have even numbers */
+    return link->is_up || !node_link_is_outbound(link);
 }
 
 static inline bool connection_kind_is_relay(enum connection_kind kind)
