@@ -1,27 +1,45 @@
 /* Sends and forwards notices that a node has missed a PUBLISH. proxy_reports.c receives them. */
 #include "node/bus/gap_notices.h"
 
+#include "base/memory.h"
 #include "cluster/view.h"
 #include "node/auth/admission.h"
 #include "node/core/state.h"
 
 /* Every publisher sends notices while any node is down, so each goes to only a few nodes. */
 #define FORWARDERS_MAX 8
-/* Looking for missing links costs a walk over all nodes, so a busy publisher does it this often. */
+/* Looking for missing links costs a walk over all links, so a busy publisher does it this often. */
 #define REVIEW_MS 100
 
-static bool is_connected(const struct node *node, size_t index)
+/* An open connection is not enough: a peer that hangs accepts it, and never learns whose it was. */
+static bool reaches_peer(const struct node *node, const struct link *link)
 {
-    struct cluster_peer_view peer;
-    cluster_peer_view(node->cluster, index, &peer);
-    return peer.is_connected;
+    return node_link_is_open_bus(link) && node_link_is_outbound(link) && link->has_spoken &&
+           !link->is_for_heartbeats && !admission_holds(node, link);
 }
 
 bool gap_notices_may_use(const struct node *node, const struct link *link)
 {
-    bool is_outbound = node_link_is_outbound(link);
-    return node_link_is_open_bus(link) && is_outbound && link->takes_additions &&
-           !link->is_for_heartbeats && !admission_holds(node, link);
+    return link->takes_additions && reaches_peer(node, link);
+}
+
+/* Appends the id of each node that a PUBLISH does not reach now. */
+static void list_unreached(const struct node *node, struct buffer *into)
+{
+    size_t count = cluster_peer_count(node->cluster);
+    bool *is_reached = memory_alloc_zero(count * sizeof(*is_reached));
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        const struct link *link = node->links.items[place];
+        struct node_id id;
+        if (!reaches_peer(node, link) || !cluster_link_peer(node->cluster, link->bus_link, &id))
+            continue;
+        ptrdiff_t index = cluster_peer_find(node->cluster, &id);
+        if (index > 0) is_reached[index] = true;
+    }
+    for (size_t index = 1; index < count; index++)
+        if (!is_reached[index] && !(cluster_peer_flags(node->cluster, index) & NODE_HANDSHAKE))
+            buffer_append(into, bytes_of(cluster_peer_id(node->cluster, index)->hex, NODE_ID_SIZE));
+    memory_free(is_reached);
 }
 
 static bool send_on(struct node *node, struct link *link, const struct gap_notice *notice)
@@ -54,12 +72,7 @@ void gap_notices_send(struct node *node, struct gap_notices *notices, uint64_t p
     if (notices->publication_count == publication_count) return;
     if (node->clock.now_ms < notices->next_ms && !node->stop.is_finished) return;
     struct buffer receivers = { 0 };
-    for (size_t index = 1; index < cluster_peer_count(node->cluster); index++) {
-        if (is_connected(node, index) || cluster_peer_flags(node->cluster, index) & NODE_HANDSHAKE)
-            continue;
-        buffer_append(&receivers,
-                      bytes_of(cluster_peer_id(node->cluster, index)->hex, NODE_ID_SIZE));
-    }
+    list_unreached(node, &receivers);
     bool is_sent =
         receivers.size > 0 && send_to_forwarders(node, notices, buffer_bytes(&receivers));
     if (is_sent || receivers.size == 0) notices->publication_count = publication_count;
@@ -75,7 +88,9 @@ void gap_notices_forward(struct node *node, const struct gap_notice *notice)
         struct node_id id;
         if (!node_id_parse(single.receivers, &id)) return;
         ptrdiff_t index = cluster_peer_find(node->cluster, &id);
-        if (index > 0 && is_connected(node, (size_t)index))
-            send_on(node, node_link_to_peer(node, &id), &single);
+        if (index <= 0) continue;
+        struct cluster_peer_view peer;
+        cluster_peer_view(node->cluster, (size_t)index, &peer);
+        if (peer.is_connected) send_on(node, node_link_to_peer(node, &id), &single);
     }
 }

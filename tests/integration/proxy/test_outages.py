@@ -448,13 +448,15 @@ class Cut(Case):
         self.assertEqual(subscriber.read_until_closed(), b"")
 
     def test_a_subscriber_learns_of_a_publisher_that_crashes_right_after_its_start(self):
-        self.form_shards(2, proxy_timeout=2000, node_timeout_ms=NEVER_MS)
+        """The paused entry node accepts the publisher's link, but does not prove the secret."""
+        self.form_shards(2, proxy_timeout=2000, node_timeout_ms=NEVER_MS, cluster_secret="sesame")
         other, = self.cluster.replicas_of(self.primary)
         subscriber = self.subscribe()
         self.assertEqual(other.stop(), 0)
-        other.start(wait=False)
-        wait_until(lambda: ask_anew(other, "PUBLISH", "news", "first") == 0)
-        other.kill()
+        with outages.stopped(self.entry):
+            other.start(wait=False)
+            wait_until(lambda: ask_anew(other, "PUBLISH", "news", "first") == 0)
+            other.kill()
         subscriber.read_until_closed()
         self.assertRegex(self.entry.log(), "silent on the bus|has published")
 
