@@ -23,6 +23,7 @@
 #include "cluster/in_sync_view.h"
 #include "cluster/placement/seeds.h"
 #include "cluster/view.h"
+#include "node/aof/aof.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/load.h"
@@ -131,7 +132,13 @@ static const char *why_not_standalone(struct node *node, const struct replica_vi
 static const char *why_not_replicating(struct node *node, const struct replica_view *replica)
 {
     ptrdiff_t primary = cluster_peer_primary(node->cluster, 0);
-    if (primary < 0 || replica->state == REPLICA_CONNECTED) return NULL;
+    if (primary < 0) return NULL;
+    if (replica->state == REPLICA_CONNECTED) {
+        /* The primary may be stopped next, and its writers would then wait here for the base. */
+        bool is_writing_base = node->aof->state == AOF_NEEDS_BASE && node->aof->is_relied_on &&
+                               node->aof->failure == NULL;
+        return is_writing_base ? "the replica is rewriting its AOF after a sync" : NULL;
+    }
     uint16_t flags = cluster_peer_flags(node->cluster, (size_t)primary);
     if (flags & (NODE_PFAIL | NODE_FAIL)) return NULL;
     return why_not_synced(node, replica);

@@ -3,6 +3,7 @@ import contextlib
 import os
 import pathlib
 import resource
+import shutil
 import socket
 
 import eirtest
@@ -57,6 +58,24 @@ class UnfinishedAof(PlannerCase):
 
     def test_a_primary_that_crashes_is_replaced_by_the_replica_with_a_base(self):
         self.check_sibling_takes_over(eirtest.Server.kill)
+
+    def test_a_replica_is_not_ready_until_its_aof_has_a_base(self):
+        cluster = self.form(1, 2, appendonly="yes")
+        primary = voters.wait_writer(cluster.nodes)
+        replica, = cluster.replicas_of(primary)
+        self.assertEqual(replica.stop(), 0)
+        primary.client().pipeline([("SET", n, n) for n in range(1000)])
+        shutil.rmtree(pathlib.Path(replica.folder, "appendonlydir"))
+        port = eirtest.free_port()
+        replica.options.update({"http-port": port, "rdb-key-save-delay": 100000})
+        replica.start()
+        wait_until(lambda: "rewriting its AOF" in ask(port, "/ready")[1])
+        self.assertEqual(ask(port, "/ready")[0], 503)
+        replica.kill()
+        replica.options["rdb-key-save-delay"] = 100
+        replica.start()
+        wait_until(lambda: ask(port, "/ready") == (200, "ready\n"))
+        self.assertEqual(replica.client().info()["aof_rewrite_in_progress"], "0")
 
 
 class FullDisk(PlannerCase):
