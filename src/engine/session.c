@@ -22,11 +22,9 @@ void session_end_input(struct engine *engine, struct session *session)
     const struct interceptor *interceptor = session->intercept.by;
     if (interceptor != NULL && interceptor->end_input != NULL)
         interceptor->end_input(engine, session);
-    /* A worker that gave up during CLIENT PAUSE or a failover could not tell that from waiting for
-     * an element; Valkey pops nothing for it either. */
-    bool is_paused = session->blocked.reason == BLOCK_PAUSED &&
-                     engine->clock.now_ms < engine->waits.paused_until_ms;
-    if (is_paused && session->last_command->flags & CMD_BLOCKING)
+    /* A worker that gave up while its pop waited, as for a pause, the AOF or a lease, could not
+     * tell that from waiting for an element. Nobody would get the element that it pops. */
+    if (session->blocked.reason == BLOCK_PAUSED && session->last_command->flags & CMD_BLOCKING)
         session_close(engine, session, SESSION_CLOSES_FLUSHED);
 }
 

@@ -83,6 +83,21 @@ TEST_LOOP(a_paused_blocking_command_pops_nothing, 0, 2)
     expect_answer(ADMIN, "LLEN list\r\n", ":1\r\n");
 }
 
+TEST_LOOP(a_blocking_command_that_waits_for_the_aof_pops_nothing, 0, 2)
+{
+    shell_kill(&shell);
+    shell_start(&shell, disk, "");
+    shell.are_syncs_stalled = true;
+    expect_answer(ADMIN, "RPUSH list a\r\n", ":1\r\n");
+    shell_pass(&shell, 4000);
+    expect_answer(LEAVER, "BLPOP list 0\r\n", "");
+    leave(_i);
+    shell.are_syncs_stalled = false;
+    shell_pass(&shell, 1100);
+    ck_assert(has_left());
+    expect_answer(ADMIN, "LLEN list\r\n", ":1\r\n");
+}
+
 TEST_LOOP(requests_run_behind_one_that_waits_for_the_node, 0, 2)
 {
     memory_disk_set_stalled(disk, true);
