@@ -47,7 +47,11 @@ static void fail_over(struct cluster *cluster, const struct step_message *step)
 {
     if (!member_reports_is_synced(cluster) || cluster->election.state != ELECTION_IDLE) return;
     struct cluster_answer answer = { 0 };
-    manual_on_order(cluster, &(struct cluster_order){ .type = ORDER_FAILOVER }, &answer);
+    /* The planner is in no hurry, and orders the step again. Writers here would have to wait. */
+    if (cluster->facts.is_aof_unusable && cluster->facts.disk_alarms == 0)
+        order_refuse(&answer, "this replica could not write to its AOF yet");
+    else
+        manual_on_order(cluster, &(struct cluster_order){ .type = ORDER_FAILOVER }, &answer);
     if (answer.is_error) cluster_emit(cluster, EVENT_PLAN_FAILOVER_REFUSED, .cause = answer.text);
 }
 

@@ -59,23 +59,41 @@ class UnfinishedAof(PlannerCase):
     def test_a_primary_that_crashes_is_replaced_by_the_replica_with_a_base(self):
         self.check_sibling_takes_over(eirtest.Server.kill)
 
-    def test_a_replica_is_not_ready_until_its_aof_has_a_base(self):
+    def sync_slowly(self, **options):
+        """Returns a primary, and its replica that has synced and now writes a base for long."""
         cluster = self.form(1, 2, appendonly="yes")
         primary = voters.wait_writer(cluster.nodes)
         replica, = cluster.replicas_of(primary)
         self.assertEqual(replica.stop(), 0)
         primary.client().pipeline([("SET", n, n) for n in range(1000)])
         shutil.rmtree(pathlib.Path(replica.folder, "appendonlydir"))
-        port = eirtest.free_port()
-        replica.options.update({"http-port": port, "rdb-key-save-delay": 100000})
+        replica.options.update({**options, "rdb-key-save-delay": 100000})
         replica.start()
-        wait_until(lambda: "rewriting its AOF" in ask(port, "/ready")[1])
-        self.assertEqual(ask(port, "/ready")[0], 503)
+        wait_until(lambda: replica.client().info()["master_link_status"] == "up")
+        return primary, replica
+
+    def speed_up(self, replica):
         replica.kill()
         replica.options["rdb-key-save-delay"] = 100
         replica.start()
+
+    def test_a_replica_is_not_ready_until_its_aof_has_a_base(self):
+        port = eirtest.free_port()
+        _, replica = self.sync_slowly(**{"http-port": port})
+        wait_until(lambda: "rewriting its AOF" in ask(port, "/ready")[1])
+        self.assertEqual(ask(port, "/ready")[0], 503)
+        self.speed_up(replica)
         wait_until(lambda: ask(port, "/ready") == (200, "ready\n"))
-        self.assertEqual(replica.client().info()["aof_rewrite_in_progress"], "0")
+        self.assertGreater(int(replica.client().info()["aof_base_size"]), 1000)
+
+    def test_a_draining_primary_serves_until_its_replica_has_a_base(self):
+        primary, replica = self.sync_slowly()
+        order(primary, "SCALE", "SHARDS", 1, "REPLICAS", 0)
+        order(primary, "DRAIN", primary.id)
+        wait_until(lambda: "could not write to its AOF yet" in replica.log())
+        self.assertEqual(primary.call("SET", "k", "v"), "OK")
+        self.speed_up(replica)
+        self.assertEqual(voters.wait_writer([replica]).call("GET", "k"), b"v")
 
 
 class FullDisk(PlannerCase):
