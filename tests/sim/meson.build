@@ -193,6 +193,8 @@ pinned_seeds = [
   [['--consensus'], '4073892', 'cluster-id-from-node-without-slots'],
   # A downgraded replica takes over unheard, and returns with slots but without the cluster id.
   [[], '93006271', 'node-without-cluster-id-is-known-by-shard'],
+  # A replica becomes a voter, and has not heard the winner of another shard's election.
+  [[], '94000693', 'candidate-is-told-of-won-election'],
   # SETSLOT NODE waits for the owner when consensus mode ends.
   [['--consensus'], '22482733', 'setslot-outlives-group'],
   # A wiped member has met a spare, and nobody else.

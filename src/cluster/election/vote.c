@@ -340,6 +340,9 @@ static void grant(struct cluster *cluster, struct peer *candidate, uint64_t epoc
     struct peer *primary = candidate->primary;
     bool is_classic = !candidate->is_eir;
     tell_casts(cluster, candidate); /* in front of the vote, on the same link */
+    /* A cast ends when its winner is known here. The candidate may be cut off from that winner, and
+     * would grant the old primary a lease. */
+    if (!is_classic && !IS_CLASSIC(cluster)) slots_tell_successors(cluster, candidate);
     cluster->last_vote_epoch = epoch;
     cast_add(cluster, &candidate->id, &primary->id, epoch);
     time_ms over_ms = cluster->now_ms + (is_classic ? vote_classic_ms(cluster) : STANDING_MS);

@@ -44,6 +44,8 @@ void slots_release(struct cluster *cluster, const struct slot_set *slots, struct
 void slots_on_header(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
 void slots_on_update(struct cluster *cluster, const struct cluster_message *message);
+/* Sends an UPDATE for each other shard whose replaced primary has not become a replica yet. */
+void slots_tell_successors(struct cluster *cluster, struct peer *to);
 /* A node that owns, with a greater epoch, a slot that the message claims; NULL if none. */
 struct peer *slots_newer_owner(const struct cluster *cluster, const struct peer *sender,
                                const struct cluster_message *message);

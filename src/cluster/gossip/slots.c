@@ -408,6 +408,21 @@ static void send_update(struct cluster *cluster, struct peer *to, struct peer *o
     send_to_peer(cluster, to, message);
 }
 
+void slots_tell_successors(struct cluster *cluster, struct peer *to)
+{
+    PEERS_EACH(cluster, former)
+    {
+        if (!peer_is_primary(former) || former->slot_count > 0) continue;
+        if (peers_share_shard(former, to)) continue;
+        VOTERS_EACH(cluster, owner)
+        {
+            if (owner->slot_count == 0 || !peers_share_shard(owner, former)) continue;
+            COVERAGE_MARK("candidate-is-told-of-won-election", true);
+            send_update(cluster, to, owner);
+        }
+    }
+}
+
 struct peer *slots_newer_owner(const struct cluster *cluster, const struct peer *sender,
                                const struct cluster_message *message)
 {
