@@ -384,6 +384,11 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     bool is_checked = session->kind == SESSION_CLIENT || session->kind == SESSION_REPLICA;
     bool is_sound =
         session->is_authenticated && item->entry != NULL && command_takes(call.command, call.argc);
+    if (session->drops_blocking && is_sound && item->entry->flags & CMD_BLOCKING &&
+        !(session->flags & (SESSION_MULTI | SESSION_EXECUTING))) {
+        session_close(engine, session, SESSION_CLOSES_FLUSHED);
+        return MUST_WAIT;
+    }
     /* Rights come first: who lacks them waits for nothing, and no key is evicted for it. */
     struct acl_verdict permissions = { ACL_ALLOWED, 0 };
     if (session->flags & SESSION_RESTRICTED && is_sound) permissions = acl_check_call(&call);

@@ -24,7 +24,9 @@ void session_end_input(struct engine *engine, struct session *session)
         interceptor->end_input(engine, session);
     /* A worker that gave up while its pop waited, as for a pause, the AOF or a lease, could not
      * tell that from waiting for an element. Nobody would get the element that it pops. */
-    if (session->blocked.reason == BLOCK_PAUSED && session->last_command->flags & CMD_BLOCKING)
+    if (session->blocked.reason != BLOCK_PAUSED) return;
+    session->drops_blocking = true;
+    if (session->last_command->flags & CMD_BLOCKING)
         session_close(engine, session, SESSION_CLOSES_FLUSHED);
 }
 

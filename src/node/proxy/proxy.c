@@ -37,6 +37,7 @@ static void client_end_input(struct engine *engine, struct session *session)
     struct proxy_client *client = session->intercept.state;
     const struct proxy_request *first = pipeline_first(&client->pipeline);
     client->has_given_up = first != NULL && node->clock.now_ms - first->since_ms >= HALF_CLOSE_MS;
+    session->drops_blocking = client->has_given_up;
     forward_make_due(node, client);
 }
 

@@ -1,6 +1,7 @@
 """What a client of proxy-port gets for each kind of command, while the cluster is at rest."""
 import hashlib
 import socket
+import time
 
 import eirtest
 import proxies
@@ -202,6 +203,20 @@ class Commands(eirtest.TestCase):
         self.connect(PINNED).call("LPUSH", "b", "job")
         self.assertEqual([client.read(), client.read()], [[b"b", b"job"], "PONG"])
         self.assertIsNone(client.call("BLPOP", "a", 0.01))
+
+    def test_a_pop_behind_a_paused_write_takes_nothing_for_a_client_that_gave_up(self):
+        primary = self.cluster.primary_of(proxies.pinned_slot(PINNED))
+        client, gone = self.connect(PINNED), self.connect(PINNED)
+        client.call("RPUSH", "jobs", "job")
+        primary.call("CLIENT", "PAUSE", 600000, "WRITE")
+        gone.send_bytes(encode("SET", "seen", 1) + encode("BRPOP", "jobs", 0))
+        proxies.wait_blocked(primary)
+        time.sleep(0.2)  # the proxy takes an earlier close for that of `echo ... | nc`
+        gone.socket.shutdown(socket.SHUT_WR)
+        self.assertEqual(client.call("LLEN", "jobs"), 1)
+        primary.call("CLIENT", "UNPAUSE")
+        self.assertEqual(gone.read_until_closed(), b"+OK\r\n")
+        self.assertEqual(client.call("LPOP", "jobs"), b"job")
 
     def test_a_client_that_closes_its_side_gets_its_replies(self):
         client = self.connect()

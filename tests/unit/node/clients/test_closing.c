@@ -83,6 +83,28 @@ TEST_LOOP(a_paused_blocking_command_pops_nothing, 0, 2)
     expect_answer(ADMIN, "LLEN list\r\n", ":1\r\n");
 }
 
+TEST_LOOP(a_blocking_command_behind_a_paused_write_pops_nothing, 0, 2)
+{
+    expect_answer(ADMIN, "RPUSH list a\r\nCLIENT PAUSE 1000 WRITE\r\n", ":1\r\n+OK\r\n");
+    expect_answer(LEAVER, "INCR n\r\nBLPOP list 0\r\n", "");
+    leave(_i);
+    shell_pass(&shell, 1100);
+    ck_assert(has_left());
+    expect_answer(ADMIN, "LLEN list\r\nEXISTS n\r\n", ":1\r\n:1\r\n");
+}
+
+TEST_LOOP(a_transaction_or_script_with_a_blocking_command_runs_whole, 0, 2)
+{
+    expect_answer(ADMIN, "RPUSH list a b\r\nCLIENT PAUSE 1000 WRITE\r\n", ":2\r\n+OK\r\n");
+    expect_answer(LEAVER,
+                  "INCR n\r\nMULTI\r\nBLPOP list 0\r\nINCR n\r\nEXEC\r\n"
+                  "EVAL \"redis.call('blpop','list',0) redis.call('incr','n')\" 0\r\n",
+                  "");
+    leave(_i);
+    shell_pass(&shell, 1100);
+    expect_answer(ADMIN, "LLEN list\r\nGET n\r\n", ":0\r\n$1\r\n3\r\n");
+}
+
 TEST_LOOP(a_blocking_command_that_waits_for_the_aof_pops_nothing, 0, 2)
 {
     shell_kill(&shell);
