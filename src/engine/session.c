@@ -26,7 +26,7 @@ void session_end_input(struct engine *engine, struct session *session)
      * tell that from waiting for an element. Nobody would get the element that it pops. */
     if (session->blocked.reason != BLOCK_PAUSED) return;
     session->drops_blocking = true;
-    if (session->last_command->flags & CMD_BLOCKING)
+    if (session->last_command->flags & CMD_BLOCKING && session->last_command->flags & CMD_WRITE)
         session_close(engine, session, SESSION_CLOSES_FLUSHED);
 }
 

@@ -146,7 +146,7 @@ struct session {
     size_t input_start; /* what stands before it is executed; half a request begins at 0 */
     struct request_parser parser;
     bool has_ended;        /* no more will come: session_end_input */
-    bool drops_blocking;   /* the client gave up during a wait, so no blocking command may run */
+    bool drops_blocking;   /* the client gave up during a wait, so no blocking pop may run */
     bool is_full;          /* its connection is not to be read for now: engine_take_flow */
     uint64_t fed_turn;     /* the engine's turn that last brought bytes, */
     uint32_t fed_pieces;   /* in so many pieces */

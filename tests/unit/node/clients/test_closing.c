@@ -86,7 +86,7 @@ TEST_LOOP(a_paused_blocking_command_pops_nothing, 0, 2)
 TEST_LOOP(a_blocking_command_behind_a_paused_write_pops_nothing, 0, 2)
 {
     expect_answer(ADMIN, "RPUSH list a\r\nCLIENT PAUSE 1000 WRITE\r\n", ":1\r\n+OK\r\n");
-    expect_answer(LEAVER, "INCR n\r\nBLPOP list 0\r\n", "");
+    expect_answer(LEAVER, "SET k v\r\nXREAD STREAMS s 0\r\nINCR n\r\nBLPOP list 0\r\n", "");
     leave(_i);
     shell_pass(&shell, 1100);
     ck_assert(has_left());
