@@ -269,4 +269,10 @@ static inline bool command_takes(const struct command *command, uint32_t argc)
     return arity >= 0 ? argc == (uint32_t)arity : argc >= (uint32_t)-arity;
 }
 
+/* Whether a command with these flags may wait for an element and then take it, as BLPOP does. */
+static inline bool command_is_blocking_pop(uint32_t flags)
+{
+    return (flags & CMD_BLOCKING) && (flags & CMD_WRITE);
+}
+
 #endif

@@ -384,8 +384,8 @@ enum executed engine_run_request(struct engine *engine, struct session *session,
     bool is_checked = session->kind == SESSION_CLIENT || session->kind == SESSION_REPLICA;
     bool is_sound =
         session->is_authenticated && item->entry != NULL && command_takes(call.command, call.argc);
-    if (session->drops_blocking && is_sound && item->entry->flags & CMD_BLOCKING &&
-        item->entry->flags & CMD_WRITE && !(session->flags & (SESSION_MULTI | SESSION_EXECUTING))) {
+    if (session->drops_blocking && is_sound && command_is_blocking_pop(item->entry->flags) &&
+        !(session->flags & (SESSION_MULTI | SESSION_EXECUTING))) {
         session_close(engine, session, SESSION_CLOSES_FLUSHED);
         return MUST_WAIT;
     }

@@ -26,7 +26,7 @@ void session_end_input(struct engine *engine, struct session *session)
      * tell that from waiting for an element. Nobody would get the element that it pops. */
     if (session->blocked.reason != BLOCK_PAUSED) return;
     session->drops_blocking = true;
-    if (session->last_command->flags & CMD_BLOCKING && session->last_command->flags & CMD_WRITE)
+    if (command_is_blocking_pop(session->last_command->flags))
         session_close(engine, session, SESSION_CLOSES_FLUSHED);
 }
 

@@ -211,7 +211,8 @@ class Commands(eirtest.TestCase):
         primary.call("CLIENT", "PAUSE", 600000, "WRITE")
         gone.send_bytes(encode("SET", "seen", 1) + encode("BRPOP", "jobs", 0))
         proxies.wait_blocked(primary)
-        time.sleep(0.2)  # the proxy takes an earlier close for that of `echo ... | nc`
+        # A client has given up only if it has waited for 100 ms. A longer wait does no harm.
+        time.sleep(0.2)
         gone.socket.shutdown(socket.SHUT_WR)
         self.assertEqual(client.call("LLEN", "jobs"), 1)
         primary.call("CLIENT", "UNPAUSE")
