@@ -120,11 +120,10 @@ class Rolling(mixed_stories.InPlace):
     def test_from_valkey_and_back(self):
         self.assertEqual(self.roll(VALKEY, [EIR, VALKEY]), [0] * 6)
 
-    @eirtest.needs_peer
-    def test_an_upgraded_primary_keeps_what_its_restarted_replica_has_missed(self):
+    def start_valkey_with_replica(self, replica_kind):
         primary, replica = (self.start_server(program=program_of(kind), cluster_enabled="yes",
                                               appendonly="yes", repl_diskless_sync_delay=0)
-                            for kind in (VALKEY, EIR))
+                            for kind in (VALKEY, replica_kind))
         primary.call("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
         primary.call("CLUSTER", "BUMPEPOCH")
         replica.call("CLUSTER", "MEET", "127.0.0.1", primary.port)
@@ -134,6 +133,27 @@ class Rolling(mixed_stories.InPlace):
         primary.call("SET", "k", "old")
         eirtest.wait_replicated(primary, 1)
         aof_files.wait_rewritten(replica)
+        return primary, replica
+
+    @eirtest.needs_peer
+    def test_an_upgraded_primary_keeps_what_its_running_replica_has_missed(self):
+        self.expected_warnings = [*self.expected_warnings, "PSYNC", "NOPERM"]  # the refused syncs
+        for kind in EIR, VALKEY:
+            primary, replica = self.start_valkey_with_replica(kind)
+            primary.call("ACL", "SETUSER", "default", "-psync", "-sync")
+            primary.call("CLIENT", "KILL", "TYPE", "replica")
+            primary.call("SET", "k", "new")
+            primary.kill()
+            primary.program = program_of(EIR)
+            writer = voters.wait_writer([replica, primary.start()])
+            self.assertEqual(writer.call("GET", "k"), b"new")
+            self.assertIn(b"data_losses:1", writer.call("INFO", "everything"))
+            if kind == EIR:
+                wait_until(lambda: glob.glob(os.path.join(replica.folder, "removed-*.rdb")))
+
+    @eirtest.needs_peer
+    def test_an_upgraded_primary_keeps_what_its_restarted_replica_has_missed(self):
+        primary, replica = self.start_valkey_with_replica(EIR)
         self.assertEqual(replica.stop(), 0)
         primary.call("SET", "k", "new")
         self.assertEqual(primary.stop(), 0)

@@ -272,14 +272,12 @@ static bool replaces_by_backup(const struct position *mine, const struct positio
 }
 
 /* Whether this primary has just been upgraded on Valkey's AOF, which has every write of the primary
- * but no position. The files of a restarted replica have a position, however old they are. */
+ * but no position. A replica has a position however far it lags, and would always win. */
 static bool prefers_valkeys_aof(const struct cluster *cluster, const struct position *mine,
-                                const struct position_report *report)
+                                const struct position *theirs)
 {
     if (!cluster->options.has_aof || cluster->facts.lacks_aof || !mine->has_keys) return false;
     if (cluster->lineage.record.has_keys || mine->epoch.config_epoch != 0) return false;
-    if (report == NULL || report->is_eligible) return false;
-    const struct position *theirs = &report->position;
     return memcmp(mine->history_id, theirs->history_id, sizeof(mine->history_id)) != 0 &&
            theirs->epoch.config_epoch <= cluster->me->config_epoch;
 }
@@ -338,9 +336,11 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
         copy->presence = COPY_HEARD;
         copy->position = position_of(cluster, peer);
         bool prefers_aof =
-            mine->is_primary && prefers_valkeys_aof(cluster, &mine->position, report);
-        copy->is_incomparable =
-            prefers_aof && copy->position.has_keys && copy->position.epoch.config_epoch != 0;
+            mine->is_primary && prefers_valkeys_aof(cluster, &mine->position, &copy->position);
+        /* A replica that has just started on Valkey's files too is no sign of a loss. */
+        bool has_replicated = copy->position.epoch.config_epoch != 0 ||
+                              (report != NULL ? report->is_eligible : copy->position.exists);
+        copy->is_incomparable = prefers_aof && copy->position.has_keys && has_replicated;
         if (prefers_aof ||
             (mine->is_primary && replaces_by_backup(&mine->position, &copy->position)))
             copy->position = (struct position){ 0 };
