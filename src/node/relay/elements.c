@@ -18,10 +18,10 @@
 #include "engine/intercept.h"
 #include "node/bus/bus.h"
 
-/* A blocked client of a relay or proxy counts as alive for this long after it was last heard. So
- * queue elements pushed in this time can be lost to a node that has just died. For comparison, an
- * AOF can lose a second's worth of elements. */
-#define FRESH_MS 250
+/* A blocked client of a relay or proxy counts as alive for this long after it was last heard.
+ * Elements pushed in this time can be lost to a node that has just died, like a reply on its way.
+ * Without any such time, each job of a busy queue would cost a ping. */
+#define FRESH_MS 10
 /* While the ping to a blocked client's node is unanswered, the clients queued behind that client
  * wait this long. Then they are served ahead of it. */
 #define ANSWER_MS 250
@@ -71,7 +71,10 @@ enum taker relay_find_taker(void *host, const struct session *session)
          * have restarted, and the cron may not have closed the client yet. */
         bool is_orphan =
             !session->intercept.answers_ping && arrival_why_orphaned(node, relayed) != NULL;
-        if (!is_orphan && node->clock.now_ms - heard_ms(node, link) < FRESH_MS)
+        /* The answer to a ping is used a turn after it was read. It counts for longer then, or a
+         * primary with slow turns would ping again and again. */
+        time_ms fresh_ms = relayed->ping.end_turn == node->turn ? ANSWER_MS : FRESH_MS;
+        if (!is_orphan && node->clock.now_ms - heard_ms(node, link) < fresh_ms)
             return TAKER_PRESENT;
         /* The engine is in the middle of a turn, so the ping to this client's node is left to the
          * next turn. The ping counts as late at once if another client of that node is absent, so
@@ -119,7 +122,10 @@ void elements_turn(struct node *node)
     LIST_EACH(&node->relay->asked, struct relayed, relayed, in_asked)
     {
         bool was_late = relayed->ping.is_late, is_over = follow_ping(node, relayed);
-        if (is_over) list_remove(&relayed->in_asked);
+        if (is_over) {
+            list_remove(&relayed->in_asked);
+            relayed->ping.end_turn = node->turn;
+        }
         has_news |= is_over || relayed->ping.is_late != was_late;
     }
     if (has_news) engine_retry_waiters(node->engine);

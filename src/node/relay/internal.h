@@ -48,6 +48,7 @@ enum relayed_state {
  * before it gets a popped element (elements.c). */
 struct client_ping {
     time_ms due_ms;
+    uint64_t end_turn; /* the node's turn in which the ping ended; 0 until then */
     bool is_sent, is_second;
     /* The client's relay or proxy has not answered the ping in time, so other blocked clients are
      * served first. */
@@ -60,7 +61,7 @@ struct relayed {
     struct list_link in_state;
     struct list_link in_held;
     struct list_link in_asked;
-    /* Checks that a blocked client is alive. Valid only while the client is in `relay->asked`. */
+    /* The latest check that this blocked client is alive. It runs while `in_asked` is linked. */
     struct client_ping ping;
     struct link *client; /* borrowed; NULL: gone */
     struct link *hop;    /* the connection to the primary, or NULL; borrowed */

@@ -91,15 +91,14 @@ class Outages(proxies.ProxyCase):
     @needs_cables
     def test_the_entry_node_loses_power(self):
         """The workers reconnect through another node, while their old blocking pops still wait at
-        the primary. In the first quarter of a second those pops can take jobs, which are then lost.
-        That is accepted, like the loss of an AOF's last second."""
+        the primary. Only in the first 10 ms can those pops take jobs."""
         self.form_shards(2)
         other, = self.cluster.replicas_of(self.primary)
         balancer = self.enterContext(RoundRobin([proxies.proxy_port(self.entry)]))
         self.start_idle_workers(balancer.port)
         balancer.ports = [proxies.proxy_port(other)]
         with outages.without_power(self.entry):
-            self.let_pass(1)
+            self.let_pass(0.02)
             self.resume()
             self.check_all_go_on()
 

@@ -4,6 +4,7 @@ closed connection. Where that cannot be had, just the requests concerned get an 
 No case asserts a time. Where a request must not wait, the wait would outlast the case instead."""
 import re
 import signal
+import time
 import unittest
 
 import eirtest
@@ -11,7 +12,7 @@ import outages
 import proxies
 import slot_moves
 import voters
-from eirtest import key_in_slot, wait_until
+from eirtest import encode, key_in_slot, wait_until
 from proxies import CLOSED, ORDINARY, PINNED, SPLIT, ask_anew, connect, counter, wait_blocked
 
 SLOT = proxies.pinned_slot(PINNED)
@@ -306,6 +307,41 @@ class Cut(Case):
             producer.call("LPUSH", "jobs", "second", "third")
             self.assertEqual(workers[2].read(), [b"jobs", b"second"])
             self.assertEqual(producer.call("LLEN", "jobs"), 1)
+
+    def test_workers_that_were_busy_until_their_node_fell_silent_take_no_job(self):
+        """A queue with twenty jobs a second has its next job 50 ms after the fault."""
+        self.form_shards(1, node_timeout_ms=NEVER_MS)
+        workers = [connect(self.entry, PINNED) for _ in range(3)]
+        producer = connect(self.primary, PINNED)
+        for worker in workers:
+            worker.send("BRPOP", "jobs", 0)
+        wait_blocked(self.primary, 3)
+        with outages.stopped(self.entry):
+            producer.call("BLPOP", "nothing", 0.05)
+            producer.call("LPUSH", "jobs", 1, 2, 3)
+            self.assertEqual(producer.call("LLEN", "jobs"), 3)
+        self.assertCountEqual([worker.read()[1] for worker in workers], [b"1", b"2", b"3"])
+
+    def test_a_worker_gets_its_job_though_every_turn_of_the_primary_is_slow(self):
+        self.form_shards(1, node_timeout_ms=NEVER_MS)
+        worker = connect(self.entry, PINNED)
+        running, waiting = self.primary.client(), self.primary.client()
+        worker.send("BRPOP", "jobs", 0)
+        wait_blocked(self.primary)
+        for client in running, waiting:
+            client.pipeline([("SELECT", PINNED), ("BLPOP", "nothing", 0.02)])
+        slow = encode("DEBUG", "SLEEP", 0.05)
+        running.send_bytes(slow + encode("LPUSH", "jobs", "job"))
+        for _ in range(100):
+            # Each slow command arrives while the one before runs, so no quick turn lies between.
+            time.sleep(0.01)
+            waiting.send_bytes(slow + encode("LLEN", "jobs"))
+            replies = [running.read(), running.read()]
+            if replies != ["OK", 1]:
+                break
+            running, waiting = waiting, running
+        self.assertEqual(replies, ["OK", 0])
+        self.assertEqual(worker.read(), [b"jobs", b"job"])
 
     def test_a_hop_that_its_node_has_given_up_takes_no_job(self):
         """The hop's TCP reset never reaches the primary, and the entry node answers on the bus all
