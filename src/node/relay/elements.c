@@ -71,11 +71,11 @@ enum taker relay_find_taker(void *host, const struct session *session)
          * have restarted, and the cron may not have closed the client yet. */
         bool is_orphan =
             !session->intercept.answers_ping && arrival_why_orphaned(node, relayed) != NULL;
-        /* The answer to a ping is used a turn after it was read. It counts for longer then, or a
+        /* The answer to a ping is used a turn after it was read. It counts whatever its age, or a
          * primary with slow turns would ping again and again. */
-        time_ms fresh_ms = relayed->ping.end_turn == node->turn ? ANSWER_MS : FRESH_MS;
-        if (!is_orphan && node->clock.now_ms - heard_ms(node, link) < fresh_ms)
-            return TAKER_PRESENT;
+        bool is_fresh = relayed->ping.end_turn == node->turn ||
+                        node->clock.now_ms - heard_ms(node, link) < FRESH_MS;
+        if (!is_orphan && is_fresh) return TAKER_PRESENT;
         /* The engine is in the middle of a turn, so the ping to this client's node is left to the
          * next turn. The ping counts as late at once if another client of that node is absent, so
          * that other clients wait only once for a dead node, however many clients it had. */

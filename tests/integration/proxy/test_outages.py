@@ -3,8 +3,8 @@ closed connection. Where that cannot be had, just the requests concerned get an 
 
 No case asserts a time. Where a request must not wait, the wait would outlast the case instead."""
 import re
+import select
 import signal
-import time
 import unittest
 
 import eirtest
@@ -12,7 +12,7 @@ import outages
 import proxies
 import slot_moves
 import voters
-from eirtest import encode, key_in_slot, wait_until
+from eirtest import key_in_slot, wait_until
 from proxies import CLOSED, ORDINARY, PINNED, SPLIT, ask_anew, connect, counter, wait_blocked
 
 SLOT = proxies.pinned_slot(PINNED)
@@ -324,23 +324,19 @@ class Cut(Case):
 
     def test_a_worker_gets_its_job_though_every_turn_of_the_primary_is_slow(self):
         self.form_shards(1, node_timeout_ms=NEVER_MS)
-        worker = connect(self.entry, PINNED)
-        running, waiting = self.primary.client(), self.primary.client()
+        worker, producer = connect(self.entry, PINNED), self.primary.client()
         worker.send("BRPOP", "jobs", 0)
         wait_blocked(self.primary)
-        for client in running, waiting:
-            client.pipeline([("SELECT", PINNED), ("BLPOP", "nothing", 0.02)])
-        slow = encode("DEBUG", "SLEEP", 0.05)
-        running.send_bytes(slow + encode("LPUSH", "jobs", "job"))
-        for _ in range(100):
-            # Each slow command arrives while the one before runs, so no quick turn lies between.
-            time.sleep(0.01)
-            waiting.send_bytes(slow + encode("LLEN", "jobs"))
-            replies = [running.read(), running.read()]
-            if replies != ["OK", 1]:
+        producer.pipeline([("SELECT", PINNED), ("BLPOP", "nothing", 0.02)])
+        for count in range(400):
+            # The commands come faster than they run, so no quick turn lies between them.
+            producer.send("DEBUG", "SLEEP", 0.025)
+            if count == 10:
+                producer.send("LPUSH", "jobs", "job")
+            if select.select([worker.socket], [], [], 0.02)[0]:
                 break
-            running, waiting = waiting, running
-        self.assertEqual(replies, ["OK", 0])
+        else:
+            self.fail("the job is withheld while the primary is busy")
         self.assertEqual(worker.read(), [b"jobs", b"job"])
 
     def test_a_hop_that_its_node_has_given_up_takes_no_job(self):
