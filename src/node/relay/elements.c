@@ -25,9 +25,9 @@
 /* While the ping to a blocked client's node is unanswered, the clients queued behind that client
  * wait this long. Then they are served ahead of it. */
 #define ANSWER_MS 250
-/* A relay or proxy that takes longer than PROMPT_MS to answer a ping may not have noticed yet that
- * its blocked client has left. It gets WAKING_MS to close the hops of such clients, and is then
- * pinged again. */
+/* A relay or proxy that takes longer than PROMPT_MS to answer a ping, and has by then been silent
+ * for ANSWER_MS, may not have noticed yet that its blocked client has left. It gets WAKING_MS to
+ * close the hops of such clients, and is then pinged again. */
 #define PROMPT_MS 20
 #define WAKING_MS 100
 
@@ -79,8 +79,10 @@ enum taker relay_find_taker(void *host, const struct session *session)
         /* The engine is in the middle of a turn, so the ping to this client's node is left to the
          * next turn. The ping counts as late at once if another client of that node is absent, so
          * that other clients wait only once for a dead node, however many clients it had. */
+        time_ms due_ms = node->clock.now_ms + (is_orphan ? WAKING_MS : 0);
         relayed->ping = (struct client_ping){
-            .due_ms = node->clock.now_ms + (is_orphan ? WAKING_MS : 0),
+            .due_ms = due_ms,
+            .prompt_until_ms = MAX(due_ms + PROMPT_MS, heard_ms(node, link) + ANSWER_MS),
             .is_late = is_orphan || has_absent_client(node, &relayed->member),
         };
         list_append(&node->relay->asked, &relayed->in_asked);
@@ -104,10 +106,11 @@ static bool follow_ping(struct node *node, struct relayed *relayed)
     const struct link *link = find_blocked(node, relayed);
     if (link == NULL) return true;
     time_ms now_ms = node->clock.now_ms;
-    time_ms delay_ms = heard_ms(node, link) - state->due_ms;
-    if (delay_ms >= 0 && (state->is_second || delay_ms <= PROMPT_MS)) return true;
-    if (delay_ms >= 0)
+    time_ms answered_ms = heard_ms(node, link);
+    if (answered_ms >= state->due_ms) {
+        if (state->is_second || answered_ms <= state->prompt_until_ms) return true;
         *state = (struct client_ping){ .due_ms = now_ms + WAKING_MS, .is_second = true };
+    }
     if (!state->is_sent && now_ms >= state->due_ms) {
         ping(node, link);
         state->is_sent = true;

@@ -48,7 +48,8 @@ enum relayed_state {
  * before it gets a popped element (elements.c). */
 struct client_ping {
     time_ms due_ms;
-    uint64_t end_turn; /* the node's turn in which the ping ended; 0 until then */
+    time_ms prompt_until_ms; /* a later answer calls for a second ping */
+    uint64_t end_turn;       /* the node's turn in which the ping ended; 0 until then */
     bool is_sent, is_second;
     /* The client's relay or proxy has not answered the ping in time, so other blocked clients are
      * served first. */
