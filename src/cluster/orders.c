@@ -353,6 +353,8 @@ static void order_bump_epoch(struct cluster *cluster, const struct cluster_order
 {
     ensure(order->type == ORDER_BUMP_EPOCH);
     bool is_new = epochs_bump(cluster);
+    /* If an owner crashed with its epoch unknown, a replica would be elected with the same one. */
+    cluster->pong_to_all |= is_new && peer_is_owner(cluster->me) && !IS_CLASSIC(cluster);
     confirm(answer, "%s %llu", is_new ? "BUMPED" : "STILL",
             (unsigned long long)cluster->me->config_epoch);
 }

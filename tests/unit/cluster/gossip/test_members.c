@@ -439,6 +439,19 @@ START_TEST(announced_texts_spread_and_are_cleared)
 }
 END_TEST
 
+/* If the primary crashed with its new epoch unknown, its successor would win the same epoch. */
+START_TEST(a_bumped_epoch_is_announced_at_once)
+{
+    struct toy *toy = formed(3, 3, 12);
+    uint64_t before = toy_status(toy, 0).current_epoch;
+    toy_do(toy, 0, (struct cluster_order){ .type = ORDER_BUMP_EPOCH });
+    toy_run(toy, 10);
+    ck_assert_uint_eq(toy_status(toy, 1).current_epoch, before + 1);
+    ck_assert_uint_eq(toy_status(toy, 2).current_epoch, before + 1);
+    toy_destroy(toy);
+}
+END_TEST
+
 START_TEST(nothing_leaves_while_a_new_epoch_cannot_be_saved)
 {
     struct toy *toy = formed(3, 3, 12);
@@ -625,6 +638,7 @@ int main(void)
     tcase_add_test(tcase, reset_keeps_the_id_and_a_hard_one_takes_a_new_one);
     tcase_add_test(tcase, epochs_are_set_and_bumped_in_the_words_of_valkey);
     tcase_add_test(tcase, announced_texts_spread_and_are_cleared);
+    tcase_add_test(tcase, a_bumped_epoch_is_announced_at_once);
     tcase_add_test(tcase, nothing_leaves_while_a_new_epoch_cannot_be_saved);
     tcase_add_test(tcase, a_promotion_that_was_not_saved_is_repeated_to_the_data_side);
     tcase_add_loop_test(
