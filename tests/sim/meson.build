@@ -195,6 +195,8 @@ pinned_seeds = [
   [[], '93006271', 'node-without-cluster-id-is-known-by-shard'],
   # A replica becomes a voter, and has not heard the winner of another shard's election.
   [[], '94000693', 'candidate-is-told-of-won-election'],
+  # A replica restarts just as its primary is marked FAIL, and its sibling waits for its position.
+  [[], '94002760', 'sibling-has-missed-fail'],
   # SETSLOT NODE waits for the owner when consensus mode ends.
   [['--consensus'], '22482733', 'setslot-outlives-group'],
   # A wiped member has met a spare, and nobody else.

@@ -649,10 +649,27 @@ static void tell_sibling(struct cluster *cluster, struct peer *sibling)
     buffer_fini(&payload);
 }
 
+/* Whether a sibling has just reconnected, and may have missed the FAIL message. It reports its
+ * position only once it knows of the failure, and this replica waits for that report. */
+static bool has_sibling_missed_fail(const struct cluster *cluster)
+{
+    time_ms since_ms = cluster->now_ms - RELINK_MS;
+    PEERS_EACH(cluster, peer) {
+        if (!is_sibling(cluster, peer) || !will_tell(cluster, peer)) continue;
+        if (position_report_find(cluster, peer) == NULL && peer->outbound->created_ms > since_ms)
+            return true;
+    }
+    return false;
+}
+
 /* A recovery needs the report of every sibling, so one that was lost must be repeated. */
 static void tell_siblings_again(struct cluster *cluster)
 {
     if (cluster->election.kind != ELECTION_FAILURE || IS_CLASSIC(cluster)) return;
+    if (has_sibling_missed_fail(cluster)) {
+        COVERAGE_MARK("sibling-has-missed-fail", true);
+        send_fail(cluster);
+    }
     PEERS_EACH(cluster, peer) if (is_sibling(cluster, peer)) tell_sibling(cluster, peer);
 }
 
