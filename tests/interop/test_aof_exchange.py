@@ -152,6 +152,16 @@ class Rolling(mixed_stories.InPlace):
                 wait_until(lambda: glob.glob(os.path.join(replica.folder, "removed-*.rdb")))
 
     @eirtest.needs_peer
+    def test_a_primary_that_has_saved_at_its_stop_is_upgraded_without_a_loss(self):
+        for kind in EIR, VALKEY:
+            primary, replica = self.start_valkey_with_replica(kind)
+            primary.call("CONFIG", "SET", "save", "3600 1")
+            self.assertEqual(primary.stop(), 0)
+            primary.program = program_of(EIR)
+            self.assertIs(voters.wait_writer([replica, primary.start()]), primary)
+            self.assertIn(b"data_losses:0", primary.call("INFO", "everything"))
+
+    @eirtest.needs_peer
     def test_an_upgraded_primary_keeps_what_its_restarted_replica_has_missed(self):
         primary, replica = self.start_valkey_with_replica(EIR)
         self.assertEqual(replica.stop(), 0)
