@@ -196,6 +196,40 @@ static void note_suspicion(struct node *node, struct proxy_peer *peer, uint16_t 
     peer->is_failed = flags & NODE_FAIL || (is_suspected && !is_awaited);
 }
 
+/* Whether a primary cannot serve, by what every node knows even without sending it a request. A
+ * restarted primary is confirmed by the voters only when it has loaded its data. */
+static bool is_away(const struct proxy_peer *peer, const struct metadata *metadata)
+{
+    if (peer->why_not != NULL || peer->is_silent_on_bus) return true;
+    const struct metadata_shard *shard = metadata_shard_of(metadata, &peer->id);
+    ensure(shard != NULL); /* why_not_used has found it */
+    return peer->incarnation != 0 && shard->primary.incarnation != peer->incarnation;
+}
+
+/* Closes the subscribers of a primary's pinned databases when requests there begin to fail, as the
+ * restart of a server would. A Celery worker whose other connections fail stops fetching jobs, and
+ * starts over only when its subscription ends. Those connections may be at another node, which has
+ * noticed the outage a little earlier, so this node waits less than the whole timeout. */
+static void follow_outage(struct node *node, struct proxy_peer *peer,
+                          const struct metadata *metadata)
+{
+    if (peer->slot_count == 0 || !is_away(peer, metadata))
+        peer->away_ms = 0;
+    else if (peer->away_ms == 0)
+        peer->away_ms = peer->silent_ms != 0 ? peer->silent_ms : node->clock.now_ms;
+    bool is_long =
+        peer->away_ms != 0 && node_waited_ms(node, peer->away_ms) >= proxy_timeout_ms(node) * 4 / 5;
+    bool had_outage = peer->has_outage;
+    peer->has_outage = is_long || contact_is_lost(node, peer);
+    if (!peer->has_outage || had_outage) return;
+    LIST_EACH(&node->proxy->clients, struct proxy_client, client, in_proxy)
+    {
+        int32_t slot = proxy_client_pinned_slot(node, client);
+        if (slot == PART_NO_SLOT || !session_is_subscriber(client->session)) continue;
+        if (proxy_peer_owns(node->proxy, peer, slot)) forward_send_away(node, client);
+    }
+}
+
 static void review_peer(struct node *node, struct proxy_peer *peer, size_t index,
                         const struct metadata *metadata)
 {
@@ -219,6 +253,7 @@ static void review_peer(struct node *node, struct proxy_peer *peer, size_t index
         .accepts = peer->accepts,
         .is_failed = peer->is_failed,
     });
+    follow_outage(node, peer, metadata);
     if (peer->verdict == VERDICT_GONE)
         give_up(node, peer);
     else if (has_restarted || peer->slot_count == 0)

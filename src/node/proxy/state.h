@@ -76,6 +76,8 @@ struct proxy_peer {
     time_ms heard_ms;  /* when a byte last arrived on any hop to the node */
     time_ms looked_ms, probed_ms;
     bool accepts, is_silent_on_bus, wants_ping;
+    time_ms away_ms;         /* since when this primary cannot serve, across its restarts; or 0 */
+    bool has_outage;         /* its requests fail, and its subscribers have been closed for that */
     struct proxy_hop *probe; /* a hop that only tests whether the node answers; or NULL */
     struct refusals refusals;
 

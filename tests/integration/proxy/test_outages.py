@@ -37,8 +37,8 @@ class Case(proxies.ProxyCase):
         self.primary, self.last = self.cluster.primary_of(SLOT), self.cluster.primary_of(16000)
         self.entry, = self.cluster.replicas_of(self.last) or [self.last]
 
-    def subscribe(self, channel="news"):
-        subscriber = connect(self.entry)
+    def subscribe(self, channel="news", database=ORDINARY):
+        subscriber = connect(self.entry, database)
         subscriber.call("SUBSCRIBE", channel)
         return subscriber
 
@@ -86,6 +86,28 @@ class Away(Case):
         self.primary.start()
         wait_until(lambda: new.info()["loading"] == "0")
         wait_until(lambda: ask_anew(self.entry, "INCR", "k", database=PINNED) == 1)
+
+    def test_the_subscribers_of_a_lost_pinned_database_are_closed_once(self):
+        """A Celery worker whose other connections have failed starts over only then."""
+        self.form_shards(1, proxy_timeout=300, node_timeout_ms=NEVER_MS)
+        pinned, other = self.subscribe(database=PINNED), self.subscribe()
+        self.assertEqual(self.primary.stop(), 0)
+        self.assertEqual(pinned.read_until_closed(), b"")
+        again = self.subscribe(database=PINNED)
+        self.entry.call("BLPOP", HEALTHY, 0.5)
+        self.entry.call("PUBLISH", "news", "still here")
+        self.assertEqual([again.read()[2], other.read()[2]], [b"still here"] * 2)
+
+    def test_the_subscribers_of_a_pinned_database_are_closed_during_a_long_load(self):
+        """No request of this entry node finds out that the primary does not serve."""
+        self.form_shards(1, proxy_timeout=3000, node_timeout_ms=NEVER_MS, save="3600 1")
+        connect(self.entry, PINNED).pipeline([("SET", key, "v" * 1024) for key in range(6000)])
+        subscriber = self.subscribe(database=PINNED)
+        self.assertEqual(self.primary.stop(), 0)
+        self.primary.options["key-load-delay"] = 20000
+        self.primary.start(wait=False)
+        self.assertEqual(subscriber.read_until_closed(), b"")
+        self.primary.kill()
 
     def test_ping_fails_while_the_pinned_database_is_not_served(self):
         """The database's primary is down, or refuses requests because another shard is down."""
