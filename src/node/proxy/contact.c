@@ -206,9 +206,7 @@ static bool is_away(const struct proxy_peer *peer, const struct metadata *metada
     return peer->incarnation != 0 && shard->primary.incarnation != peer->incarnation;
 }
 
-/* Closes the subscribers of a primary's pinned databases when requests there begin to fail, as the
- * restart of a server would. A Celery worker whose other connections fail stops fetching jobs, and
- * starts over only when its subscription ends. Those connections may be at another node, which has
+/* Notes whether requests for a primary begin to fail, here or at another proxy. Another may have
  * noticed the outage a little earlier, so this node waits less than the whole timeout. */
 static void follow_outage(struct node *node, struct proxy_peer *peer,
                           const struct metadata *metadata)
@@ -219,15 +217,9 @@ static void follow_outage(struct node *node, struct proxy_peer *peer,
         peer->away_ms = peer->silent_ms != 0 ? peer->silent_ms : node->clock.now_ms;
     bool is_long =
         peer->away_ms != 0 && node_waited_ms(node, peer->away_ms) >= proxy_timeout_ms(node) * 4 / 5;
-    bool had_outage = peer->has_outage;
-    peer->has_outage = is_long || contact_is_lost(node, peer);
-    if (!peer->has_outage || had_outage) return;
-    LIST_EACH(&node->proxy->clients, struct proxy_client, client, in_proxy)
-    {
-        int32_t slot = proxy_client_pinned_slot(node, client);
-        if (slot == PART_NO_SLOT || !session_is_subscriber(client->session)) continue;
-        if (proxy_peer_owns(node->proxy, peer, slot)) forward_send_away(node, client);
-    }
+    bool has_outage = is_long || contact_is_lost(node, peer);
+    peer->is_outage_new |= has_outage && !peer->has_outage;
+    peer->has_outage = has_outage;
 }
 
 static void review_peer(struct node *node, struct proxy_peer *peer, size_t index,

@@ -253,6 +253,20 @@ static void proxy_before_clients(struct node *node)
     settle_clients(node);
 }
 
+/* Closes the subscribers of a primary's pinned databases once in an outage, as the restart of a
+ * server would. A Celery worker whose other connections fail stops fetching jobs, and starts over
+ * only when its subscription ends. */
+static void close_subscribers_of(struct node *node, struct proxy_peer *peer)
+{
+    peer->is_outage_new = false;
+    LIST_EACH(&node->proxy->clients, struct proxy_client, client, in_proxy)
+    {
+        int32_t slot = proxy_client_pinned_slot(node, client);
+        if (slot == PART_NO_SLOT || !session_is_subscriber(client->session)) continue;
+        if (proxy_peer_owns(node->proxy, peer, slot)) forward_send_away(node, client);
+    }
+}
+
 static void proxy_cron(struct node *node)
 {
     struct proxy *proxy = node->proxy;
@@ -264,7 +278,10 @@ static void proxy_cron(struct node *node)
     contact_send_pings(node);
     fanout_follow_failovers(node);
     forward_cover_broadcasts(node);
-    for (size_t i = 0; i < proxy->peer_count; i++) proxy_hops_close_parked(node, proxy->peers[i]);
+    for (size_t i = 0; i < proxy->peer_count; i++) {
+        proxy_hops_close_parked(node, proxy->peers[i]);
+        if (proxy->peers[i]->is_outage_new) close_subscribers_of(node, proxy->peers[i]);
+    }
     proxy_hops_drop_overdue(node);
     for (size_t left = proxy->hop_count / HOP_LOOK_PART + 1; left > 0; left--)
         (void)proxy_hops_close_idle(node, 1, HOP_IDLE_MS);

@@ -77,7 +77,8 @@ struct proxy_peer {
     time_ms looked_ms, probed_ms;
     bool accepts, is_silent_on_bus, wants_ping;
     time_ms away_ms;         /* since when this primary cannot serve, across its restarts; or 0 */
-    bool has_outage;         /* its requests fail, and its subscribers have been closed for that */
+    bool has_outage;         /* requests for this primary fail, or are about to */
+    bool is_outage_new;      /* the subscribers of its pinned databases have yet to be closed */
     struct proxy_hop *probe; /* a hop that only tests whether the node answers; or NULL */
     struct refusals refusals;
 
