@@ -69,6 +69,9 @@ struct candidate {
     time_ms age_max_ms; /* TIME_NEVER: unbounded */
 };
 const char *election_why_not(const struct candidate *candidate);
+/* Returns why this replica may not stand in an election of this kind, or NULL if it may. */
+const char *election_why_unfit(const struct cluster *cluster, enum election_kind kind,
+                               bool waives_age);
 
 /* The order of two replicas. The data decide; a priority only orders equal data. */
 struct rank_facts {
