@@ -137,13 +137,12 @@ class Rolling(mixed_stories.InPlace):
 
     @eirtest.needs_peer
     def test_an_upgraded_primary_keeps_what_its_running_replica_has_missed(self):
-        self.expected_warnings = [*self.expected_warnings, "PSYNC", "NOPERM"]  # the refused syncs
         for kind in EIR, VALKEY:
             primary, replica = self.start_valkey_with_replica(kind)
-            primary.call("ACL", "SETUSER", "default", "-psync", "-sync")
-            primary.call("CLIENT", "KILL", "TYPE", "replica")
-            primary.call("SET", "k", "new")
-            primary.kill()
+            with voters.stopped(replica):
+                primary.call("CLIENT", "KILL", "TYPE", "replica")
+                primary.call("SET", "k", "new")
+                primary.kill()
             primary.program = program_of(EIR)
             writer = voters.wait_writer([replica, primary.start()])
             self.assertEqual(writer.call("GET", "k"), b"new")
