@@ -11,7 +11,7 @@
  * release 0.4.
  *
  * A node that answers late was paused, and has yet to tell which of its clients have left. So its
- * client is passed over until the node has answered a second ping, a little later. */
+ * client gets nothing until the node has answered a second ping, a little later. */
 #include "node/relay/internal.h"
 
 #include "cluster/view.h"
@@ -109,13 +109,15 @@ static bool follow_ping(struct node *node, struct relayed *relayed)
     time_ms answered_ms = heard_ms(node, link);
     if (answered_ms >= state->due_ms) {
         if (state->is_second || answered_ms <= state->prompt_until_ms) return true;
-        *state = (struct client_ping){ .due_ms = now_ms + WAKING_MS, .is_second = true };
+        state->due_ms = now_ms + WAKING_MS;
+        state->is_second = true;
+        state->is_sent = false;
     }
     if (!state->is_sent && now_ms >= state->due_ms) {
         ping(node, link);
         state->is_sent = true;
     }
-    state->is_late |= state->is_second || now_ms - state->due_ms >= ANSWER_MS;
+    state->is_late |= now_ms - state->due_ms >= ANSWER_MS;
     return false;
 }
 

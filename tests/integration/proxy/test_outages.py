@@ -344,6 +344,18 @@ class Cut(Case):
             self.assertEqual(producer.call("LLEN", "jobs"), 3)
         self.assertCountEqual([worker.read()[1] for worker in workers], [b"1", b"2", b"3"])
 
+    def test_a_worker_keeps_its_place_when_its_node_answers_slowly(self):
+        self.form_shards(1, node_timeout_ms=NEVER_MS)
+        workers = [connect(node, PINNED) for node in (self.entry, self.primary)]
+        for count, worker in enumerate(workers, 1):
+            worker.send("BRPOP", "jobs", 0)
+            wait_blocked(self.primary, count)
+        producer = connect(self.primary, PINNED)
+        producer.call("BLPOP", "nothing", 0.3)
+        with outages.stopped(self.entry):
+            producer.pipeline([("LPUSH", "jobs", "first", "second"), ("BLPOP", "nothing", 0.025)])
+        self.assertEqual([worker.read()[1] for worker in workers], [b"first", b"second"])
+
     def test_a_worker_gets_its_job_though_every_turn_of_the_primary_is_slow(self):
         self.form_shards(1, node_timeout_ms=NEVER_MS)
         worker, producer = connect(self.entry, PINNED), self.primary.client()
