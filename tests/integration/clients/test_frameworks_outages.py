@@ -3,7 +3,8 @@ on through a restart and a power loss, of the node that they come through and of
 
 The measure is a stand-alone Valkey with an AOF. If it stops or is killed while the workers are
 idle, all go on when it is back, and each acknowledged job runs once. A fault in the middle of a job
-can end RQ's worker there, and lose or repeat the job, so these faults wait for idle workers."""
+can end RQ's worker there, and lose or repeat the job, so the cases that count jobs wait for idle
+workers."""
 import time
 import unittest
 
@@ -87,6 +88,26 @@ class Outages(proxies.ProxyCase):
         self.let_pass(PROXY_TIMEOUT_SECONDS + 3)
         self.primary.start()
         self.check_all_go_on()
+
+    def test_celery_with_a_backlog_goes_on_after_a_slow_restart_of_its_primary(self):
+        """A worker that has prefetched all it may does not wait in a pop. It learns of the outage
+        only from failed acknowledgements, which it ignores, and from its subscription."""
+        self.form_shards(1)
+        database = QUEUES["plain-celery"]
+        driver = Driver("plain-celery", "address", "defaults", database,
+                        [proxies.proxy_port(self.entry)], pause_seconds=0.01, job_seconds=0.05)
+        self.addCleanup(driver.cleanup)
+        self.drivers = [driver]
+        client = proxies.connect(self.entry, database)
+        frameworks.wait_for(self.drivers,
+                            lambda _: driver.done and client.call("LLEN", "celery") > 30,
+                            "the worker has a backlog", 60)
+        driver.order("pause")
+        last = max(driver.waiting_live_jobs())
+        self.assertEqual(self.primary.stop(), 0)
+        self.let_pass(PROXY_TIMEOUT_SECONDS + 3)
+        self.primary.start()
+        frameworks.wait_for(self.drivers, lambda _: last in driver.done, "the backlog has run", 60)
 
     @needs_cables
     def test_the_entry_node_loses_power(self):

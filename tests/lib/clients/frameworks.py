@@ -98,14 +98,15 @@ class Program:
 class Driver(Program):
     """A process that runs jobs with one framework. It exits when its standard input ends."""
 
-    def __init__(self, name, route, settings, database, ports, pause_seconds=0.25):
+    def __init__(self, name, route, settings, database, ports, pause_seconds=0.25, job_seconds=0):
         self.library, self.settings, self.database = name, settings, database
         self.name = "%s by %s, with %s" % (name, route, settings)
         self.sent, self.done, self.lines = [], set(), []
         self.repeated = set()  # jobs that have run more than once
         self.is_paused = False
         super().__init__([*COMMANDS[name], route, settings, str(database), *map(str, ports)],
-                         {**environment_of(name), "PAUSE_SECONDS": str(pause_seconds)}, DRIVERS)
+                         {**environment_of(name), "PAUSE_SECONDS": str(pause_seconds),
+                          "JOB_SECONDS": str(job_seconds)}, DRIVERS)
 
     def read(self):
         for line in self.process.stdout:

@@ -1,5 +1,8 @@
 """A Celery worker that is told nothing but the address, and a producer beside it. So it has a pool
 of processes, mingle, gossip and remote control, and it ends on an error reply."""
+import os
+import time
+
 import celery
 
 from driver import DATABASE, HOST, PORTS, say, start_apart
@@ -9,6 +12,8 @@ app = celery.Celery(broker="redis://%s:%s/%s" % (HOST, PORTS[0], DATABASE))
 
 @app.task(name="job")
 def job(number):
+    # The pool has a process for each CPU, and together they finish one job per JOB_SECONDS.
+    time.sleep(float(os.environ["JOB_SECONDS"]) * os.cpu_count())
     say("done", number)
 
 
