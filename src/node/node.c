@@ -548,6 +548,11 @@ bool node_listens_as_sentinel(const struct node *node)
     return sentinel_of(node)->monitor.is_listening;
 }
 
+bool node_listens_as_proxy(const struct node *node)
+{
+    return proxy_is_open(node);
+}
+
 char node_role_letter(const struct node *node)
 {
     return node_is_replica(node) ? 'S' : 'M';

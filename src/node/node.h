@@ -53,6 +53,8 @@ const struct config *node_config(const struct node *node);
 uint16_t node_saved_bus_port(const struct node *node);
 /* False: sentinel-port is to refuse connections for now. It may change in every turn. */
 bool node_listens_as_sentinel(const struct node *node);
+/* False while proxy-port is to refuse connections. The answer may change in every turn. */
+bool node_listens_as_proxy(const struct node *node);
 /* The role letter of log lines: M, S or X (starting). */
 char node_role_letter(const struct node *node);
 /* Loading is over and commands are served: time to say that we are ready. */

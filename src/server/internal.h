@@ -254,7 +254,7 @@ void resolved_say_unknown(struct server *server, const struct resolved *resolved
 bool listeners_open(struct server *server);
 /* Whether the options of the ports go together; logs why not. Binds nothing. */
 bool listeners_check(const struct config *config);
-/* After a turn: closes those of sentinel-port, or opens them again, as the node wants. */
+/* After a turn: closes or reopens sentinel-port and proxy-port, as the node wants. */
 void listeners_follow_node(struct server *server);
 /* One was closed from outside. */
 void listener_lost(struct server *server, const struct loop_event *event);

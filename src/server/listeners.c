@@ -62,19 +62,20 @@ static bool is_for_bus(enum purpose purpose)
     return purpose == FOR_BUS || purpose == FOR_FORMER_BUS;
 }
 
+static const uint64_t tags[] = { [FOR_CLIENTS] = TAG_CLIENT_LISTENER,
+                                 [FOR_TLS] = TAG_TLS_LISTENER,
+                                 [FOR_UNIX] = TAG_CLIENT_LISTENER,
+                                 [FOR_PRIMARY] = TAG_PRIMARY_LISTENER,
+                                 [FOR_PROXY] = TAG_PROXY_LISTENER,
+                                 [FOR_SENTINEL] = TAG_SENTINEL_LISTENER,
+                                 [FOR_BUS] = TAG_BUS_LISTENER,
+                                 [FOR_FORMER_BUS] = TAG_BUS_LISTENER };
+
 static enum err listeners_add(void *context, const struct socket_address *address,
                               enum purpose purpose)
 {
     struct server *server = context;
     if (purpose == FOR_PAGES) return http_listen(pages_http(server->pages), address);
-    static const uint64_t tags[] = { [FOR_CLIENTS] = TAG_CLIENT_LISTENER,
-                                     [FOR_TLS] = TAG_TLS_LISTENER,
-                                     [FOR_UNIX] = TAG_CLIENT_LISTENER,
-                                     [FOR_PRIMARY] = TAG_PRIMARY_LISTENER,
-                                     [FOR_PROXY] = TAG_PROXY_LISTENER,
-                                     [FOR_SENTINEL] = TAG_SENTINEL_LISTENER,
-                                     [FOR_BUS] = TAG_BUS_LISTENER,
-                                     [FOR_FORMER_BUS] = TAG_BUS_LISTENER };
     const struct config *config = node_config(server->node);
     if (server->listener_count == LISTENERS_MAX) return ERR_TOO_LARGE;
     struct listener *listener = &server->listeners[server->listener_count];
@@ -337,21 +338,24 @@ static void listener_reopen(struct server *server, struct listener *listener)
     time_ms now_ms = server->clock.now_ms;
     if (listener->failed_ms != 0 && now_ms - listener->failed_ms < REOPEN_PERIOD_MS) return;
     int backlog = (int)node_config(server->node)->tcp_backlog;
-    enum err err = loop_listen(server->loop, &listener->address, backlog, TAG_SENTINEL_LISTENER,
+    enum err err = loop_listen(server->loop, &listener->address, backlog, tags[listener->purpose],
                                &listener->handle);
     if (err && listener->failed_ms == 0)
-        log_warning("Failed to listen on %s:%u (sentinel-port) again: %s. Trying every second",
-                    listener->address.ip, listener->address.port, reason_text(err));
+        log_warning("Failed to listen on %s:%u (%s) again: %s. Trying every second",
+                    listener->address.ip, listener->address.port, port_names[listener->purpose],
+                    reason_text(err));
     listener->failed_ms = err ? now_ms : 0;
 }
 
 void listeners_follow_node(struct server *server)
 {
-    if (node_config(server->node)->standalone.sentinel_port == 0) return;
-    bool is_wanted = node_listens_as_sentinel(server->node);
+    const struct config *config = node_config(server->node);
+    if (config->standalone.sentinel_port == 0 && config->standalone.proxy_port == 0) return;
     for (size_t i = 0; i < server->listener_count; i++) {
         struct listener *listener = &server->listeners[i];
-        if (listener->purpose != FOR_SENTINEL) continue;
+        if (listener->purpose != FOR_SENTINEL && listener->purpose != FOR_PROXY) continue;
+        bool is_wanted = listener->purpose == FOR_PROXY ? node_listens_as_proxy(server->node)
+                                                        : node_listens_as_sentinel(server->node);
         if (!is_wanted)
             listener_close(server, listener);
         else if (listener->handle == LOOP_HANDLE_NONE)

@@ -29,6 +29,8 @@
 /* After its first quorum, a process lets PUBLISH wait this long for the other nodes to answer. */
 #define FIRST_ANSWERS_MS 250
 
+static const char why_cut_off[] = "this node has no quorum";
+
 /* ---- clients ------------------------------------------------------------------------------- */
 
 static void client_end_input(struct engine *engine, struct session *session)
@@ -78,12 +80,25 @@ static void client_create(struct node *node, struct session *session)
         (struct interception){ .by = &interceptor, .state = client, .origin = ORIGIN_PROXY_PORT };
 }
 
-static void send_clients_away(struct node *node, const char *why)
+static bool has_port(const struct node *node)
+{
+    return node->config->standalone.proxy_port != 0 && node->cluster != NULL;
+}
+
+/* Closes proxy-port and its clients for the static reason `why`, or opens the port if that is
+ * NULL. */
+static void set_closed(struct node *node, const char *why)
 {
     struct proxy *proxy = node->proxy;
-    bool is_new = proxy->why_closed == NULL && why != NULL;
+    if (why == proxy->why_closed) return;
+    bool was_open = proxy->why_closed == NULL;
     proxy->why_closed = why;
-    if (!is_new) return;
+    if (why == NULL)
+        log_notice("Accepting new clients of proxy-port again");
+    else if (has_port(node))
+        (node->is_stopping ? log_notice : log_warning)("Refusing new clients of proxy-port: %s",
+                                                       why);
+    if (!was_open) return;
     if (proxy->client_count > 0)
         log_notice("Closing %zu clients of proxy-port: %s", proxy->client_count, why);
     LIST_EACH(&proxy->clients, struct proxy_client, client, in_proxy)
@@ -98,7 +113,7 @@ static const char *why_in_doubt(const struct node *node)
     if (group.mode != MODE_CONSENSUS) return "proxy-port needs a cluster in consensus mode";
     if (!group.is_member || cluster_has_removed_me(node->cluster))
         return "this node is not a member of the cluster";
-    return group.has_quorum ? NULL : "this node has no quorum";
+    return group.has_quorum ? NULL : why_cut_off;
 }
 
 /* Lets PUBLISH run once this process has a quorum, and all nodes have answered it or have had the
@@ -134,18 +149,15 @@ static void review_quorum(struct node *node)
     if (!has_left && node->clock.now_ms - proxy->doubted_ms < proxy_timeout_ms(node)) why = NULL;
     /* Also send the clients away if the proxy's own connections show that this node is cut off. A
      * node that is no voter would otherwise notice a lost quorum only after the node timeout. */
-    if (why == NULL && contact_is_cut_off(proxy)) why = "this node has no quorum";
-    if (!node->is_stopping) send_clients_away(node, why);
+    if (why == NULL && contact_is_cut_off(proxy)) why = why_cut_off;
+    if (!node->is_stopping) set_closed(node, why);
 }
 
-/* Closes a new client. If `error` is NULL, the client gets no reply, as from a server that is down.
- * Every library reconnects then, whereas a Celery worker exits if its first command gets an
- * error. */
+/* Closes a new client. A client that was accepted just before the port closed gets no `error`:
+ * every library reconnects then, whereas a Celery worker exits if its first command gets one. */
 static void refuse_client(struct node *node, struct session *session, const char *error)
 {
     if (error != NULL) resp_error(&session->writer, error);
-    if (error == NULL && proxy_may_warn(node))
-        log_warning("Closing new clients of proxy-port: %s", node->proxy->why_closed);
     session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
     node->traffic.connections_rejected++;
 }
@@ -157,10 +169,7 @@ static void proxy_accepted(struct node *node, struct link *link)
                   &(struct primary_client){ .greeting = BYTES_EMPTY, .users = BYTES_EMPTY });
     struct session *session = link->session;
     if (session->close != SESSION_STAYS) return;
-    /* Check the quorum again before refusing the client: the reason to refuse may have ended since
-     * the last cron, and CLUSTER INFO would already show that. */
-    if ((proxy->why_closed != NULL || !proxy->may_publish) && node->cluster != NULL)
-        review_quorum(node);
+    if (!proxy->may_publish && node->cluster != NULL) review_publishing(node);
     /* Keep a quarter of maxclients free: if clients took all connections, no hop could be opened
      * for them. */
     if ((int64_t)proxy->client_count >= node->config->maxclients - node->config->maxclients / 4)
@@ -249,7 +258,9 @@ static void proxy_before_clients(struct node *node)
     enum hop_trust trust;
     while ((session = relay_take_hop(node, &trust)) != NULL)
         if (session->close == SESSION_STAYS) served_adopt(node, session, trust);
-    if (node->is_stopping) send_clients_away(node, "this node is stopping");
+    if (node->is_stopping) set_closed(node, "this node is stopping");
+    /* The port opens in the turn in which CLUSTER INFO shows a quorum, not at the next cron. */
+    if (proxy->why_closed != NULL && has_port(node)) review_quorum(node);
     settle_clients(node);
 }
 
@@ -271,7 +282,7 @@ static void proxy_cron(struct node *node)
 {
     struct proxy *proxy = node->proxy;
     if (proxy->hop_count > 0) evict_blocked(node);
-    if (node->config->standalone.proxy_port == 0 || node->cluster == NULL) return;
+    if (!has_port(node)) return;
     if (is_in_use(proxy)) (proxy->is_map_stale ? proxy_peers_refresh : contact_review)(node);
     review_quorum(node);
     if (!is_in_use(proxy)) return;
@@ -298,6 +309,11 @@ static time_ms proxy_deadline(const struct node *node)
 static void proxy_slots_changed(struct node *node, struct permit *permit)
 {
     node->proxy->is_map_stale = true;
+}
+
+bool proxy_is_open(const struct node *node)
+{
+    return node->proxy->why_closed == NULL;
 }
 
 bool proxy_prepare_stop(struct node *node)

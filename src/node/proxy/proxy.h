@@ -17,6 +17,10 @@ struct proxy_view {
 };
 struct proxy_view proxy_look(const struct node *node);
 
+/* Whether this node serves clients of proxy-port. If not, the port must refuse connections: a load
+ * balancer tries another node only then. */
+bool proxy_is_open(const struct node *node);
+
 /* For a stopping node that has handed its slots over: closes the hops that other nodes have opened
  * to it. Returns true while replies are still on their way through this node. */
 bool proxy_prepare_stop(struct node *node);

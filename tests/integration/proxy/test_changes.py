@@ -143,7 +143,7 @@ class Lost(Case):
         self.assertIn("name=", client.text("CLIENT", "LIST"))
         last.kill()
         self.assertEqual(client.read_until_closed(), b"")
-        self.assertEqual(connect(entry).read_until_closed(), b"")
+        self.assertRaises(ConnectionRefusedError, connect, entry)
         self.assertIn("clients of proxy-port: this node has no quorum", entry.log())
         lost.start()
         last.start()

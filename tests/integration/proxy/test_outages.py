@@ -44,15 +44,18 @@ class Case(proxies.ProxyCase):
 
 
 class Away(Case):
-    def test_a_stopping_node_answers_no_new_client(self):
+    def test_a_stopping_node_accepts_no_connection(self):
+        """A load balancer tries another node only if the connection is refused."""
         self.form_shards(2)
         replica, = self.cluster.replicas_of(self.last)
         with voters.stopped(replica):  # the primary's shutdown waits for this replica
             self.last.call("SET", HEALTHY, 1)
             self.last.signal(signal.SIGTERM)
             wait_until(lambda: ask_anew(self.last, "SELECT", PINNED) != "OK")
-            self.assertIs(ask_anew(self.last, "SELECT", PINNED), CLOSED)
+            self.assertRaises(ConnectionRefusedError, connect, self.last)
             self.assertIn("new clients of proxy-port: this node is stopping", self.last.log())
+            self.last.call("SHUTDOWN", "ABORT")
+            wait_until(lambda: ask_anew(self.last, "SELECT", PINNED) == "OK")
 
     def test_workers_get_loading_and_a_cache_masterdown(self):
         self.form_shards(1, proxy_timeout=300)
@@ -437,7 +440,7 @@ class Cut(Case):
         client = connect(entry)
         with outages.cut(entry):
             self.assertEqual(client.read_until_closed(), b"")
-            self.assertIs(ask_anew(entry, "PING"), CLOSED)
+            self.assertRaises(ConnectionRefusedError, connect, entry)
         wait_until(lambda: ask_anew(entry, "PING") == "PONG")
 
     def test_a_subscriber_that_has_missed_a_message_is_closed(self):
