@@ -31,7 +31,7 @@ void data_start(struct sim *sim, struct sim_node *node, bool keeps_data)
     struct sim_data *data = &node->data;
     bool had_data = data->has_keys || data->offset > 0;
     struct sim_data fresh = { .follows = NOBODY, .follows_ip = NOBODY };
-    /* A real stream begins with a record of its epoch, so files show a sync even without a write. */
+    /* A real stream begins with its epoch, so files show a sync even without a write. */
     if (keeps_data && (had_data || data->epoch.config_epoch != 0)) {
         fresh.replid = data->replid;
         fresh.offset = fresh.received = data->offset;

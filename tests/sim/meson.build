@@ -197,8 +197,6 @@ pinned_seeds = [
   [[], '94000693', 'candidate-is-told-of-won-election'],
   # A replica restarts just as its primary is marked FAIL, and its sibling waits for its position.
   [[], '94002760', 'sibling-has-missed-fail'],
-  # A member loses the cluster id under Valkey, forgets its only peer, and is told to meet it again.
-  [[], '95002981', 'cluster-id-from-forgotten-node'],
   # SETSLOT NODE waits for the owner when consensus mode ends.
   [['--consensus'], '22482733', 'setslot-outlives-group'],
   # A wiped member has met a spare, and nobody else.

@@ -205,13 +205,6 @@ bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
                       peer_shard_primary(cluster->me)->slot_count > 0);
     /* A witness or a spare has no slots to be known by, and may be the last that has the id. */
     if (sender != NULL && sender->is_restored && is_between_members(message)) return false;
-    /* A node answers in full only after this same check, so it knows this node by its slots. That
-     * lets a member without the id meet the nodes that it has forgotten. */
-    if (message->type == MESSAGE_PONG && message->eir.echo != 0 && is_between_members(message)) {
-        COVERAGE_MARK("cluster-id-from-forgotten-node",
-                      sender == NULL && peer_shard_primary(cluster->me)->slot_count > 0);
-        return false;
-    }
     return peer_shard_primary(cluster->me)->slot_count > 0;
 }
 

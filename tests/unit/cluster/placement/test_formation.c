@@ -307,6 +307,28 @@ START_TEST(another_name_keeps_fresh_nodes_out_of_the_cluster_of_their_seeds)
 }
 END_TEST
 
+/* Nodes 2 to 4 are a cluster that was built by hand, and so has no id. Its empty member changes
+ * sides, but still knows the others by their slots, and answers them. */
+START_TEST(an_empty_member_that_joins_another_cluster_takes_no_primary_along)
+{
+    struct toy *toy = shaped(5, 2, 2, 0, 60 + (uint64_t)_i);
+    for (int i = 2; i < 5; i++) {
+        toy->nodes[i].options.shards = 0;
+        toy->nodes[i].options.seed_count = 0;
+        toy_restart(toy, i);
+    }
+    ck_assert_str_eq(toy_add_slots(toy, 2, 0, 8191), "OK");
+    ck_assert_str_eq(toy_add_slots(toy, 3, 8192, SLOT_COUNT - 1), "OK");
+    for (int i = 3; i < 5; i++) ck_assert_str_eq(toy_meet(toy, 2, i), "OK");
+    toy_run(toy, 5000);
+    ck_assert_str_eq(toy_meet(toy, 0, 4), "OK");
+    toy_run(toy, 10000);
+    ck_assert_uint_ne(toy_status(toy, 4).cluster_id, 0);
+    for (int i = 2; i < 4; i++) ck_assert_uint_eq(toy_status(toy, i).cluster_id, 0);
+    toy_end(toy);
+}
+END_TEST
+
 START_TEST(a_node_that_never_joined_goes_on_forming_with_the_empty_snapshot_of_its_stop)
 {
     struct toy *toy = shaped(3, 2, 3, 0, 13);
@@ -510,6 +532,8 @@ int main(void)
                         2);
     tcase_add_test(tests,
                    a_node_that_never_joined_goes_on_forming_with_the_empty_snapshot_of_its_stop);
+    tcase_add_loop_test(tests, an_empty_member_that_joins_another_cluster_takes_no_primary_along, 0,
+                        12);
     tcase_add_loop_test(tests, a_stored_membership_is_read_again, 0, 2);
     tcase_add_test(tests, the_first_message_to_a_node_that_was_just_met_arrives);
     tcase_add_loop_test(
