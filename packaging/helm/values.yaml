@@ -104,7 +104,7 @@ checks:
   lastCopy: true
 
 # The Service for clients. It also takes clusterIP, nodePort, externalTrafficPolicy, loadBalancerClass,
-# loadBalancerIP and loadBalancerSourceRanges.
+# loadBalancerIP, loadBalancerSourceRanges and sessionAffinity.
 service:
   type: ClusterIP
   port: 6379

@@ -26,7 +26,7 @@ metadata:
   {{- end }}
 spec:
   {{- range $key := list "type" "clusterIP" "externalTrafficPolicy" "loadBalancerClass" "loadBalancerIP"
-    "loadBalancerSourceRanges" }}
+    "loadBalancerSourceRanges" "sessionAffinity" }}
   {{- with get $service $key }}
   {{ $key }}: {{ toJson . }}
   {{- end }}

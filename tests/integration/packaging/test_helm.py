@@ -117,6 +117,12 @@ class Templates(unittest.TestCase):
         self.assertIn("\nproxy-port 6380\n", pod["metadata"]["annotations"]["eir/config"])
         self.assertEqual(objects["NetworkPolicy/eir"], self.full["NetworkPolicy/eir"])
 
+    def test_the_service_keeps_a_client_on_one_pod_only_if_asked(self):
+        """Affinity is no default, since all clients behind one NAT would share a pod."""
+        self.assertNotIn("sessionAffinity", render(**PROXY)["Service/eir"]["spec"])
+        objects = render(**PROXY, service={"sessionAffinity": "ClientIP"})
+        self.assertEqual(objects["Service/eir"]["spec"]["sessionAffinity"], "ClientIP")
+
     def test_all_nodes_announce_the_address_of_the_proxy(self):
         for address in "cache.example.com:6380", "192.0.2.1:65535", "[2001:db8::1]:1":
             pods = pods_of(render(shards=1, proxy={"enabled": True, "announce": address}))
