@@ -197,6 +197,8 @@ pinned_seeds = [
   [[], '94000693', 'candidate-is-told-of-won-election'],
   # A replica restarts just as its primary is marked FAIL, and its sibling waits for its position.
   [[], '94002760', 'sibling-has-missed-fail'],
+  # In classic mode only the best replica lacks its link to a sibling that has just rebooted.
+  [[], '96009968', 'better-replica-may-await-link'],
   # SETSLOT NODE waits for the owner when consensus mode ends.
   [['--consensus'], '22482733', 'setslot-outlives-group'],
   # A wiped member has met a spare, and nobody else.
