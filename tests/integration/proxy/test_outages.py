@@ -5,7 +5,6 @@ No case asserts a time. Where a request must not wait, the wait would outlast th
 import re
 import select
 import signal
-import time
 import unittest
 
 import eirtest
@@ -351,25 +350,14 @@ class Cut(Case):
     def test_a_worker_keeps_its_place_when_its_node_answers_slowly(self):
         self.form_shards(1, node_timeout_ms=NEVER_MS)
         workers = [connect(node, PINNED) for node in (self.entry, self.primary)]
+        for count, worker in enumerate(workers, 1):
+            worker.send("BRPOP", "jobs", 0)
+            wait_blocked(self.primary, count)
         producer = connect(self.primary, PINNED)
-
-        def are_served_in_order():
-            for count, worker in enumerate(workers, 1):
-                worker.send("BRPOP", "jobs", 0)
-                wait_blocked(self.primary, count)
-            producer.call("BLPOP", "nothing", 0.3)
-            with outages.stopped(self.entry):
-                began = time.monotonic()
-                producer.pipeline([("LPUSH", "jobs", 1, 2), ("BLPOP", "nothing", 0.025)])
-            later_job = workers[1].read()[1]
-            # A busy machine can delay the answer until the worker is rightly passed over.
-            was_late = time.monotonic() - began >= 0.25
-            jobs = [workers[0].read()[1], later_job]
-            if was_late and jobs == [b"2", b"1"]:
-                return False
-            self.assertEqual(jobs, [b"1", b"2"])
-            return True
-        wait_until(are_served_in_order)
+        producer.call("BLPOP", "nothing", 0.3)
+        with outages.stopped(self.entry):
+            producer.pipeline([("LPUSH", "jobs", "first", "second"), ("BLPOP", "nothing", 0.025)])
+        self.assertEqual([worker.read()[1] for worker in workers], [b"first", b"second"])
 
     def test_a_worker_gets_its_job_though_every_turn_of_the_primary_is_slow(self):
         self.form_shards(1, node_timeout_ms=NEVER_MS)
