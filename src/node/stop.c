@@ -135,6 +135,18 @@ static void answer_sessions(struct node *node)
     sessions->count = 0;
 }
 
+/* SHUTDOWN has no reply. Its clients take the end of their connection to mean that the files, the
+ * locks and the ports are free, and may start the next server at once. */
+static void close_sessions_at_exit(struct node *node)
+{
+    const struct number_list *sessions = &node->stop.sessions;
+    for (size_t i = 0; i < sessions->count; i++) {
+        const struct session *session = engine_session_find(node->engine, sessions->items[i]);
+        if (session != NULL)
+            node_add_effect(node, NODE_CLOSE_AT_EXIT)->connection = session->connection;
+    }
+}
+
 static void stop_fini(struct node *node)
 {
     number_list_fini(&node->stop.sessions);
@@ -309,6 +321,7 @@ static void stop_turn(struct node *node)
     if (node->cluster != NULL) node_emit(node, EVENT_STOPPED);
     events_file_finish(node);
     log_warning("Eir is now ready to exit, bye bye...");
+    close_sessions_at_exit(node);
     node_add_effect(node, NODE_EXIT)->count = 0;
 }
 

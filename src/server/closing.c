@@ -17,6 +17,8 @@ void connection_forget(struct server *server, struct connection *connection)
     if (connection->thread != 0) {
         io_order_close(server, connection);
         io_connection_gone(server, connection);
+    } else if (connection->handle != LOOP_HANDLE_NONE && connection->closes_at_exit) {
+        (void)loop_take_socket(server->loop, connection->handle);
     } else if (connection->handle != LOOP_HANDLE_NONE) {
         if (connection->secure != NULL) secure_shutdown(server, connection);
         loop_close(server->loop, connection->handle);
@@ -25,6 +27,14 @@ void connection_forget(struct server *server, struct connection *connection)
     handoff_destroy(connection->handoff);
     dialing_destroy(connection->dialing);
     *connection = (struct connection){ .handle = LOOP_HANDLE_NONE };
+}
+
+void connection_close_at_exit(struct server *server, connection_number number)
+{
+    struct connection *connection = connection_find(server, number);
+    if (connection == NULL) return;
+    connection->closes_at_exit = true;
+    if (connection->thread != 0) io_order_close_at_exit(server, connection);
 }
 
 void connection_end(struct server *server, connection_number number)

@@ -42,6 +42,7 @@ struct connection {
     bool is_up;
     bool is_sending; /* LOOP_SENT is awaited */
     bool closes_when_sent;
+    bool closes_at_exit; /* forgetting the connection leaves its socket open */
     bool ends_when_sent; /* NODE_END_OUTPUT is still to be done */
     uint8_t kind;            /* enum connection_kind */
     bool is_ours;            /* we made it */
@@ -181,6 +182,7 @@ void connection_close(struct server *server, connection_number number);
 /* TLS will decrypt nothing more of it. A client that has said goodbye still gets its replies. */
 void connection_end_secure(struct server *server, connection_number number);
 void connection_close_flushed(struct server *server, connection_number number);
+void connection_close_at_exit(struct server *server, connection_number number);
 void connection_end_output(struct server *server, connection_number number);
 void connection_hold(struct server *server, connection_number number, bool is_held);
 void connection_watch_path(struct server *server, connection_number number);

@@ -98,6 +98,11 @@ void io_order_close(struct server *server, const struct connection *connection)
     order(server, connection, IO_CLOSE, 0);
 }
 
+void io_order_close_at_exit(struct server *server, const struct connection *connection)
+{
+    order(server, connection, IO_CLOSE_AT_EXIT, 0);
+}
+
 void io_connection_gone(struct server *server, struct connection *connection)
 {
     struct io_peer *peer = peer_of(server, connection);

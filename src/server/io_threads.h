@@ -79,6 +79,7 @@ void io_moves_recall_unused(struct server *server);
 void io_order_send(struct server *server, struct connection *connection);
 void io_order_hold(struct server *server, const struct connection *connection);
 void io_order_close(struct server *server, const struct connection *connection);
+void io_order_close_at_exit(struct server *server, const struct connection *connection);
 /* This connection is no longer on its I/O thread: it has returned, or is closed. */
 void io_connection_gone(struct server *server, struct connection *connection);
 /* Retries the orders that found no room in the I/O thread's queue. */

@@ -64,6 +64,7 @@ static void server_perform(struct server *server, const struct node_effect *effe
     case NODE_CLOSE: connection_close(server, effect->connection); break;
     case NODE_CLOSE_FLUSHED: connection_close_flushed(server, effect->connection); break;
     case NODE_END_OUTPUT: connection_end_output(server, effect->connection); break;
+    case NODE_CLOSE_AT_EXIT: connection_close_at_exit(server, effect->connection); break;
     case NODE_WATCH_PATH: connection_watch_path(server, effect->connection); break;
     case NODE_HOLD: connection_hold(server, effect->connection, true); break;
     case NODE_UNHOLD: connection_hold(server, effect->connection, false); break;

@@ -95,6 +95,7 @@ enum node_effect_type {
     NODE_CLOSE,         /* close the connection at once; no NODE_CLOSED follows */
     NODE_CLOSE_FLUSHED, /* close when the output is sent, or fails to be; NODE_CLOSED follows */
     NODE_END_OUTPUT,    /* once all output is sent, the peer is told that no more will come */
+    NODE_CLOSE_AT_EXIT, /* before NODE_EXIT: only the end of the process closes this connection */
     /* Probe this hop often, to notice soon if its relay has closed it during a partition. */
     NODE_WATCH_PATH,
     NODE_HOLD, /* do not read from the connection until NODE_UNHOLD */

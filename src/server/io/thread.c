@@ -23,6 +23,7 @@
 struct served_socket {
     connection_number number; /* the node's number for the connection; 0: this entry is free */
     loop_handle handle;
+    bool closes_at_exit;
     bool allows_half_close;
     bool is_sending;
     uint32_t sent;         /* the bytes sent so far, which IO_SENT will report to the main thread */
@@ -175,6 +176,11 @@ static void order_adopt(struct io_thread *thread, const struct io_message *order
 
 static void order_close(struct io_thread *thread, struct served_socket *served)
 {
+    if (served->closes_at_exit) {
+        (void)loop_take_socket(thread->loop, served->handle);
+        served_forget(served);
+        return;
+    }
     if (served->link != NULL && !served->is_sending) {
         tls_shutdown(served->link);
         loop_send_last(thread->loop, served->handle, buffer_bytes(tls_wire(served->link)));
@@ -239,6 +245,7 @@ static void carry_out(struct io_thread *thread, const struct io_message *order)
     case IO_SEND: order_send(thread, served, io_message_bytes(order)); break;
     case IO_HOLD: loop_hold(thread->loop, served->handle, order->value != 0); break;
     case IO_CLOSE: order_close(thread, served); break;
+    case IO_CLOSE_AT_EXIT: served->closes_at_exit = true; break;
     case IO_RETURN: number_list_add(&thread->returning, served->number); break;
     default: ensure_unreachable();
     }

@@ -14,6 +14,7 @@ enum io_message_type {
     IO_SEND,  /* send the data, one send at a time; IO_SENT follows unless the connection ends */
     IO_HOLD,  /* suspend reading the connection if `value` is set, or else resume it */
     IO_CLOSE, /* close the connection; only reports that are already queued still arrive */
+    IO_CLOSE_AT_EXIT, /* leave the socket open when the connection or the thread ends */
     /* Give the connection, which has no send pending, back to the main thread. IO_RETURNED follows,
      * unless the connection ends. */
     IO_RETURN,

@@ -1,10 +1,12 @@
 """Graceful shutdown: no acknowledged write is lost, and waiting clients get a reply."""
 import os
 import signal
+import socket
 
 import eirtest
 from clients import counting
 from eirtest import wait_until
+from encrypted import EncryptedCase
 
 WAITING = "Waiting for replicas before shutting down."
 UNSAVED = "Error trying to save the DB, can't exit."
@@ -198,6 +200,25 @@ class Unsaved(Stops):
             client.send("SHUTDOWN", "NOSAVE")
             self.assertEqual(client.read_until_closed(), b"")
         self.assertEqual(server.process.wait(80), 0)
+
+
+class Exit(EncryptedCase):
+    def test_shutdown_returns_when_the_port_and_the_directory_are_free(self):
+        threads = {"io_threads": 3, "io_threads_always_active": "yes"}
+        for start in (self.start_server, self.start_encrypted):
+            for options in ({}, threads):
+                with self.subTest(start=start.__name__, **options):
+                    server = start(pidfile="eir.pid", enable_debug_command="yes", **options)
+                    server.call("DEBUG", "POPULATE", 200000)  # freeing them draws the exit out
+                    with server.client() as client:
+                        for _ in range(100):  # a busy connection moves to an I/O thread
+                            client.call("PING")
+                        client.send("SHUTDOWN", "NOSAVE")
+                        self.assertEqual(client.read_until_closed(), b"")
+                    self.assertNotIn("eir.pid", os.listdir(server.folder))
+                    with self.assertRaises(ConnectionRefusedError):
+                        socket.create_connection(("127.0.0.1", server.port)).close()
+                    self.assertEqual(server.process.wait(80), 0)
 
 
 if __name__ == "__main__":

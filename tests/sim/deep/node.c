@@ -175,6 +175,7 @@ static void perform(struct deep *deep, struct deep_node *shell, const struct nod
     case NODE_UNHOLD: hold_connection(deep, shell, effect->connection, false); break;
     case NODE_END_OUTPUT: end_output(deep, shell, effect->connection); break;
     case NODE_RESPOND: seat_connection(deep, shell, effect); break;
+    case NODE_CLOSE_AT_EXIT: /* a simulated exit takes no time */
     case NODE_WATCH_PATH: /* the simulated net has no keepalive */
     case NODE_PREFER: break; /* the simulated net knows no load */
     case NODE_RESOLVE: {
