@@ -140,6 +140,11 @@ const struct database_set *cluster_peer_pinned(const struct cluster *cluster, si
     return peer->texts != NULL ? &peer->texts->pinned : &none;
 }
 
+bool cluster_has_data_record(const struct cluster *cluster)
+{
+    return lineage_has_record(cluster);
+}
+
 ptrdiff_t cluster_peer_primary(const struct cluster *cluster, size_t index)
 {
     const struct peer *primary = peer_at(cluster, index)->primary;

@@ -129,6 +129,8 @@ static inline bool lease_allows_writes(time_ms lease_until_ms, time_ms now_ms)
     return now_ms < lease_until_ms;
 }
 
+/* Whether nodes.conf has a record of this node's data. Valkey drops that record when it saves. */
+bool cluster_has_data_record(const struct cluster *cluster);
 /* Updates `epoch`, that of my data, to what it is for a primary that writes now, or for a replica
  * whose stream flows now. False: it stays as it is. */
 bool cluster_data_epoch(const struct cluster *cluster, struct data_epoch *epoch);

@@ -207,7 +207,10 @@ static enum err aof_slice(struct node *node)
     engine_statistics_reset(node->engine); /* replayed commands are not counted */
     node->has_data_files = node->has_data_files || node_has_keys(node);
     bool wants_snapshot = aof_load_wants_snapshot(load->aof, node);
-    if (!wants_snapshot) return finish(node, &replay->summary.lineage);
+    if (!wants_snapshot) {
+        struct snapshot_lineage lineage = aof_load_lineage(load->aof, node);
+        return finish(node, &lineage);
+    }
     char why[AOF_REASON_SIZE];
     err = open_snapshot(node, why);
     if (err) log_warning("%s. To start from the AOF, move that file away.", why);

@@ -233,9 +233,14 @@ void backlog_diverge(struct backlog *backlog)
     backlog->lineage.db = db;
 }
 
+bool backlog_id_has_diverged(const char id[REPL_ID_SIZE])
+{
+    return memcmp(id, diverged_prefix, sizeof(diverged_prefix) - 1) == 0;
+}
+
 bool backlog_has_diverged(const struct backlog *backlog)
 {
-    return memcmp(backlog->lineage.id, diverged_prefix, sizeof(diverged_prefix) - 1) == 0;
+    return backlog_id_has_diverged(backlog->lineage.id);
 }
 
 void backlog_unfork_id(struct backlog *backlog)

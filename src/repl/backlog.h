@@ -67,6 +67,7 @@ void backlog_fork_id(struct backlog *backlog);
  * data do, and no primary of any release continues from it. Nothing if it has diverged already. */
 void backlog_diverge(struct backlog *backlog);
 bool backlog_has_diverged(const struct backlog *backlog);
+bool backlog_id_has_diverged(const char id[REPL_ID_SIZE]);
 /* Takes backlog_fork_id back, unless the stream has moved since. */
 void backlog_unfork_id(struct backlog *backlog);
 /* A fork with an id that the primary named (+CONTINUE <id>); nothing when it is the same. */

@@ -391,10 +391,15 @@ bool lineage_read_boot(struct cluster *cluster, struct bytes text)
     return number_parse_unsigned(text, &cluster->lineage.boot_id);
 }
 
+bool lineage_has_record(const struct cluster *cluster)
+{
+    return cluster->lineage.record.has_keys || cluster->lineage.record.offset > 0;
+}
+
 void lineage_write_record(const struct cluster *cluster, struct buffer *into)
 {
     const struct lineage_record *record = &cluster->lineage.record;
-    if (!record->has_keys && record->offset == 0) return;
+    if (!lineage_has_record(cluster)) return;
     char id[40];
     memset(id, '0', sizeof(id));
     if (!id_is_none(record->replication_id)) memcpy(id, record->replication_id, sizeof(id));

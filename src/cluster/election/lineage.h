@@ -80,6 +80,7 @@ struct position lineage_position(const struct cluster *cluster);
 bool lineage_is_mute(const struct cluster *cluster);
 
 /* nodes.conf: "replication id:offset:has keys"; nothing when there is no record. */
+bool lineage_has_record(const struct cluster *cluster);
 void lineage_write_record(const struct cluster *cluster, struct buffer *into);
 NODISCARD bool lineage_read_record(struct cluster *cluster, struct bytes text);
 /* The record's epoch. It is a variable of its own, which earlier releases skip. */

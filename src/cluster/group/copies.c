@@ -277,7 +277,7 @@ static bool prefers_valkeys_aof(const struct cluster *cluster, const struct posi
                                 const struct position *theirs)
 {
     if (!cluster->options.has_aof || cluster->facts.lacks_aof || !mine->has_keys) return false;
-    if (cluster->lineage.record.has_keys || mine->epoch.config_epoch != 0) return false;
+    if (lineage_has_record(cluster) || mine->epoch.config_epoch != 0) return false;
     /* The snapshot of Valkey's shutdown has supplied an offset, and the primary wins by that. */
     if (theirs->is_offset_only && mine->offset >= theirs->offset) return false;
     return memcmp(mine->history_id, theirs->history_id, sizeof(mine->history_id)) != 0 &&

@@ -13,6 +13,7 @@
 #include "node/aof/load.h"
 
 #include "base/log.h"
+#include "base/test_hooks.h"
 #include "cluster/view.h"
 #include "node/aof/aof.h"
 #include "node/core/data.h"
@@ -302,6 +303,26 @@ enum err aof_load_choose(struct aof_load *load, struct node *node)
 }
 
 /* ---- continuing with the chosen data ------------------------------------------------------ */
+
+/* A torn write with a SELECT looks like what Valkey appends, and leaves the offset unknown. But
+ * Valkey would also have rewritten nodes.conf. Without any position these data would lose to every
+ * replica, however old, so they keep the last known offset. They get a new replication id, because
+ * a partial sync from that offset would repeat writes. */
+struct snapshot_lineage aof_load_lineage(const struct aof_load *load, const struct node *node)
+{
+    const struct aof_summary *summary = &load->replay.summary;
+    struct snapshot_lineage lineage = summary->lineage;
+    if (summary->offset_min == 0 || node->cluster == NULL) return lineage;
+    ensure(!lineage.is_known);
+    if (!cluster_has_data_record(node->cluster) || backlog_id_has_diverged(lineage.id))
+        return lineage;
+    COVERAGE_MARK("torn-write-has-select", true);
+    lineage.is_known = true;
+    lineage.offset = summary->offset_min;
+    lineage.db = BACKLOG_DB_UNKNOWN;
+    memcpy(lineage.id, backlog_lineage(node->backlog)->id, REPL_ID_SIZE);
+    return lineage;
+}
 
 static enum err cut_torn_end(const struct aof_replay *replay)
 {

@@ -39,6 +39,8 @@ bool aof_load_wants_snapshot(struct aof_load *load, struct node *node);
  * neither is known to be right. If `overrules_snapshot` is set, the keyspace is empty and the
  * replay starts again. */
 NODISCARD enum err aof_load_choose(struct aof_load *load, struct node *node);
+/* The replication position of the AOF's data, if the node starts with those. */
+struct snapshot_lineage aof_load_lineage(const struct aof_load *load, const struct node *node);
 /* Call when the node has its data and their lineage. Only this step changes the data files. Errors
  * are logged. */
 NODISCARD enum err aof_load_finish(struct aof_load *load, struct node *node);

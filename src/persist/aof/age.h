@@ -14,6 +14,8 @@ struct aof_summary {
     struct snapshot_lineage lineage;
     /* Where the previous replication ids ended, the latest first. */
     struct snapshot_lineage former[AOF_FORMER_IDS];
+    /* If a SELECT has made the offset unknown, the data are at least at this offset; else 0. */
+    int64_t offset_min;
     int64_t written_s; /* the latest time annotated; 0: none */
     bool is_dated;     /* no record was written after the latest annotated time */
     uint64_t commands;

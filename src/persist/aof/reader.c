@@ -58,7 +58,8 @@ static void update_checksum(struct aof_reader *reader)
  * among them may be data, or a sector that never reached the disk. */
 static bool may_have_hole(struct aof_reader *reader)
 {
-    if (!reader->summary->lineage.is_known || !reader->has_id) return false;
+    const struct aof_summary *summary = reader->summary;
+    if ((!summary->lineage.is_known && summary->offset_min == 0) || !reader->has_id) return false;
     static const char zeros[SECTOR_SIZE] = { 0 };
     uint64_t first = (reader->unchecked_at + SECTOR_SIZE - 1) / SECTOR_SIZE * SECTOR_SIZE;
     for (uint64_t at = first; at + SECTOR_SIZE <= reader->at; at += SECTOR_SIZE) {
@@ -73,7 +74,10 @@ static enum aof_step ended(struct aof_reader *reader)
 {
     /* Zeros in the file may be a hole left by a power cut. There is no proof of that, so the data
      * are kept, but not used for a partial resync. */
-    if (may_have_hole(reader)) reader->summary->lineage.is_known = false;
+    if (may_have_hole(reader)) {
+        reader->summary->lineage.is_known = false;
+        reader->summary->offset_min = 0;
+    }
     return reader->err ? AOF_READ_ERROR : AOF_READ_END;
 }
 
@@ -84,8 +88,11 @@ static enum aof_step damaged(struct aof_reader *reader, struct aof_damage damage
     reader->damage = damage;
     reader->err = aof_damage_classify(&reader->window, &reader->damage);
     bool keeps_all = reader->damage.verdict == AOF_TORN && reader->damage.valid_size == reader->at;
-    if (!reader->err && keeps_all && may_have_hole(reader))
-        reader->damage.valid_size = reader->unchecked_at;
+    if (!reader->err && keeps_all && may_have_hole(reader)) {
+        /* Records behind a SELECT are not cut, since another server may have written them. */
+        if (reader->summary->lineage.is_known) reader->damage.valid_size = reader->unchecked_at;
+        reader->summary->offset_min = 0;
+    }
     return reader->err ? AOF_READ_ERROR : AOF_READ_DAMAGE;
 }
 
@@ -126,6 +133,7 @@ static void take_offset(struct aof_reader *reader)
     reader->has_annotations = true;
     reader->summary->lineage.offset = reader->annotation.offset;
     reader->summary->lineage.is_known = reader->has_id;
+    reader->summary->offset_min = 0;
 }
 
 static enum aof_step take_comment(struct aof_reader *reader)
@@ -255,6 +263,8 @@ static enum aof_step take_one(struct aof_reader *reader)
         reader->summary->lineage.db = reader->run.db = (int)db;
         /* Another server may have appended this SELECT, so the replication offset is unknown until
          * it is annotated again (annotations.h). */
+        if (reader->summary->lineage.is_known)
+            reader->summary->offset_min = reader->summary->lineage.offset - (int64_t)record->size;
         reader->summary->lineage.is_known = false;
     }
     if (is_own) return AOF_READ_OTHER;

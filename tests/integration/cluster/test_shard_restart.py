@@ -5,6 +5,7 @@ import shutil
 
 import eirtest
 from eirtest import wait_until
+from formats import aof_files
 
 SAMPLES = pathlib.Path(eirtest.ROOT, "tests", "data", "released", "boot")
 KEY = eirtest.key_in_slot(0, "key")
@@ -59,6 +60,23 @@ class ShardRestart(eirtest.TestCase):
             part.write_bytes(part.read_bytes()[:size])
         reboot(primary)
         self.assert_waits_for(primary, replica)
+
+    def test_a_torn_write_with_a_select_does_not_let_an_older_replica_win(self):
+        primary, replica = self.shard(appendonly="yes", appendfsync="always")
+        aof_files.wait_rewritten(replica)
+        replica.stop()
+        primary.call("SET", KEY, "new")
+        wait_until(lambda: re.search(r"[0-9a-f]{40}:\d+:1\b",
+                                     pathlib.Path(primary.folder, "nodes.conf").read_text()))
+        primary.kill()
+        part, = pathlib.Path(primary.folder).glob("appendonlydir/*.incr.aof")
+        with part.open("ab") as file:
+            file.write(aof_files.records("SELECT 0", "SET torn value")[:-3])
+        reboot(primary)
+        for node in replica.start(), primary.start():
+            wait_until(lambda: node.client().cluster_info()["cluster_state"] == "ok")
+        for node in primary, replica:
+            wait_until(lambda: read(node) == b"new")
 
     def test_a_crash_right_after_the_first_write_behind_a_snapshot(self):
         primary, replica = self.shard(save="900 1")

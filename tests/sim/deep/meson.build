@@ -91,6 +91,8 @@ pinned_seeds = [
     'report-is-older-than-link'],
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '68',
     'empty-primary-awaits-former'],
+  ['a torn AOF is taken for one of Valkey', ['--pinned', '--proxy', '--mode', 'consensus'],
+    '1798847176553', 'torn-write-has-select'],
 ]
 foreach pinned : pinned_seeds
   deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}
