@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/test_hooks.h"
 #include "cluster/codec/conf.h"
 #include "node/bus/bus.h"
 #include "node/core/effects.h"
@@ -191,6 +192,11 @@ static void on_written(struct node *node, struct node_job *job)
 {
     struct conf_job *write = CONTAINER_OF(job, struct conf_job, job);
     bool is_stale = node->conf_writing->is_stale;
+    /* The rename takes the marker away. If one is still needed, the lock file stands in. */
+    if (!is_stale && !write->err && node->conf_writing->needs_marker) {
+        COVERAGE_MARK("marker-outlasts-older-save", true);
+        write->err = file_truncate(node->bus->conf_lock, 1);
+    }
     if (!is_stale && !write->err)
         write->err =
             disk_rename_unsynced(write->disk, write->name, node->config->cluster_config_file);

@@ -93,6 +93,7 @@ pinned_seeds = [
     'empty-primary-awaits-former'],
   ['a torn AOF is taken for one of Valkey', ['--pinned', '--proxy', '--mode', 'consensus'],
     '1798847176553', 'torn-write-has-select'],
+  ['a crash between two saves of nodes.conf', [], '1798855453992', 'marker-outlasts-older-save'],
 ]
 foreach pinned : pinned_seeds
   deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}
