@@ -214,16 +214,27 @@ static bool may_be_of_shutdown(const struct aof_replay *replay,
            !data_epoch_is_known(&snapshot->epoch);
 }
 
+/* A torn write with a SELECT looks like what Valkey appends, and leaves the exact offset unknown.
+ * But Valkey would also have rewritten nodes.conf. */
+static bool ends_in_own_torn_write(const struct aof_load *load, const struct node *node)
+{
+    return load->replay.summary.offset_min > 0 && node->cluster != NULL &&
+           cluster_has_data_record(node->cluster);
+}
+
 static enum aof_age find_age(const struct aof_load *load, struct node *node, int64_t created_s,
                              const struct snapshot_lineage *snapshot)
 {
-    const struct aof_summary *aof = &load->replay.summary;
+    struct aof_summary aof = load->replay.summary;
+    /* The offset may then be too large, which only favours the AOF. */
+    aof.lineage.is_known |= ends_in_own_torn_write(load, node);
+    COVERAGE_MARK("torn-write-has-select", ends_in_own_torn_write(load, node));
     if (was_never_written(load, node)) return AOF_SNAPSHOT_DESCENDS;
-    enum aof_age age = aof_age_compare(aof, created_s, snapshot);
+    enum aof_age age = aof_age_compare(&aof, created_s, snapshot);
     if (age != AOF_AGE_UNKNOWN || node->cluster == NULL) return age;
     struct cluster_peer_view myself;
     cluster_peer_view(node->cluster, 0, &myself);
-    return aof_age_in_shard(&aof->lineage.epoch, &snapshot->epoch, myself.shard_id.hex,
+    return aof_age_in_shard(&aof.lineage.epoch, &snapshot->epoch, myself.shard_id.hex,
                             !(myself.flags & NODE_PRIMARY));
 }
 
@@ -304,19 +315,15 @@ enum err aof_load_choose(struct aof_load *load, struct node *node)
 
 /* ---- continuing with the chosen data ------------------------------------------------------ */
 
-/* A torn write with a SELECT looks like what Valkey appends, and leaves the offset unknown. But
- * Valkey would also have rewritten nodes.conf. Without any position these data would lose to every
- * replica, however old, so they keep the last known offset. They get a new replication id, because
- * a partial sync from that offset would repeat writes. */
+/* Data without any position would lose to every replica, however old. So after a torn write they
+ * keep the last known offset. They get a new replication id, because a partial sync from that
+ * offset would repeat writes. */
 struct snapshot_lineage aof_load_lineage(const struct aof_load *load, const struct node *node)
 {
     const struct aof_summary *summary = &load->replay.summary;
     struct snapshot_lineage lineage = summary->lineage;
-    if (summary->offset_min == 0 || node->cluster == NULL) return lineage;
+    if (!ends_in_own_torn_write(load, node) || backlog_id_has_diverged(lineage.id)) return lineage;
     ensure(!lineage.is_known);
-    if (!cluster_has_data_record(node->cluster) || backlog_id_has_diverged(lineage.id))
-        return lineage;
-    COVERAGE_MARK("torn-write-has-select", true);
     lineage.is_known = true;
     lineage.offset = summary->offset_min;
     lineage.db = BACKLOG_DB_UNKNOWN;

@@ -9,6 +9,7 @@ from formats import aof_files
 
 SAMPLES = pathlib.Path(eirtest.ROOT, "tests", "data", "released", "boot")
 KEY = eirtest.key_in_slot(0, "key")
+TORN = aof_files.records("SELECT 0", "SET torn value")[:-3]
 
 
 def confirm(primary, value):
@@ -21,6 +22,11 @@ def read(node):
     with node.client() as client:
         client.call("READONLY")
         return client.ask("GET", KEY)
+
+
+def wait_recorded(node):
+    conf = pathlib.Path(node.folder, "nodes.conf")
+    wait_until(lambda: re.search(r"eir-lineage \w+:\d+:1", conf.read_text()))
 
 
 def reboot(node):
@@ -66,16 +72,27 @@ class ShardRestart(eirtest.TestCase):
         aof_files.wait_rewritten(replica)
         replica.stop()
         primary.call("SET", KEY, "new")
-        wait_until(lambda: re.search(r"[0-9a-f]{40}:\d+:1\b",
-                                     pathlib.Path(primary.folder, "nodes.conf").read_text()))
+        wait_recorded(primary)
         primary.kill()
         part, = pathlib.Path(primary.folder).glob("appendonlydir/*.incr.aof")
-        with part.open("ab") as file:
-            file.write(aof_files.records("SELECT 0", "SET torn value")[:-3])
+        part.write_bytes(part.read_bytes() + TORN)
         reboot(primary)
         for node in replica.start(), primary.start():
-            wait_until(lambda: node.client().cluster_info()["cluster_state"] == "ok")
-        for node in primary, replica:
+            wait_until(lambda: read(node) == b"new")
+
+    def test_a_torn_write_with_a_select_does_not_hide_a_newer_snapshot(self):
+        primary, replica = self.shard(appendonly="yes", appendfsync="always")
+        replica.stop()
+        wait_recorded(primary)
+        part, = pathlib.Path(primary.folder).glob("appendonlydir/*.incr.aof")
+        synced = part.read_bytes()
+        for _ in range(10):
+            primary.call("SET", KEY, "new")
+        primary.call("SAVE")
+        primary.kill()
+        part.write_bytes(synced + TORN)
+        reboot(primary)
+        for node in replica.start(), primary.start():
             wait_until(lambda: read(node) == b"new")
 
     def test_a_crash_right_after_the_first_write_behind_a_snapshot(self):
