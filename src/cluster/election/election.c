@@ -169,7 +169,6 @@ static bool awaits_link_to_sibling(const struct cluster *cluster)
 static bool leaves_it_to_sibling(const struct cluster *cluster)
 {
     if (IS_CLASSIC(cluster) || IS_PLANTED(cluster, PLANT_RANK_IGNORED)) return false;
-    if (awaits_link_to_sibling(cluster)) return true;
     if (position_is_attached(cluster) && !cluster->facts.has_diverged) return false;
     if (!may_promises_bind(cluster)) return false;
     PEERS_EACH(cluster, peer) {
@@ -414,34 +413,12 @@ static bool sees_quorum(const struct cluster *cluster)
     return seen >= lease_quorum(cluster);
 }
 
-static unsigned count_better_reports(const struct cluster *cluster)
-{
-    unsigned count = 0;
-    PEERS_EACH(cluster, peer)
-    {
-        if (!is_sibling(cluster, peer) || !will_tell(cluster, peer)) continue;
-        count += position_report_find(cluster, peer) != NULL && may_stand(cluster, peer) &&
-                 is_better(cluster, peer);
-    }
-    return count;
-}
-
-/* A better sibling may be waiting for its link to a third replica, for longer than its rank's head
- * start. This replica cannot see that link, so it waits as long. */
-static bool may_better_sibling_await_link(const struct cluster *cluster)
-{
-    if (IS_CLASSIC(cluster) || IS_PLANTED(cluster, PLANT_RANK_IGNORED)) return false;
-    bool may_await = cluster->now_ms - cluster->election.bound_ms < RELINK_MS &&
-                     count_better_reports(cluster) > 0 && cluster->me->primary->replica_count > 2;
-    COVERAGE_MARK("better-replica-may-await-link", may_await);
-    return may_await;
-}
-
 const char *election_obstacle_to_votes(const struct cluster *cluster, bool is_automatic)
 {
     if (!sees_quorum(cluster)) return "no majority of the voters is reachable";
-    if (is_automatic && (leaves_it_to_sibling(cluster) || may_better_sibling_await_link(cluster)))
-        return "another replica has newer data";
+    if (is_automatic && leaves_it_to_sibling(cluster)) return "another replica has newer data";
+    COVERAGE_MARK("candidate-lacks-link-to-sibling",
+                  is_automatic && awaits_link_to_sibling(cluster));
     return NULL;
 }
 
@@ -475,12 +452,19 @@ const char *election_obstacle(const struct cluster *cluster, enum election_kind 
 const char *election_obstacle_to_request(const struct cluster *cluster, bool is_automatic)
 {
     if (!is_automatic || IS_PLANTED(cluster, PLANT_RANK_IGNORED)) return NULL;
-    time_ms step_ms = MAX(cluster->terms.silence_ms, RELINK_MS + RANK_STEP_MS);
-    time_ms turn_ms = cluster->election.bound_ms + step_ms * count_better_reports(cluster);
+    time_ms turn_ms = cluster->election.bound_ms;
+    PEERS_EACH(cluster, peer)
+    {
+        if (!is_sibling(cluster, peer) || !will_tell(cluster, peer)) continue;
+        const struct position_report *report = position_report_find(cluster, peer);
+        if (report != NULL && may_stand(cluster, peer) && is_better(cluster, peer))
+            turn_ms += MAX(cluster->terms.silence_ms, RELINK_MS + RANK_STEP_MS);
+    }
     COVERAGE_MARK("worse-replica-also-awaits-link",
                   turn_ms > cluster->election.bound_ms && cluster->terms.silence_ms <= RELINK_MS &&
                       awaits_link_to_sibling(cluster));
-    bool must_wait = cluster->now_ms < turn_ms || leaves_it_to_sibling(cluster);
+    bool must_wait = cluster->now_ms < turn_ms || awaits_link_to_sibling(cluster) ||
+                     leaves_it_to_sibling(cluster);
     return must_wait ? "another replica has newer data" : NULL;
 }
 
