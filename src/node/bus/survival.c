@@ -275,6 +275,10 @@ void survival_judge(const struct survival_facts *facts, struct survival *surviva
             say_losses(&judgement);
         else
             say_no_loss(&judgement);
+        unsigned copies_left = judgement.fewest_copies - survival->losses;
+        if (survival->losses > 0 && copies_left <= facts->replicas_min)
+            say(&judgement, "; a shard may then refuse writes, because min-replicas-to-write is %u",
+                facts->replicas_min);
         if (facts->advises_consensus) say_advice(&judgement);
     }
     memory_free(judgement.copies);

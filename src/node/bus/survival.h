@@ -17,6 +17,7 @@ struct survival_node {
 struct survival_facts {
     const struct survival_node *nodes;
     size_t count;
+    unsigned replicas_min; /* min-replicas-to-write at this node, if that is in force */
     bool is_classic;
     bool advises_consensus; /* end the verdict's text with what consensus mode would change */
     bool is_down_for_slots; /* some slots have no owner, and full coverage is required */

@@ -106,6 +106,8 @@ void voters_judge_survival(const struct node *node, struct survival *survival)
         .advises_consensus =
             group.mode == MODE_CLASSIC && node->config->cluster_consensus != CONFIG_CONSENSUS_YES,
     };
+    if (node->config->min_replicas_max_lag_s > 0)
+        facts.replicas_min = (unsigned)node->config->min_replicas_to_write;
     survival_judge(&facts, survival);
     memory_free(nodes);
 }

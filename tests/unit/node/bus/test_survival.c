@@ -8,6 +8,7 @@
 #define NODES_MAX 16
 
 static struct survival survival;
+static unsigned replicas_min;
 
 /* One word for each node: the index of its shard's primary or '-', 'v' for a voter or '.', a host
  * (L: loopback), a zone or '.', and '!' if it is down or '?' if it cannot save. Its id is its
@@ -34,7 +35,7 @@ static const char *judge(const char *words, bool is_classic)
         word += strcspn(word, " ");
         word += *word == ' ';
     }
-    struct survival_facts facts = { nodes, count, is_classic, is_classic, false };
+    struct survival_facts facts = { nodes, count, replicas_min, is_classic, is_classic, false };
     survival_judge(&facts, &survival);
     return survival.clause;
 }
@@ -90,6 +91,17 @@ TEST_LOOP(consensus_mode_counts_voters_and_copies, 0, COUNT_OF(in_consensus))
 {
     ck_assert_str_eq(judge(in_consensus[_i].nodes, false), in_consensus[_i].clause);
     ck_assert_uint_eq(survival.losses, in_consensus[_i].losses);
+}
+
+TEST(a_loss_that_leaves_too_few_replicas_for_writes_is_named)
+{
+    replicas_min = 1;
+    ck_assert_str_eq(judge("0va. 0vb. 0vc.", false), "survives the loss of any one node");
+    replicas_min = 2;
+    ck_assert_str_eq(judge("0va. 0vb. 0vc.", false),
+                     "survives the loss of any one node; a shard may then refuse writes, because "
+                     "min-replicas-to-write is 2");
+    replicas_min = 0;
 }
 
 #define PRICE "at the price that all writes stop while most voters, replicas included, are down"
