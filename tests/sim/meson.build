@@ -199,9 +199,6 @@ pinned_seeds = [
   [[], '94002760', 'sibling-has-missed-fail'],
   # In classic mode only the best replica lacks its link to a sibling that has just rebooted.
   [[], '96009968', 'candidate-lacks-link-to-sibling'],
-  # A member loses the cluster id under Valkey, forgets its only peer, and is told to meet it again.
-  [[], '95002981', 'cluster-id-from-forgotten-owner'],
-  [[], '94006543', 'cluster-id-from-forgotten-owner'],
   # SETSLOT NODE waits for the owner when consensus mode ends.
   [['--consensus'], '22482733', 'setslot-outlives-group'],
   # A wiped member has met a spare, and nobody else.

@@ -186,21 +186,6 @@ static bool is_known_by_slots(const struct cluster *cluster, struct peer *sender
     return false;
 }
 
-/* A member may lose the id under Valkey, forget its peers, and be told to meet one again. That peer
- * answers in full only if it knows this node by its slots. So would an empty member that has joined
- * another cluster since; therefore the peer must own slots, and none that has an owner here. */
-static bool is_forgotten_owner(const struct cluster *cluster, const struct cluster_message *message)
-{
-    if (message->type != MESSAGE_PONG || message->eir.echo == 0 || !is_between_members(message))
-        return false;
-    const struct slot_set *claimed = slot_map_set(message->slots);
-    if (slot_set_is_empty(claimed)) return false;
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        if (slot_set_has(claimed, slot) && slot_owner(cluster, slot) != NULL) return false;
-    COVERAGE_MARK("cluster-id-from-forgotten-owner", cluster->me->slot_count > 0);
-    return true;
-}
-
 bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
                          const struct cluster_message *message)
 {
@@ -220,7 +205,6 @@ bool identity_is_foreign(const struct cluster *cluster, struct peer *sender,
                       peer_shard_primary(cluster->me)->slot_count > 0);
     /* A witness or a spare has no slots to be known by, and may be the last that has the id. */
     if (sender != NULL && sender->is_restored && is_between_members(message)) return false;
-    if (sender == NULL && is_forgotten_owner(cluster, message)) return false;
     return peer_shard_primary(cluster->me)->slot_count > 0;
 }
 
