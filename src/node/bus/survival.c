@@ -19,6 +19,8 @@
 #define WITNESS "a witness without data (cluster-voter-only yes)"
 #define PRICE   "at the price that all writes stop while most voters, replicas included, are down"
 
+#define MAY_REFUSE "; a shard may then refuse "
+
 /* A failure domain is a set of nodes that fail together. */
 enum domain { DOMAIN_HOST, DOMAIN_ZONE, DOMAIN_COUNT };
 
@@ -36,6 +38,7 @@ struct survival_judgement {
     struct shard_copies *copies;
     int spare_voters;                          /* voters that can vote, beyond a majority */
     const struct survival_node *unsaved_voter; /* a reachable voter that cannot save, or NULL */
+    const struct survival_node *failing_copy;  /* a running copy with a disk error, or NULL */
     unsigned fewest_copies;
     const struct survival_node *weakest; /* the first primary with the fewest copies, or NULL */
     unsigned weakest_count;
@@ -76,6 +79,7 @@ static void count_node(struct survival_judgement *judgement, const struct surviv
     ensure((size_t)node->owner < judgement->facts->count);
     struct shard_copies *copies = &judgement->copies[node->owner];
     if (copies->count++ == 0) copies->first = node;
+    if (node->has_disk_error) judgement->failing_copy = node;
     for (enum domain domain = 0; domain < DOMAIN_COUNT; domain++)
         copies->is_spread[domain] |=
             strcmp(domain_of(node, domain), domain_of(copies->first, domain)) != 0;
@@ -192,6 +196,22 @@ static void say_losses(struct survival_judgement *judgement)
     if (!judgement->is_unknown[DOMAIN_ZONE]) say(judgement, ", or of any one zone");
 }
 
+/* A failover restores the slots, but the new primary may still refuse writes. */
+static void say_refusals(struct survival_judgement *judgement)
+{
+    const struct survival_facts *facts = judgement->facts;
+    unsigned copies_left = judgement->fewest_copies - judgement->survival->losses;
+    if (copies_left <= facts->replicas_min)
+        say(judgement, MAY_REFUSE "writes, because min-replicas-to-write is %u",
+            facts->replicas_min);
+    else if (judgement->failing_copy != NULL)
+        say(judgement, MAY_REFUSE "writes, because node %.40s cannot write its files",
+            judgement->failing_copy->name.id);
+    else if (copies_left < facts->sync_copies)
+        say(judgement, MAY_REFUSE "synchronous commands, because cluster-sync-copies is %u",
+            facts->sync_copies);
+}
+
 static void say_too_few_voters(struct survival_judgement *judgement)
 {
     const struct survival_facts *facts = judgement->facts;
@@ -240,6 +260,8 @@ static void say_no_loss(struct survival_judgement *judgement)
         if (judgement->weakest_count > 1)
             say(judgement, " (%u shards have none)", judgement->weakest_count);
     }
+    if (judgement->fewest_copies <= 1 && weakest->has_no_failover_replica)
+        say(judgement, "; a replica has the flag nofailover (see cluster-replica-no-failover)");
 }
 
 static void say_advice(struct survival_judgement *judgement)
@@ -271,14 +293,12 @@ void survival_judge(const struct survival_facts *facts, struct survival *surviva
     } else {
         if (judgement.spare_voters > 0 && judgement.fewest_copies > 1)
             survival->losses = MIN((unsigned)judgement.spare_voters, judgement.fewest_copies - 1);
-        if (survival->losses > 0)
+        if (survival->losses > 0) {
             say_losses(&judgement);
-        else
+            say_refusals(&judgement);
+        } else {
             say_no_loss(&judgement);
-        unsigned copies_left = judgement.fewest_copies - survival->losses;
-        if (survival->losses > 0 && copies_left <= facts->replicas_min)
-            say(&judgement, "; a shard may then refuse writes, because min-replicas-to-write is %u",
-                facts->replicas_min);
+        }
         if (facts->advises_consensus) say_advice(&judgement);
     }
     memory_free(judgement.copies);

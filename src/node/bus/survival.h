@@ -9,7 +9,9 @@ struct survival_node {
     const char *zone;       /* empty: none */
     bool is_voter;
     bool is_up;
-    bool cannot_save; /* the node cannot save its nodes.conf or metadata, and so cannot vote */
+    bool cannot_save;    /* the node cannot save its nodes.conf or metadata, and so cannot vote */
+    bool has_disk_error; /* its AOF or snapshots fail, so as a primary it would refuse writes */
+    bool has_no_failover_replica; /* one of its replicas has the flag nofailover */
     /* The index of the primary with slots that this node is, or that it could replace; else -1. */
     ptrdiff_t owner;
 };
@@ -18,6 +20,7 @@ struct survival_facts {
     const struct survival_node *nodes;
     size_t count;
     unsigned replicas_min; /* min-replicas-to-write at this node, if that is in force */
+    unsigned sync_copies;  /* cluster-sync-copies, which counts the primary */
     bool is_classic;
     bool advises_consensus; /* end the verdict's text with what consensus mode would change */
     bool is_down_for_slots; /* some slots have no owner, and full coverage is required */

@@ -6,6 +6,7 @@
 
 #include "base/memory.h"
 #include "cluster/health_view.h"
+#include "cluster/in_sync_view.h"
 #include "cluster/view.h"
 #include "node/bus/health_watch.h"
 #include "node/core/events.h"
@@ -67,6 +68,7 @@ static struct survival_node describe(const struct node *node, const struct group
         .is_voter = state != VOTER_NOT,
         .is_up = state != VOTER_UNREACHABLE && health->nodes[index].contact < CONTACT_SILENT,
         .cannot_save = report != NULL && report->cannot_save,
+        .has_disk_error = report != NULL && report->kind == PROBLEM_CANNOT_SAVE,
         .owner = health_find_unacked(health, index) != NULL ? -1 : find_owner(node, index, &peer),
     };
     /* A replica that cannot save cannot replace its primary, because a successor serves only when
@@ -86,6 +88,11 @@ void voters_judge_survival(const struct node *node, struct survival *survival)
     health_watch_facts_init(node, &health);
     for (size_t i = 0; i < count; i++) nodes[i] = describe(node, &group, &health, i);
     health_facts_fini(&health);
+    for (size_t i = 0; i < count; i++) {
+        if (!(cluster_peer_flags(node->cluster, i) & NODE_NOFAILOVER)) continue;
+        ptrdiff_t primary = cluster_peer_primary(node->cluster, i);
+        if (primary >= 0) nodes[primary].has_no_failover_replica = true;
+    }
     /* The metadata may name voters of which gossip has not told yet. */
     for (unsigned i = 0; group.mode == MODE_CONSENSUS && i < group.voter_count; i++)
         if (cluster_peer_find(node->cluster, &group.voters[i].id) < 0)
@@ -97,11 +104,14 @@ void voters_judge_survival(const struct node *node, struct survival *survival)
             };
     struct cluster_status status;
     cluster_status(node->cluster, &status);
+    struct in_sync_view in_sync;
+    cluster_in_sync_view(node->cluster, &in_sync);
     struct survival_facts facts = {
         .is_down_for_slots =
             status.slots_assigned < SLOT_COUNT && node->config->cluster_require_full_coverage,
         .nodes = nodes,
         .count = count,
+        .sync_copies = in_sync.copies,
         .is_classic = group.mode != MODE_CONSENSUS,
         .advises_consensus =
             group.mode == MODE_CLASSIC && node->config->cluster_consensus != CONFIG_CONSENSUS_YES,

@@ -8,11 +8,11 @@
 #define NODES_MAX 16
 
 static struct survival survival;
-static unsigned replicas_min;
+static unsigned replicas_min, sync_copies;
 
 /* One word for each node: the index of its shard's primary or '-', 'v' for a voter or '.', a host
- * (L: loopback), a zone or '.', and '!' if it is down or '?' if it cannot save. Its id is its
- * index. */
+ * (L: loopback), a zone or '.', and '!' if it is down, '?' if it cannot save, 'd' if it has a disk
+ * error, or 'n' if its replica refuses failovers. Its id is its index. */
 static const char *judge(const char *words, bool is_classic)
 {
     static char texts[NODES_MAX][3][2];
@@ -29,13 +29,16 @@ static const char *judge(const char *words, bool is_classic)
             .is_voter = word[1] == 'v',
             .is_up = word[4] != '!',
             .cannot_save = word[4] == '?',
+            .has_disk_error = word[4] == 'd',
+            .has_no_failover_replica = word[4] == 'n',
             .owner = word[0] == '-' ? -1 : word[0] - '0',
         };
         if (word[2] == 'L') nodes[count].name.host = "127.0.0.2";
         word += strcspn(word, " ");
         word += *word == ' ';
     }
-    struct survival_facts facts = { nodes, count, replicas_min, is_classic, is_classic, false };
+    struct survival_facts facts = { nodes,      count,      replicas_min, sync_copies,
+                                    is_classic, is_classic, false };
     survival_judge(&facts, &survival);
     return survival.clause;
 }
@@ -102,6 +105,34 @@ TEST(a_loss_that_leaves_too_few_replicas_for_writes_is_named)
                      "survives the loss of any one node; a shard may then refuse writes, because "
                      "min-replicas-to-write is 2");
     replicas_min = 0;
+}
+
+TEST(a_loss_that_leaves_too_few_synchronous_copies_is_named)
+{
+    sync_copies = 2;
+    ck_assert_str_eq(judge("0va. 0vb. 0vc.", false), "survives the loss of any one node");
+    sync_copies = 3;
+    ck_assert_str_eq(judge("0va. 0vb. 0vc.", false),
+                     "survives the loss of any one node; a shard may then refuse synchronous "
+                     "commands, because cluster-sync-copies is 3");
+    sync_copies = 0;
+}
+
+TEST(a_successor_with_a_disk_error_is_named)
+{
+    ck_assert_str_eq(judge("0va. 0vb. -vc.d", false), "survives the loss of any one node");
+    ck_assert_str_eq(judge("0va. 0vb.d -vc.", false),
+                     "survives the loss of any one node; a shard may then refuse writes, because "
+                     "node 1 cannot write its files");
+}
+
+TEST(the_option_that_leaves_a_shard_without_a_successor_is_named)
+{
+    ck_assert_str_eq(judge("0va.n 0vb. -vc.", false), "survives the loss of any one node");
+    ck_assert_str_eq(judge("0va.n -vb. -vc.", false),
+                     "does not survive the loss of node 0 (a:1): its shard has no other node that "
+                     "could take over; a replica has the flag nofailover (see "
+                     "cluster-replica-no-failover)");
 }
 
 #define PRICE "at the price that all writes stop while most voters, replicas included, are down"
