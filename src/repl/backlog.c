@@ -49,6 +49,7 @@ struct backlog {
     bool is_idle;
     struct number_list gaps; /* from, to, from, to ... */
     size_t gaps_taken;
+    struct backlog_gap control; /* the latest run of commands that change no data */
 };
 
 static size_t block_memory(const struct backlog_block *block)
@@ -140,6 +141,7 @@ static void backlog_drop_all(struct backlog *backlog)
     ensure(backlog->held == 0);
     ensure(backlog->memory == 0);
     backlog->generation++;
+    backlog->control = (struct backlog_gap){ 0 };
 }
 
 static void lineage_forget_former(struct lineage *lineage)
@@ -420,6 +422,21 @@ void backlog_append_shared(struct backlog *backlog, int db, struct shared_buffer
     if (linked_size > 0) block_add_linked(backlog, record, linked_size);
     backlog_write(backlog, bytes_from(bytes, linked_size));
     backlog_trim(backlog);
+}
+
+void backlog_append_control(struct backlog *backlog, size_t argc, const struct bytes *argv)
+{
+    int64_t before = backlog->lineage.offset;
+    backlog_append_command(backlog, BACKLOG_DB_ANY, argc, argv);
+    backlog_leave_out(backlog, (size_t)(backlog->lineage.offset - before));
+    if (backlog->control.to != before) backlog->control.from = before;
+    backlog->control.to = backlog->lineage.offset;
+}
+
+uint64_t backlog_control_size(const struct backlog *backlog)
+{
+    if (backlog->control.to != backlog->lineage.offset) return 0;
+    return (uint64_t)(backlog->control.to - backlog->control.from);
 }
 
 void backlog_forget_db(struct backlog *backlog)

@@ -109,15 +109,6 @@ static bool is_refused(const struct primary *primary, struct follower *follower,
     return error != NULL;
 }
 
-/* Words of our own in the stream, which change no data. */
-static void say_to_all(struct primary *primary, size_t argc, const struct bytes *argv)
-{
-    const struct lineage *lineage = backlog_lineage(primary->backlog);
-    int64_t before = lineage->offset;
-    backlog_append_command(primary->backlog, BACKLOG_DB_ANY, argc, argv);
-    backlog_leave_out(primary->backlog, (size_t)(lineage->offset - before));
-}
-
 /* From here on the connection is a replica's. */
 static void follower_enlist(struct primary *primary, struct follower *follower,
                             enum follower_state state, time_ms now_ms)
@@ -261,13 +252,13 @@ static void dismiss(struct primary *primary, struct follower *follower, const ch
 static void say_getack(struct primary *primary)
 {
     struct bytes words[] = { BYTES("REPLCONF"), BYTES("GETACK"), BYTES("*") };
-    say_to_all(primary, COUNT_OF(words), words);
+    backlog_append_control(primary->backlog, COUNT_OF(words), words);
 }
 
 static void say_redis_end(struct primary *primary)
 {
     struct bytes words[] = { BYTES("PING"), BYTES(STREAM_REDIS_END) };
-    say_to_all(primary, COUNT_OF(words), words);
+    backlog_append_control(primary->backlog, COUNT_OF(words), words);
     backlog_end_redis(primary->backlog);
 }
 
@@ -371,7 +362,7 @@ static void timeout(struct primary *primary, const struct pauses *pauses, time_m
     if (now_ms >= primary->ping_due_ms) {
         primary->ping_due_ms = now_ms + primary->options.ping_period_ms;
         struct bytes ping = BYTES("ping");
-        if (may_ping(primary)) say_to_all(primary, 1, &ping);
+        if (may_ping(primary)) backlog_append_control(primary->backlog, 1, &ping);
     }
     if (now_ms >= backlog_free_ms(primary)) {
         backlog_stop(primary->backlog);
@@ -422,7 +413,7 @@ void primary_write_epoch(struct primary *primary, const struct data_epoch *epoch
     char word[sizeof(STREAM_EPOCH_PREFIX) + DATA_EPOCH_TEXT_MAX] = STREAM_EPOCH_PREFIX;
     data_epoch_print(&named, word + strlen(STREAM_EPOCH_PREFIX));
     struct bytes words[] = { BYTES("PING"), bytes_text(word) };
-    say_to_all(primary, COUNT_OF(words), words);
+    backlog_append_control(primary->backlog, COUNT_OF(words), words);
     backlog_set_epoch(primary->backlog, epoch);
     /* A replica that has just come says at once that it has caught up, not a second later. */
     primary->wants_acks |= primary->owes_epoch;
@@ -446,7 +437,7 @@ int64_t primary_write_barrier(struct primary *primary)
     const struct lineage *lineage = backlog_lineage(primary->backlog);
     if (primary->follower_count == 0) return lineage->offset;
     struct bytes ping = BYTES("ping");
-    say_to_all(primary, 1, &ping);
+    backlog_append_control(primary->backlog, 1, &ping);
     int64_t offset = lineage->offset;
     say_getack(primary);
     primary->wants_acks = false;

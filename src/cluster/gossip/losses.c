@@ -224,12 +224,15 @@ void losses_acknowledge(struct cluster *cluster)
 }
 
 /* Offsets compare within one history only. Data of any other history may hold writes that the shard
- * lacks, even if their epoch is older. */
+ * lacks, even if their epoch is older. A primary that hung or was cut off has gone on sending
+ * PINGs, which raise its offset and are not worth saving. */
 static bool may_have_more(const struct cluster_facts *facts, const struct loss_record *record)
 {
     bool is_same_history = !node_id_is_none(&record->history_id) &&
                            memcmp(facts->history_id, record->history_id.hex, NODE_ID_SIZE) == 0;
-    return facts->has_keys && (!is_same_history || facts->offset > record->offset);
+    ensure(facts->control_size <= facts->offset);
+    uint64_t written_offset = facts->offset - facts->control_size;
+    return facts->has_keys && (!is_same_history || written_offset > record->offset);
 }
 
 static bool has_data_to_save(const struct cluster *cluster)
@@ -253,6 +256,7 @@ void losses_review(struct cluster *cluster)
         effect->may_fail = true;
     }
     if (cluster->facts.set_aside_count < losses->set_aside_awaited) return;
+    if (losses->set_aside_awaited == 0) cluster_emit(cluster, EVENT_GIVEN_UP_NOTHING_TO_SAVE);
     losses->set_aside_awaited = 0;
     losses->is_given_up = false;
     for (uint32_t i = 0; i < losses->records.count; i++)

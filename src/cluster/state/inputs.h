@@ -182,6 +182,7 @@ typedef uint64_t link_number;
  * step that may need them. */
 struct cluster_facts {
     uint64_t offset;         /* replication offset: own, or processed as a replica */
+    uint64_t control_size;   /* so many bytes before that offset, such as PINGs, changed no data */
     struct data_epoch epoch; /* the data epoch, which with the offset gives the position */
     char history_id[40];     /* the replication id under which the data's last byte was written */
     uint64_t fork_offset;    /* where the present replication id began; 0: there was no other */

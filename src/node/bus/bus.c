@@ -369,6 +369,7 @@ static void bus_tell_changes(struct node *node)
                       engine_stream_is_paused(node->engine);
     if (!is_awaited && !cluster_failover_is_deferred(node->cluster)) {
         facts.offset = node->bus->facts.offset;
+        facts.control_size = node->bus->facts.control_size;
         facts.has_unfinished_writes = node->bus->facts.has_unfinished_writes;
     }
     if (memcmp(&facts, &node->bus->facts, sizeof(facts)) != 0) bus_tell_facts(node);

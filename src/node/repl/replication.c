@@ -158,6 +158,7 @@ static void repl_add_facts(const struct node *node, struct cluster_facts *facts,
     replica_look(node->replica, &view);
     const struct lineage *lineage = backlog_lineage(node->backlog);
     facts->offset = (uint64_t)lineage->offset;
+    facts->control_size = backlog_control_size(node->backlog);
     facts->epoch = lineage->epoch;
     bool is_at_fork = lineage->former_end == lineage->offset + 1;
     memcpy(facts->history_id, is_at_fork ? lineage->former_id : lineage->id, REPL_ID_SIZE);

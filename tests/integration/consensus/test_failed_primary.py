@@ -88,6 +88,23 @@ class RestartedReplicas(voters.VotersCase):
         self.assertEqual(len(set_aside(primary)), 1)
 
 
+class HungPrimary(voters.VotersCase):
+    def test_a_given_up_primary_that_has_only_sent_pings_sets_nothing_aside(self):
+        cluster = self.form(1, 3, appendonly="yes", node_timeout_ms=5000,
+                            repl_ping_replica_period=1)
+        primary, running, restarted = shard_of(cluster)
+        primary.call("SET", "key", "value")
+        eirtest.wait_replicated(primary, 2)
+        with voters.stopped(primary):
+            restarted.kill()  # only this voter would know if the primary had served for longer
+            restarted.start()
+            successor = voters.wait_writer([running, restarted])
+            wait_until(lambda: "given-up" in health(successor)["kinds"])
+        voters.wait_follows(primary, successor)
+        self.assertEqual(set_aside(primary), [])
+        self.assertIn("has no writes that the shard lacks", primary.log())
+
+
 class CrashingLoad(voters.VotersCase):
     def test_a_replica_replaces_the_sole_voter_that_has_crashed_while_it_loaded(self):
         cluster = self.form(1, 2, appendonly="yes", node_timeout_ms=2000)

@@ -331,6 +331,24 @@ START_TEST(a_linked_record_waits_for_its_readers_and_no_longer)
 }
 END_TEST
 
+START_TEST(only_the_pings_after_the_last_write_count_as_control)
+{
+    struct bytes ping = BYTES("ping");
+    size_t ping_size = strlen("*1\r\n$4\r\nping\r\n");
+    backlog_start(backlog);
+    backlog_append_control(backlog, 1, &ping);
+    backlog_append_command(backlog, 0, 1, &BYTES("flushdb"));
+    ck_assert_uint_eq(backlog_control_size(backlog), 0);
+    backlog_append_control(backlog, 1, &ping);
+    backlog_append_control(backlog, 1, &ping);
+    ck_assert_uint_eq(backlog_control_size(backlog), 2 * ping_size);
+
+    struct lineage same = *backlog_lineage(backlog);
+    backlog_restart(backlog, same.id, same.offset, 0);
+    ck_assert_uint_eq(backlog_control_size(backlog), 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("repl/backlog");
@@ -349,6 +367,7 @@ int main(void)
     tcase_add_test(tcase, a_long_applied_command_is_held_only_as_far_as_it_is_wanted);
     tcase_add_test(tcase, a_long_record_is_linked_and_read_from_any_offset);
     tcase_add_test(tcase, a_linked_record_waits_for_its_readers_and_no_longer);
+    tcase_add_test(tcase, only_the_pings_after_the_last_write_count_as_control);
     suite_add_tcase(suite, tcase);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);
