@@ -15,7 +15,8 @@ from dataclasses import dataclass, field
 OPTION = re.compile(r"^ {1,3}(-[\w-]+)(?:, (--[\w-]+))?(?: ([A-Z]+) | +<([^>]+)>)?", re.M)
 FILES = re.compile(r"file|dir|path|program|socket", re.I)
 
-# Both scripts find the subcommand, then look at the previous word and at the current one.
+# Both completion scripts first find the subcommand, and then choose what to offer by the previous
+# word and the current one.
 BASH = """\
 # Completion of {name} for bash. Generated from its options.
 {function}() {{
@@ -52,9 +53,9 @@ compadd -- ${{=offered}}
 class Grammar:
     # Each option with the name of its value, or "" if it takes none.
     options: dict[str, str] = field(default_factory=dict)
-    # The same for each subcommand of --cluster.
+    # For each subcommand of --cluster: its options, each with the name of its value or "".
     subcommands: dict[str, dict[str, str]] = field(default_factory=dict)
-    # All that may follow a word.
+    # Maps a word of the command line to all the words that may follow it.
     choices: dict[str, list[str]] = field(default_factory=dict)
 
 
@@ -100,7 +101,8 @@ def read_grammar(program: str, reference: str | None) -> Grammar:
 
 
 def cases_of(grammar: Grammar, files: str) -> list[tuple[str, str]]:
-    """Patterns of "subcommand:word before:word", in order, and what to do for each."""
+    """Returns the branches of the completion script's `case` statement, in order: a pattern for
+    "subcommand:previous word:current word", and the shell code to run."""
     def offer(words: list[str]) -> str:
         return "offered='%s'" % " ".join(words)
 
@@ -116,7 +118,8 @@ def cases_of(grammar: Grammar, files: str) -> list[tuple[str, str]]:
         cases += values(name, options)
     cases += values("*", grammar.options)
     for name, options in grammar.subcommands.items():
-        # The subcommand local reads all that follows it by itself.
+        # The subcommand `local` parses all its arguments itself, so the general options are not
+        # offered after it.
         general = grammar.options if name != "local" else {}
         cases.append((name + ":*:-*", offer([*options, *general])))
     return [*cases, ("*:*:-*", offer(list(grammar.options))), ("*", files)]

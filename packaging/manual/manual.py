@@ -75,7 +75,8 @@ def program_page(program: str, purpose: str) -> Iterator[str]:
     blocks = read_help(program)
     first = next(index for index, block in enumerate(blocks) if block[0].startswith("Usage: "))
     usage = [line for line in blocks[first] if not OPTION.fullmatch(line)]
-    blocks[first] = blocks[first][len(usage):]  # options may follow without an empty line
+    # Keep the rest of the block: options may follow the usage lines without an empty line.
+    blocks[first] = blocks[first][len(usage):]
     yield '.TH %s 1 "" "Eir %s" "User Commands"' % (escape(name.upper()), project_version())
     yield from (".SH NAME", "%s \\- %s" % (escape(name), escape(purpose)), ".SH SYNOPSIS")
     yield from verbatim(line.removeprefix("Usage: ").removeprefix("       ")

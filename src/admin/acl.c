@@ -52,7 +52,8 @@ static void run_setuser(struct call *call)
 
 static void run_setrole(struct call *call)
 {
-    /* A role takes no password, but one given by mistake must stay hidden. */
+    /* Treat the arguments as secret: an ACL role takes no password, but one may be given by
+     * mistake. */
     call_hide_from(call, 2);
     struct bytes name = call_arg(call, 2);
     if (!acl_is_role_name(name))
@@ -123,7 +124,7 @@ static void run_save(struct call *call)
 
 /* --- showing users ----------------------------------------------------------------------- */
 
-/* Writes a selector as four pairs of a map. */
+/* Writes an ACL selector as four entries of a map reply: commands, keys, channels and databases. */
 static void reply_selector(struct call *call, const struct acl_selector *selector)
 {
     static const struct {

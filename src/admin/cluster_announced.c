@@ -117,7 +117,8 @@ static void print_announced_info(struct buffer *into)
 void cluster_run_info(struct call *call)
 {
     struct buffer text = { 0 };
-    (void)buffer_reserve(&text, 4 * KIB); /* fits the usual reply, which saves six reallocations */
+    /* Reserve enough for a typical CLUSTER INFO reply, which saves six reallocations. */
+    (void)buffer_reserve(&text, 4 * KIB);
     if (call_sees_announced_proxy(call))
         print_announced_info(&text);
     else

@@ -1,5 +1,6 @@
-/* The subcommands of CLUSTER from which clients learn the cluster. They describe the real one, or
- * to a client of proxy-port the one that proxy-announce shows. */
+/* The subcommands of CLUSTER from which clients learn the cluster's topology. A client of
+ * proxy-port gets the topology that the option proxy-announce defines; other clients get the real
+ * one. */
 #ifndef EIR_ADMIN_CLUSTER_ANNOUNCED_H
 #define EIR_ADMIN_CLUSTER_ANNOUNCED_H
 

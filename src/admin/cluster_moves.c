@@ -26,7 +26,7 @@ static bool refuse(struct call *call, const char *text)
 static bool refuse_overlap(struct call *call, const struct slot_ranges *ranges, int first, int last)
 {
     const struct job_range *other = ranges->items;
-    ensure(other != NULL); /* an overlap implies that there is an earlier range */
+    ensure(other != NULL); /* the new slot range overlaps an earlier one, so there is one */
     while (other->last < first || other->first > last) other++;
     reply_error_format(call, "ERR Slot range %d-%d overlaps with previous range %u-%u.", first,
                        last, other->first, other->last);
@@ -86,7 +86,9 @@ static bool may_take_part(struct call *call)
 struct move_group {
     struct slot_ranges ranges;
     struct node_id target;
-    const struct bytes *login; /* borrowed: user and password; NULL: the node's own */
+    /* The user and password for logging in to the target; borrowed. NULL: use this node's own
+     * credentials. */
+    const struct bytes *login;
 };
 
 static bool read_target(struct call *call, uint32_t *at, struct node_id *target)
@@ -160,8 +162,8 @@ void cluster_migrateslots(struct call *call)
     if (is_valid) reply_ok(call);
 }
 
-/* A job that has granted the handover cannot be cancelled: the target may already serve the
- * slots. */
+/* CLUSTER CANCELSLOTMIGRATIONS. A migration cannot be cancelled once this node has allowed the
+ * target to take the slots over, because the target may already serve them. */
 void cluster_cancelslotmigrations(struct call *call)
 {
     struct list *exports = &node_of(call)->migrations->jobs.exports;
@@ -208,7 +210,7 @@ static void reply_job(struct call *call, const struct slot_job *job)
     reply_number(call, "last_ack_time", job->heard_wall_ms / 1000);
     reply_field(call, "state", bytes_text(slot_job_state_text(job)));
     reply_field(call, "message", bytes_text(job->message != NULL ? job->message : ""));
-    reply_number(call, "cow_size", 0); /* Eir does not fork */
+    reply_number(call, "cow_size", 0); /* no copy-on-write memory, because Eir does not fork */
     reply_number(call, "remaining_repl_size", job->is_export ? (int64_t)job->waiting_bytes : 0);
     buffer_fini(&ranges);
 }
@@ -227,8 +229,9 @@ void cluster_getslotmigrations(struct call *call)
 struct move_offer {
     struct node_id name, source;
     struct slot_ranges ranges;
-    struct database_set pinned; /* the source's pinned databases in the migrating slots */
-    uint32_t pinned_argc;       /* 2 if the command ends with PINNED and a list; otherwise 0 */
+    /* The source's databases that are pinned to one of the migrating slots. */
+    struct database_set pinned;
+    uint32_t pinned_argc; /* arguments taken by a final "PINNED list": 2, or 0 if absent */
 };
 
 static bool is_stream(const struct call *call)

@@ -59,7 +59,8 @@ bool call_node_id(struct call *call, uint32_t index, struct node_id *id)
     return false;
 }
 
-/* Slots named one by one (is_range false) or as pairs; each at most once. */
+/* Parses the command's arguments into `slots`: single slots, or with `is_range` pairs of a first
+ * and a last slot. No slot may be named twice. */
 static bool collect_slots(struct call *call, bool is_range, struct slot_set *slots)
 {
     memset(slots, 0, sizeof(*slots));

@@ -12,7 +12,8 @@ struct cluster_order order_of(const struct call *call, enum cluster_order_type t
 bool try_order(struct call *call, struct cluster_order *order, struct cluster_answer *answer);
 /* Gives an order to the cluster core, and sees to the client's reply in every case. */
 void give_order(struct call *call, struct cluster_order *order);
-/* Gives an order for the slots from argument 2 on: named one by one, or as pairs. */
+/* Gives the cluster core an order for the slots that the command lists from argument 2 on: single
+ * slots, or with `is_range` pairs of a first and a last slot. */
 void change_slots(struct call *call, enum cluster_order_type type, bool is_range);
 
 /* call_slot and call_node_id read an argument, or reply with the error and return false. */

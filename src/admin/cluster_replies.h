@@ -12,9 +12,10 @@ void cluster_reply_addresses(struct call *call);
 void cluster_reply_shards(struct call *call);
 void cluster_reply_links(struct call *call);
 void cluster_reply_nodes(struct call *call);
-void cluster_reply_replicas(struct call *call, ptrdiff_t primary); /* by its index */
-/* SLOTS and SHARDS as if this primary had all slots, and no replica. Its endpoint is its client
- * address, whatever cluster-preferred-endpoint-type says. */
+/* Replies to CLUSTER REPLICAS for the node with the index `primary`. */
+void cluster_reply_replicas(struct call *call, ptrdiff_t primary);
+/* These reply to CLUSTER SLOTS and CLUSTER SHARDS as if `primary` had all slots and no replica. Its
+ * endpoint is its client address, whatever cluster-preferred-endpoint-type says. */
 void cluster_reply_slots_of_one(struct call *call, const struct cluster_peer_view *primary);
 void cluster_reply_shards_of_one(struct call *call, const struct cluster_peer_view *primary);
 /* Replies to CLUSTER CONSENSUS (cluster_consensus.c). */

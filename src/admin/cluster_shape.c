@@ -1,6 +1,7 @@
-/* The shape as users see it: the commands that change it, CLUSTER PLAN, and fields of CLUSTER INFO.
+/* The user interface to the cluster's shape (its numbers of shards and replicas): the commands that
+ * change it, CLUSTER PLAN, and fields of CLUSTER INFO.
  *
- * Arguments are checked here. Whether an order can be carried out is the core's to say. */
+ * This file checks the arguments. The cluster core decides whether a command can be carried out. */
 #include "admin/cluster_shape.h"
 
 #include "admin/cluster_orders.h"

@@ -1,4 +1,5 @@
-/* The subcommands of CLUSTER for the shape; their rows are in cluster.c. */
+/* The CLUSTER subcommands for the cluster's shape: its numbers of shards and replicas. Their
+ * command table rows are in cluster.c. */
 #ifndef EIR_ADMIN_CLUSTER_SHAPE_H
 #define EIR_ADMIN_CLUSTER_SHAPE_H
 

@@ -74,9 +74,9 @@ static uint64_t bound_us(unsigned i)
 struct latency_printing {
     struct info_sink *sink;
     const struct config_percentiles *percentiles;
-    char (*names)[NUMBER_TEXT_MAX]; /* "p99.9", as the percentiles were configured */
-    struct info_row *rows; /* one for each percentile, for INFO */
-    double *values; /* one for each percentile, then sum and count, for /metrics */
+    char (*names)[NUMBER_TEXT_MAX]; /* the name of each configured percentile, such as "p99.9" */
+    struct info_row *rows; /* the INFO fields, one for each percentile */
+    double *values; /* the values for /metrics: one for each percentile, then sum and count */
     struct metric_points quantiles, bounds;
 };
 

@@ -32,7 +32,7 @@ struct family {
 };
 
 struct metric_page {
-    struct buffer samples; /* an array of struct metric_sample */
+    struct buffer samples; /* the samples of the /metrics page: an array of struct metric_sample */
     struct buffer text;    /* the text of all labels on the page */
     /* For each quantile of a summary or bucket of a histogram, a struct slice that locates its
      * label in `text`. */
@@ -47,7 +47,8 @@ struct metric_page {
     uint32_t hint;
 };
 
-#define SAMPLES_RESERVED (1024 * sizeof(struct metric_sample)) /* enough for a typical node */
+/* The bytes reserved at first for metric samples: enough for a typical node. */
+#define SAMPLES_RESERVED (1024 * sizeof(struct metric_sample))
 
 struct metric_page *metric_page_create(void)
 {
@@ -217,7 +218,8 @@ static void drop_replaced(struct metric_page *page, uint32_t count)
 {
     uint32_t room = 16;
     while (room < 2 * count) room *= 2;
-    uint32_t *seen = memory_alloc_zero(room * sizeof(*seen)); /* sample index plus 1 */
+    /* A hash table of the samples seen so far. A used cell holds a sample's index plus 1. */
+    uint32_t *seen = memory_alloc_zero(room * sizeof(*seen));
     for (uint32_t at = 0; at < count; at++) {
         struct metric_sample *sample = sample_at(page, at);
         uint32_t place = (uint32_t)series_hash(page, sample) & (room - 1);
@@ -279,7 +281,7 @@ static void print_line(const struct metric_page *page, const struct metric_sampl
         buffer_append_byte(into, '{');
         buffer_append(into, slice_bytes(page, sample->labels));
         buffer_append(into, slice_bytes(page, own));
-        into->data[into->size - 1] = '}'; /* replaces the last comma */
+        into->data[into->size - 1] = '}'; /* overwrites the comma after the last label */
     }
     buffer_append_byte(into, ' ');
     print_value(value, into);

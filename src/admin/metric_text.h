@@ -12,15 +12,15 @@ enum metric_type { METRIC_GAUGE, METRIC_COUNTER, METRIC_SUMMARY, METRIC_HISTOGRA
 
 /* All texts of a metric are static. */
 struct metric {
-    const char *name; /* gets the prefix "redis_", unless it begins with "eir_" */
-    const char *help; /* one line without a full stop */
+    const char *name; /* the name is printed after "redis_", unless it begins with "eir_" */
+    const char *help; /* the metric's description: one line without a full stop */
     enum metric_type type;
     const char *suffix; /* the end of a sample's name: "_sum", "_count", "_bucket" or NULL */
 };
 
 struct metric_label {
     const char *name;
-    const char *value; /* any text; copied */
+    const char *value; /* the label's value, which may be any text; it is copied */
 };
 
 struct metric_value {

@@ -69,7 +69,8 @@ static void reply_stat(struct call *call, const struct slot_stat *stat)
     }
 }
 
-/* The caller frees `stats`. */
+/* Collects the statistics of this shard's slots from `first` to `last`, and returns their number.
+ * The caller frees `*stats`. */
 static size_t collect(const struct node *node, unsigned first, unsigned last,
                       struct slot_stat **stats)
 {

@@ -8,7 +8,8 @@
 
 #define LARGE_PAGE     ((size_t)(2 * MIB))
 #define LONG_MIN_BYTES LARGE_PAGE
-#define PAGE_BYTES     ((size_t)(64 * KIB)) /* a multiple of the base page size on every system */
+/* A page size for rounding. It is a multiple of the base page size on every system. */
+#define PAGE_BYTES ((size_t)(64 * KIB))
 
 bool block_is_long(size_t size)
 {

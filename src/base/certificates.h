@@ -12,7 +12,8 @@ enum certificate_use {
 };
 
 struct certificate {
-    char serial[48];  /* hex; RFC 5280 allows 20 bytes. Empty: there is no such certificate */
+    /* The serial number in hex; RFC 5280 allows 20 bytes. Empty if there is no such certificate. */
+    char serial[48];
     int64_t begins_s; /* the Unix time from which the certificate is valid */
     int64_t ends_s;
 };

@@ -3,11 +3,11 @@
 #define EIR_BASE_CLOSE_CAUSE_H
 
 enum close_cause {
-    CLOSE_BY_PEER, /* FIN, or reset of an established stream after the peer's close */
+    CLOSE_BY_PEER, /* the peer closed an established connection: FIN, or a reset after its close */
     CLOSE_RESET,
     CLOSE_REFUSED,     /* ECONNREFUSED: no process listens on the port */
     CLOSE_UNREACHABLE, /* no route, or timed out while connecting */
-    CLOSE_LOCAL,       /* our side: protocol error, send limit, local error */
+    CLOSE_LOCAL,       /* this node closed it: a protocol error, the send limit or a local error */
 };
 
 #endif

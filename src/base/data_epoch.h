@@ -12,16 +12,19 @@
 #include "base/bytes.h"
 
 #define DATA_EPOCH_SHARD_SIZE 40
-#define DATA_EPOCH_TEXT_MAX   88 /* two numbers of 20 digits, the id, two separators, a zero */
+/* The buffer size for a data epoch as text: two numbers of 20 digits, the shard id, two separators
+ * and a terminating zero. */
+#define DATA_EPOCH_TEXT_MAX 88
 
 /* A zeroed data epoch is unknown, as for data that Valkey or an earlier release wrote. The struct
  * has no padding, so memcmp compares it. */
 struct data_epoch {
     uint64_t config_epoch;
-    /* A primary that restarts keeps its config epoch, but may have lost writes and then begins
-     * another history. This is the Unix time at which it did; 0 if it has not restarted. */
+    /* The Unix time at which the primary restarted and began a new history of writes; 0 if it has
+     * not restarted. A restarted primary keeps its config epoch, but may have lost writes. */
     uint64_t restart_ms;
-    char shard_id[DATA_EPOCH_SHARD_SIZE]; /* hex, not terminated; all zero: unknown */
+    /* The shard's id in hex, not terminated; all zero: unknown. */
+    char shard_id[DATA_EPOCH_SHARD_SIZE];
 };
 
 static inline bool data_epoch_equal(const struct data_epoch *a, const struct data_epoch *b)

@@ -23,7 +23,7 @@ static uint64_t scale_fraction(uint64_t mantissa, unsigned shift, uint64_t scale
 size_t decimal_print_fixed(double value, unsigned places, char text[DECIMAL_FIXED_MAX])
 {
     ensure(places >= 1 && places <= PLACES_MAX);
-    if (!(fabs(value) < 0x1p63)) /* also NaN */
+    if (!(fabs(value) < 0x1p63)) /* the value is too large for int64_t, or is NaN */
         return (size_t)snprintf(text, DECIMAL_FIXED_MAX, "%.*f", (int)places, value);
 
     uint64_t scale = 1;
@@ -38,7 +38,7 @@ size_t decimal_print_fixed(double value, unsigned places, char text[DECIMAL_FIXE
         fraction = 0;
     }
 
-    char room[1 + 19 + 1 + PLACES_MAX]; /* filled from its end */
+    char room[1 + 19 + 1 + PLACES_MAX]; /* the number's text, written backwards from the end */
     char *end = room + sizeof(room), *at = end;
     for (unsigned i = 0; i < places; i++, fraction /= 10) *--at = (char)('0' + fraction % 10);
     *--at = '.';

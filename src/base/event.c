@@ -169,7 +169,8 @@ static void print_slots(struct event_line *line, const struct event_slots *slots
     if (shown < slots->count) buffer_printf(&line->text, " and %u more", slots->count - shown);
 }
 
-/* The placeholders are explained in event_table.def. */
+/* Prints the value of one placeholder in an event's message. event_table.def explains the
+ * placeholders. */
 static void print_placeholder(struct event_line *line, struct bytes word, const struct event *event)
 {
     struct buffer *text = &line->text;

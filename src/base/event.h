@@ -19,14 +19,16 @@ enum event_kind {
 };
 
 #define EVENT_ID_SIZE    40
-#define EVENT_TEXT_MAX   512 /* event_copy cuts longer texts */
+#define EVENT_TEXT_MAX   512 /* the size limit of an event's texts; event_copy cuts longer ones */
 #define EVENT_RANGES_MAX 8
 
 /* A node as it was known when the event happened. Either the id or the address may be missing. */
 struct event_node {
-    const char *id;   /* EVENT_ID_SIZE characters, not terminated; NULL or empty: unknown */
-    const char *host; /* NULL or empty: unknown */
-    uint16_t port;    /* for clients; 0: unknown */
+    /* The node id: EVENT_ID_SIZE characters without a terminator. NULL or empty: the id is
+     * unknown. */
+    const char *id;
+    const char *host; /* the node's host; NULL or empty: unknown */
+    uint16_t port;    /* the node's client port; 0: unknown */
     bool is_primary;
 };
 
@@ -44,7 +46,7 @@ struct event_slots {
 struct event {
     enum event_kind kind;
     struct event_node node;  /* the node that the event is about, unless the local one */
-    struct event_node other; /* a second node, such as the reporter or the one replaced */
+    struct event_node other; /* a second node involved, such as the reporting or replaced node */
     struct event_slots slots;
     uint64_t epoch;
     uint64_t cluster_id;
@@ -54,7 +56,7 @@ struct event {
      * was `duration_ms` ago. Negative if unknown. */
     time_ms silence_ms;
     int64_t count, total;
-    const char *cause; /* a clause in lower case, or an error of another node */
+    const char *cause; /* why the event happened: a lower-case clause, or another node's error */
     /* What the event names: a job, a replication history, an option, or a client's address. */
     struct bytes name, other_name;
     /* Text that a client may have chosen, such as a channel or user name. Stored event records
@@ -63,7 +65,7 @@ struct event {
     bool is_cause_private; /* `cause` may hold text that clients chose */
 };
 
-/* Slot ranges must be added in ascending order. */
+/* Adds the range `first` to `last` to an event's slots. Ranges must be added in ascending order. */
 void event_slots_add(struct event_slots *slots, unsigned first, unsigned last);
 
 /* Copies an event with its texts into one block, which memory_free() frees. */

@@ -8,29 +8,29 @@
 
 #include "base/event.h"
 
-#define EVENT_RECORD_TEXT_MAX 1024 /* longer texts are cut */
+#define EVENT_RECORD_TEXT_MAX 1024 /* an event's text is truncated to this size */
 
 /* The steps of a failover on the new primary, in Unix ms. A step that does not apply, or has not
  * happened yet, is 0. */
 struct event_timeline {
     time_ms last_heard_ms; /* the last sign of life of the old primary */
-    time_ms detected_ms;   /* the old primary was marked FAIL, or a failover was asked for */
+    time_ms detected_ms;   /* when the old primary was marked FAIL, or a failover was requested */
     time_ms elected_ms;
     time_ms first_write_ms;
 };
 
 /* A record's texts are single lines of valid UTF-8, "" where they do not apply, and never NULL. */
 struct event_record {
-    uint64_t id; /* grows on a node, also over restarts; below 2^53 */
+    uint64_t id; /* the event's number; it grows on each node, even across restarts; below 2^53 */
     time_ms wall_ms;
-    enum log_level level; /* NOTICE or WARNING */
+    enum log_level level; /* the event's log level: NOTICE or WARNING */
     uint64_t epoch;       /* the epoch that the event is about; 0: none */
     struct event_timeline timeline;
     const char *kind; /* the name of the event's row: "vote-refused" for EVENT_VOTE_REFUSED */
     const char *message;
     const char *cause;
-    const char *node, *other; /* an id, or HOST:PORT where the id is not known */
-    const char *slots;        /* "0-99,200"; ends with ",..." if ranges are left out */
+    const char *node, *other; /* the event's nodes, each by id or, if unknown, as HOST:PORT */
+    const char *slots;        /* slot ranges, as in "0-99,200"; ends with ",..." if truncated */
 };
 
 /* A new or copied record is one block that includes its texts: memory_free() frees it. */

@@ -55,7 +55,7 @@ struct fiber {
     void *context;
     bool is_done;
     bool is_by_context;
-    char *stack; /* owned, with the guard below it */
+    char *stack; /* owned; the fiber's stack, with a guard area below it */
     size_t size;
 
     /* State of the address sanitizer. */
@@ -217,7 +217,9 @@ static bool needs_context(void)
     __asm__ volatile("rdsspq %0" : "+r"(shadow_pointer));
     return shadow_pointer != 0;
 #elif defined(MAY_HAVE_SHADOW_STACK)
-    register uint64_t lacking __asm__("x16") = 1; /* CHKFEAT clears this bit if GCS is on */
+    /* Arm's CHKFEAT instruction clears this bit if the shadow stack (Guarded Control Stack) is
+     * on. */
+    register uint64_t lacking __asm__("x16") = 1;
     __asm__ volatile("hint #40" : "+r"(lacking));
     return lacking == 0;
 #else

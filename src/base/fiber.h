@@ -14,11 +14,12 @@ struct fiber;
 
 /* Only the used part of the stack takes physical memory. */
 struct fiber *fiber_create(size_t stack_size);
-/* The fiber must have finished: only its own code can release what its stack refers to. */
+/* Destroys a fiber. It must have finished, because only its own code can release what its stack
+ * refers to. */
 void fiber_destroy(struct fiber *fiber);
 
-/* Starts `work` in the fiber, whose previous work must have finished. Returns as fiber_resume
- * does. */
+/* Starts `work` in the fiber, whose previous work must have finished. Returns true if `work` has
+ * finished, and false if it has yielded. */
 bool fiber_run(struct fiber *fiber, void (*work)(void *context), void *context);
 /* Continues a fiber that has yielded. Returns true if it has finished. */
 bool fiber_resume(struct fiber *fiber);

@@ -12,8 +12,8 @@ struct json {
 };
 
 void json_fini(struct json *json);
-void json_open(struct json *json, const char *name, char bracket); /* '{' or '[' */
-void json_close(struct json *json, char bracket);                  /* '}' or ']' */
+void json_open(struct json *json, const char *name, char bracket); /* `bracket` is '{' or '[' */
+void json_close(struct json *json, char bracket);                  /* `bracket` is '}' or ']' */
 void json_text(struct json *json, const char *name, const char *value);
 void json_bytes(struct json *json, const char *name, struct bytes value);
 void json_integer(struct json *json, const char *name, int64_t value);

@@ -10,14 +10,14 @@
 
 struct number_map_cell {
     uint64_t key;
-    void *value; /* NULL: free */
+    void *value; /* the value stored for `key`; NULL: this cell is free */
 };
 
 /* All zero is an empty map. */
 struct number_map {
-    struct number_map_cell *cells; /* owned */
+    struct number_map_cell *cells; /* owned; the hash table, with `capacity` cells */
     uint32_t count;
-    uint32_t capacity; /* a power of two, or 0 */
+    uint32_t capacity; /* the number of allocated cells: a power of two, or 0 */
 };
 
 void number_map_fini(struct number_map *map);

@@ -12,9 +12,9 @@
 /* A gap between two turns that exceeds this time is a pause. The event loop must never plan to
  * sleep as long. */
 #define PAUSE_MIN_MS 500
-/* Only this many pauses are remembered. Older pauses count as running time, so that a loop whose
- * every turn is slow still finds a dead peer. A live peer answers in fewer turns: the longest
- * exchanges have about six round trips. */
+/* The number of event loop pauses that are remembered, and left out of timeouts. Older pauses count
+ * as running time, so that a loop whose every turn is slow still detects a dead peer. A live peer
+ * answers in fewer turns than this number: the longest exchanges have about six round trips. */
 #define PAUSES_KEPT 16
 
 /* The recent pauses of an event loop. The struct is all zero before the first turn. */
@@ -23,7 +23,7 @@ struct pauses {
     unsigned count;
     struct pause_span {
         time_ms from_ms, until_ms;
-    } spans[PAUSES_KEPT]; /* the newest first */
+    } spans[PAUSES_KEPT]; /* the event loop's recent pauses, newest first */
 };
 
 void pauses_on_turn(struct pauses *pauses, time_ms now_ms);

@@ -1,4 +1,5 @@
-/* The restore mark as text, and what the marks of a cluster say together. */
+/* Prints and parses the restore mark, which says how far a restore has come in one shard. Also
+ * derives the state of the whole restore from the marks of all shards. */
 #include "base/restore_mark.h"
 
 #include "base/number.h"

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum simd_operation { SIMD_AND, SIMD_OR, SIMD_XOR, SIMD_NOT /* of the first operand */ };
+enum simd_operation { SIMD_AND, SIMD_OR, SIMD_XOR, SIMD_NOT /* inverts the first operand */ };
 
 #define SIMD_SEXTET_VALUES 64
 

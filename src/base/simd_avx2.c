@@ -191,7 +191,9 @@ AVX2 static INLINE void count_block(const uint8_t *block, uint32_t *histogram)
         __m256i is_other = _mm256_cmpgt_epi8(values, _mm256_set1_epi8(VALUES - 1));
         others[i] = (uint32_t)_mm256_movemask_epi8(is_other);
 #pragma GCC unroll 8
-        for (int value = 0; value < VALUES; value++) /* comparing gives -1 if equal */
+        /* The comparison gives -1 for each equal byte, so subtracting its result counts the
+         * matches. */
+        for (int value = 0; value < VALUES; value++)
             sums[value] = _mm256_sub_epi8(sums[value],
                                           _mm256_cmpeq_epi8(values, _mm256_set1_epi8((char)value)));
     }

@@ -15,7 +15,8 @@ static uint64_t popcount(const uint8_t *bytes, size_t size)
     uint64x2_t sum = vdupq_n_u64(0);
     size_t at = 0;
     for (; at + 8 * LANES <= size; at += 8 * LANES) {
-        uint8x16_t counts = vdupq_n_u8(0); /* eight vectors add at most 64 to a lane */
+        /* The 8-bit counters cannot overflow: eight vectors add at most 64 to each. */
+        uint8x16_t counts = vdupq_n_u8(0);
         for (size_t i = 0; i < 8; i++)
             counts = vaddq_u8(counts, vcntq_u8(vld1q_u8(bytes + at + i * LANES)));
         sum = vpadalq_u32(sum, vpaddlq_u16(vpaddlq_u8(counts)));
@@ -110,7 +111,7 @@ static void count_block(const uint8_t *block, uint32_t *histogram)
             continue;
         }
 #pragma GCC unroll 16
-        for (int value = 0; value < VALUES; value++) /* comparing gives -1 if equal */
+        for (int value = 0; value < VALUES; value++) /* vceqq_u8 gives -1 in each equal lane */
             sums[value] -= vceqq_u8(values, vdupq_n_u8((uint8_t)value));
     }
 #pragma GCC unroll 16

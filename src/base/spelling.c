@@ -1,4 +1,4 @@
-/* The distance between a typed word and a name. */
+/* Measures how far a mistyped word is from a known name, in order to suggest the nearest name. */
 #include "base/spelling.h"
 
 #include <ctype.h>

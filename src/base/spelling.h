@@ -13,12 +13,13 @@ size_t spelling_rank(struct bytes typed, const char *name);
 /* The known name that is nearest to a typed word so far; the first wins a tie. The caller sets only
  * `typed`. */
 struct guess {
-    struct bytes typed; /* borrowed */
+    struct bytes typed; /* borrowed; the word that the user typed */
     const char *name;   /* the nearest known name; borrowed; NULL: none was near */
     size_t rank;
 };
 
-/* Makes `name` the guess if it, or its `synonym` (may be NULL), is nearer to the typed word. */
+/* Offers `name` as the correction of a mistyped word. It replaces the best guess so far if it, or
+ * its `synonym` (may be NULL), is nearer to that word. */
 void guess_offer(struct guess *guess, const char *name, const char *synonym);
 
 #endif

@@ -7,7 +7,7 @@
 #define MAPPED_BITS 96 /* the prefix length of IPv4-mapped addresses, ::ffff:0:0/96 */
 
 struct subnet {
-    uint8_t address[16]; /* an IPv4 address is mapped into IPv6 */
+    uint8_t address[16]; /* the subnet's address; IPv4 is stored as IPv4-mapped IPv6 */
     unsigned bits;
 };
 

@@ -15,14 +15,15 @@
 /* Wraps the name of a field that controls a test hook, wherever the field is declared or
  * assigned. */
 #define TEST_FIELD(name) name
-/* Whether a hook is on. Constant false in the product. */
+/* Whether a test hook is on. Always false in a build without test hooks. */
 #define TEST_HOOK(condition) (condition)
 /* Names a rare situation, so that a test can prove that it has reached it: tests/hooks/marks.h. The
  * condition must have no side effects, since the product does not evaluate it. */
 #define COVERAGE_MARK(name, condition) ((condition) ? marks_note(name) : (void)0)
 void marks_note(const char *name);
 
-/* tests/hooks/test_hooks.py searches programs for this text. */
+/* Marks a binary as compiled with test hooks. tests/hooks/test_hooks.py searches the binaries for
+ * this text. */
 __attribute__((used)) static const char test_hooks_marker[] = "compiled with EIR_TEST_HOOKS";
 
 #else

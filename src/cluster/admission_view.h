@@ -5,11 +5,11 @@
 #include "cluster/state/inputs.h"
 
 struct acquaintance {
-    bool is_known;      /* the id is this node's own, or that of a peer past its handshake */
-    bool was_found;     /* the node has answered at its address, or nodes.conf has named it */
-    bool runs_this_eir; /* the node answers at its address, as this release or a later one */
-    /* This node has opened the link, to the peer with the given id or to whoever has that peer's
-     * address. */
+    bool is_known;  /* the node in question is this node, or a peer that is past its handshake */
+    bool was_found; /* the node has answered at its address, or nodes.conf has named it */
+    bool runs_this_eir; /* the node answers at its address, and runs this Eir release or later */
+    /* Whether this node opened the bus link, either to the peer being looked up or to whichever
+     * node has that peer's address. */
     bool is_dialed;
 };
 struct acquaintance cluster_acquaintance(const struct cluster *cluster, link_number link,

@@ -6,10 +6,11 @@
 
 struct cluster;
 
-/* ORDER_FAILOVER with the id of another node. OK only says that the request was sent. */
+/* Handles an ORDER_FAILOVER that names another node, by sending that node a request. The answer OK
+ * only means that the request was sent. */
 void failover_request_send(struct cluster *cluster, const struct cluster_order *order,
                            struct cluster_answer *answer);
-/* EIR_FAILOVER_REQUEST from a known Eir node. */
+/* Handles the bus message EIR_FAILOVER_REQUEST from a known Eir node. */
 void failover_request_on_eir(struct cluster *cluster, const struct cluster_message *message);
 
 #endif

@@ -1,5 +1,5 @@
-/* Why a primary is or is not being replaced, including how far the voters have come. Changes
- * nothing. */
+/* Read-only queries that explain why a primary is or is not being replaced, including the progress
+ * of the voters. */
 #include "cluster/failover_view.h"
 
 #include "cluster/liveness/rules.h"

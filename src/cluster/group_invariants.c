@@ -14,8 +14,8 @@ static void check_without_core(const struct group *group)
     ensure(group->kept_count == 0);
 }
 
-/* The metadata that the node acts on are those in its store. Only a voter also holds the metadata
- * that it has accepted. */
+/* Checks that the node's decoded metadata match its stored consensus state. Every node decodes the
+ * committed metadata; only a voter also decodes those that it has accepted. */
 static void check_values(const struct cluster *cluster, const struct consensus_store *store)
 {
     const struct group *group = cluster->group;
@@ -32,8 +32,9 @@ static void check_values(const struct cluster *cluster, const struct consensus_s
         ensure(group->applied_version >= store->committed->stamp.version);
 }
 
-/* Only a primary whose tenure has started holds a lease, and only a voter that a rescue has not
- * shut out grants a lease. */
+/* Checks two invariants of leases. Only a primary whose tenure has started holds one. A voter
+ * grants none once it was shut out by a rescue (the members' agreement to go on without most
+ * voters). */
 static void check_lease(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;

@@ -11,25 +11,33 @@ struct cluster;
 /* All pointers in a group view are borrowed until the next step. */
 struct group_view {
     enum cluster_mode mode;
-    const char *reason; /* why this mode applies: a clause in lower case, without ':' or line end */
-    bool is_applicant;  /* this node waits to be admitted to a group */
-    bool hears_leader;  /* this node awaits admission, and hears a voter that trusts a leader */
+    /* Why the node is in classic or consensus mode: a lower-case clause without ':' or a line
+     * end. */
+    const char *reason;
+    bool is_applicant; /* this node waits to be admitted to a cluster in consensus mode */
+    /* Whether this node, while it waits to join the consensus group, hears from a voter that has a
+     * working leader. */
+    bool hears_leader;
     /* The remaining fields are zero in classic mode. */
     uint64_t group_number;
-    bool is_member;         /* the metadata name this node and its store */
-    bool has_quorum;        /* a leader works, as far as this node has heard */
-    bool is_started;        /* this process is the started primary of its shard */
-    bool awaits_succession; /* a voter is gone, or this node has not yet taken a member's place */
-    struct node_id leader;  /* none: unknown */
-    uint64_t term, version; /* the stamp of the committed metadata; 0: this node has none */
+    bool is_member;  /* the metadata list this node, with the id of its current metadata file */
+    bool has_quorum; /* the voters have a working leader, as far as this node has heard */
+    bool is_started; /* a consensus commit has made this process the primary of its shard */
+    /* A replacement is pending: a voter is gone for good, or this node has yet to take the place of
+     * a missing member. */
+    bool awaits_succession;
+    struct node_id leader;  /* the id of the consensus leader; none if it is unknown */
+    uint64_t term, version; /* the committed metadata's term and version; 0: this node has none */
     time_ms silence_ms;
     unsigned voter_count, voters_reachable;
     struct {
         struct node_id id;
         bool is_reachable;
     } voters[VOTERS_MAX];
-    uint64_t rescue_ballot; /* the highest that this node has voted for; 0: none */
-    uint64_t recoveries;    /* promotions of this node by recovery, in this run */
+    /* The highest ballot that this node has voted for in a rescue (the recovery from the loss of
+     * most voters); 0: none. */
+    uint64_t rescue_ballot;
+    uint64_t recoveries; /* how often shard recovery has promoted this node since it started */
     /* The version of the paused primary's tenure, if this node's last request for promotion was a
      * planned failover; otherwise 0. The node then had all writes of that tenure. */
     uint64_t paused_tenure;

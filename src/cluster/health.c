@@ -17,7 +17,8 @@ static const char acknowledge[] =
     "Restore the data if you need them, then run CLUSTER ACKNOWLEDGE-LOSS";
 static const char may_end[] = "If this lasts, " RECOVER;
 
-/* How much a health report explains. Of one shard's reports, the weightiest is shown. */
+/* Ranks health reports by how much they explain: a cause above a symptom above a warning. Of one
+ * shard's reports, the one with the highest rank is shown. */
 enum weight { WEIGHT_WARNING, WEIGHT_SYMPTOM, WEIGHT_CAUSE };
 
 static const struct {
@@ -309,8 +310,8 @@ static time_ms find_all_down_ms(const struct health_facts *facts, unsigned unass
     return since_ms;
 }
 
-/* Returns when the latest health problem began. The number of slots that refuse requests has had
- * its present value only since then. */
+/* Returns when the latest health problem began, not counting a missing quorum. This is taken as the
+ * time when the number of slots that refuse requests last changed. */
 static time_ms find_last_refusal_ms(const struct health *health)
 {
     time_ms since_ms = INT64_MIN;

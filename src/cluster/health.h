@@ -13,8 +13,8 @@
 enum health_contact {
     CONTACT_HEARD,
     CONTACT_UNHEARD,   /* the peer has not answered since this node started */
-    CONTACT_SILENT,    /* silent for the heartbeat timeout; the peer may well serve others */
-    CONTACT_SUSPECTED, /* silent, and marked PFAIL */
+    CONTACT_SILENT,    /* the peer was not heard for the heartbeat timeout, but may still serve */
+    CONTACT_SUSPECTED, /* the peer does not answer, and is marked PFAIL */
     CONTACT_CRASHED,   /* the node's links have closed, and its host refuses connections */
     CONTACT_FAILED,    /* the node is marked FAIL */
 };
@@ -24,12 +24,14 @@ struct health_node {
     ptrdiff_t primary; /* the index of a replica's primary; otherwise -1 */
     unsigned slot_count;
     bool is_eir, is_connected, has_replica;
-    bool is_report_due; /* the node's report, or the voters' FAIL, may still be on the way */
+    /* The node's health report, or the news that the voters have marked it FAIL, may still be on
+     * the way. */
+    bool is_report_due;
     enum health_contact contact;
-    time_ms contact_ms;                 /* since when the node is not heard */
-    time_ms failed_ms;                  /* since when the node is FAIL */
-    time_ms lacking_ms;                 /* since when the node lacks a replica */
-    const struct health_report *report; /* NULL: the node has reported no trouble */
+    time_ms contact_ms; /* the time since which nothing has been heard from the node */
+    time_ms failed_ms;  /* since when the node is FAIL */
+    time_ms lacking_ms; /* the time since which this primary has lacked a replica */
+    const struct health_report *report; /* the node's health report; NULL: it reported no trouble */
 };
 
 /* A loss of data that nobody has acknowledged. */
@@ -44,8 +46,8 @@ struct health_loss {
 /* The input of the health verdict. Its times are monotonic. */
 struct health_facts {
     time_ms now_ms;
-    time_ms timeout_ms;        /* the heartbeat timeout */
-    struct health_node *nodes; /* the first is this node */
+    time_ms timeout_ms;        /* the heartbeat timeout, after which a peer counts as silent */
+    struct health_node *nodes; /* the known nodes; the first is this node */
     size_t node_count;
     struct health_loss *losses;
     size_t loss_count;
@@ -58,7 +60,7 @@ struct health_facts {
     time_ms quorum_ms;   /* since when this node lacks a quorum */
     time_ms assigned_ms; /* when all slots last had an owner, or this node started */
     bool was_ok;         /* the last health verdict was "ok" */
-    bool has_been_ok;    /* some health verdict of this process was "ok" */
+    bool has_been_ok; /* the cluster's health has been "ok" at least once since this node started */
 };
 
 enum health_state { HEALTH_SERVING, HEALTH_AT_RISK, HEALTH_PARTLY_DOWN, HEALTH_DOWN };
@@ -70,10 +72,14 @@ enum { SLOTS_UNASSIGNED = -1, SLOTS_NONE = -2, SLOTS_ALL = -3 };
 struct health_problem {
     enum problem_kind kind;
     bool refuses;
-    ptrdiff_t slots;             /* the affected slots: the index of their owner, or SLOTS_* */
-    struct event_node node;      /* the node that has the problem; its id may be NULL */
-    struct event_node awaited;   /* the node that is waited for; its id may be NULL */
-    const struct slot_set *lost; /* for a loss of data: the affected slots, in place of `slots` */
+    /* The slots that the problem affects: the index of the node that owns them, or a SLOTS_*
+     * constant. */
+    ptrdiff_t slots;
+    struct event_node node;    /* the node that has the problem; its id may be NULL */
+    struct event_node awaited; /* the node that is waited for; its id may be NULL */
+    /* If the problem is a loss of data: the slots that lost data. This field then replaces
+     * `slots`. */
+    const struct slot_set *lost;
     const char *text;
     time_ms since_ms, until_ms; /* when the problem began and will end; TIME_NEVER: no known end */
 };
@@ -84,8 +90,8 @@ struct health {
     enum health_state state;
     bool is_ok;             /* CLUSTER INFO shows cluster_state:ok */
     unsigned slots_refused; /* the number of slots that are not served now */
-    /* Since when the present number of slots has been refused. If no slot is refused, since when
-     * the worst problem has existed. */
+    /* When the number of unserved slots took its current value. If all slots are served, when the
+     * worst current problem began. */
     time_ms since_ms;
     bool is_excluded; /* this node knows nothing current of the cluster */
     /* The slot counts of CLUSTER INFO. A slot that is not served counts in `slots_fail` after the
@@ -111,9 +117,10 @@ bool health_lacks_replica(const struct health_facts *facts, size_t index);
 
 const char *health_state_name(enum health_state state);
 const char *problem_kind_name(enum problem_kind kind);
-/* Whether a primary with this problem refuses its slots. */
+/* Whether a primary with this kind of problem refuses requests for its slots. */
 bool problem_kind_refuses(enum problem_kind kind);
-/* Whether a replica that reports this problem speaks of its shard, and not of itself. */
+/* Whether this kind of health problem, when a replica reports it, concerns the whole shard rather
+ * than that replica. */
 bool problem_kind_is_of_shard(enum problem_kind kind);
 
 /* Prints slots as ranges, such as "0-99,200". */

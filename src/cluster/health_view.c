@@ -37,8 +37,9 @@ static bool is_new(const struct cluster *cluster, const struct link *link, time_
            cluster->now_ms - link->created_ms <= cluster->options.node_timeout_ms + grace_ms;
 }
 
-/* A voter that has just started needs a node timeout to suspect a missing node, and a moment to
- * say so. Until then, the lack of a FAIL does not mean that others hear that node. */
+/* Whether a voter has only just started. Such a voter needs a node timeout to suspect a missing
+ * node, and a moment to report it. Until then, the lack of a FAIL mark does not mean that others
+ * hear the missing node. */
 static bool has_new_voter(const struct cluster *cluster, time_ms timeout_ms)
 {
     VOTERS_EACH(cluster, peer) if (is_new(cluster, peer->inbound, timeout_ms)) return true;

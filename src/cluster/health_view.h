@@ -1,4 +1,4 @@
-/* The cluster core's part of the facts of the health verdict. */
+/* The facts that the cluster core supplies for judging the cluster's health. */
 #ifndef EIR_CLUSTER_HEALTH_VIEW_H
 #define EIR_CLUSTER_HEALTH_VIEW_H
 
@@ -6,9 +6,9 @@
 
 struct cluster;
 
-/* Fills in those inputs of the health verdict that the cluster core knows. The caller adds the
- * reports, the wanted replicas, the present time and what earlier verdicts tell. Names are borrowed
- * until the next step. */
+/* Fills `facts` with what the cluster core knows about the cluster's health. The caller adds the
+ * nodes' health reports, the wanted number of replicas, the current time and what it keeps from
+ * earlier health checks. The names in `facts` are borrowed until the core's next step. */
 void health_facts_init(struct health_facts *facts, const struct cluster *cluster);
 void health_facts_fini(struct health_facts *facts);
 /* Why this node refuses requests, or its shard waits. `since_ms` and `unacked` are left to the

@@ -23,13 +23,16 @@ struct in_sync_view {
     /* cluster-sync-copies is on, and this process is a primary whose tenure has started. It may
      * still lack a lease. */
     bool is_primary;
-    uint64_t tenure;  /* if is_primary: a barrier must complete in the tenure in which it began */
+    /* Identifies this process's period as primary; valid if `is_primary`. A wait for the in-sync
+     * set to acknowledge writes must complete in the period in which it began. */
+    uint64_t tenure;
     bool is_changing; /* a change of the in-sync set is in doubt; another would be refused */
-    /* No barrier completes while the committed set has fewer than `copies` processes. */
+    /* The in-sync set in the committed metadata. While it has fewer than `copies` processes, no
+     * synchronous command is confirmed. */
     struct processes committed;
-    /* The processes that must acknowledge a barrier: the committed in-sync set, and those whose
-     * addition to the set may still be committed. `committed` and `awaited` include the primary,
-     * unless they are empty. */
+    /* The processes that must acknowledge before a synchronous command is answered: the committed
+     * in-sync set, and those whose addition to the set may still be committed. `committed` and
+     * `awaited` include the primary, unless they are empty. */
     struct processes awaited;
 };
 
@@ -37,10 +40,12 @@ void cluster_in_sync_view(const struct cluster *cluster, struct in_sync_view *vi
 /* Returns the identity of this process. A replica names it in the replication handshake. CLUSTER
  * RESET changes it. */
 struct process cluster_process(const struct cluster *cluster);
-/* False if an order that adds this process would be refused: it is no member of the shard, has
- * restarted, or is about to leave. This may change in any step. */
+/* Whether a replica's process may be added to the in-sync set. False if it is no member of the
+ * shard, has restarted, or is about to leave. The answer may change in any step of the cluster
+ * core. */
 bool cluster_may_add_in_sync(const struct cluster *cluster, const struct process *process);
-/* The size of the committed set of the shard that this node id is in; 0 if there is none. */
+/* Returns the size of the committed in-sync set of the shard that `node` is in; 0 if there is no
+ * such set. */
 unsigned cluster_in_sync_count(const struct cluster *cluster, const struct node_id *node);
 /* Whether nodes.conf may still claim that the AOF has every write that this process acknowledges,
  * whatever the options say by now. This may change in any step. */

@@ -8,7 +8,8 @@
 struct cluster;
 
 size_t cluster_loss_count(const struct cluster *cluster);
-/* Losses are ordered oldest first. The record is borrowed until the next step. */
+/* Returns a record of possible data loss; index 0 is the oldest. The record is borrowed until the
+ * next step of the cluster core. */
 const struct loss_record *cluster_loss_at(const struct cluster *cluster, size_t index);
 
 #endif

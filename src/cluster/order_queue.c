@@ -10,12 +10,12 @@
 #define PENDING_MAX 1024
 
 struct queued_order {
-    struct queued_order *next; /* owned */
+    struct queued_order *next; /* owned; the next order in the queue */
     struct group_order pending;
 };
 
 struct order_queue {
-    struct queued_order *first; /* owned */
+    struct queued_order *first; /* owned; the oldest operator command in the queue */
     struct queued_order *last;
     unsigned count;
 };

@@ -1,4 +1,5 @@
-/* Orders that wait for a commit: one at a time, in the order in which they were given. */
+/* The queue of operators' commands that wait for a commit of the metadata. They run one at a time,
+ * oldest first. */
 #ifndef EIR_CLUSTER_ORDER_QUEUE_H
 #define EIR_CLUSTER_ORDER_QUEUE_H
 
@@ -11,6 +12,7 @@ void order_queue_destroy(struct cluster *cluster);
 /* Carries the order out, or queues a copy of it and marks `answer` as pending. */
 void order_queue_take(struct cluster *cluster, const struct cluster_order *order,
                       struct cluster_answer *answer);
-void order_queue_on_deadline(struct cluster *cluster); /* DEADLINE_ORDER is due */
+/* Called when the timer of the queued operator's commands (DEADLINE_ORDER) expires. */
+void order_queue_on_deadline(struct cluster *cluster);
 
 #endif

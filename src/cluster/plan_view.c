@@ -1,4 +1,5 @@
-/* The plan as this node sees it. Changes nothing. */
+/* Computes the planner's next steps from this node's view of the cluster, without carrying them
+ * out. */
 #include "cluster/plan_view.h"
 
 #include "cluster/group/planning.h"

@@ -1,5 +1,6 @@
-/* The shape and the planner's next steps, as this node sees them: for replies, metrics and
- * checkers. Any node can plan, since the planner is a pure function; only the leader acts. */
+/* The wanted numbers of shards and replicas, and the planner's next steps towards them, as this
+ * node sees them. Replies, metrics and tests' checkers use this view. Any node can plan, since the
+ * planner is a pure function; only the consensus leader acts. */
 #ifndef EIR_CLUSTER_PLAN_VIEW_H
 #define EIR_CLUSTER_PLAN_VIEW_H
 

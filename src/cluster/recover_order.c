@@ -8,15 +8,18 @@
 #include "cluster/orders.h"
 #include "cluster/placement/rules.h"
 
-#define EPOCH_GAP 1000000 /* more epochs than a node can have missed */
+/* A recovery raises the current epoch by this much, which is more epochs than a node can have
+ * missed. */
+#define EPOCH_GAP 1000000
 
 static bool is_absent(const struct cluster *cluster, const struct peer *peer)
 {
     return peer != cluster->me && !peer_is_heard(peer);
 }
 
-/* Records a possible loss of data. A primary that has served all along has probably lost nothing,
- * so operators are not alarmed. The record still makes a returning node save what it has. */
+/* Records that the shard may have lost data. If its primary has served all along, probably nothing
+ * is lost, so no alarm is raised for operators. Even then, the record makes an absent node save its
+ * data when it returns. */
 static void record_loss(struct cluster *cluster, struct peer *primary, bool has_served)
 {
     struct node_id absent[LOSS_NODES_MAX];

@@ -33,7 +33,7 @@ struct increment {
     bool is_float;             /* the increment and its bounds are floats, not integers */
     bool persists;
     union number by, lower, upper;
-    time_ms expiry_ms; /* EXPIRY_NONE: none was given */
+    time_ms expiry_ms; /* the expiry time that the command sets; EXPIRY_NONE: none was given */
 };
 
 struct outcome {

@@ -13,9 +13,11 @@
 #define REPLY_GROWTH 6
 /* The work that a plain JSON path, such as $.a.b, may do without charge to the command's work
  * budget. It is enough to descend four levels in a large document. */
-#define WORK_FREE      512
-#define WORK_PER_EDIT  4
-#define BYTES_PER_WORK 32 /* bytes of matched values that cost one unit of work in a reply */
+#define WORK_FREE     512
+#define WORK_PER_EDIT 4
+/* Replying with this many bytes of matched JSON values costs one unit of the command's work
+ * budget. */
+#define BYTES_PER_WORK 32
 
 static const char *const fault_texts[JSON_FAULT_COUNT] = {
     [JSON_BAD_TEXT] = "SYNTAXERR Failed to parse JSON string due to syntax error",

@@ -70,8 +70,10 @@ struct json_operation {
     bool has_null_for_miss; /* a legacy path without a match gets null, not an error */
     enum json_fault (*plan)(struct json_request *request, const struct json_value *match);
     void (*reply)(struct json_request *request, const struct json_value *match);
-    void (*reply_misfit)(struct call *call); /* for a match of the wrong type; NULL: reply null */
-    /* Estimates the size of the reply for one match. NULL if that reply has only a few bytes. */
+    /* Replies for a matched JSON value of the wrong type. If NULL, the reply is null. */
+    void (*reply_misfit)(struct call *call);
+    /* Estimates the size of the reply for one value that the JSON path has matched. This callback
+     * is NULL if such a reply has only a few bytes. */
     size_t (*measure)(const struct json_request *request, const struct json_value *match);
 };
 void json_operate(struct json_request *request, struct bytes path,

@@ -3,7 +3,7 @@
 #include "commands/json.h"
 #include "commands/rows.h"
 
-#define FRAMING_SIZE 4 /* about what RESP adds to a value or a name */
+#define FRAMING_SIZE 4 /* the rough number of bytes that RESP adds to each JSON value or name */
 
 static void inspect(struct json_request *request, const struct json_operation *operation)
 {
@@ -139,7 +139,8 @@ static size_t measure_structure(const struct json_request *request, const struct
     if (!json_is_container(value)) return FRAMING_SIZE + value->size;
     struct json_cursor cursor;
     struct json_value child;
-    size_t size = FRAMING_SIZE + FRAMING_SIZE; /* the RESP array, and its "[" or "{" element */
+    /* Count the header of the reply's array, and its first element, "[" or "{". */
+    size_t size = FRAMING_SIZE + FRAMING_SIZE;
     for (json_cursor_init(&cursor, value, 0); json_cursor_next(&cursor, &child);) {
         if (child.name_size > 0) size += FRAMING_SIZE + FRAMING_SIZE + child.name_size;
         size += measure_structure(request, &child);
@@ -162,7 +163,7 @@ static void resp(struct call *call)
 
 struct json_census {
     int64_t descendants;
-    uint32_t depth; /* of the deepest descendant */
+    uint32_t depth; /* the nesting depth of the most deeply nested value */
 };
 
 static void count_below(const struct json_value *value, struct json_census *census)

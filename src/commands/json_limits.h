@@ -1,4 +1,5 @@
-/* What a client's JSON command may take: the size of documents, work, and the size of its reply. */
+/* The limits on a client's JSON command: the size of documents, the amount of work, and the size of
+ * the reply. */
 #ifndef EIR_COMMANDS_JSON_LIMITS_H
 #define EIR_COMMANDS_JSON_LIMITS_H
 

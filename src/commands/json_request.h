@@ -9,8 +9,8 @@
 /* The origin of a JSON command, which decides by whose rules it is interpreted. */
 enum json_writer {
     JSON_BY_CLIENT,
-    /* A replayed command, spelled as Eir writes it. It is interpreted as Eir 0.4 would interpret
-     * it. */
+    /* A JSON command replayed from a primary or an AOF, in the form that Eir writes. It is
+     * interpreted by the rules of Eir 0.4. */
     JSON_BY_EIR,
     JSON_BY_MODULE, /* a replayed command, spelled as a JSON module writes it */
 };
@@ -33,13 +33,13 @@ struct json_request {
     enum json_writer writer;
     uint32_t key_index;
     struct key key;
-    struct entry *entry;            /* NULL: there is no such key */
-    struct json_document *document; /* the key's value */
+    struct entry *entry; /* the key's entry in the keyspace; NULL: the key does not exist */
+    struct json_document *document; /* the JSON document stored at the key */
     struct json_budget budget;
     struct json_path path;
     struct json_selection selection;
     struct json_plan plan;
-    struct json_span argument; /* where the plan stores the command's JSON arguments */
+    struct json_span argument; /* where the command's JSON arguments are stored in `plan` */
     int64_t numbers[2];        /* the command's integer operands, such as array indexes */
 };
 

@@ -111,7 +111,7 @@ static bool check_triple(struct json_request *request, uint32_t at, struct buffe
 #define UNDO_SIZE_LEAST (16 * MIB)
 
 struct rehearsed {
-    size_t total_size; /* bytes of this undo plan and all earlier ones */
+    size_t total_size; /* total bytes of the plans that undo this JSON write and earlier ones */
     struct entry *entry;
     struct json_plan inverse;
 };
@@ -154,8 +154,9 @@ static void take_back(struct buffer *undo)
     buffer_fini(undo);
 }
 
-/* JSON.MSET has checked its limits before the first write. So a write fails here only if it is
- * replayed on other data than its sender had. */
+/* Writes one key, path and value of JSON.MSET. The command has checked its limits before the first
+ * write. So this fails only in a replay, if this node's data differ from those on which the command
+ * first ran. */
 static bool write_triple(struct json_request *request, uint32_t at, struct buffer *undo)
 {
     request->budget.is_unlimited = true;

@@ -28,8 +28,8 @@ struct deletion {
     struct delete_target *targets; /* owned; the ids to delete */
     size_t target_count;
     int8_t *outcomes; /* owned; an enum outcome for each of `ids` */
-    /* A struct acknowledgement for each pending entry that the option DELREF removes from a
-     * group. */
+    /* The pending entries that the option DELREF removes from consumer groups, as an array of
+     * struct acknowledgement. */
     struct buffer other_acks;
     struct bytes *effect; /* owned; room for the arguments of an XACK or XDEL */
     uint32_t effect_count;

@@ -1,4 +1,4 @@
-/* Writes to keys of types that Redis has and Eir lacks, as they arrive from a primary or an AOF. */
+/* Handles write commands, from a primary or an AOF, for data types that Redis has and Eir lacks. */
 #include "commands/unsupported.h"
 
 #include "persist/aof/foreign.h"

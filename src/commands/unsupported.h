@@ -1,6 +1,6 @@
-/* Writes of a primary or an AOF to keys of types that Eir lacks. They fail, unless
- * skip-unsupported-keys is set. With that option such a key is always absent here, so every command
- * that puts one in the place of a key of ours must delete that key. */
+/* Commands from a primary or an AOF that write keys of types which Eir lacks. They fail, unless
+ * skip-unsupported-keys is set. With that option such keys never exist on this node, so a command
+ * that would overwrite an existing key with one must delete the existing key. */
 #ifndef EIR_COMMANDS_UNSUPPORTED_H
 #define EIR_COMMANDS_UNSUPPORTED_H
 

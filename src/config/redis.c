@@ -213,9 +213,10 @@ void config_translation_fini(struct config_translation *translation)
 
 /* ---- modules ---- */
 
-/* Redis 8 loads the Bloom, search, time series and JSON modules whether they are used or not. They
- * only add types and commands, so any use of them fails aloud. An unknown module may authenticate
- * clients or filter commands. */
+/* Returns why loading the module at `path` can be skipped, or NULL. Redis 8 loads the Bloom,
+ * search, time series and JSON modules whether they are used or not. They only add types and
+ * commands, so using a missing one gives an error. An unknown module is not skipped, since it may
+ * authenticate clients or filter commands. */
 const char *config_redis_module_unused(struct bytes path)
 {
     static const char *const bundled[] = { "redisbloom.so", "redisearch.so", "redistimeseries.so" };

@@ -18,9 +18,9 @@ bool config_redis_value_check(const struct config_row *row, const struct bytes *
 /* The result of translating an option's value for Eir, when both servers have the option but only
  * Redis has that value. */
 struct config_translation {
-    struct buffer value;   /* to be read in place of Redis's value */
-    struct buffer unused;  /* why a part of the value has no effect; or empty */
-    struct buffer refusal; /* why the server must not start with the value; or empty */
+    struct buffer value;   /* the option value that Eir uses in place of Redis's value */
+    struct buffer unused;  /* why Eir ignores a part of the option's value; empty if it does not */
+    struct buffer refusal; /* why the option's value must stop the start; empty if it need not */
 };
 
 /* Translates an option value that only Redis has. Returns false if `words` are not such a value;

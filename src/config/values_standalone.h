@@ -8,8 +8,8 @@ enum config_client_mode { CONFIG_CLIENTS_CLUSTER, CONFIG_CLIENTS_STANDALONE };
 
 /* The value of an option of the form HOST:PORT. */
 struct config_address {
-    char host[256]; /* an IPv6 address without brackets */
-    uint16_t port;  /* 0: there is no address */
+    char host[256]; /* a host name or IP address; an IPv6 address is stored without brackets */
+    uint16_t port;  /* the TCP port; 0 if the option holds no address */
     bool is_name;   /* the host is no IP address */
 };
 
@@ -22,7 +22,7 @@ struct config_standalone {
     int64_t proxy_timeout_ms;
     int64_t sentinel_port;
     char *sentinel_name;
-    struct config_secret sentinel_password; /* empty: none */
+    struct config_secret sentinel_password; /* the password of sentinel-port; empty: none */
 };
 
 #endif

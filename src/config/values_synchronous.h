@@ -5,7 +5,7 @@
 #include "config/types.h"
 
 struct config_synchronous {
-    int64_t copies; /* as configured; the number in force is in the cluster's metadata */
+    int64_t copies; /* cluster-sync-copies as configured; the metadata hold the value in use */
     bool is_default;
 };
 

@@ -90,8 +90,8 @@ static void copy_arguments(struct buffer *into, const struct bytes *argv, uint32
     }
 }
 
-/* Most calls of a script use its first key; this saves them from hashing and looking it up
- * again. */
+/* Keeps the hash and lookup of a script's first declared key. Most commands that a script calls use
+ * that key, and then need not hash it and look it up again. */
 static void copy_declared(struct engine *engine, const struct batch_item *item,
                           const struct bytes *argv)
 {
@@ -152,8 +152,9 @@ static void become_long(struct engine *engine)
     output_init(&runner->other.after);
     runner->pushes = (struct resp_writer){ .output = &runner->other.after };
     exchange_context(engine);
-    /* Clients that waited because the turn's time for scripts was used up now wait for the
-     * suspended script, until they are due to get the BUSY error. */
+    /* Some clients were waiting because this turn's time budget for scripts was used up. They now
+     * wait for the suspended script instead, so set their deadline to the time when BUSY errors
+     * begin. */
     LIST_EACH(&runner->waiting, struct session, session, blocked.link)
     {
         heap_set(&engine->deadlines, &session->blocked.deadline, busy_from_ms(engine));
@@ -223,8 +224,9 @@ static void finish_long(struct engine *engine)
         /* The script may have written in an earlier turn. Count it as a write of this turn, so that
          * its reply is sent only if the lease still holds. */
         session_mark_write(engine, caller);
-    /* A script's reply starts to wait for the AOF at the current turn's time. The script's own
-     * clock stood still while it ran, so by that clock the wait might have timed out already. */
+    /* If the script's reply must wait for the AOF, count that wait from the current turn's time.
+     * The script's own clock stood still while it ran, so by that clock the wait might have timed
+     * out already. */
     if (session_reply_may_wait(caller)) uncommitted_note_reply(engine, caller, runner->reply_from);
     caller->is_suspended = false;
     caller->active_ms = engine->clock.now_ms;

@@ -18,9 +18,11 @@ struct scripts;
 
 enum coroutine_state {
     COROUTINE_NONE,
-    COROUTINE_RUNNING,   /* a slice is running */
-    COROUTINE_SUSPENDED, /* between two slices */
-    COROUTINE_ABORTED,   /* ended early; its writes are only in the keyspace: see coroutine_abort */
+    COROUTINE_RUNNING,   /* a time slice of a script is running */
+    COROUTINE_SUSPENDED, /* the script is paused between two of its time slices */
+    /* The request was ended early. Its writes are in the keyspace, but were not propagated: see
+     * coroutine_abort. */
+    COROUTINE_ABORTED,
 };
 
 /* The script that is running; the interpreter owns this struct. */
@@ -41,12 +43,12 @@ struct script_coroutine {
     struct session *caller;
     struct running_script *script;
     time_ms started_ms;   /* when the request that runs the script began */
-    uint64_t write_count; /* write commands of the whole request */
+    uint64_t write_count; /* how many write commands the request that runs the script has run */
     uint64_t forcer_id;   /* the session blocked in KILL FORCE, which the node answers; or 0 */
-    bool is_frozen;       /* set by the node: the coroutine is not resumed */
+    bool is_frozen;       /* set by the node to keep the suspended script from being resumed */
     bool began_paused;    /* writes were paused when the script began, so it cannot write */
     bool began_leased;
-    uint64_t long_count;  /* requests that took more than one slice */
+    uint64_t long_count;  /* counts the script requests that ran for more than one time slice */
     uint64_t ended_count; /* scripts that were ended early */
 };
 
@@ -73,9 +75,9 @@ struct script_coroutine *engine_coroutine(struct engine *engine);
 /* Cancels a suspended script that has written nothing: it ends in its next slice, and the rest of
  * its transaction does not run. */
 void coroutine_cancel(struct engine *engine, const char *error);
-/* Ends a suspended request at once. If it has written, its records stay withheld
- * (COROUTINE_ABORTED) until the node discards them, because the data are replaced, or decides to
- * keep them. */
+/* Ends a request whose script is suspended, at once. If it has written, its propagation records
+ * stay withheld (COROUTINE_ABORTED). The node later either keeps them, or discards them because its
+ * data are replaced. */
 void coroutine_abort(struct engine *engine, const char *error);
 void coroutine_discard_aborted(struct engine *engine);
 void coroutine_keep_aborted(struct engine *engine);

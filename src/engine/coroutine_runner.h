@@ -26,7 +26,7 @@ struct saved_request {
 
 struct coroutine_runner {
     struct script_coroutine coroutine;
-    struct fiber *fiber; /* owned; NULL until the first script */
+    struct fiber *fiber; /* owned; the fiber on which scripts run; NULL until the first script */
     struct batch_item item;
     struct buffer arguments;  /* a copy of the request's argv array, followed by its strings */
     struct output_mark reply; /* where the reply of a transaction begins */
@@ -39,7 +39,7 @@ struct coroutine_runner {
     struct saved_request other;
     /* Push messages for the caller of a suspended script, kept until its reply is complete. */
     struct resp_writer pushes;
-    time_ms slice_ms;     /* when the current slice began */
+    time_ms slice_ms;     /* when the running script's current time slice began */
     uint64_t slice_ticks; /* when the current slice began, by engine->ticks */
 
     uint64_t spent_ns;   /* time spent on scripts in this turn */
@@ -73,7 +73,7 @@ const char *coroutine_before_command(struct engine *engine);
 /* Counts a write command of a script or of its transaction, before the command runs. */
 void coroutine_count_write(struct engine *engine);
 
-/* wait/busy.c: what happens to another client's request while the coroutine is unfinished. */
+/* What happens to another client's request while a script is unfinished (wait/busy.c). */
 enum busy_verdict { BUSY_PASSES, BUSY_WAITS, BUSY_REFUSES };
 enum busy_verdict busy_judge(const struct engine *engine, const struct call *call);
 /* Blocks the session until scripts allow its request to run, or until BUSY is due. */

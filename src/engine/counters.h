@@ -13,9 +13,11 @@ struct engine_losses {
 
 struct engine_counters {
     uint64_t commands;
-    uint64_t command_ns;        /* the total time of all commands */
-    uint64_t internal_commands; /* commands that no client sent: streams, replicas, scripts */
-    uint64_t longest_ns;        /* duration of the slowest command since the node last read this */
+    uint64_t command_ns; /* the total time of all commands */
+    /* The number of commands that no ordinary client sent: those from a replayed stream, a replica
+     * or a script. */
+    uint64_t internal_commands;
+    uint64_t longest_ns; /* duration of the slowest command since the node last read this */
     const char *longest_name;
     uint64_t error_replies;
     uint64_t bytes_in;
@@ -27,10 +29,10 @@ struct engine_counters {
     uint64_t clients_pubsub;
     uint64_t clients_tracking;
     uint64_t keys_tracked;
-    uint64_t items_tracked; /* pairs of key and client */
+    uint64_t items_tracked; /* (key, client) pairs recorded for CLIENT TRACKING */
     uint64_t prefixes_tracked;
     uint64_t keys_awaited; /* keys on which clients are blocked */
-    /* Keys on which a client is blocked that must also be woken if the key is deleted. */
+    /* The number of keys whose deletion must also wake a client that is blocked on them. */
     uint64_t keys_awaited_gone;
     uint64_t channels;
     uint64_t patterns;
@@ -45,7 +47,8 @@ struct engine_counters {
     /* JSON writes in the replication stream that valkey-json may read differently; never reset. */
     uint64_t unportable_json_writes;
     bool has_flushed_all; /* all databases were flushed since the node last read this flag */
-    bool has_dropped_idempotency; /* a stream's idempotency record came from Redis; never reset */
+    /* Set once Eir has dropped a stream's idempotency record that came from Redis; never reset. */
+    bool has_dropped_idempotency;
     /* The data came from a Redis server, so a replica of this node may be Redis too. The node sets
      * this flag, and never resets it. */
     bool may_feed_redis;
@@ -56,7 +59,7 @@ struct engine_counters {
     uint64_t read_errors;
     uint64_t queries_over_limit; /* clients closed for the size of their query buffer */
     uint64_t over_memory_ms;     /* total time above maxmemory while evicting */
-    uint64_t over_memory_now_ms; /* the current period above maxmemory; 0: below it */
+    uint64_t over_memory_now_ms; /* how long memory use has now exceeded maxmemory; 0: it has not */
 };
 
 #endif

@@ -1,4 +1,5 @@
-/* What the error of a command from a primary or an AOF says about the data. */
+/* Classifies the error of a command replayed from a primary or an AOF by what it means for this
+ * node's data. */
 #ifndef EIR_ENGINE_FAILURE_H
 #define EIR_ENGINE_FAILURE_H
 
@@ -6,9 +7,15 @@
 
 enum failure {
     FAILURE_HARMLESS, /* the replayed command failed, but no write is lost */
-    FAILURE_OF_DATA,  /* given this node's data, the command's sender would have failed too */
-    FAILURE_OF_PATH,  /* the command's sender had other data, or reads a JSON path differently */
-    FAILURE_NOT_UNDERSTOOD, /* the sender could apply the command to these data; Eir cannot */
+    /* The replayed command fails because of this node's data: with these data it would also have
+     * failed where it first ran. */
+    FAILURE_OF_DATA,
+    /* A replayed JSON command does not fit the document at its path. The server that first ran the
+     * command had different data, or interprets the path differently from Eir. */
+    FAILURE_OF_PATH,
+    /* Eir cannot run the replayed command, although the server that wrote it could on the same
+     * data. */
+    FAILURE_NOT_UNDERSTOOD,
 };
 
 /* Classifies the error of a replayed command. `command` is NULL if it is unknown, and

@@ -39,7 +39,9 @@ static const char *refused_on_hop(const struct engine *engine, const struct call
     return is_pinned ? error_proxy_script_database : error_proxy_whole_database;
 }
 
-/* On entry call->slot is the slot of the declared keys; on return it is that of the call's keys. */
+/* Returns an error if the slot of a script's command forbids running it, or NULL. On entry
+ * call->slot is the slot of the script's declared keys; on return it is that of the command's
+ * keys. */
 static const char *refused_by_slot(struct engine *engine, struct call *call,
                                    struct inner_call *inner)
 {
@@ -101,8 +103,8 @@ static const char *refused_by_state(const struct engine *engine, uint32_t flags,
 }
 
 /* In standalone client mode, refuses a script's command if this node may not serve it now. The
- * script was admitted, but the permit may have changed between two slices. Returns true if the call
- * was refused and answered. */
+ * script was allowed to start, but the permit may have changed while it was suspended. Returns true
+ * if the command was refused and answered. */
 static bool refuse_unserved(struct engine *engine, struct call *call,
                             const struct inner_call *inner)
 {
@@ -147,7 +149,8 @@ static bool is_for_tests(const struct call *call)
     return false;
 }
 
-/* Errors that depend on the command alone, not on the user or the server's state. */
+/* Returns the error if a script may not call this command, or NULL. These checks depend on the
+ * command alone, not on the user or the server's state. */
 static const char *refused_by_row(const struct call *call)
 {
     const struct command_entry *entry = call->entry;

@@ -9,20 +9,20 @@
 
 enum inner_flag {
     INNER_ONLY_READS = 1 << 0,
-    INNER_PASSES_MEMORY = 1 << 1, /* may write over maxmemory */
+    INNER_PASSES_MEMORY = 1 << 1, /* the script may write even if memory use exceeds maxmemory */
     INNER_ONE_SLOT = 1 << 2,      /* all keys of all the script's commands share a slot */
 };
 
 /* The state of one execution of a script. */
 struct inner_call {
     struct session *session; /* borrowed; the SESSION_SCRIPT that runs the script's commands */
-    uint32_t flags;          /* enum inner_flag */
+    uint32_t flags;          /* the flags of this script execution: bits of enum inner_flag */
     int32_t slot;            /* the slot of the keys declared or used so far; -1: none */
     uint32_t readers;        /* enum inner_reader: where the script's writes are propagated */
     bool has_written;        /* a write has run, so later writes must be allowed too */
     bool has_crossed;        /* the script has used keys of more than one slot */
     bool has_failed;         /* the last command replied with an error */
-    struct output *replies;  /* borrowed */
+    struct output *replies;  /* borrowed; receives the replies to the script's commands */
 };
 
 enum inner_reader {

@@ -49,7 +49,8 @@ void input_append(struct session *session, struct bytes bytes, bool is_partial)
 void input_drop(struct session *session, size_t count, bool is_partial)
 {
     struct buffer *input = &session->input;
-    if (input->size == 0) { /* a stored value has taken over the buffer (batch_item_source) */
+    /* The input buffer is gone if a stored value has taken ownership of it (batch_item_source). */
+    if (input->size == 0) {
         session->input_start = 0;
         return;
     }
@@ -76,7 +77,7 @@ void input_update_flow(struct engine *engine, struct session *session)
     if (session->blocked.reason == BLOCK_KEYS || session->intercept.is_blocked)
         limit = MAX(limit, engine->settings.query_buffer_max / 2);
     bool is_full =
-        unread >= limit && unread >= session->parser.needed; /* never stop in mid-request */
+        unread >= limit && unread >= session->parser.needed; /* never stop reading in mid-request */
     if (is_full == session->is_full) return;
     session->is_full = is_full;
     if (!list_link_is_in(&session->flow_link)) list_append(&engine->flow, &session->flow_link);

@@ -8,10 +8,12 @@
 struct tracking_mode;
 
 enum offer {
-    OFFER_DECLINED,  /* the request takes its usual course */
-    OFFER_UNCHECKED, /* the request runs in any state of the node, unless `refusal` has an error */
-    OFFER_TAKEN,     /* the interceptor sees to the reply */
-    OFFER_WAITS,     /* the session is blocked, and the request will be offered again */
+    OFFER_DECLINED, /* the request takes its usual course */
+    /* The request runs whatever the node's state is, unless the interceptor has put an error in
+     * `refusal`. */
+    OFFER_UNCHECKED,
+    OFFER_TAKEN, /* the interceptor has taken over the request, and will reply to it */
+    OFFER_WAITS, /* the session is blocked, and the request will be offered again */
 };
 
 /* The callbacks by which the proxy intercepts a session. `offer` and `destroy` are required. */
@@ -24,10 +26,11 @@ struct interceptor {
     bool (*take_refusal)(struct engine *engine, struct session *session, const char *error);
     /* Called when the client's input has ended. */
     void (*end_input)(struct engine *engine, struct session *session);
-    /* Asks the proxy at the other end of a hop for a sign of life. The session must have
-     * `answers_ping` set. */
+    /* Pings the proxy that forwards this session's requests, to learn whether it is still there.
+     * The session must have `answers_ping` set. */
     void (*ping)(struct engine *engine, struct session *session);
-    /* Called after CLIENT TRACKING ON has run. Returns true if the interceptor will reply. */
+    /* Lets the proxy act on a client's CLIENT TRACKING ON, after the command has run. Returns true
+     * if the proxy will send the reply. */
     bool (*take_tracking)(struct call *call, const struct tracking_mode *mode);
     /* Writes CLIENT TRACKING's invalidation message for these keys, or for all if `keys` is NULL.
      * Without this callback the session gets no invalidations, since a proxy's client does not read

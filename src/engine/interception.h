@@ -10,7 +10,7 @@ struct interceptor;
 enum session_origin {
     ORIGIN_DIRECT,
     ORIGIN_PROXY_PORT, /* a client whose requests this node forwards */
-    ORIGIN_HOP,        /* a node that forwards the requests of one client */
+    ORIGIN_HOP,        /* a connection on which a proxy forwards the requests of one client */
     ORIGIN_FEED,       /* a proxy's subscription link, shared by all its clients */
 };
 
@@ -18,7 +18,7 @@ enum session_origin {
 struct interception {
     const struct interceptor *by;
     void *state;    /* private data of the proxy's callbacks */
-    uint8_t origin; /* enum session_origin */
+    uint8_t origin; /* how the session reaches this node: an enum session_origin */
 
     /* Fields for a client of proxy-port (ORIGIN_PROXY_PORT). */
     uint32_t forwarded_count; /* requests whose replies are not in the output yet */

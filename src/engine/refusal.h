@@ -8,17 +8,17 @@
 struct permit;
 
 struct refusal {
-    enum wait_reason wait; /* if there is no error: present the request again later */
+    enum wait_reason wait; /* why the request must wait and be retried, if it gets no error */
     time_ms until_ms;
     int32_t slot;
     bool is_crossing; /* the keys are in several slots */
     bool is_redirect; /* the error is a redirect: it is sent unchanged, even for EXEC */
-    char text[512];   /* the whole error; empty: permitted */
+    char text[512];   /* the complete error reply; empty: the request may run */
 };
 void refusal_find(struct engine *engine, const struct call *call, struct refusal *refusal);
 /* The slot that a request names, and whether its keys may be touched here. */
 struct slot_keys {
-    int32_t slot; /* -1: no keys */
+    int32_t slot; /* the slot of the request's keys; -1: the request has no keys */
     uint32_t count;
     bool is_crossing;
     bool is_pinned;   /* the request uses a pinned database */

@@ -8,9 +8,10 @@
 const struct database_set *keyspace_pinned(const struct keyspace *keyspace);
 /* The pinned database that is in this slot, or -1. */
 int32_t keyspace_pinned_in_slot(const struct keyspace *keyspace, uint32_t slot);
-/* The lowest of these databases that has keys, or -1. */
+/* Returns the lowest database number in `set` that has keys, or -1. */
 int32_t keyspace_first_with_keys(const struct keyspace *keyspace, const struct database_set *set);
-/* The lowest database whose keys would be in other slots if the pinned ones were `other`, or -1. */
+/* Returns the lowest database whose keys would change slots if `other` became the set of pinned
+ * databases, or -1. A pinned database keeps all its keys in one slot. */
 int32_t keyspace_pinned_conflict(const struct keyspace *keyspace, const struct database_set *other);
 
 #endif

@@ -11,11 +11,12 @@ struct slot_memory_walk {
     uint32_t db;
     size_t bucket;
     uint64_t bytes;     /* memory measured so far, including the slot's hash tables */
-    uint64_t key_count; /* measured so far */
+    uint64_t key_count; /* the number of keys measured so far */
 };
 
-/* Goes on until the slot is measured in all databases (true), or `effort` is used up (false). A
- * key costs one unit of it, and so does each sampled element of a collection. */
+/* Continues to measure a slot's memory. Returns true when all databases are done, and false when
+ * the work budget `effort` is used up. Each key and each sampled element of a collection costs one
+ * unit. */
 bool keyspace_measure_slot(const struct keyspace *keyspace, struct slot_memory_walk *walk,
                            int64_t *effort);
 

@@ -21,15 +21,15 @@
 #define PART_BITS 4
 #define ALL_PARTS UINT16_MAX
 
-/* Visiting a range of hashes counts as this many bytes, so that a slice also ends if it encodes
- * nothing. */
+/* The cost, in bytes, that the snapshot iterator charges for visiting one range of a hash table. It
+ * makes a slice of work end even if no key is encoded. */
 #define RANGE_COST 16
 /* Entries are scattered in memory, so the walk prefetches those of the range this far ahead. */
 #define RANGES_AHEAD 2
 
 /* The progress of the iterator in one table. */
 struct table_progress {
-    struct table shape;   /* the table at the start; only its bucket count is used */
+    struct table shape;   /* the hash table when iteration began; only its bucket count is used */
     struct table dropped; /* the slot's former table, if the slot was dropped meanwhile */
     uint32_t ranges_left;
     uint32_t next; /* the next range of hashes to encode; all earlier ones are done */
@@ -40,27 +40,33 @@ struct table_progress {
 
 /* One database, as it was when the iterator opened. */
 struct snapshot_view {
-    uint32_t db;                     /* the database's number when the iterator opened */
-    const struct database *database; /* points into the keyspace, or after a flush to `flushed` */
+    uint32_t db; /* the database's number when the iterator opened */
+    /* The database to read. It points into the keyspace, or to `flushed` once the database has been
+     * flushed. */
+    const struct database *database;
     struct database flushed;
     uint32_t slot; /* the snapshot has read all slots before this one */
     uint32_t tables_left;
-    uint64_t *unread;               /* owned; a bitmap of the slots not yet fully encoded */
-    struct table_progress **tables; /* progress by slot; owned; NULL: not begun, or finished */
+    uint64_t *unread; /* owned; a bitmap of the slots not yet fully encoded */
+    /* Owned: the snapshot's progress in each slot's table. NULL stands for not begun, or
+     * finished. */
+    struct table_progress **tables;
     struct snapshot_view *next;
 };
 
 struct snapshot_iterator {
-    struct keyspace *keyspace;      /* borrowed */
+    struct keyspace *keyspace;      /* borrowed; the keyspace that is iterated */
     struct snapshot_iterator *next; /* in the keyspace's list of incomplete iterators */
     struct snapshot_iterator_encoder *encoder;
-    struct snapshot_view *views;  /* owned */
+    struct snapshot_view *views;  /* owned; the databases as they were when the iterator opened */
     struct snapshot_view *walked; /* the database being read; all earlier ones are done */
     struct snapshot_view *
         *views_now; /* owned; by current database number; a NULL item has no keys to read */
     struct preserved preserved;
-    struct snapshot_iterator_progress progress; /* key counts, without large collections */
-    size_t spent;                               /* bytes encoded in the current slice */
+    /* The snapshot's total and finished keys. Finished large collections are counted in `preserved`
+     * instead. */
+    struct snapshot_iterator_progress progress;
+    size_t spent; /* bytes encoded in the current slice */
     bool is_ended;
     bool TEST_FIELD(misses_changes);
 };
@@ -238,7 +244,7 @@ struct range_visit {
     struct snapshot_iterator *iterator;
     struct snapshot_iterator_key key;
     size_t range;
-    unsigned depth; /* a key is visited if this many low bits of its hash equal `range` */
+    unsigned depth; /* a key is visited if the lowest `depth` bits of its hash equal `range` */
     uint16_t parts;
     size_t bucket; /* the hash bucket that is being visited */
     unsigned bucket_depth;
@@ -392,7 +398,8 @@ void snapshot_iterators_save_key(struct keyspace *keyspace, const struct key *ke
     }
 }
 
-/* Encodes the key early. Returns its collection if an iterator still has to read it, else NULL. */
+/* Lets open snapshots encode the key now, ahead of their scan. Returns the key's value if it is a
+ * collection that a snapshot still has to read, else NULL. */
 static const void *value_needed(struct keyspace *keyspace, const struct key *key)
 {
     snapshot_iterators_save_key(keyspace, key);
@@ -483,7 +490,8 @@ size_t snapshot_iterators_drop_slot(struct keyspace *keyspace, uint32_t db, uint
     for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
          iterator = iterator->next) {
         struct snapshot_view *view = view_that_needs(iterator, db, slot);
-        /* The iterator must record the size of the slot's table before the table is dropped. */
+        /* Make the snapshot iterator record the size of the slot's hash table, before that table is
+         * dropped. */
         if (view != NULL) progress_of(iterator, view, slot);
     }
     struct garbage *garbage = NULL;

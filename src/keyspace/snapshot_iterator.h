@@ -24,7 +24,7 @@ struct snapshot_iterator;
 struct snapshot_iterator_key {
     uint32_t db;
     uint32_t slot;
-    const struct entry *entry; /* borrowed for the call */
+    const struct entry *entry; /* the key and its value; borrowed for the duration of a call */
 };
 
 /* The keys of one slot of one database, or of a database without slots. */
@@ -54,7 +54,8 @@ struct snapshot_iterator_encoder {
 };
 
 struct snapshot_iterator_options {
-    struct snapshot_iterator_encoder *encoder; /* borrowed until the iterator is dropped */
+    /* Encodes the keys; borrowed until the iterator is dropped. */
+    struct snapshot_iterator_encoder *encoder;
     /* A bitmap of the slots to include, which the iterator copies; NULL: all keys. A slot is bit
      * slot % 8 of byte slot / 8. */
     const uint8_t *slots;
@@ -72,9 +73,9 @@ bool snapshot_iterator_read(struct snapshot_iterator *iterator, size_t bytes);
 void snapshot_iterator_drop(struct snapshot_iterator *iterator);
 
 struct snapshot_iterator_progress {
-    uint64_t keys;       /* all keys in the snapshot */
+    uint64_t keys;       /* the total number of keys in the snapshot */
     uint64_t keys_done;  /* keys that the snapshot has encoded so far */
-    uint64_t keys_early; /* encoded early because of a write; included in keys_done */
+    uint64_t keys_early; /* keys encoded early because of a write; included in keys_done */
 };
 struct snapshot_iterator_progress snapshot_iterator_progress(
     const struct snapshot_iterator *iterator);
@@ -86,11 +87,13 @@ size_t snapshot_iterators_count(const struct keyspace *keyspace);
 /* Lets open snapshots encode a value before it is edited. Call it for any value that was not found
  * by keyspace_find_for_write. */
 void snapshot_iterators_before_edit(struct keyspace *keyspace, const struct key *key);
+/* How many pieces of a large collection to encode per turn: a few tenths of a millisecond of
+ * work. */
+#define ITERATOR_PIECES_PER_TURN 8
 /* Editing a large collection that an iterator still needs encodes all of it first, in one step. A
  * caller that can wait calls snapshot_iterators_prepare_edit instead, once per loop iteration,
  * until it returns true. A call encodes at most `*pieces` pieces, and subtracts them from
  * `*pieces`. */
-#define ITERATOR_PIECES_PER_TURN 8 /* encoding this many takes a few tenths of a millisecond */
 bool snapshot_iterators_prepare_edit(struct keyspace *keyspace, const struct key *key,
                                      size_t *pieces);
 

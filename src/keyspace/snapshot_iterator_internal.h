@@ -11,15 +11,16 @@
 /* Deleted data that snapshot iterators still read. It is freed after its last reference. */
 struct shared_garbage;
 
-/* Wraps garbage in a reference count. The caller holds the first reference. */
+/* Adds a reference count to deleted data that snapshot iterators still read. The caller holds the
+ * first reference. */
 struct shared_garbage *shared_garbage_create(struct garbage *garbage);
 void shared_garbage_release(struct shared_garbage *shared_garbage, struct keyspace *keyspace);
 
 /* Data that an iterator needs but cannot read from the keyspace as it was: large collections that
  * are queued for encoding, and tables that were flushed. */
 struct preserved {
-    struct keyspace *keyspace;                 /* borrowed */
-    struct snapshot_iterator_encoder *encoder; /* borrowed */
+    struct keyspace *keyspace; /* borrowed; the keyspace that the snapshot is taken of */
+    struct snapshot_iterator_encoder *encoder; /* borrowed; the callbacks that encode keys */
     struct list large; /* large collections that wait to be encoded, in order; owned */
     struct number_map large_by_value;
     bool is_first_begun;
@@ -34,7 +35,7 @@ struct preserved {
 void preserved_init(struct preserved *preserved, struct keyspace *keyspace,
                     struct snapshot_iterator_encoder *encoder);
 void preserved_fini(struct preserved *preserved);
-/* Queues the key and returns true if its value is a large collection. */
+/* If the key's value is a large collection, queues it to be encoded in pieces and returns true. */
 bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_key *key);
 bool preserved_has(const struct preserved *preserved, const void *value);
 /* Encodes one piece of the first queued collection. Returns false if the queue is empty. */

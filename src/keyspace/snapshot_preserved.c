@@ -18,14 +18,17 @@ struct shared_garbage {
 
 struct pin {
     struct pin *next;
-    struct shared_garbage *shared_garbage; /* holds a reference */
+    /* Holds a reference to deleted data that the snapshot may still read. */
+    struct shared_garbage *shared_garbage;
 };
 
 struct large_value {
     struct list_link link;
     struct snapshot_iterator_key key;
     struct entry *shell; /* an owned copy of the key's entry; the value is borrowed */
-    struct shared_garbage *shared_garbage; /* holds a reference; NULL while a key owns the object */
+    /* A counted reference that keeps the value alive for the snapshot after its key is gone. NULL
+     * while a key still owns the value. */
+    struct shared_garbage *shared_garbage;
 };
 
 /* ---- Garbage that is still read ---- */

@@ -204,7 +204,7 @@ static enum err aof_slice(struct node *node)
     load->offset = replay->loaded;
     if (err || !replay->is_done) return err;
     log_loaded(node, "append only file");
-    engine_statistics_reset(node->engine); /* replayed commands are not counted */
+    engine_statistics_reset(node->engine); /* keep the AOF's commands out of the statistics */
     node->has_data_files = node->has_data_files || node_has_keys(node);
     bool wants_snapshot = aof_load_wants_snapshot(load->aof, node);
     if (!wants_snapshot) {

@@ -6,8 +6,8 @@
 #include "node/snapshot/rdb_load.h"
 
 struct load {
-    struct aof_load *aof; /* owned; NULL: appendonly is off */
-    struct file *file;    /* owned: the snapshot */
+    struct aof_load *aof; /* owned; the state of loading the AOF; NULL: appendonly is off */
+    struct file *file;    /* owned; the RDB file that is being loaded */
     struct rdb_load rdb_load;
     uint64_t offset; /* bytes loaded in the current stage */
     uint64_t size;
@@ -20,7 +20,8 @@ struct load {
 /* Calls the services' `begin`, once, as soon as the data is loaded. */
 void load_begin_services(struct node *node);
 
-/* For a dry run, in place of loading: opens the files that the later stages would. */
+/* For a dry run of the startup: opens the files that loading and the later stages would open, but
+ * loads no data. */
 NODISCARD enum err load_check(struct node *node, char *why);
 
 struct load_progress {

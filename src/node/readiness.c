@@ -111,7 +111,8 @@ static bool waits_for_others(const struct node *node, const struct cluster_statu
     return !are_all_connected(node, false) && (status->serves || !has_possible_successor(node));
 }
 
-/* A replica that its primary refuses needs an operator, so the answer quotes the error. */
+/* Returns why this replica is not in sync. If its sync has failed, the text quotes the error,
+ * because an operator must act when a primary refuses a replica. */
 static const char *why_not_synced(struct node *node, const struct replica_view *replica)
 {
     if (replica->error[0] == '\0' || replica->state == REPLICA_TRANSFER)
@@ -134,7 +135,8 @@ static const char *why_not_replicating(struct node *node, const struct replica_v
     ptrdiff_t primary = cluster_peer_primary(node->cluster, 0);
     if (primary < 0) return NULL;
     if (replica->state == REPLICA_CONNECTED) {
-        /* The primary may be stopped next, and its writers would then wait here for the base. */
+        /* A replica is not ready while it writes its AOF's base file. Its primary may be stopped
+         * next, and after the failover clients' writes would have to wait for that file. */
         bool is_writing_base = node->aof->state == AOF_NEEDS_BASE && node->aof->is_relied_on &&
                                node->aof->failure == NULL;
         return is_writing_base ? "the replica is rewriting its AOF after a sync" : NULL;
@@ -144,9 +146,10 @@ static const char *why_not_replicating(struct node *node, const struct replica_v
     return why_not_synced(node, replica);
 }
 
-/* A replica is unready until it is in the in-sync set, since a member of the set may be stopped
- * next. But a shard's first set needs cluster-sync-copies nodes at once, and the others may start
- * only when this one is ready, so that wait is bounded. */
+/* A replica is not ready until it is in the in-sync set, because a node of that set may be stopped
+ * as soon as the replica reports ready. While the shard has no in-sync set yet, this wait has a
+ * time limit: the first set needs cluster-sync-copies nodes at once, and the other nodes may be
+ * started only when this one is ready. */
 static const char *why_not_in_sync(const struct node *node, const struct replica_view *replica)
 {
     if (replica->state != REPLICA_CONNECTED || !cluster_awaits_in_sync(node->cluster)) return NULL;
@@ -164,8 +167,9 @@ static const char *why_not_in_group(const struct group_view *group)
     return group->is_member ? NULL : why_no_member;
 }
 
-/* Returns why a joining node is not ready, or NULL. It may be waiting for nodes that are not
- * running, so it stays unready beyond LOST_MS only if it hears a leader. */
+/* Returns why a node that is joining a cluster is not ready, or NULL. The node may be waiting for
+ * others that are not running, so after LOST_MS it stays unready only if it hears a consensus
+ * leader. */
 static const char *why_not_admitted(const struct node *node, const struct group_view *group)
 {
     bool is_early = node->clock.now_ms - discovery_began_ms(node) < LOST_MS;

@@ -17,7 +17,9 @@
 #include <unistd.h>
 
 #define PATH_SIZE 4096
-#define TEXT_SIZE (4 * PATH_SIZE) /* fits /proc/self/cgroup: a dozen lines, few of them long */
+/* The buffer size for reading a file. It fits /proc/self/cgroup, which has a dozen lines, few of
+ * them long. */
+#define TEXT_SIZE (4 * PATH_SIZE)
 
 /* Reads a file into `text`, zero-terminated. The text is empty if the file does not exist. */
 static void read_text(const char *path, char *text, size_t capacity)
@@ -88,7 +90,7 @@ uint64_t cgroup_lowest_limit(const char *root, const char *controller, cgroup_li
     char *rest = text;
     char *line;
     while ((line = strsep(&rest, "\n")) != NULL) {
-        (void)strsep(&line, ":"); /* the number of the hierarchy */
+        (void)strsep(&line, ":"); /* skip the first field, the cgroup hierarchy's id */
         char *names = strsep(&line, ":");
         if (line == NULL) continue;
         bool is_v2 = names[0] == '\0';

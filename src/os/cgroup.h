@@ -6,15 +6,17 @@
 
 #define CGROUP_NO_LIMIT UINT64_MAX
 
-/* The limit that the group in `directory` sets by itself, or CGROUP_NO_LIMIT. */
+/* Returns the resource limit of the cgroup in `directory`, ignoring its parents, or
+ * CGROUP_NO_LIMIT. */
 typedef uint64_t cgroup_limit_fn(const char *directory, bool is_v2);
 
 /* The lowest limit of the process's groups for a controller such as "memory", and of all their
  * parents. `root` is a prefix for /proc and /sys; it is "" except in tests. */
 uint64_t cgroup_lowest_limit(const char *root, const char *controller, cgroup_limit_fn *limit_of);
 
-/* The word at `index` in a file of a group. CGROUP_NO_LIMIT unless the file has `count` words and
- * that one is a positive number: "max", -1 and a missing file all mean no limit. */
+/* Reads a limit from a cgroup file: returns the word at `index` as a number. Returns
+ * CGROUP_NO_LIMIT unless the file has `count` words and that word is a positive number. So "max",
+ * -1 and a missing file all mean no limit. */
 uint64_t cgroup_number(const char *directory, const char *file, size_t index, size_t count);
 
 #endif

@@ -78,7 +78,7 @@ enum err channel_secure(struct channel *channel, const struct channel_tls *tls, 
     decrypt(channel, BYTES_EMPTY);
     for (;;) {
         struct connect_ready ready;
-        enum err err = flush(channel); /* also sends a TLS alert, if there is one */
+        enum err err = flush(channel); /* sends the TLS handshake's output, including any alert */
         if (tls_is_ready(channel->link)) return err;
         if (channel->end) return channel->end;
         if (!err)

@@ -10,7 +10,7 @@ struct channel_tls {
     bool is_wanted;
     const char *name; /* SNI, or NULL */
     struct tls_options options;
-    struct tls_setup *setup; /* owned, by channel_tls_prepare; NULL: connections are plain */
+    struct tls_setup *setup; /* owned; TLS contexts from channel_tls_prepare; NULL: no TLS */
 };
 
 /* Loads the certificate files if TLS is wanted. On failure, returns false and fills in `why`. */
@@ -18,9 +18,9 @@ bool channel_tls_prepare(struct channel_tls *tls, char *why, size_t capacity);
 
 /* All zero except `fd` is a connection without TLS. */
 struct channel {
-    int fd;                /* -1: not connected */
-    struct tls_link *link; /* owned; NULL: plain */
-    struct buffer plain;   /* decrypted bytes */
+    int fd;                /* the socket; -1: not connected */
+    struct tls_link *link; /* owned; the connection's TLS state, or NULL without TLS */
+    struct buffer plain;   /* the received bytes, after TLS decryption */
     size_t taken;          /* the bytes of `plain` that were returned to the caller */
     /* The error that ended the input; reported once the caller has read all decrypted bytes. */
     enum err end;

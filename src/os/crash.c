@@ -26,7 +26,8 @@
 #endif
 
 #define FRAMES_MAX 100
-/* The handler has its own stack, since the normal one may have overflowed. It must fit INFO. */
+/* The size of the crash handler's own stack, which must be large enough to run INFO. The normal
+ * stack is not used, since it may have overflowed. */
 #define STACK_SIZE (256 * KIB)
 /* Time limit for the part of a crash report that may hang. Printing a thousand clients takes a few
  * milliseconds. */
@@ -76,7 +77,7 @@ static void line_add_hex(struct crash_line *line, uint64_t value, int digits_min
 
 static void line_end(struct crash_line *line)
 {
-    line->text[line->size++] = '\n'; /* line_add leaves room for it */
+    line->text[line->size++] = '\n'; /* line_add leaves room for the newline */
     crash_write(bytes_of(line->text, line->size));
     line->size = 0;
 }

@@ -6,14 +6,15 @@
 
 struct crash_watcher {
     const char *program;  /* name and version, for the report; borrowed */
-    const char *log_path; /* borrowed; empty: standard output */
+    const char *log_path; /* borrowed; the log file's path; empty: standard output */
     /* A reserved descriptor that os_append_line closes if none is left to open the log;
      * borrowed. */
     struct os_spare *log_spare;
-    /* Whether a report is wanted now; without one the signal just kills. */
+    /* Returns whether to write a crash report now. If not, the signal just kills the process. */
     bool (*is_wanted)(void *context);
-    /* Adds the program's state to the report with crash_write. It need not be async-signal-safe: if
-     * it crashes or hangs, the earlier output is kept and the process still dies. */
+    /* Adds the program's state to the crash report with crash_write. This callback need not be
+     * async-signal-safe: if it crashes or hangs, the earlier output is kept and the process still
+     * dies. */
     void (*write_state)(void *context);
     void *context;
 };
@@ -23,7 +24,7 @@ struct crash_watcher {
  * write_state. */
 void crash_watch(const struct crash_watcher *watcher);
 void crash_watch_end(void);
-/* Appends text to the report. */
+/* Appends text to the crash report. */
 void crash_write(struct bytes text);
 
 /* The watchdog: logs the stack of the calling thread unless it is called again within `period_ms`;

@@ -24,7 +24,9 @@
 #include <unistd.h>
 
 #define STARTUP_WAIT_MS 10000
-#define OUTPUT_SIZE_MAX (64 * KIB) /* later text is read and dropped */
+/* The most that the parent keeps of the daemon's standard error. Further text is read and
+ * dropped. */
+#define OUTPUT_SIZE_MAX (64 * KIB)
 #define STATUS_OF_CRASH 1
 
 /* Reads startup output from the daemonized child. Returns false when the child has closed the pipe.
@@ -67,7 +69,8 @@ enum err daemon_begin(bool keeps_input)
 {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) < 0) return err_from_errno(errno);
-    signal(SIGCHLD, SIG_DFL); /* if inherited as ignored, waitpid would return no status */
+    /* If SIGCHLD were inherited as ignored, waitpid would get no status. */
+    signal(SIGCHLD, SIG_DFL);
     pid_t pid = fork();
     if (pid < 0) return err_from_errno(errno);
     if (pid > 0) {

@@ -5,8 +5,8 @@
 #include "base/err.h"
 #include <stdbool.h>
 
-/* Returns in a child without a terminal, whose standard error the parent reads. The parent never
- * returns; daemon.c describes how it exits. */
+/* Forks the daemon. The call returns only in the child, which has no terminal, and whose standard
+ * error the parent reads. daemon.c describes how the parent exits. */
 NODISCARD enum err daemon_begin(bool keeps_input); /* `keeps_input`: leave stdin open */
 /* Called in the child: reports a successful startup, so that the parent exits. */
 void daemon_notify_ready(void);

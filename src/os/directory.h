@@ -24,7 +24,7 @@ bool directory_is_real(const char *path);
 /* An advisory lock on the directory itself; ERR_LOCKED if another process has it. On a file system
  * without locks it succeeds. */
 NODISCARD enum err directory_lock(const char *path, int *lock);
-void directory_unlock(int lock); /* -1 is allowed */
+void directory_unlock(int lock); /* releases a directory's lock; does nothing if `lock` is -1 */
 /* Atomically replaces `to` by the file `from`, which keeps its mode. Where the file system has hard
  * links, `from` remains. `spare` is an unused name beside it. Nothing is synced. */
 NODISCARD enum err directory_publish(const char *from, const char *spare, const char *to);

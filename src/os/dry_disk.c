@@ -15,8 +15,8 @@
 enum name_state { NAME_ABSENT, NAME_REAL, NAME_NEW_FILE, NAME_NEW_DIRECTORY };
 
 struct name {
-    struct name *next; /* owned */
-    char *text;        /* owned */
+    struct name *next; /* owned; the next name in the list */
+    char *text;        /* owned; the path of the file or directory */
     enum name_state state;
     const char *real; /* the file's path on the real disk; borrowed from a struct name */
     ino_t inode;      /* the file's inode when it was first opened; 0 before that */
@@ -24,13 +24,13 @@ struct name {
 
 struct dry_disk {
     struct disk disk;
-    struct disk *real;  /* owned */
+    struct disk *real;  /* owned; the real disk, which the dry run only reads */
     struct name *names; /* all file names that the dry run has used; owned */
 };
 
 struct dry_file {
     struct file file;
-    struct file *real; /* owned; NULL: the file is empty */
+    struct file *real; /* owned; the file on the real disk; NULL: this file reads as empty */
 };
 
 static enum err dry_append(struct file *file, struct bytes bytes)

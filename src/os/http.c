@@ -23,14 +23,17 @@
  * take 4 MiB. */
 #define HEAD_SIZE_MAX (64 * KIB)
 
-#define CLIENTS_MAX        64
-#define CLIENTS_MIN        4 /* room for the liveness and readiness probes, and two monitors */
+#define CLIENTS_MAX 64
+/* The number of HTTP clients that are always allowed: enough for the liveness and readiness probes,
+ * and two monitors. */
+#define CLIENTS_MIN        4
 #define EVENTS_MAX         64
 #define REQUEST_TIMEOUT_MS 5000  /* the time that a client has to send its request */
 #define SEND_TIMEOUT_MS    10000 /* the time that a client has to read the response */
-#define CLOSE_TIMEOUT_MS   1000  /* the time that a client has to close after the response */
-#define PAGE_TIMEOUT_MS    2000  /* the wait for a page to be built, if the client gave none */
-#define TAG_LISTENER       0 /* tags the listener's events; a client's tag is its index plus 1 */
+#define CLOSE_TIMEOUT_MS   1000  /* how long a client may take to disconnect after the response */
+/* How long an HTTP request waits for its page to be built, if the request states no timeout. */
+#define PAGE_TIMEOUT_MS 2000
+#define TAG_LISTENER    0 /* tags the listener's events; a client's tag is its index plus 1 */
 
 /* The states of an HTTP client. When there are too many clients, those in an earlier state of this
  * list are closed first. */
@@ -45,9 +48,11 @@ enum client_state {
 struct http_client {
     enum client_state state;
     loop_handle handle;
-    time_ms since_ms;   /* when the client entered its state */
-    time_ms timeout_ms; /* how long the client may stay in its state, without process pauses */
-    unsigned source;    /* identifies the page that the client waits for */
+    time_ms since_ms; /* when the client entered its state */
+    /* How long the HTTP client may stay in its current state. Time in which this process was paused
+     * does not count. */
+    time_ms timeout_ms;
+    unsigned source; /* identifies the page that the client waits for */
     bool wants_head_only;
     bool has_more_input; /* more input may follow the request head */
     struct buffer input;
@@ -57,13 +62,15 @@ struct http_client {
 
 struct http {
     struct http_pages pages;
-    struct loop *loop;     /* owned */
-    struct worker *thread; /* owned */
+    struct loop *loop;     /* owned; the HTTP server's event loop */
+    struct worker *thread; /* owned; the thread that serves HTTP */
     bool is_started;
     struct pauses pauses;
     struct http_client clients[CLIENTS_MAX];
     atomic_size_t clients_allowed;
-    atomic_size_t ceiling; /* clients beyond the first CLIENTS_MIN need a descriptor below this */
+    /* A new HTTP client may raise the number of clients above CLIENTS_MIN only if its file
+     * descriptor is below this number. */
+    atomic_size_t ceiling;
     atomic_bool is_ending;
     /* Other threads have built these pages. Each is owned, or NULL if there is no new page. */
     _Atomic(void *) delivered[HTTP_SOURCES_MAX];

@@ -17,12 +17,12 @@ struct http;
 struct http_request {
     struct bytes path;
     struct bytes host;     /* the requested host with its port; empty: none, or more than one */
-    const char *remote_ip; /* empty: unknown */
+    const char *remote_ip; /* the client's IP address; empty: unknown */
     bool is_forwarded;     /* the request has a header field that proxies add */
 };
 
 struct http_answer {
-    int status;         /* 200, 404, 503 ... */
+    int status;         /* the HTTP status code, such as 200, 404 or 503 */
     const char *type;   /* Content-Type; NULL: plain text */
     const char *fields; /* further header lines, each with its CRLF; NULL: none */
     struct buffer text;
@@ -45,7 +45,7 @@ struct http_pages {
 
 /* Returns NULL if the system has no thread or no descriptors for the HTTP server. */
 struct http *http_create(const struct http_pages *pages);
-void http_destroy(struct http *http); /* closes open connections; NULL is allowed */
+void http_destroy(struct http *http); /* closes open connections; `http` may be NULL */
 
 /* Call http_listen before http_start, once for each address. */
 NODISCARD enum err http_listen(struct http *http, const struct socket_address *address);

@@ -12,8 +12,9 @@ enum http_verdict {
 
 struct http_head {
     struct bytes method;
-    struct bytes path; /* without host and query */
-    struct bytes host; /* with its port, as it was sent; empty: none, or more than one */
+    struct bytes path; /* the path of the requested URL, without host and query */
+    /* The request's host and port, as sent; empty if it names no host, or more than one. */
+    struct bytes host;
     bool is_forwarded; /* the request has a field that proxies add */
     size_t size;       /* the bytes of the request line, the headers and the final empty line */
     /* The client's timeout, from Prometheus's scrape timeout header; 0: not given. */

@@ -13,5 +13,6 @@ __attribute__((constructor)) void nss_use_built_in_services(void)
 {
     ensure(__nss_configure_lookup("hosts", "files dns") == 0);
     ensure(__nss_configure_lookup("group", "files") == 0);
-    ensure(__nss_configure_lookup("passwd", "files") == 0); /* libedit expands ~user */
+    /* Libedit looks up users when it expands ~user in a path. */
+    ensure(__nss_configure_lookup("passwd", "files") == 0);
 }

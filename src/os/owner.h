@@ -12,7 +12,8 @@
  * a system call filter forbids the change. Under a filter this function forks, which a server with
  * a large dataset must avoid while it serves clients. */
 NODISCARD enum err owner_change(const char *name, unsigned user, unsigned group);
-/* Whether a new file of this name could be given to the group. It changes nothing. */
+/* Checks whether a new file with this name could be given to the Unix group `group`. The check
+ * changes nothing. */
 NODISCARD enum err owner_check_group(const char *name, unsigned group);
 /* Reads a regular file, and makes sure that the process runs as the file's owner: root becomes that
  * user for good, and anybody else gets ERR_PERMISSION. This is for a file that says what to run.

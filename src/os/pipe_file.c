@@ -22,13 +22,14 @@
  * name, which may refer to something else later: a daemon's standard input becomes /dev/null. */
 struct read_pipe {
     struct read_pipe *next;
-    char *name; /* owned */
+    char *name; /* owned; the path of the pipe */
     dev_t device;
     ino_t inode;
     char copy_name[32]; /* the path of a copy of the pipe's content; empty: none was kept */
 };
 
-/* Global, because a pipe is consumed for the whole process, whichever `struct disk` read it. */
+/* The pipes that have already been read. The list is global, because reading consumes a pipe for
+ * the whole process, whichever `struct disk` did it. */
 static struct read_pipe *read_pipes;
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
@@ -55,7 +56,8 @@ static bool stat_pipe(const char *name, struct stat *about)
     return S_ISFIFO(about->st_mode) || (fd >= 0 && (S_ISSOCK(about->st_mode) || isatty(fd)));
 }
 
-/* The caller holds the mutex. */
+/* Returns the record of the pipe `name` if that pipe was read before, or NULL. The caller holds the
+ * mutex. */
 static struct read_pipe *find(const char *name)
 {
     if (read_pipes == NULL) return NULL;

@@ -19,7 +19,7 @@
 
 #define OUTPUT_MAX (64 * KIB)
 
-/* Fields of /proc/PID/stat, counted from the one after the name. */
+/* Indexes of fields in /proc/PID/stat. Index 0 is the field after the process name. */
 enum { STAT_STATE = 0, STAT_THREADS = 17, STAT_START_TIME = 19, STAT_COUNT };
 
 static enum program_state read_stat(int64_t pid, int64_t *start_time)

@@ -5,10 +5,11 @@
 #include "base/buffer.h"
 #include "base/err.h"
 
-/* The kernel reuses process ids, so an id counts only together with the time of the start. */
+/* Identifies a process by its id and its start time. The id alone is not enough, because the kernel
+ * reuses ids. */
 struct program {
-    int64_t pid;        /* 0: none */
-    int64_t start_time; /* in clock ticks since the boot */
+    int64_t pid;        /* the process id; 0: no process */
+    int64_t start_time; /* when the process started, in clock ticks since the boot */
 };
 
 enum program_state { PROGRAM_ENDED, PROGRAM_RUNNING, PROGRAM_STOPPED };
@@ -19,8 +20,8 @@ void program_prepare(void);
 /* Without the /proc of its own process namespace, a process finds no program, not even itself. */
 struct program program_self(void);
 enum program_state program_state(struct program program);
-/* Returns ERR_NOT_FOUND if the program has ended. A process that has got its id since is never
- * signalled. */
+/* Sends the program a signal, or returns ERR_NOT_FOUND if it has ended. Another process that has
+ * reused its process id is never signalled. */
 NODISCARD enum err program_signal(struct program program, int signal);
 /* Returns the number of a signal, given its name in upper case and without "SIG"; 0 if there is no
  * such signal. */

@@ -8,12 +8,14 @@
 struct symbols {
     const char *image; /* the program's file, mapped into memory; NULL: it could not be read */
     size_t size;
-    uintptr_t base; /* where the program was loaded */
+    uintptr_t base; /* the memory address at which the program was loaded */
 };
 
 struct symbol {
     const char *module; /* path of the program or library; NULL: the address is in none */
-    const char *name;   /* NULL: unknown, and `offset` is within the module */
+    /* The symbol's name. NULL if it is unknown; `offset` then counts from the start of the program
+     * or library. */
+    const char *name;
     size_t offset;
 };
 

@@ -14,7 +14,7 @@
 #define UNSOLICITED_WIRE_MAX (1 * MIB)
 
 struct tls_link {
-    SSL *ssl;           /* owned */
+    SSL *ssl;           /* owned; OpenSSL's state for this connection */
     struct bytes input; /* during tls_receive: the unread input */
     struct buffer wire;
     bool is_ready;

@@ -12,7 +12,8 @@
 
 /* ---- a setup: certificates, CAs and ciphers, loaded at one point in time ---- */
 
-/* Strings are borrowed for the call; NULL or empty means not given. */
+/* A TLS certificate and its private key. The strings are borrowed for the call that takes this
+ * struct; NULL or empty means not given. */
 struct tls_identity {
     const char *certificate_file;
     const char *key_file;
@@ -20,8 +21,11 @@ struct tls_identity {
 };
 
 struct tls_options {
-    struct tls_identity server; /* if empty, the setup can only connect */
-    struct tls_identity client; /* if empty, the `server` identity is presented, if that is set */
+    /* The certificate and key for accepting TLS connections. If empty, only outgoing connections
+     * are possible. */
+    struct tls_identity server;
+    /* The identity presented on outgoing connections. If it is empty, `server` is used, if set. */
+    struct tls_identity client;
     const char *ca_file;
     const char *ca_directory;
     const char *dh_file;
@@ -40,11 +44,11 @@ struct tls_setup;
 
 /* On failure, returns NULL and appends the reason to `why`, in the wording of Valkey's log. */
 struct tls_setup *tls_setup_create(const struct tls_options *options, struct buffer *why);
-/* Existing links stay valid. NULL is allowed. */
+/* Frees a TLS setup, which may be NULL. Links that were created from it stay valid. */
 void tls_setup_destroy(struct tls_setup *setup);
 struct certificate tls_setup_certificate(const struct tls_setup *setup, enum certificate_use use);
-/* The checks that a peer applies to this setup's certificates: the issuer, the allowed purposes,
- * and whether a handshake succeeds with each. */
+/* The checks that a peer would apply to this node's TLS certificates: their issuer, their allowed
+ * purposes, and whether a handshake succeeds with each certificate. */
 enum tls_fit {
     TLS_FIT_CA,
     TLS_FIT_SERVER,
@@ -53,9 +57,11 @@ enum tls_fit {
     TLS_FIT_CLIENT_HANDSHAKE,
     TLS_FIT_COUNT
 };
-/* Why a peer with the same setup would fail the check `fit` (static text), or NULL if it passes. */
+/* Returns why a peer with the same TLS configuration would fail the check `fit`, as static text, or
+ * NULL if it would pass. */
 const char *tls_setup_check(const struct tls_setup *setup, enum tls_fit fit);
-/* A checksum of the content of all files. Symbolic links are followed. */
+/* Returns a checksum of the content of all TLS files that `options` names. Symbolic links are
+ * followed. */
 uint64_t tls_files_digest(const struct tls_options *options);
 
 /* ---- certificates for tests ---- */
@@ -84,7 +90,7 @@ struct tls_link *tls_accept(const struct tls_setup *setup, enum tls_demand deman
 /* `name` is sent as SNI, unless it is NULL. As in Valkey, it is not compared with the certificate,
  * because the addresses of nodes change. */
 struct tls_link *tls_connect(const struct tls_setup *setup, const char *name);
-void tls_destroy(struct tls_link *link); /* NULL is allowed */
+void tls_destroy(struct tls_link *link); /* does nothing if `link` is NULL */
 
 /* Consumes all of `input`, which may end anywhere, and appends the decrypted bytes to `plain`, even
  * if an error follows them. Until tls_is_ready it runs the handshake, at about a millisecond per
@@ -92,7 +98,7 @@ void tls_destroy(struct tls_link *link); /* NULL is allowed */
  * ERR_MALFORMED: see tls_fault. */
 NODISCARD enum err tls_receive(struct tls_link *link, struct bytes input, struct buffer *plain);
 bool tls_is_ready(const struct tls_link *link);
-/* The link must be ready. A failed link sends nothing. */
+/* Encrypts `plain` for sending; tls_is_ready must be true. A link that has failed sends nothing. */
 void tls_send(struct tls_link *link, struct bytes plain);
 void tls_shutdown(struct tls_link *link);
 /* The encrypted output of tls_receive, tls_send and tls_shutdown. The caller removes what it has

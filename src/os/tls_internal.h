@@ -18,8 +18,8 @@
 #define SSL_want         openssl.SSL_want
 
 struct tls_setup {
-    SSL_CTX *accepting;  /* owned; NULL without a server certificate */
-    SSL_CTX *connecting; /* owned */
+    SSL_CTX *accepting;  /* owned; the TLS server context; NULL without a server certificate */
+    SSL_CTX *connecting; /* owned; the TLS context for outgoing connections */
     struct certificate certificates[CERTIFICATE_USE_COUNT];
     const char *check_errors[TLS_FIT_COUNT];
 };

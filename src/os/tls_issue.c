@@ -7,8 +7,8 @@
 #define DAY_S (24L * 60 * 60)
 
 struct holder {
-    EVP_PKEY *key;     /* owned */
-    X509 *certificate; /* owned */
+    EVP_PKEY *key;     /* owned; the private key that belongs to `certificate` */
+    X509 *certificate; /* owned; the certificate for `key` */
 };
 
 struct extension {

@@ -55,8 +55,8 @@ struct tls_library {
 #undef TLS_FIELD
 };
 
-/* The table of OpenSSL functions is valid once tls_library_load has succeeded, which is always so
- * if a setup or a link exists. */
+/* The table of OpenSSL functions. It is valid once tls_library_load has succeeded, which is certain
+ * if a `tls_setup` or a `tls_link` exists. */
 extern struct tls_library openssl;
 
 /* Loads OpenSSL; thread-safe and idempotent. On failure, returns false and appends the reason to

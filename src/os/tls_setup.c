@@ -112,8 +112,9 @@ static const char *trust_error(SSL_CTX *context)
     return verdict == X509_V_OK ? NULL : openssl.X509_verify_cert_error_string(verdict);
 }
 
-/* Intermediate CAs restrict the purpose too. The certificate is also checked on its own, because
- * its chain may end at a CA that only the peers know. */
+/* Returns why the certificate may not be used for `purpose` (as TLS client or server), or NULL. Its
+ * chain is checked, because intermediate CAs can restrict the purpose too. The certificate is also
+ * checked on its own, because its chain may end at a CA that only the peers know. */
 static const char *purpose_error(SSL_CTX *context, int purpose)
 {
     bool fits =
@@ -163,7 +164,7 @@ static void each_authority(const char *directory, void (*visit)(void *context, c
                            void *context)
 {
     DIR *listing = is_given(directory) ? opendir(directory) : NULL;
-    if (listing == NULL) return; /* as in Valkey, the directory may be missing */
+    if (listing == NULL) return; /* as in Valkey, a missing CA directory is no error */
     for (const struct dirent *entry; (entry = readdir(listing)) != NULL;) {
         const char *name = entry->d_name;
         if (strspn(name, "0123456789abcdef") != 8 || name[8] != '.' || name[9] == 0) continue;

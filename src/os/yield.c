@@ -14,7 +14,8 @@
 
 #define WAIT_LONG_NS     1000000
 #define ALLOWANCE_MAX_NS 50000000
-/* The budget for long waits in sched_yield refills by a quarter of the elapsed time. */
+/* A thread has a budget for time lost to long waits in sched_yield. The budget refills by
+ * 1/ALLOWANCE_PART of the elapsed time. */
 #define ALLOWANCE_PART 4
 
 void thread_yield(void)

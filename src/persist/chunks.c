@@ -10,13 +10,13 @@
 
 struct mark {
     size_t size;
-    uint32_t at; /* offset in the block; fits, since nothing starts beyond BLOCK_SIZE */
+    uint32_t at; /* the chunk's offset in its block; at most BLOCK_SIZE, so 32 bits suffice */
     uint8_t part;
     bool is_reference; /* the bytes at `at` are a struct reference */
 };
 
 struct reference {
-    struct shared *shared; /* a counted reference that keeps the bytes alive */
+    struct shared *shared; /* a counted reference to the memory that `bytes` points into */
     struct bytes bytes;
 };
 

@@ -12,11 +12,11 @@ struct chunk_block;
 
 /* A queue of encoded snapshot bytes. A zeroed struct is empty. */
 struct chunks {
-    struct chunk_block *first; /* owned */
+    struct chunk_block *first; /* owned; the first block of the queue */
     struct chunk_block *last;
     char *write; /* free space in the last block */
     char *write_end;
-    size_t size; /* total bytes, including referenced ones */
+    size_t size; /* total bytes, including long strings that are referenced instead of copied */
 };
 
 enum chunk_kind {

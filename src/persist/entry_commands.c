@@ -18,7 +18,7 @@
 struct entry_commands {
     void (*step)(struct entry_commands *cursor); /* writes the key's next piece; NULL: done */
     enum value_type type;
-    const void *value; /* borrowed; NULL for a string */
+    const void *value; /* borrowed; the key's value, or NULL if that is a string */
     time_ms expiry_ms;
     unsigned items_max;
     bool omits_unlogged;
@@ -57,7 +57,7 @@ static void put(struct entry_commands *cursor, struct bytes word)
     cursor->word_count++;
 }
 
-/* Appends `word`, then the key. */
+/* Appends two arguments to the command being built: `word`, and the key's name. */
 static void put_keyed(struct entry_commands *cursor, const char *word)
 {
     put(cursor, bytes_text(word));

@@ -5,7 +5,7 @@
 
 #include "persist/snapshot.h"
 
-#define ITEMS_PER_COMMAND 64 /* elements in one command */
+#define ITEMS_PER_COMMAND 64 /* the most elements of a collection that one command adds */
 /* Valkey's annotation of the time, in seconds, at which the following commands were written. */
 #define TIMESTAMP_LINE_FORMAT "#TS:%lld\r\n"
 
@@ -26,8 +26,9 @@ void entry_commands_write_after_value(const struct entry *entry, struct buffer *
  * while the cursor exists. The key and the expiry are copied. */
 struct entry_commands;
 struct entry_commands *entry_commands_create(const struct entry *entry, unsigned items_max);
-/* For digests: omits consumer group state that is changed by reads or is not logged exactly. Call
- * it before the first command. */
+/* Omits consumer group state that is changed by reads or is not logged exactly, so that the
+ * generated commands can go into a digest of the data. Call it before taking the first command from
+ * `cursor`. */
 void entry_commands_omit_unlogged(struct entry_commands *cursor);
 void entry_commands_destroy(struct entry_commands *cursor);
 /* Omits a stream's consumer groups, which the caller sends separately. Call it before the first
@@ -36,7 +37,8 @@ void entry_commands_omit_groups(struct entry_commands *cursor);
 /* Appends the next command. Returns false if there is none left. */
 bool entry_commands_next(struct entry_commands *cursor, struct buffer *into);
 
-/* These write the start of a base (time, functions), and the SELECT before a database's keys. */
+/* The next two functions write the start of an AOF base file (its time and function libraries), and
+ * the SELECT before a database's keys. */
 void entry_commands_write_header(const struct snapshot_options *options, struct buffer *into);
 void entry_commands_write_select(uint32_t db, struct buffer *into);
 /* The AOF record that says which databases are pinned from here on, in one word such as

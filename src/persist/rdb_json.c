@@ -110,12 +110,12 @@ enum node_kind {
     NODE_BOOLEAN = 16,
     NODE_OBJECT = 32,
     NODE_ARRAY = 64,
-    NODE_MEMBER = 128, /* a name; the next node is its value */
+    NODE_MEMBER = 128, /* the name of an object's member; the member's value follows */
 };
 
 struct tree_node {
     uint64_t kind;
-    uint64_t number; /* an integer, the bits of a double, or a count of children */
+    uint64_t number; /* depending on `kind`: an integer, a double's bits, or a count of children */
     struct bytes string;
 };
 
@@ -139,7 +139,8 @@ static enum rdb_token take_node(struct rdb_decoder *decoder, struct rdb_cursor *
     }
 }
 
-/* A misplaced node of the JSON tree needs no check: it gives a text that the parser refuses. */
+/* Appends the text of one node of a JSON tree. It does not check that the node is allowed at this
+ * place: a misplaced node gives a text that the JSON parser refuses. */
 static void print_node(const struct tree_node *node, struct buffer *text)
 {
     double real;

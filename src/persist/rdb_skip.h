@@ -1,10 +1,12 @@
-/* Stepping over a value in constant memory: only its lengths are read. */
+/* Skips a value in an RDB file, in constant memory: only its length fields are read. */
 #ifndef EIR_PERSIST_RDB_SKIP_H
 #define EIR_PERSIST_RDB_SKIP_H
 
 #include "persist/internal.h"
 
-#define RDB_SKIP_DEPTH 3 /* a stream's groups, their consumers, and their pending ids */
+/* The deepest nesting in a skipped RDB value: a stream's groups, their consumers, and their pending
+ * ids. */
+#define RDB_SKIP_DEPTH 3
 
 struct rdb_skip {
     const char *layout; /* describes the fields that remain to be skipped */

@@ -126,7 +126,8 @@ enum rdb_token rdb_take_unsupported_type(struct rdb_cursor *cursor, const struct
     enum rdb_token token = rdb_take_length(cursor, &id);
     if (token != RDB_OK) return token;
     unsigned encoding = (unsigned)(id & RDB_MODULE_ENCODING_MASK);
-    /* For JSON, name the encoding version too, because other versions are supported. */
+    /* The name of an unsupported JSON type includes its encoding version, because Eir supports
+     * other versions of that type. */
     if (id - encoding == RDB_JSON_ID)
         (void)snprintf(name, UNSUPPORTED_TYPE_SIZE, "ReJSON-RL v%u", encoding);
     else

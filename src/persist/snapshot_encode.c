@@ -33,12 +33,13 @@ struct database_size {
 
 struct snapshot_encoder {
     struct snapshot_iterator_encoder encoder;
-    struct snapshot_iterator *iterator; /* owned; NULL: no keys are wanted */
-    const struct keyspace *keyspace;    /* borrowed */
-    const time_ms *wall_ms;             /* borrowed */
+    /* Owned; yields the keys to encode. NULL if the snapshot is to have no keys. */
+    struct snapshot_iterator *iterator;
+    const struct keyspace *keyspace; /* borrowed; the keyspace that is being encoded */
+    const time_ms *wall_ms; /* borrowed; the Unix time, for the keys' idle times and LFU counts */
     int version;
     bool is_commands, has_idle_times, has_frequencies;
-    struct database_size *sizes; /* owned; at the snapshot's point in time */
+    struct database_size *sizes; /* owned; each database's key counts when the snapshot began */
 
     struct track ready;
     struct track deferred;
@@ -47,7 +48,7 @@ struct snapshot_encoder {
 
     bool is_in_pieces;
     struct rdb_walk walk;
-    struct entry_commands *cursor; /* owned */
+    struct entry_commands *cursor; /* owned; yields the commands that rebuild the current key */
 
     enum err err;
     struct snapshot_error error;
@@ -230,8 +231,8 @@ static void encode_slot(struct snapshot_iterator_encoder *callbacks,
     struct snapshot_encoder *encoder = CONTAINER_OF(callbacks, struct snapshot_encoder, encoder);
     char text[FIELD_TEXT_MAX];
     switch_track(encoder, encoder->is_in_pieces ? &encoder->deferred : &encoder->ready, table->db);
-    /* Table size hints. The last one, the number of hashes with expiring fields, is not worth
-     * counting. */
+    /* Write the RDB field slot-info, whose counts help a loader to size the slot's tables. The last
+     * count, of hashes with expiring fields, is written as 0 because it is not worth computing. */
     int size = snprintf(text, sizeof(text), "%" PRIu32 ",%zu,%zu,0", table->slot, table->key_count,
                         table->volatile_count);
     put_field(&encoder->out, "slot-info", bytes_of(text, (size_t)size));

@@ -9,7 +9,8 @@
  * flight. */
 #define RECORDS_MAX 32
 
-/* Skips the opcodes that may precede a key, and its type. Returns NULL if no key follows. */
+/* Skips the RDB opcodes that may precede a key, and the key's type byte. Returns the codec for that
+ * type, or NULL if no key follows. */
 static const struct rdb_codec *take_head(struct rdb_cursor *cursor)
 {
     uint8_t opcode;

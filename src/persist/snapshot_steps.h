@@ -14,15 +14,17 @@
 
 struct snapshot_encoder;
 
-/* Opens a point-in-time iterator over all keys. `options` is used only during this call. Reads keep
- * touching keys, so idle times are relative to `*wall_ms`, which is borrowed. */
+/* Creates a snapshot encoder, with a point-in-time iterator over all keys. `options` is used only
+ * during this call. Clients keep updating the keys' access times meanwhile, so idle times are
+ * computed from the running clock `*wall_ms`, which is borrowed. */
 struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
                                                  const struct snapshot_options *options,
                                                  const time_ms *wall_ms);
-void snapshot_encoder_destroy(struct snapshot_encoder *encoder); /* NULL is allowed */
+void snapshot_encoder_destroy(struct snapshot_encoder *encoder); /* `encoder` may be NULL */
 /* Encodes about `bytes` more bytes. Returns true when all keys are encoded. */
 bool snapshot_encoder_read(struct snapshot_encoder *encoder, size_t bytes);
-/* The finished chunks; take them from the front. Writes to the keyspace also add to them. */
+/* Returns the queue of encoded snapshot chunks, which the caller takes from the front. Writes to
+ * the keyspace can also add chunks to it. */
 struct chunks *snapshot_encoder_chunks(struct snapshot_encoder *encoder);
 /* Returns how many encoded bytes of other keys are held back until the large value that is being
  * encoded in pieces is complete. */
@@ -45,7 +47,7 @@ void snapshot_writer_set_yield(struct snapshot_writer *writer, void (*yield)(voi
 /* Calls the writer's yield function, so that the code that stores the snapshot can give up the CPU
  * between the parts of a long write. */
 void snapshot_writer_yield(struct snapshot_writer *writer);
-void snapshot_writer_destroy(struct snapshot_writer *writer); /* NULL is allowed */
+void snapshot_writer_destroy(struct snapshot_writer *writer); /* `writer` may be NULL */
 /* Consumes the chunks and writes them to the sink. If urgent, strings are left uncompressed. */
 NODISCARD enum err snapshot_writer_run(struct snapshot_writer *writer, struct chunks *chunks,
                                        bool is_urgent);
@@ -57,14 +59,15 @@ NODISCARD enum err snapshot_writer_end(struct snapshot_writer *writer);
 /* A sink that writes a snapshot to a file. The first write creates the file. */
 struct snapshot_file {
     struct sink sink;
-    struct disk *disk; /* borrowed */
+    struct disk *disk; /* borrowed; the file system that the snapshot is written to */
     char *name;        /* the file's name while it is being written; owned */
     char *final_name;  /* the finished file's name; owned; NULL: no rename */
-    struct file *file; /* owned */
-    /* Used only to yield the CPU during a long write; borrowed, and may be NULL. */
+    struct file *file; /* owned; the open file that the snapshot is written to */
+    /* The snapshot writer, used here only to yield the CPU during a long write. It is borrowed, and
+     * may be NULL. */
     struct snapshot_writer *writer;
     uint64_t unsynced;
-    bool syncs_at_end; /* if false, the file is also synced every few megabytes */
+    bool syncs_at_end; /* true: sync the file only at its end; false: also every few megabytes */
 };
 
 /* The snapshot is written as temp-<process id>.rdb, and renamed over `name` in the end. */
@@ -72,8 +75,8 @@ void snapshot_file_init(struct snapshot_file *file, struct disk *disk, const cha
                         long process_id);
 /* The snapshot is written directly under `name`. The caller renames or removes the file. */
 void snapshot_file_init_in_place(struct snapshot_file *file, struct disk *disk, const char *name);
-/* `err` is the result of writing. On success, makes the file durable. Otherwise removes the
- * temporary file and adds the reason to `error`. */
+/* Finishes a snapshot file; `err` is the result of writing it. On success, makes the file durable.
+ * Otherwise removes the temporary file and adds the reason to `error`. */
 NODISCARD enum err snapshot_file_end(struct snapshot_file *file, enum err err,
                                      struct snapshot_error *error);
 void snapshot_file_fini(struct snapshot_file *file);

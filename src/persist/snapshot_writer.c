@@ -11,9 +11,11 @@
 
 struct snapshot_writer {
     struct rdb_writer out;
-    struct sink *packer; /* owned; NULL: the bytes go out as they are */
+    struct sink *packer; /* owned; compresses the snapshot; NULL: the bytes go out as they are */
     bool is_rdb;
-    bool is_urgent;      /* this run must hurry, because memory grows while chunks wait */
+    /* The writer must hurry, and neither compresses strings nor yields the CPU, because memory
+     * grows while snapshot data wait to be written. */
+    bool is_urgent;
     void (*yield)(void); /* called every few kilobytes to give up the CPU; may be NULL */
     size_t piece_bytes;
 };

@@ -8,11 +8,11 @@
 #include "base/sink.h"
 
 struct spool_options {
-    struct disk *disk;   /* borrowed */
-    char name[48];       /* of the file, which is unlinked right after creation */
-    size_t memory_usual; /* beyond this size, the bytes in memory go to the file */
-    uint64_t file_max;   /* the file's limit; further bytes stay in memory */
-    size_t memory_max;   /* a write that needs more memory fails with ERR_TOO_LARGE */
+    struct disk *disk;   /* borrowed; the disk on which the spool's file is created */
+    char name[48];       /* the name of the spool's file, which is unlinked right after creation */
+    size_t memory_usual; /* buffered bytes go to the temporary file once they exceed this size */
+    uint64_t file_max;   /* the maximum size of the spool's file; further bytes stay in memory */
+    size_t memory_max;   /* the spool's memory limit; a write beyond it fails with ERR_TOO_LARGE */
 };
 
 /* Where the bytes of a spooled stream are, by their position:
@@ -31,8 +31,9 @@ struct spool {
 };
 
 void spool_init(struct spool *spool, const struct spool_options *options);
-void spool_fini(struct spool *spool); /* may be repeated */
-/* Appends up to `size` bytes from position `at`; at least one, unless `at` is the end. */
+void spool_fini(struct spool *spool); /* freeing a spool twice is allowed */
+/* Reads up to `size` bytes of the spool from position `at`, and appends them to `into`. Reads at
+ * least one byte, unless `at` is the end. */
 NODISCARD enum err spool_read(struct spool *spool, uint64_t at, size_t size, struct buffer *into);
 /* Declares that no reader needs the bytes before `at` any more. */
 void spool_release(struct spool *spool, uint64_t at);

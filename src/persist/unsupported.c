@@ -56,7 +56,8 @@ static void summarize(const struct unsupported_keys *keys, size_t type_count, si
                       struct buffer *into)
 {
     buffer_clear(into);
-    /* The key names come last, because an event's record is redacted from the first name on. */
+    /* Put the key names last in the message, because a recorded event's text is redacted from the
+     * first key name on. */
     buffer_printf(into,
                   "Eir does not support the type or module of %" PRIu64
                   " key%s, which 'skip-unsupported-keys yes' would drop:",

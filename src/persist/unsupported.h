@@ -7,10 +7,12 @@
 
 #include "base/buffer.h"
 
-#define UNSUPPORTED_TYPES_MAX 16 /* the last one is "other", and takes all further types */
+/* How many unsupported data types are counted separately. The last entry is "other", and counts all
+ * further types. */
+#define UNSUPPORTED_TYPES_MAX 16
 #define UNSUPPORTED_TYPE_SIZE 16
 #define UNSUPPORTED_NAMES_MAX 3
-#define UNSUPPORTED_NAME_SIZE 48 /* longer names are cut */
+#define UNSUPPORTED_NAME_SIZE 48 /* longer names of unsupported keys are truncated */
 
 struct unsupported_name {
     char start[UNSUPPORTED_NAME_SIZE];
@@ -18,10 +20,11 @@ struct unsupported_name {
 };
 
 struct unsupported_type {
-    char name[UNSUPPORTED_TYPE_SIZE]; /* plain ASCII, terminated */
+    char name[UNSUPPORTED_TYPE_SIZE]; /* the type's name in plain ASCII, zero-terminated */
     uint64_t count;
     size_t example_count;
-    struct unsupported_name examples[UNSUPPORTED_NAMES_MAX]; /* the first distinct keys */
+    /* The names of the first few distinct keys that have this unsupported type. */
+    struct unsupported_name examples[UNSUPPORTED_NAMES_MAX];
 };
 
 /* The tally of keys with unsupported types. A zeroed struct is empty. */

@@ -6,13 +6,14 @@
 #include "base/bytes.h"
 #include "base/units.h"
 
-/* All zero: nothing was logged yet. */
+/* The state that limits log lines about attempts to connect. All zero: nothing was logged yet. */
 struct attempt_log {
     bool may_log;           /* a failure of the current attempt to connect may be logged */
     time_ms begun_ms;       /* when the last attempt to connect that could be logged began */
     uint64_t failure;       /* the CRC of the last reason that was logged */
-    time_ms quiet_until_ms; /* until then, the last logged reason is not logged again */
-    uint64_t passing;       /* the CRC of the last reason for a failure that is usually transient */
+    time_ms quiet_until_ms; /* until when the last logged failure to connect is not logged again */
+    /* The CRC of the last error text of a connection failure that is usually transient. */
+    uint64_t passing;
 };
 
 /* Notes that an attempt to connect to the primary begins, and returns whether to log it. */

@@ -1,4 +1,5 @@
-/* The words of a replica: what it says of itself in the handshake, and the names of its states. */
+/* A replica's texts: how it describes itself in the replication handshake, and the names of its
+ * states. */
 #include "repl/replica_words.h"
 
 #include "base/ensure.h"

@@ -11,7 +11,8 @@
 
 #define RESYNC_DELAY_FIRST_MS 1000
 #define RESYNC_DELAY_MAX_MS   300000
-#define RESYNC_CALM_MS        600000 /* this long without an error resets the delay */
+/* After this long without an error, the delay between full syncs is reset. */
+#define RESYNC_CALM_MS 600000
 
 /* The schedule of the full syncs that a replica requests after errors. It is all zero before the
  * first error. */

@@ -24,7 +24,7 @@ void tape_verbatim(struct output *output, const char *format, struct bytes text)
 struct tape_value {
     char type;
     int64_t value;
-    struct bytes text; /* borrowed until the next call */
+    struct bytes text; /* the reply value's text; borrowed until the next value is read */
 };
 
 /* Reads values from the front of an output, and consumes them. */
@@ -32,12 +32,12 @@ struct tape_reader {
     struct output *output;
     struct bytes rest;   /* the unread part of the current block */
     size_t taken;        /* bytes read from the current block */
-    struct buffer whole; /* owned: a text that spanned blocks */
+    struct buffer whole; /* owned; a contiguous copy of a string that spans output blocks */
 };
 void tape_begin(struct tape_reader *reader, struct output *output);
 /* Reads the next value of the reply, which must exist. An array or map says how many follow it. */
 void tape_next(struct tape_reader *reader, struct tape_value *value);
-/* Drops the unread rest of the tape. */
+/* Ends the reading of a reply, and drops its unread values. */
 void tape_end(struct tape_reader *reader);
 
 #endif

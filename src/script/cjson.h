@@ -15,8 +15,8 @@ struct cjson_options {
     int sparse_ratio;
     int sparse_safe; /* an array whose highest index is at most this is never sparse */
     int encode_depth, decode_depth;
-    int precision;      /* significant digits */
-    int keep_buffer;    /* has no effect: there is no buffer to keep */
+    int precision;      /* the significant digits of an encoded number */
+    int keep_buffer;    /* cjson's option to keep its encoding buffer; ignored, as there is none */
     int encode_invalid; /* enum cjson_invalid: how to encode NaN and infinity */
     int decode_invalid; /* accept NaN, infinity, 0x10, 01 and +1 */
 };

@@ -15,14 +15,14 @@ enum token {
     TOKEN_OBJECT_END,
     TOKEN_ARRAY_BEGIN,
     TOKEN_ARRAY_END,
-    TOKEN_STRING, /* from here to TOKEN_NULL, the value is on the stack */
+    TOKEN_STRING, /* tokens from here to TOKEN_NULL leave their value on the Lua stack */
     TOKEN_NUMBER,
     TOKEN_BOOLEAN,
     TOKEN_NULL,
     TOKEN_COLON,
     TOKEN_COMMA,
     TOKEN_END,
-    TOKEN_WRONG, /* `problem` says why */
+    TOKEN_WRONG, /* invalid JSON; the field `problem` describes the error */
 };
 
 struct decode_level {
@@ -34,7 +34,7 @@ struct decoder {
     lua_State *lua;
     const struct cjson_options *options;
     const char *start;   /* the start of the JSON text */
-    const char *at;      /* what is not read yet */
+    const char *at;      /* the next unread byte of the JSON text */
     const char *token;   /* the start of the last token, or the position of an error */
     const char *problem; /* the error message for an invalid token */
     struct text string;  /* buffer for a string with escapes */

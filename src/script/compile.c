@@ -9,8 +9,9 @@
 
 /* Source code is limited in size, because Lua's lexer counts in int (CVE-2025-46819). */
 #define CODE_SIZE_MAX (512 * MIB)
-/* A long chain of `or` takes the parser quadratic time. So the source is fed in pieces, which count
- * as steps and can be interrupted. */
+/* The size of the pieces in which source code is fed to Lua's parser. A long chain of `or` takes
+ * quadratic time to parse, so each piece counts as work of the script, and parsing can be
+ * interrupted between pieces. */
 #define PIECE_SIZE 256
 
 struct script_source {
@@ -44,7 +45,7 @@ static bool compile(lua_State *lua, struct bytes code, const char *name)
     struct script_source source = { .needs_blank =
                                         code.size > 0 && code.data[0] == LUA_SIGNATURE[0],
                                     .rest = code };
-    lua_pushstring(lua, name); /* keeps the name reachable for the collector */
+    lua_pushstring(lua, name); /* keeps Lua's garbage collector from freeing the script's name */
     int status = lua_load(lua, read_piece, &source, name);
     lua_remove(lua, -2);
     return status == 0;

@@ -49,7 +49,8 @@ static void function_load(struct call *call)
         request.policy = LIBRARIES_LOAD_REPLACE;
     }
     if (!load(call, &request)) return;
-    /* Valkey and earlier releases refuse a byte-order mark: it is neither stored nor replicated. */
+    /* If the library's code began with a byte-order mark, replicate it as it is stored: without the
+     * mark, which Valkey and earlier releases of Eir refuse. */
     if (code.size < call->argv[call->argc - 1].size) {
         struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LOAD"), BYTES("REPLACE"), code };
         call_propagate(call, COUNT_OF(argv), argv);

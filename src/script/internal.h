@@ -12,17 +12,17 @@
 #include "script/scripts.h"
 #include "script/steps.h"
 
-#define DIGEST_SIZE 40 /* hexadecimal digits */
+#define DIGEST_SIZE 40 /* the length of a script's SHA-1 digest, in hexadecimal digits */
 #define MEMORY_HINT " (see script-memory-limit)"
 
 /* --- cache.c: the script cache --------------------------------------------------------------- */
 
 struct script {
     char digest[DIGEST_SIZE + 1];
-    char *text; /* owned */
+    char *text; /* owned; the script's source code */
     size_t size;
     int function;   /* the compiled script, as a reference into Lua's registry */
-    uint32_t flags; /* enum script_flag */
+    uint32_t flags; /* the script's flags, as bits of enum script_flag */
     bool is_kept;   /* the script came from SCRIPT LOAD, so it is cached until SCRIPT FLUSH */
     struct list_link recent;
 };
@@ -33,18 +33,19 @@ enum script_flag {
     SCRIPT_ALLOW_STALE = 1 << 2,
     SCRIPT_NO_CLUSTER = 1 << 3,
     SCRIPT_CROSSES_SLOTS = 1 << 4,
-    SCRIPT_HAS_FIRST_LINE = 1 << 5, /* has a shebang; if not, the pre-7.0 rules apply */
+    /* The script starts with a shebang line. Without one, the rules from before Redis 7.0 apply. */
+    SCRIPT_HAS_FIRST_LINE = 1 << 5,
 };
 #define SCRIPT_FLAGS_NAMED 5
 
 struct cache {
     struct table *scripts; /* the cached scripts by their SHA-1 digest; owned */
     struct table_rules rules;
-    struct script *found_last; /* borrowed; pipelines usually repeat one script */
+    struct script *found_last; /* borrowed; the script found last, which pipelines usually repeat */
     struct list recent;        /* evictable scripts, most recently used first */
     size_t recent_count;
     size_t recent_memory;
-    size_t recent_memory_max; /* maxmemory-scripts */
+    size_t recent_memory_max; /* the memory limit for evictable scripts (maxmemory-scripts) */
     size_t memory;
     uint64_t evicted;
 };
@@ -71,7 +72,8 @@ bool first_line_read(struct bytes text, uint32_t *flags, struct bytes *code, str
 /* Like first_line_read, but parses a library's shebang, "#!lua name=...". */
 bool first_line_read_library(struct bytes text, struct buffer *name, struct bytes *code,
                              struct buffer *error);
-extern const char *const script_flag_names[SCRIPT_FLAGS_NAMED]; /* by bit number */
+/* The names of the script flags, indexed by their bit number in enum script_flag. */
+extern const char *const script_flag_names[SCRIPT_FLAGS_NAMED];
 /* Returns the bit of the script flag with this name, or 0 for an unknown name. */
 uint32_t script_flag_named(struct bytes name, bool ignores_case);
 /* Checks the name of a library or a function. */
@@ -82,7 +84,7 @@ bool script_name_is_valid(struct bytes name);
 
 /* --- the state of scripting ------------------------------------------------------------------- */
 
-/* The library that is being loaded, and the set that it belongs to. */
+/* The function library that is being loaded, and the set of libraries that it belongs to. */
 struct loading {
     struct libraries *set;
     struct library *library;
@@ -100,23 +102,25 @@ struct scripts {
     bool (*take_change)(struct call *call, const struct library_command *command);
 
     size_t memory_max; /* the memory limit for both Lua interpreters and all source code together */
-    unsigned limit_lifts; /* above 0: the memory limit is off, for code that must not fail */
+    unsigned limit_lifts; /* while above 0, Lua has no memory limit, for code that must not fail */
     bool has_lacked_memory;
 
-    struct script_run *run;  /* the current run; NULL: none */
-    struct loading *loading; /* NULL: no library is loading */
+    struct script_run *run;  /* the state of the running script; NULL: none runs */
+    struct loading *loading; /* the function library that is being loaded; NULL: none */
     uint64_t deadline_ticks; /* when compiling a script or loading a library times out */
     uint64_t steps_untimed;
 
     /* State for the commands that scripts call, reused between runs. */
-    struct session *session; /* owned by the engine; NULL: no script ran yet */
+    /* Owned by the engine; the session in which scripts run commands. NULL until a script has
+     * run. */
+    struct session *session;
     struct output replies;
     struct tape_reader reader;
-    struct bytes *argv; /* owned */
+    struct bytes *argv; /* owned; the arguments of the command that a script calls */
     char *digits;       /* owned: text of the arguments that were numbers */
     size_t argv_capacity;
 
-    struct buffer text;  /* scratch buffer */
+    struct buffer text;  /* scratch buffer for temporary text, such as a library's name */
     struct buffer error; /* the error reply of a failed run, compilation or load */
     bool error_is_counted;
     struct reply_frame *frames; /* the stack of nested Lua tables being written as a reply; owned */
@@ -134,7 +138,8 @@ static inline void script_begin_error(struct scripts *scripts, const char *text)
     buffer_append_text(&scripts->error, text);
 }
 
-/* Counts steps in a loop that creates strings, which is slow if many have the same hash. */
+/* Counts a script's work in a C loop that creates Lua strings. Such a loop can be slow, if many
+ * strings have the same hash. */
 static inline void steps_at_item(lua_State *lua, size_t index)
 {
     if (index % 64 == 63) script_steps(lua, STEPS_BATCH);
@@ -142,7 +147,8 @@ static inline void steps_at_item(lua_State *lua, size_t index)
 
 /* sandbox.c: creates the interpreter's Lua state, unless it exists. */
 void sandbox_start(struct interpreter *interpreter);
-/* guards.c: installs the wrappers in Lua's stock globals. */
+/* guards.c: replaces functions of Lua's standard library with the sandbox's wrappers, in Lua's
+ * original global table. */
 void guards_install(lua_State *lua);
 /* server_table.c: pushes the `server` table, with the members available in that context. */
 enum server_use {
@@ -170,7 +176,9 @@ struct load_request {
     size_t count;
     /* LIBRARIES_LOAD is like LIBRARIES_APPEND, but checks the name before it compiles the code. */
     enum library_action policy;
-    bool was_accepted;   /* a primary, or this node before a restart, has loaded the libraries */
+    /* The libraries were already loaded successfully once: by a primary, or by this node before a
+     * restart. */
+    bool was_accepted;
     library_visit visit; /* if set, each library is passed to this callback, and not kept */
     void *context;
 };
@@ -188,7 +196,7 @@ void push_reply(lua_State *lua, struct tape_reader *reader);
 void push_error(lua_State *lua, struct bytes text, bool is_counted);
 /* Pushes "ERR " followed by the raised value, which must not be a table. */
 void push_error_text(lua_State *lua, int index);
-/* values_out.c: replies with the top value, and pops it. */
+/* values_out.c: pops the top value of the Lua stack, and writes it as the script's reply. */
 void reply_value(lua_State *lua, struct script_run *run);
 
 /* eval.c: compiles a script and caches it. On failure, replies with the error and returns NULL. */

@@ -13,8 +13,8 @@
  * incremental collector. */
 #define GARBAGE_TOLERATED (1 * MIB)
 #define GROWTH_NOTABLE    (4 * KIB)
-/* Steps before the deadline is first checked. A small library never takes that many, so it loads
- * however busy the machine is. */
+/* How many steps Lua code runs before its deadline is first checked. A small function library never
+ * takes that many, so it loads however busy the machine is. */
 #define STEPS_UNTIMED 100000
 /* Cell sizes of the array part and the hash part of a Lua 5.1 table: a tagged value, and two tagged
  * values with a link. Each part has a power of two of cells. */
@@ -73,7 +73,8 @@ static void *allocate(void *context, void *block, size_t before, size_t after)
 {
     struct interpreter *interpreter = context;
     struct scripts *scripts = interpreter->scripts;
-    /* An unchanged size needs no work. Usually both sizes are 0, for an empty Lua table's parts. */
+    /* A reallocation to the same size needs no work. Usually both sizes are 0, for the parts of an
+     * empty Lua table. */
     if (after == before) return block;
     bool is_refused = after > before && !interpreter_has_room(interpreter, after - before) &&
                       !completes_rehash(interpreter, before, after);

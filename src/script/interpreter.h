@@ -22,7 +22,7 @@ enum kept {
     KEPT_STRING,
     KEPT_MAP,
     KEPT_SET,
-    KEPT_GLOBALS,         /* the real table behind the view _G */
+    KEPT_GLOBALS,         /* the real table of globals, of which _G is a read-only proxy */
     KEPT_LOADING_GLOBALS, /* the real table behind _G while a library loads */
     KEPT_STRING_METATABLE,
     KEPT_RUN,
@@ -33,18 +33,18 @@ enum kept {
 /* An interpreter with more memory than this counts as large: one pass over its memory takes
  * milliseconds. */
 #define INTERPRETER_LARGE (8 * MIB)
-/* The hook interval in a large interpreter, where one instruction such as `a < b` can take
- * milliseconds without allocating. */
+/* The number of Lua instructions between calls of the count hook in an interpreter with much
+ * memory. There, one instruction such as `a < b` can take milliseconds without allocating. */
 #define HOOK_INSTRUCTIONS_LARGE 40
 
 struct interpreter {
-    lua_State *lua;          /* owned; NULL until the interpreter is first used */
-    struct scripts *scripts; /* borrowed */
+    lua_State *lua;          /* owned; the Lua state, or NULL until the interpreter is first used */
+    struct scripts *scripts; /* borrowed; the scripting state that this interpreter is part of */
     bool is_for_functions;
     bool is_retuned; /* a script has changed the settings of the collector */
     struct spares spares;
     size_t memory;    /* bytes in use, as Lua counts them */
-    size_t footprint; /* `memory`, rounded up to size classes */
+    size_t footprint; /* Lua's bytes in use, with each allocation rounded up to its size class */
     /* The last allocation may have grown a Lua table's array part, so the next may exceed the
      * memory limit to complete that rehash. */
     bool has_grown_array;

@@ -3,7 +3,8 @@
 #include "engine/acl/acl.h"
 #include "script/internal.h"
 
-/* Blocks the caller. The node decides whether the script's writes can be undone, and replies. */
+/* Handles KILL FORCE for a script, and blocks the client that sent it. The node later decides
+ * whether the script's writes can be undone, and replies. */
 static void force(struct call *call, struct script_coroutine *coroutine)
 {
     if (coroutine->forcer_id != 0) {
@@ -18,7 +19,8 @@ static void kill_running(struct call *call, const char *ending)
 {
     struct script_coroutine *coroutine = engine_coroutine(call->engine);
     bool is_forced = call->argc == 3 && call_arg_is(call, 2, "force");
-    /* FORCE may have the effect of SHUTDOWN NOSAVE, so it needs that permission. */
+    /* Killing a script with FORCE may have the effect of SHUTDOWN NOSAVE, so the user needs
+     * permission for SHUTDOWN. */
     if (is_forced && !acl_permit_also(call, "shutdown")) return;
     if (call->argc > 2 && !is_forced) {
         reply_wrong_arity(call);

@@ -9,7 +9,8 @@
 
 #define RESULT_SIZE_MAX 256
 
-/* Returns the text of an argument. Its data is NULL if only the stock function knows the text. */
+/* Converts an argument of string.format to text. The result's data is NULL if the conversion must
+ * be left to Lua's own string.format. */
 static struct bytes text_of(lua_State *lua, int index, char conversion, char *digits)
 {
     int type = lua_type(lua, index);

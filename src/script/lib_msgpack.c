@@ -105,7 +105,7 @@ static size_t count_entries(struct msgpack_packer *packer, bool *is_array)
 
 static void pack_table(struct msgpack_packer *packer, int depth);
 
-/* Packs the value on top, and pops it. */
+/* Encodes the value on top of the Lua stack as MessagePack, and pops it. */
 static void pack_value(struct msgpack_packer *packer, int depth)
 {
     lua_State *lua = packer->lua;
@@ -145,7 +145,7 @@ static void pack_table(struct msgpack_packer *packer, int depth)
     }
     for (lua_pushnil(lua); lua_next(lua, -2);) {
         lua_pushvalue(lua, -2);
-        pack_value(packer, depth); /* the key */
+        pack_value(packer, depth); /* packs the entry's key; the next call packs its value */
         pack_value(packer, depth);
     }
 }
@@ -170,7 +170,7 @@ static int pack(lua_State *lua)
 /* An incomplete table. It is on the Lua stack; a map has its pending key above it. */
 struct msgpack_level {
     uint32_t left; /* elements still to decode; a map's keys and values both count */
-    uint32_t next; /* the index of an array's next element; 0: a map */
+    uint32_t next; /* the index of the array's next element; 0 if the table is a map */
 };
 
 struct msgpack_unpacker {
@@ -234,18 +234,20 @@ static void push_float(struct msgpack_unpacker *unpacker, uint8_t type)
 static bool push_typed(struct msgpack_unpacker *unpacker, uint8_t type)
 {
     lua_State *lua = unpacker->lua;
-    size_t size = (size_t)1 << (type & 3); /* for integers, whose types come in groups of four */
+    /* The size of an integer: MessagePack's integer types come in groups of four, for 1, 2, 4 and 8
+     * bytes. */
+    size_t size = (size_t)1 << (type & 3);
     switch (type) {
     case 0xC0: lua_pushnil(lua); return true;
     case 0xC2:
     case 0xC3: lua_pushboolean(lua, type & 1); return true;
     case 0xCA:
     case 0xCB: push_float(unpacker, type); return true;
-    case 0xCC ... 0xCF: /* from 2^63 on the result is negative, as in lua-cmsgpack */
+    case 0xCC ... 0xCF: /* unsigned integers; from 2^63 on they turn negative, as in lua-cmsgpack */
         lua_pushnumber(lua, (double)(int64_t)take_number(unpacker, size));
         return true;
     case 0xD0 ... 0xD3: {
-        unsigned shift = 64 - 8 * (unsigned)size; /* for sign extension */
+        unsigned shift = 64 - 8 * (unsigned)size; /* shifting left and back extends the sign */
         lua_pushnumber(lua, (double)((int64_t)(take_number(unpacker, size) << shift) >> shift));
         return true;
     }

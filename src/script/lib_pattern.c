@@ -13,8 +13,9 @@ static struct bytes check_bytes(lua_State *lua, int argument)
 
 /* --- find, match --- */
 
-/* memmem is linear, but a large subject still takes long. So it is searched in parts, which count
- * as steps. */
+/* Finds `word` in `subject`, or returns NULL. memmem is linear, but still takes long on a large
+ * string. So the string is searched in parts, and the work for each part is added to the script's
+ * step count. */
 static const char *find_plain(lua_State *lua, struct bytes subject, struct bytes word)
 {
     struct steps steps = { .lua = lua };
@@ -149,7 +150,8 @@ static void append_replacement(struct substitution *gsub, const char *start, con
         text_append(&gsub->result, text, (size_t)(percent - text));
         if (percent == rest) return;
         text = percent + 2;
-        char what = percent[1]; /* a trailing % yields the terminating zero byte */
+        /* If the replacement string ends with %, this reads its terminating zero byte. */
+        char what = percent[1];
         if (what < '0' || what > '9') {
             text_append_byte(&gsub->result, what);
         } else if (what == '0') {

@@ -7,7 +7,7 @@
 #include <math.h>
 
 #define STATE_MASK 0xFFFFFFFFFFFF
-#define VALUE_MAX  2147483647 /* the output has 31 bits */
+#define VALUE_MAX  2147483647 /* the largest output of the 31-bit random generator */
 
 /* Returns a number in [0, 1). */
 static double random_fraction(struct script_random *random)

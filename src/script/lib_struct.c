@@ -22,7 +22,7 @@
 
 struct format {
     lua_State *lua;
-    const char *at; /* what is not read yet */
+    const char *at; /* the unread rest of the format string */
     bool is_big_endian;
     size_t alignment;
 };
@@ -174,7 +174,7 @@ static double number_of(const struct format *format, const struct format_field *
     }
     if (strchr("BHILT", field->letter) != NULL) return (double)value;
     unsigned shift = field->size == 0 || field->size >= 8 ? 0 : 64 - 8 * (unsigned)field->size;
-    return (double)((int64_t)(value << shift) >> shift); /* sign-extended */
+    return (double)((int64_t)(value << shift) >> shift); /* sign-extend the field to 64 bits */
 }
 
 /* --- The functions --- */

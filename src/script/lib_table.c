@@ -1,9 +1,10 @@
-/* Replacements for the functions of `table` that write, or whose running time is unbounded.
+/* Replacements for the functions of Lua's `table` library that write, or whose running time is
+ * unbounded.
  *
- * The stock insert shifts everything from the given position on, even from minus two billion, and
- * creates an entry for each index. The stock sort takes n^2 comparisons in the worst case, and the
- * hook never runs if they are made in C. For remove and foreachi, thirty entries at the powers of
- * two make a table whose length is a billion. */
+ * Lua's own insert shifts everything from the given position on, even from minus two billion, and
+ * creates an entry for each index. Its sort takes n^2 comparisons in the worst case, and the hook
+ * that counts instructions never runs if they are made in C. Its remove and foreachi loop up to the
+ * table's length, which thirty entries at the powers of two raise to a billion. */
 #include "script/libs.h"
 #include "script/sort.h"
 #include "script/steps.h"
@@ -32,7 +33,7 @@ static int table_insert(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
     view_refuse(lua, 1);
-    int end = (int)MIN(lua_objlen(lua, 1) + 1, INT32_MAX); /* the first free index */
+    int end = (int)MIN(lua_objlen(lua, 1) + 1, INT32_MAX); /* the index after the last element */
     int arguments = lua_gettop(lua);
     if (arguments != 2 && arguments != 3)
         return luaL_error(lua, "wrong number of arguments to 'insert'");
@@ -51,7 +52,8 @@ static int table_insert(lua_State *lua)
 static int table_remove_at(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
-    int last = (int)lua_objlen(lua, 1); /* 0 for a read-only view, so nothing is removed from it */
+    /* The length of a read-only view of a table is 0, so nothing is removed from such a view. */
+    int last = (int)lua_objlen(lua, 1);
     int at = luaL_optint(lua, 2, last);
     if (at < 1 || at > last) return 0;
     lua_rawgeti(lua, 1, at);

@@ -11,8 +11,8 @@
 #include "script/interpreter.h"
 
 struct library {
-    struct bytes name; /* owned */
-    struct bytes code; /* owned; including its shebang */
+    struct bytes name; /* owned; the library's name */
+    struct bytes code; /* owned; the library's Lua source, including its shebang line */
     struct list functions;
     size_t function_count;
     size_t memory;
@@ -20,17 +20,17 @@ struct library {
 };
 
 struct function {
-    struct bytes name;        /* owned, terminated */
-    struct bytes key;         /* owned: the name in lower case */
-    struct bytes description; /* owned; data is NULL where there is none */
-    uint32_t flags;           /* enum script_flag */
+    struct bytes name;        /* owned; the function's name, NUL-terminated */
+    struct bytes key;         /* owned; the function's name in lower case, for lookups */
+    struct bytes description; /* owned; the function's description; data is NULL if it has none */
+    uint32_t flags;           /* the function's flags: bits of enum script_flag */
     int callback;             /* the Lua function, as a reference into Lua's registry */
-    struct library *library;  /* borrowed */
+    struct library *library;  /* borrowed; the library that has registered this function */
     struct list_link link;
 };
 
 struct libraries {
-    struct interpreter *interpreter; /* borrowed */
+    struct interpreter *interpreter; /* borrowed; the Lua interpreter that runs the libraries */
     struct list all;                 /* the libraries in the order of loading; owned */
     struct table *by_name;           /* the libraries by name; owned */
     struct table *functions;         /* the functions by lower-case name; owned */
@@ -45,7 +45,7 @@ void libraries_clear(struct libraries *set);
 struct library *libraries_find(const struct libraries *set, struct bytes name);
 /* Finds a function by its case-insensitive name. */
 struct function *libraries_find_function(const struct libraries *set, struct bytes name);
-/* Returns the source of each library; borrowed until the set changes. */
+/* Returns the source code of each function library in `set`; borrowed until `set` changes. */
 const struct bytes *libraries_codes(struct libraries *set);
 
 /* Adding a library or a function copies its strings. Its name must not be in the set yet. */

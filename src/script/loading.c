@@ -6,7 +6,7 @@
 
 #include "script/views.h"
 
-#define LOAD_TIMEOUT_MS 500 /* as in Valkey */
+#define LOAD_TIMEOUT_MS 500 /* the time limit for loading a function library, as in Valkey */
 /* A library that a primary or an earlier process accepted must load here too, even on a busier
  * machine or with a lower script-memory-limit. These limits only guard against crafted files. */
 #define ACCEPTED_TIMEOUT_MS 30000

@@ -274,7 +274,7 @@ struct pattern *pattern_read(const char *text, void *memory)
     while (*reader.text != '\0') {
         read_item(&reader, item);
         has_back_reference = has_back_reference || item->kind == ITEM_BACK_REFERENCE;
-        if (item++->kind == ITEM_ERROR) break; /* later items are never reached */
+        if (item++->kind == ITEM_ERROR) break; /* matching never gets past a malformed item */
     }
     *item = (struct pattern_item){ .kind = ITEM_END };
     *pattern = (struct pattern){ .items = items,

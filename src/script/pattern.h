@@ -13,17 +13,17 @@
 
 enum item_kind {
     ITEM_END,
-    ITEM_BYTE,           /* a literal */
+    ITEM_BYTE,           /* a literal byte, which matches only itself */
     ITEM_ANY,            /* `.`, which matches any byte */
-    ITEM_CLASS,          /* %a */
-    ITEM_SET,            /* [^a-z%d] */
+    ITEM_CLASS,          /* a character class, such as %a */
+    ITEM_SET,            /* a character set, such as [^a-z%d] */
     ITEM_OPEN,           /* (, the start of a capture */
     ITEM_POSITION,       /* (), a position capture */
     ITEM_CLOSE,          /* ), the end of a capture */
-    ITEM_BACK_REFERENCE, /* %1 */
+    ITEM_BACK_REFERENCE, /* %1, the text of an earlier capture */
     ITEM_BALANCE,        /* %b(), text between balanced delimiters */
-    ITEM_FRONTIER,       /* %f[a-z] */
-    ITEM_TAIL,           /* $ at the end */
+    ITEM_FRONTIER,       /* %f[a-z], a frontier: where a run of the set's characters begins */
+    ITEM_TAIL,           /* a final `$`, which matches the end of the string */
     ITEM_ERROR,          /* a syntax error */
 };
 
@@ -44,8 +44,8 @@ struct pattern_item {
 };
 
 struct set {
-    uint64_t bytes[4]; /* one bit per byte value */
-    uint32_t class;    /* class bits, so that `%w` needs no loop over 256 bytes */
+    uint64_t bytes[4]; /* the characters in the pattern's [set]: one bit per byte value */
+    uint32_t class; /* the character classes, as bits, so that `%w` needs no loop over 256 bytes */
     bool is_opposite;
 };
 
@@ -73,7 +73,7 @@ struct pattern {
     /* The stack of backtracking points, with room for as many as one match can need at a time. */
     struct choice *choices;
     size_t item_count;
-    bool can_memoize; /* memoization is valid: the pattern has no %1 */
+    bool can_memoize; /* matching may be memoized: the pattern has no back-reference like %1 */
 };
 
 #define CAPTURES_MAX 32
@@ -81,9 +81,9 @@ struct pattern {
 /* A search for a pattern in a subject. */
 struct pattern_match {
     const struct pattern *pattern;
-    const char *start, *end; /* the subject, which is zero-terminated */
+    const char *start, *end; /* the string that is searched; it is zero-terminated */
     struct steps steps;
-    size_t work; /* steps since the last match */
+    size_t work; /* the pattern matcher's steps since it last found a match */
     /* A bit for each pair of pattern item and subject position that was already tried. The bitmap's
      * memory is held on the Lua stack, at index `slot`. */
     uint8_t *visited;

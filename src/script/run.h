@@ -10,7 +10,7 @@ struct lua_State;
 struct script_run {
     struct call *call;
     struct inner_call inner;
-    const char *name; /* borrowed: a script's digest, a function's name */
+    const char *name; /* borrowed; the digest of the running script, or the name of the function */
     bool is_function;
     int function;    /* the Lua function to run, as a reference into Lua's registry */
     uint32_t key_at; /* index of the first key; other arguments follow the keys */

@@ -27,7 +27,8 @@ const struct call *scripts_running_call(const struct scripts *scripts);
 /* Caches a script as EVAL would, and returns false if it does not compile. No script may be
  * suspended. */
 bool scripts_add_source(struct scripts *scripts, struct bytes text);
-/* The source of a cached script, borrowed until the cache changes. It counts as a use. */
+/* Finds the source of a cached script, borrowed until the cache changes. The script then counts as
+ * recently used. */
 bool scripts_find_source(struct scripts *scripts, struct bytes digest, struct bytes *text);
 
 /* Function libraries are part of the dataset: they are saved, loaded and dropped with the keys. */
@@ -46,14 +47,14 @@ enum library_match scripts_match_library(struct scripts *scripts, struct bytes c
  * to `error`. */
 bool scripts_add_library(struct scripts *scripts, struct bytes code, struct buffer *error);
 
-/* A FUNCTION command that changes libraries, parsed. */
+/* The kinds of change that a FUNCTION command can make to the function libraries. */
 enum library_action {
-    LIBRARIES_LOAD, /* `words` has one library's code */
+    LIBRARIES_LOAD, /* FUNCTION LOAD; `words` has the library's code */
     LIBRARIES_LOAD_REPLACE,
-    LIBRARIES_APPEND, /* FUNCTION RESTORE, with any number of libraries */
+    LIBRARIES_APPEND, /* FUNCTION RESTORE with the policy APPEND: adds any number of libraries */
     LIBRARIES_REPLACE,
     LIBRARIES_FLUSH,  /* replaces all libraries with `words`, which FUNCTION FLUSH leaves empty */
-    LIBRARIES_DELETE, /* `words` has the library's name */
+    LIBRARIES_DELETE, /* FUNCTION DELETE; `words` holds the name of the library to delete */
 };
 
 struct library_command {
@@ -76,7 +77,8 @@ bool scripts_try_libraries(struct scripts *scripts, const struct library_command
  * libraries with other names. */
 bool scripts_replace_libraries(struct scripts *scripts, const struct bytes *codes, size_t count,
                                char *reason, size_t capacity);
-bool scripts_delete_library(struct scripts *scripts, struct bytes name); /* false: there is none */
+/* Deletes a function library. Returns false if no library has this name. */
+bool scripts_delete_library(struct scripts *scripts, struct bytes name);
 
 struct scripts_view {
     size_t eval_memory; /* memory of the Lua interpreter that runs EVAL */

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define LOGGED_MAX 4096 /* bounds a script's log message; more than a log line holds */
+#define LOGGED_MAX 4096 /* the size limit of a script's log message; more than a log line holds */
 
 static struct scripts *scripts_of(lua_State *lua)
 {
@@ -231,7 +231,7 @@ static int acl_check_cmd(lua_State *lua)
 static const struct {
     const char *name;
     unsigned uses;          /* where Lua code sees this name: a mask of enum server_use */
-    lua_CFunction function; /* NULL: the member is a number */
+    lua_CFunction function; /* the name's C function; NULL if the name stands for `number` */
     int number;
 } members[] = {
     { "acl_check_cmd", IN_RUNS, acl_check_cmd },

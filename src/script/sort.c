@@ -10,12 +10,14 @@
 #include "script/steps.h"
 #include <math.h>
 
-#define COUNT_MIN 8 /* a shorter array does not repay the allocation */
+/* Shorter arrays are left to Lua's own sort, because the merge sort's allocation would cost more
+ * than it saves. */
+#define COUNT_MIN 8
 #define SIGN_BIT  (UINT64_C(1) << 63)
 
 struct sort_item {
-    uint64_t rank;    /* orders numbers, and strings by their first eight bytes */
-    const char *data; /* borrowed from the table; empty for a number */
+    uint64_t rank;    /* the sort key, made from a number or from a string's first eight bytes */
+    const char *data; /* the string to sort, borrowed from the Lua table; empty for a number */
     uint32_t size;
     int index; /* the element's index in the Lua table before the sort */
 };
@@ -75,8 +77,8 @@ static struct sort_item *merge_sort(struct sort_item *items, struct sort_item *s
     return items;
 }
 
-/* Moves the table's values along the cycles of the permutation. Every index exists already, so
- * nothing is allocated and nothing can fail. */
+/* Puts the Lua table's values into sorted order, in place, by following the cycles of the
+ * permutation. Every index exists already, so nothing is allocated and nothing can fail. */
 static void rearrange(lua_State *lua, struct sort_item *sorted, int count)
 {
     size_t moves = 0;

@@ -9,16 +9,19 @@
 #include "base/memory.h"
 #include <string.h>
 
-#define SPARE_STEP     16 /* equals the allocator's size classes: rounding wastes nothing */
+/* Sizes of small Lua blocks are rounded up to a multiple of this. The allocator's size classes have
+ * the same step, so the rounding wastes nothing. */
+#define SPARE_STEP     16
 #define SPARE_SIZE_MAX 128
 #ifdef EIR_SYSTEM_MALLOC
-#define SPARES_BYTES_MAX 0 /* a sanitizer must see every free */
+#define SPARES_BYTES_MAX 0 /* cache no freed blocks, because a sanitizer must see every free */
 #else
 #define SPARES_BYTES_MAX (256 * KIB)
 #endif
 
 struct spares {
-    void *first[SPARE_SIZE_MAX / SPARE_STEP + 1]; /* by size; each block points to the next */
+    /* The head of the free list for each block size. Each free block points to the next. */
+    void *first[SPARE_SIZE_MAX / SPARE_STEP + 1];
     size_t bytes;
 };
 
@@ -50,7 +53,8 @@ static inline void spares_free(struct spares *spares, void *block, size_t size)
     spares->bytes += size;
 }
 
-/* Follows the contract of lua_Alloc: a size of 0 means no block. */
+/* Allocates, resizes or frees a block of Lua's memory. As in lua_Alloc, a size of 0 means no
+ * block. */
 static inline void *spares_resize(struct spares *spares, void *block, size_t before, size_t after)
 {
     if (before > SPARE_SIZE_MAX && after > SPARE_SIZE_MAX) return memory_realloc(block, after);

@@ -13,7 +13,8 @@
  * so the caller must hold no resources outside Lua's memory. */
 void script_steps(lua_State *lua, uint32_t count);
 
-/* Steps are reported in batches of this size. 4096 of the cheapest take a few microseconds. */
+/* C functions that a script calls report their work to script_steps in batches of this many steps.
+ * 4096 of the cheapest steps take a few microseconds. */
 #define STEPS_BATCH 4096
 
 struct steps {
@@ -24,7 +25,7 @@ struct steps {
 static inline void steps_flush(struct steps *steps)
 {
     size_t count = steps->count;
-    steps->count = 0; /* reset first: script_steps does not return if the script was killed */
+    steps->count = 0; /* reset before script_steps, which never returns if the script was killed */
     script_steps(steps->lua, count > UINT32_MAX ? UINT32_MAX : (uint32_t)count);
 }
 

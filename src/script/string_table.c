@@ -13,16 +13,18 @@
 #include "base/hash.h"
 #include <limits.h>
 
-#define SAMPLED_SIZE_MIN 32  /* below this, Lua's hash reads every byte */
-#define NAME_SIZE_MAX    127 /* up to this, Lua's hash reads at least every fourth byte */
-#define WHITES           3   /* the collector's two "white" bits, which mark garbage by turns */
-#define SWEEPING_STRINGS 2   /* the phase in which the collector walks the buckets */
+#define SAMPLED_SIZE_MIN 32 /* Lua hashes every byte of a string that is shorter than this */
+/* In strings up to this length, Lua's hash function reads at least every fourth byte. */
+#define NAME_SIZE_MAX    127
+#define WHITES           3 /* the collector's two "white" bits, which mark garbage by turns */
+#define SWEEPING_STRINGS 2 /* the phase in which the collector walks the buckets */
 
 /* Lua's internal allocation: it counts the bytes for the collector, and raises an error on failure.
  */
 void *lua_reallocate(lua_State *lua, void *block, size_t before,
                      size_t after) __asm__("luaM_realloc_");
-/* The names that the linker's --wrap gives to an original and to the replacements. */
+/* The linker's --wrap option replaces functions of Lua's string table. The __real_ symbol is Lua's
+ * original, and the __wrap_ symbols are this file's replacements. */
 struct interned *stock_intern(lua_State *lua, const char *data,
                               size_t size) __asm__("__real_luaS_newlstr");
 struct interned *string_table_intern(lua_State *lua, const char *data,
@@ -79,7 +81,8 @@ static void add_to_bucket(struct string_table *table, struct interned *string, u
 __attribute__((used)) void string_table_resize(lua_State *lua, int bucket_count)
 {
     struct string_table *table = string_table_of(lua);
-    if (table->collector_phase == SWEEPING_STRINGS) return; /* the sweep would miss moved strings */
+    /* Do not resize while Lua's garbage collector sweeps strings: it would miss those that move. */
+    if (table->collector_phase == SWEEPING_STRINGS) return;
     struct interned **old = table->buckets;
     size_t old_count = (size_t)table->bucket_count;
     size_t size = (size_t)bucket_count * sizeof(void *);
@@ -132,7 +135,8 @@ __attribute__((used)) struct interned *string_table_intern(lua_State *lua, const
     return create(lua, text, hash);
 }
 
-/* Lua's own code must find the string that this file made, and read it as this file wrote it. */
+/* Verifies that this file agrees with the Lua library on how strings are interned: Lua must find a
+ * string that this file has created, and read it unchanged. */
 void string_table_verify(lua_State *lua)
 {
     const struct string_table *table = string_table_of(lua);

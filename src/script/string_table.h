@@ -17,20 +17,23 @@
 struct interned {
     _Alignas(double) struct interned *next; /* the next string in the same hash bucket */
     uint8_t type;
-    uint8_t color;     /* the collector's mark */
-    uint8_t keyword;   /* set by the lexer; 0: none */
+    uint8_t color;     /* the mark that Lua's garbage collector puts on the string */
+    uint8_t keyword;   /* which reserved word of Lua the string is, set by the lexer; 0: none */
     uint32_t key_hash; /* the string's hash as a table key, which decides the order of `pairs` */
     size_t size;
 };
 
-/* The start of the state that all coroutines of an interpreter share. */
+/* Lua's table of interned strings. This struct mirrors the first fields of the global state that
+ * all coroutines of an interpreter share. */
 struct string_table {
     struct interned **buckets;
     uint32_t count;
-    int bucket_count; /* a power of two */
+    int bucket_count; /* the size of Lua's hash table of strings; a power of two */
     lua_Alloc allocate;
     void *allocate_context;
-    uint8_t white; /* the color of new objects; the other white marks garbage */
+    /* The color that Lua's garbage collector gives new objects. It is one of two whites; the other
+     * marks garbage. */
+    uint8_t white;
     uint8_t collector_phase;
 };
 

@@ -14,7 +14,7 @@
 
 struct text {
     lua_State *lua;
-    char *data; /* points to the inline array `first`, or to a userdata on the Lua stack */
+    char *data; /* the text's bytes: in the array `first`, or in a userdata on the Lua stack */
     size_t size, capacity;
     char first[TEXT_FIRST]; /* inline storage, which suffices for most results */
     int slot;

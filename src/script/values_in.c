@@ -116,7 +116,7 @@ void push_reply(lua_State *lua, struct tape_reader *reader)
         push_pairs(lua, reader, value.value, false);
         wrap(lua, KEPT_SET);
         return;
-    case '|': /* scripts do not see attributes, only the reply behind them */
+    case '|': /* scripts do not see RESP3 attributes, only the reply that follows them */
         push_pairs(lua, reader, value.value, true);
         lua_pop(lua, 1);
         push_reply(lua, reader);

@@ -13,12 +13,12 @@
 
 enum frame_kind { FRAME_ARRAY, FRAME_MAP, FRAME_MAP_VALUE, FRAME_SET };
 
-/* A table that is being written. It is on the Lua stack. A map or set has its current key above it,
- * and a map then has that key's value above the key. */
+/* A Lua table that is being converted to a reply. The table is on the Lua stack. For a map or set,
+ * the current key lies above it; for a map, that key's value lies above the key. */
 struct reply_frame {
     enum frame_kind kind;
-    int next;  /* for an array: the next index */
-    int count; /* remaining items or pairs */
+    int next;  /* if the Lua table is an array, the index of the next element to write */
+    int count; /* how many items or pairs of the Lua table remain to be written */
 };
 
 struct reply_writing {
@@ -79,7 +79,7 @@ static void write_big_number(struct reply_writing *writing, struct bytes digits)
 static bool write_verbatim(struct reply_writing *writing)
 {
     lua_State *lua = writing->lua;
-    char format[4] = "   "; /* always three characters, padded with spaces */
+    char format[4] = "   "; /* the verbatim string's format: 3 characters, space-padded */
     if (!push_field(lua, KEPT_STRING, LUA_TSTRING)) return false;
     lua_insert(lua, -2);
     bool has_format = push_field(lua, KEPT_FORMAT, LUA_TSTRING);

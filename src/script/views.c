@@ -48,7 +48,7 @@ void view_set_real(lua_State *lua, int index)
 void view_refuse(lua_State *lua, int index)
 {
     if (!view_push_real(lua, index)) return;
-    lua_pushstring(lua, read_only); /* without a source location, as in Valkey */
+    lua_pushstring(lua, read_only); /* the error has no source location, as in Valkey */
     lua_error(lua);
 }
 

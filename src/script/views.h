@@ -9,14 +9,15 @@
 #include <lua.h>
 #include <stdbool.h>
 
-/* Replaces the table on top of the stack with a view of it. */
+/* Replaces the table on top of the Lua stack with a view of it: a read-only proxy table. */
 void view_make(lua_State *lua);
 /* If the value at `index` is a view, pushes its real table and returns true. That table must never
  * reach a script. */
 bool view_push_real(lua_State *lua, int index);
-/* Pops a table and makes it the real table of the view at `index`. */
+/* Pops a table from the Lua stack, and makes the view (a read-only proxy table) at `index` read
+ * from that table. */
 void view_set_real(lua_State *lua, int index);
-/* Raises an error if the value at `index` is a view. */
+/* Raises a Lua error if the value at `index` is a view, the read-only proxy of a table. */
 void view_refuse(lua_State *lua, int index);
 /* Pushes a metatable that raises an error when a missing key is read. */
 void view_push_strict(lua_State *lua);

@@ -1,4 +1,4 @@
-/* The division of the limit of open files (budget.h). */
+/* Divides the process's limit on open files among the uses of file descriptors (budget.h). */
 #include "server/budget.h"
 
 #include "base/ensure.h"
@@ -9,7 +9,7 @@
  * rewrite, nodes.conf, the metadata, their directories, a log line, the heartbeat responder's loop,
  * and four clients of http-port. */
 #define FILES_KEPT 16
-/* Each peer needs a bus link and a heartbeat link, in each direction. */
+/* The connections per peer in each direction: one bus link and one heartbeat link. */
 #define LINKS_EACH_PEER 2
 /* Descriptors for outbound links besides the bus: to the primary, and to a migration's target. */
 #define OTHER_LINKS 2
@@ -35,7 +35,7 @@ static size_t callers_needed(const struct budget_needs *needs)
 }
 
 /* Returns the wanted limit of open files. It counts each link between nodes twice: a range of high
- * descriptors is reserved for links, but open links mostly have low descriptors and leave that
+ * descriptor numbers is reserved for links, but open links mostly get low numbers and leave that
  * range unused. */
 size_t budget_wanted(const struct budget_needs *needs)
 {
@@ -58,8 +58,8 @@ struct budget budget_divide(const struct budget_needs *needs, size_t limit)
     ceilings[BUDGET_CLIENT] = ceilings[BUDGET_CALLER] - MIN(callers_needed(needs), links_max);
     ensure(ceilings[BUDGET_CLIENT] >= limit / 2);
 
-    /* Refused clients and unknown callers on the bus port count against maxclients while they are
-     * open, and must not fill it. */
+    /* Limit the open connections of refused clients and of unknown callers on the bus port. They
+     * count against maxclients, and must not use it up. */
     budget.refused_max = MAX(SURPLUS_MIN, MIN(needs->maxclients / 4, SURPLUS_MAX));
     budget.callers_max = budget.refused_max + callers_needed(needs);
     return budget;

@@ -16,8 +16,8 @@
 #define BUDGET_EACH_THREAD ((size_t)3) /* an I/O thread's descriptors: epoll, eventfd, io_uring */
 
 enum budget_use {
-    BUDGET_CLIENT, /* accepted on a port for applications, or opened on behalf of such a client */
-    BUDGET_CALLER, /* accepted on the bus port */
+    BUDGET_CLIENT, /* a client's connection, or one that this node opens on a client's behalf */
+    BUDGET_CALLER, /* descriptors of connections accepted on the bus port */
     BUDGET_LINK,   /* opened by this node: to the bus, its primary, or the target of a migration */
     BUDGET_USE_COUNT
 };
@@ -31,7 +31,7 @@ struct budget_needs {
 
 struct budget {
     size_t limit;
-    /* For each use: its file descriptors must be below this number. */
+    /* For each purpose of file descriptors, the number below which its descriptors must stay. */
     size_t ceilings[BUDGET_USE_COUNT];
     /* At most this many refused clients may await a TLS handshake to get their error. */
     size_t refused_max;

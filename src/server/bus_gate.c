@@ -30,7 +30,8 @@ uint32_t bus_gate_peer(const char *host, uint16_t port)
 
 bool bus_gate_requires_tls(struct server *server, uint32_t peer)
 {
-    struct buffer *list = &server->encryption.tls_only_peers; /* ordered by time */
+    /* The peers that accept only TLS, ordered by when their entries expire. */
+    struct buffer *list = &server->encryption.tls_only_peers;
     const struct tls_only_peer *items = (const struct tls_only_peer *)list->data;
     size_t ended = 0;
     bool is_found = false;

@@ -12,9 +12,10 @@ struct server;
 
 struct descriptors {
     struct budget budget;
-    size_t asked;               /* the highest limit that was asked of the system */
-    time_ms review_ms;          /* when the limit of open files is next divided anew */
-    struct number_list refused; /* clients that get an error after their handshake; oldest first */
+    size_t asked;      /* the highest limit that was asked of the system */
+    time_ms review_ms; /* when to recompute how the open-files limit is split among uses */
+    /* Refused clients, oldest first. They stay connected to get an error after their handshake. */
+    struct number_list refused;
     struct number_list callers; /* the latest connections to the bus port; oldest first */
 };
 
@@ -25,8 +26,9 @@ void descriptors_fini(struct server *server);
 /* Recomputes how the limit of open files is divided among clients, links and files. */
 void descriptors_review(struct server *server);
 void descriptors_after_turn(struct server *server);
-/* Takes an accepted socket whose descriptor is in the range reserved for other uses. True: it may
- * stay, and *fd is its new descriptor. False: it is closed, after `refusal` was sent. */
+/* Decides whether to keep an accepted socket whose descriptor number is in the range reserved for
+ * other uses. If so, returns true and sets *fd to its new descriptor. Otherwise sends `refusal`,
+ * closes the socket and returns false. */
 bool descriptors_admit(struct server *server, enum budget_use use, struct bytes refusal, int *fd);
 /* Whether a connection may be opened now. */
 bool descriptors_make_room(struct server *server, enum budget_use use);

@@ -1,8 +1,8 @@
 /* TLS work in each iteration of the event loop: collects finished jobs and runs periodic checks. */
 #include "server/internal.h"
 
-/* The period of the TLS checks is also enough time for a bus link that was closed for being
- * plaintext to reconnect. */
+/* The interval between periodic TLS checks. It is long enough for a plaintext bus link that one
+ * check has closed to reconnect before the next. */
 #define WATCH_PERIOD_MS 250
 
 void encryption_init(struct server *server)

@@ -22,22 +22,24 @@ struct responder_link {
     int fd;
     loop_handle handle;
     uint64_t tag;
-    struct tls_link *tls;      /* owned; NULL: plain */
-    struct lease_grant *grant; /* owned, shared with the core */
-    struct buffer input;       /* an incomplete heartbeat */
+    struct tls_link *tls; /* owned; the link's TLS state, or NULL without TLS */
+    /* Owned, and shared with the cluster core; the state of the lease granted to this link's
+     * peer. */
+    struct lease_grant *grant;
+    struct buffer input; /* an incomplete heartbeat */
     struct buffer output;
 };
 
 struct heartbeat_responder {
     pthread_t thread;
-    struct loop *loop; /* owned */
+    struct loop *loop; /* owned; the responder thread's event loop */
 
     pthread_mutex_t mutex; /* protects the next two fields */
-    struct list arrivals;  /* owned */
+    struct list arrivals;  /* owned; new links that the heartbeat thread has yet to take over */
     bool is_ending;
 
     /* Used only by the responder thread. */
-    struct list links; /* owned */
+    struct list links; /* owned; the connections on which this thread answers heartbeats */
     struct number_map links_by_tag;
     uint64_t last_tag;
 };

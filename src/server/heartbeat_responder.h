@@ -11,9 +11,9 @@ struct tls_link;
 /* Returns NULL if the system has no thread or no descriptors for the responder. */
 struct heartbeat_responder *heartbeat_responder_create(void);
 void heartbeat_responder_destroy(
-    struct heartbeat_responder *responder); /* closes its links; NULL is allowed */
-/* Takes over a socket, its TLS link (NULL: plaintext) and its lease grant. Sends `first` at
- * once. */
+    struct heartbeat_responder *responder); /* also closes its links; `responder` may be NULL */
+/* Hands a socket to the heartbeat thread, with its TLS state (NULL for plaintext) and the peer's
+ * lease grant. The bytes in `first` are sent at once. */
 void heartbeat_responder_adopt(struct heartbeat_responder *responder, int fd, struct tls_link *tls,
                                struct lease_grant *grant, struct bytes first);
 

@@ -161,8 +161,8 @@ static ptrdiff_t take_reports(struct server *server, struct io_peer *peer, ptrdi
     return budget;
 }
 
-/* An I/O thread's stall counts only time in which the main thread runs: the whole process may have
- * been stopped. */
+/* Checks for stalled I/O threads. Only time in which the main thread runs counts towards a stall,
+ * because the whole process may have been stopped. */
 static void check_stalls(struct server *server)
 {
     struct io_threads *io = server->io;
@@ -188,7 +188,7 @@ void io_threads_before_turn(struct server *server)
     bool is_active = false;
     for (unsigned i = 0; i < count; i++) {
         struct io_peer *peer =
-            &io->peers[1 + (io->iteration + i) % count]; /* the threads take turns to be first */
+            &io->peers[1 + (io->iteration + i) % count]; /* rotate which thread is read first */
         budget = take_reports(server, peer, budget);
         is_active |= peer->connection_count > 0;
     }

@@ -18,9 +18,13 @@ struct server;
 
 /* One thread as the main thread sees it. The first is the main thread itself. */
 struct io_peer {
-    struct io_thread *thread;          /* owned; NULL: the main thread, or not started yet */
+    /* Owned; the I/O thread. NULL if it has not started yet, or if this entry stands for the main
+     * thread. */
+    struct io_thread *thread;
     struct io_queue *orders, *reports; /* the queues to and from the I/O thread, which owns them */
-    struct buffer overflow; /* orders, without their data, that await queue space; oldest first */
+    /* Messages for the I/O thread that wait for space in its queue, oldest first. Their data are
+     * not stored here. */
+    struct buffer overflow;
     size_t connection_count;
     unsigned active_count; /* connections that sent something in this period of load balancing */
     uint64_t cpu_ns;       /* the thread's CPU time at the start of this period of load balancing */
@@ -40,8 +44,10 @@ struct io_threads {
     struct io_balance balance;
     /* The connections that have yet to change threads in the current load-balancing period. */
     struct io_move move;
-    unsigned recalled_count; /* connections of `move` that were called back to the main thread */
-    unsigned next_in_turn;   /* picks threads round-robin, with io-threads-always-active */
+    /* How many of the connections that are to change threads (`move`) were called back to the main
+     * thread. */
+    unsigned recalled_count;
+    unsigned next_in_turn; /* picks threads round-robin, with io-threads-always-active */
     struct buffer leaving;
     uint32_t period;
     time_ms period_start_ms;
@@ -80,7 +86,8 @@ void io_order_send(struct server *server, struct connection *connection);
 void io_order_hold(struct server *server, const struct connection *connection);
 void io_order_close(struct server *server, const struct connection *connection);
 void io_order_close_at_exit(struct server *server, const struct connection *connection);
-/* This connection is no longer on its I/O thread: it has returned, or is closed. */
+/* Records that a connection has left its I/O thread: it is back on the main thread, or is
+ * closed. */
 void io_connection_gone(struct server *server, struct connection *connection);
 /* Retries the orders that found no room in the I/O thread's queue. */
 void io_orders_retry(struct server *server, struct io_peer *peer);

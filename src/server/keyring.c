@@ -51,7 +51,9 @@ static const char *what_is_missing(const struct config *config)
 /* One attempt to load the TLS certificate files. */
 struct keyring_reload {
     struct node_job job;
-    struct config *config; /* owned; a copy, since the loop may change the original */
+    /* Owned; a copy of the configuration, since the event loop may change the original
+     * meanwhile. */
+    struct config *config;
     uint64_t generation;
     int64_t now_s;
     bool must_fit[TLS_FIT_COUNT];

@@ -9,13 +9,14 @@ struct worker_queues;
 
 /* The loaded TLS certificates, and the state of their reload. All zero means that TLS is off. */
 struct keyring {
-    struct tls_setup *setup;   /* owned; NULL: TLS is off */
+    struct tls_setup *setup;   /* owned; the TLS configuration in use, or NULL if TLS is off */
     struct certificates shown; /* what INFO shows about the loaded certificates */
-    uint64_t digest;           /* of the files that the setup was made from */
+    uint64_t digest;           /* a digest of the TLS files that `setup` was loaded from */
     uint64_t generation;       /* counts reconfigurations; older reloads are discarded */
     bool is_reloading;
     time_ms reloaded_ms;
-    time_ms warns_ms[CERTIFICATE_USE_COUNT]; /* earliest time of the next warning */
+    /* For each certificate, the earliest time of the next warning about its expiry. */
+    time_ms warns_ms[CERTIFICATE_USE_COUNT];
 };
 
 /* Called at startup and by CONFIG SET. On failure, logs why and keeps the current setup. */
@@ -25,7 +26,7 @@ bool keyring_configure(struct keyring *keyring, const struct config *config,
  * certificates. */
 void keyring_watch(struct keyring *keyring, const struct config *config, struct node_clock clock,
                    struct worker_queues *queues);
-/* Takes the result of a finished reload, and frees the job. */
+/* Takes the result of a job that has reloaded the TLS certificates, and frees the job. */
 void keyring_reload_done(struct keyring *keyring, struct node_job *job);
 void keyring_fini(struct keyring *keyring);
 

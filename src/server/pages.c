@@ -36,9 +36,9 @@ struct readiness {
 };
 
 struct pages {
-    struct http *http;  /* owned */
+    struct http *http;  /* owned; the HTTP server */
     struct loop *loop;  /* the server's main event loop; borrowed */
-    atomic_uint wanted; /* a bit for each enum source */
+    atomic_uint wanted; /* the pages that HTTP clients wait for: a bit for each enum source */
     _Atomic enum status_audience audience;
     struct buffer status_json; /* the cached /status.json; only the HTTP thread uses the cache */
     time_ms status_until_ms;
@@ -84,7 +84,7 @@ static void answer_status_json(struct pages *pages, struct http_answer *answer)
     buffer_append(&answer->text, buffer_bytes(&pages->status_json));
 }
 
-/* `file` is NULL for /status.json. */
+/* Answers an HTTP request for a file of the status page, or for /status.json if `file` is NULL. */
 static bool answer_status(struct pages *pages, const struct http_request *request,
                           const struct status_file *file, struct http_answer *answer)
 {
@@ -155,7 +155,7 @@ static void answer_overdue(void *context, struct http_answer *answer)
         status_print_blocked(silent_ms(context), &answer->text);
         return;
     }
-    answer->status = 200; /* Prometheus ignores the body of any other status */
+    answer->status = 200; /* Prometheus ignores the body unless the HTTP status is 200 */
     answer_metrics(metrics_while_blocked(silent_ms(context)), answer);
 }
 
@@ -210,7 +210,9 @@ void pages_turn(struct pages *pages, struct node *node, time_ms now_ms)
 {
     unsigned wanted = atomic_load_explicit(&pages->wanted, memory_order_relaxed);
     bool wants_metrics = wanted & 1u << SOURCE_METRICS;
-    if (now_ms >= pages->facts_due_ms || wants_metrics) { /* keeps /ready and /metrics consistent */
+    /* Also refresh the readiness for each request of /metrics, so that /ready and /metrics
+     * agree. */
+    if (now_ms >= pages->facts_due_ms || wants_metrics) {
         pages->facts_due_ms = now_ms + FACTS_PERIOD_MS;
         publish_readiness(pages, node);
         atomic_store(&pages->audience, status_audience_of(node));

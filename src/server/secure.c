@@ -12,7 +12,8 @@
 #include "base/memory.h"
 #include "server/internal.h"
 
-/* Ten thousand simultaneous handshakes finish in a third of this time. */
+/* The timeout of a TLS handshake. Ten thousand simultaneous handshakes finish in a third of this
+ * time. */
 #define HANDSHAKE_MS        30000
 #define FAILURES_PER_SECOND 20
 /* Limits the bytes encrypted ahead of the socket, and those read ahead of a handshake. The rest
@@ -23,16 +24,16 @@
 struct handshake {
     /* The worker owns the next five fields while is_on_worker is set. */
     struct node_job job;
-    struct tls_link *link; /* owned */
+    struct tls_link *link; /* owned; the TLS state of the connection */
     struct buffer input;
     struct buffer plain; /* data that arrived right after the handshake */
     enum err err;
 
     bool is_on_worker;
-    connection_number number; /* 0: the connection was closed meanwhile */
-    struct buffer pending;    /* input that arrived while the worker ran */
+    connection_number number; /* the connection of this TLS handshake; 0: it has been closed */
+    struct buffer pending;    /* input that arrived while a worker thread ran the TLS handshake */
     bool is_suspended;
-    struct list_link in_list; /* in `handshakes`, then in `finished` */
+    struct list_link in_list; /* the entry in the list `handshakes`, and later in `finished` */
     time_ms begun_ms;
     struct endpoint_names names;
     struct buffer users;
@@ -43,7 +44,9 @@ struct secure {
      * it. */
     struct handshake *handshake;
     struct tls_link *link; /* owned; NULL until the handshake is done */
-    struct buffer sending; /* must not move until sent: io_uring reads it later */
+    /* The encrypted bytes being sent. They must not move in memory until they are sent, because
+     * io_uring reads them later. */
+    struct buffer sending;
     size_t sent;
 };
 
@@ -142,8 +145,9 @@ void secure_begin(struct server *server, struct connection *connection,
     if (connection->is_ours) submit_handshake(server, handshake);
 }
 
-/* The cluster allows a connect only the time that a kernel needs to answer, at least 200 ms. A
- * handshake needs the peer's process, like any reply on a link, and must get as long as a reply.
+/* Whether the node is told of an outgoing connection only after its TLS handshake. Bus links are
+ * reported earlier, because their connect timeout (at least 200 ms) only allows for the peer's
+ * kernel to answer. A handshake needs the peer's process, so it must get as much time as a reply.
  * Otherwise slow nodes would abandon every handshake, and the retries would slow them further. */
 bool secure_delays_connected(const struct connection *connection)
 {

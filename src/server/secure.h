@@ -14,12 +14,12 @@ struct encryption {
     struct keyring keyring;
     struct worker_queues *queues; /* owned; for TLS jobs, which the node never sees */
     bool is_used;                 /* TLS is or was enabled; if not, the loop skips all TLS work */
-    struct list handshakes;       /* in progress, the oldest first */
+    struct list handshakes;       /* the TLS handshakes in progress, oldest first */
     struct list finished; /* finished TLS handshakes, owned; this turn's inputs point into them */
     struct buffer plain;  /* all bytes decrypted in this iteration */
     struct number_list ending;    /* connections to close once the node has their last bytes */
-    struct buffer tls_only_peers; /* bus_gate.c: peers that have refused a plain link */
-    time_ms plain_ended_ms;       /* bus_gate.c: when plain links were last closed */
+    struct buffer tls_only_peers; /* bus_gate.c: peers that have refused a link without TLS */
+    time_ms plain_ended_ms;       /* when bus_gate.c last closed bus links that lack TLS */
     time_ms next_watch_ms;
     time_ms failures_since_ms; /* for rate-limiting the log of failed handshakes */
     unsigned failure_count;
@@ -35,16 +35,18 @@ void secure_begin(struct server *server, struct connection *connection,
 bool secure_delays_connected(const struct connection *connection);
 /* True from secure_begin until the handshake has succeeded. */
 bool secure_is_in_handshake(const struct connection *connection);
-/* Returns true if OpenSSL has answered by itself, as when it refuses to renegotiate. The peer may
- * be waiting for that, so it must be sent without a reply of the node. */
+/* Handles bytes received on a TLS connection. Returns true if OpenSSL has produced an answer of its
+ * own, as when it refuses to renegotiate. The peer may be waiting for that answer, so the caller
+ * must send it even if the node has no output. */
 bool secure_received(struct server *server, struct connection *connection, struct bytes bytes);
-/* Takes back a finished handshake job. Returns its connection if that may have bytes to send. */
+/* Handles a TLS handshake job that a worker thread has finished. Returns the job's connection if
+ * the connection may now have bytes to send. */
 connection_number secure_handshake_done(struct server *server, struct node_job *job);
 /* Encrypts and sends the node's output for the connection. Returns true when all is sent. */
 bool secure_send(struct server *server, struct connection *connection);
 void secure_sent(struct secure *secure, size_t count);
-/* Called when the peer has closed. Returns true if a worker still has its last bytes; the
- * connection then ends after those. */
+/* Called when the peer has closed a TLS connection. Returns true if a worker thread is still
+ * processing the peer's last bytes; the connection then ends after those. */
 bool secure_lingers(struct connection *connection);
 /* Called before the socket is closed. Sends an alert or close_notify if that does not block. */
 void secure_shutdown(struct server *server, struct connection *connection);
@@ -52,7 +54,7 @@ void secure_shutdown(struct server *server, struct connection *connection);
 struct tls_link *secure_take_link(struct secure *secure);
 /* Gives an established TLS link to a connection that has none. The connection takes ownership. */
 void secure_put_link(struct connection *connection, struct tls_link *link);
-void secure_destroy(struct secure *secure); /* NULL is allowed */
+void secure_destroy(struct secure *secure); /* does nothing if `secure` is NULL */
 
 /* secure_lend points the node's inputs at the decrypted bytes before node_turn; secure_take_back
  * releases them afterwards. */

@@ -4,8 +4,8 @@
 #include "server/internal.h"
 
 struct worker_queues {
-    struct loop *loop;                   /* borrowed */
-    struct worker *workers[QUEUE_COUNT]; /* owned */
+    struct loop *loop;                   /* borrowed; the server's event loop */
+    struct worker *workers[QUEUE_COUNT]; /* owned; the worker thread of each job queue */
     pthread_mutex_t mutex;
     struct list ran; /* owned: finished jobs; protected by the mutex */
     bool has_warned;

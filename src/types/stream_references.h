@@ -12,10 +12,11 @@
  * the caller must change pending entries only through stream_references_* functions, and must never
  * pass them a lower id than before. */
 struct stream_references {
-    const struct stream *stream;          /* borrowed */
-    struct stream_reference_cursor *heap; /* owned */
+    const struct stream *stream; /* borrowed; the stream whose consumer groups are searched */
+    /* Owned; a heap of cursors into the pending lists of the consumer groups. */
+    struct stream_reference_cursor *heap;
     size_t count;
-    struct stream_id read_by_all; /* the lowest last id of a group */
+    struct stream_id read_by_all; /* the lowest last-delivered id of all consumer groups */
 };
 void stream_references_init(struct stream_references *references, const struct stream *stream);
 void stream_references_fini(struct stream_references *references);

@@ -94,8 +94,8 @@ def requests_of(generator: streams.Generator) -> list[Words]:
         if not is_comparable(words):
             continue
         if name == "watch" or b"536870911" in words or b"4294967295" in words:
-            # After WATCH, EXEC would depend on the data. The two offsets would fill half a
-            # gigabyte.
+            # Skip these requests. After WATCH, the result of EXEC would depend on the data. A write
+            # at either of the two huge offsets would create a string of half a gigabyte.
             continue
         # In Eir, scripts cannot run cluster commands, whatever their permissions.
         scripted = words if name.startswith("cluster|") else ["EVAL", CALL, 0, *words]

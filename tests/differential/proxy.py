@@ -40,14 +40,14 @@ FUNCTION_CHANGES = {"function|load", "function|delete", "function|flush", "funct
 # all nodes.
 NOT_QUEUED = FUNCTION_CHANGES | {"select", "flushall", "readonly", "readwrite", "script|flush"}
 HOW_KEPT = {"dump", "object|encoding", "object|refcount"}
-SORT_REFUSAL = "denied in Cluster mode"  # in the error for SORT with BY or GET
+SORT_REFUSAL = "denied in Cluster mode"  # a part of the error text for SORT with BY or GET
 # An unknown command, which the reference server gets in place of a request that the proxy has
 # refused. Like the refusal, it changes no data and aborts a transaction.
 NO_COMMAND = [b"refused"]
 
 
 class Mover:
-    """Keeps one migration of some of the slots going."""
+    """Keeps migrating some of the given slots between primaries, one migration at a time."""
 
     def __init__(self, cluster, slots, seed):
         self.nodes, self.random = cluster.primaries(), random.Random(seed)
@@ -72,7 +72,7 @@ class Mover:
         if job["state"] == "success":
             self.owners.update(dict.fromkeys(self.moves[-1], self.target))
             self.unmoved.difference_update(self.moves[-1])
-        else:  # only a flush may cancel the migration
+        else:  # the migration did not succeed; only a database flush may cause that
             assert "flush" in str((job, slot_moves.jobs(self.target)[:1])).lower(), job
         eirtest.wait_until(lambda: all(job["state"] in slot_moves.ENDS
                                        for job in slot_moves.jobs(self.target)))
@@ -185,7 +185,8 @@ class Comparison(differential.Comparison):
         return None
 
     def follow(self, name, words, reply):
-        """Keeps the state of the connection that a refusal depends on."""
+        """Tracks the connection's state (SELECT, WATCH, MULTI), which decides whether the proxy
+        refuses a request."""
         if name == "select" and reply == "OK":
             self.database = int(words[1])
         elif name == "watch" and reply == "OK":

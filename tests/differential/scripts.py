@@ -91,8 +91,9 @@ def requests(generator: streams.Generator) -> list[list[Any]]:
 
 
 def neutral(words: list[bytes]) -> list[bytes]:
-    """A replicated command without what may differ: times, the case of its name, and what Valkey
-    passes on without effect (missing fields, the GET of a SET)."""
+    """Normalizes a replicated command for comparison between servers. Removes times, the case of
+    its name, and arguments that Valkey replicates without effect (missing fields, the GET of a
+    SET)."""
     name = words[0].upper()
     arguments = words[1:3] if name in (b"HPEXPIREAT", b"HPERSIST") else words[1:]
     if name == b"SET":

@@ -27,7 +27,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct file *file;
     memory_disk_put(disk, "log", bytes_of(data, size));
     ensure(!disk_open(memory_disk_disk(disk), "log", DISK_READ, &file));
-    /* A sync line from another file may name any offset, so several truncations may be needed. */
+    /* Truncate the input until all of it is a valid AOF. That may take several steps, because an
+     * fsync annotation taken from another file may name any offset. */
     for (uint64_t valid; (valid = valid_size(file, size)) < size;) size = valid;
     file_close(file);
     memory_disk_destroy(disk);

@@ -1,5 +1,6 @@
-/* Fuzzes the redo file of the AOF: whatever it holds, the increment keeps all its bytes, and a
- * second start appends nothing more. */
+/* Fuzzes the AOF's redo file, from which a start finishes an interrupted repair of the last
+ * incremental file. Whatever the redo file holds, the incremental file must keep all its bytes, and
+ * a second start must append nothing more. */
 #include "base/ensure.h"
 #include "lib/memory_disk.h"
 #include "persist/aof/redo.h"

@@ -1,6 +1,7 @@
-/* Fuzzes the parser of a backup's manifest: no name leaves the directory, no slot is in two parts,
- * and what was read is written and read back unchanged. Each input is also tried with a correct
- * last line, since mutations would rarely get past the checksum. */
+/* Fuzzes the parser of a backup's manifest. Checks that no file name leads out of the backup's
+ * directory, that no slot is in two snapshots, and that a parsed manifest is written and read back
+ * unchanged. Each input is also tried with a correct checksum line, since mutations would rarely
+ * get past the checksum. */
 #include "base/ensure.h"
 #include "tools/backup/manifest.h"
 #include <inttypes.h>

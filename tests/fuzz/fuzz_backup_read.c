@@ -1,5 +1,6 @@
-/* Fuzzes what restore and verify read beside the manifest and the stream: nodes.json, restore
- * marks, and the survey of a snapshot in pieces whose size the first byte chooses. */
+/* Fuzzes the inputs of restore and verify other than a backup's manifest and stream: nodes.json,
+ * the marks that record a restore's stage, and the scan of a snapshot. The snapshot is fed in
+ * pieces, whose size the input's first byte chooses. */
 #include "base/ensure.h"
 #include "base/restore_mark.h"
 #include "tools/backup/nodes_json.h"

@@ -1,7 +1,7 @@
 /* Fuzzes the reader of a backup in one file: a stream, a tar archive of a directory, or an RDB
- * file, compressed or not. Data belong to a snapshot that has not ended, a failure has a reason,
- * and a second reading gives the same. Each input is also tried with correct checksums in its tar
- * headers, since mutations would rarely get past them. */
+ * file, compressed or not. Checks that no data are delivered for a snapshot after its end, that
+ * every failure has a reason, and that reading again gives the same data. Each input is also tried
+ * with correct checksums in its tar headers, since mutations would rarely get past them. */
 #include "base/ensure.h"
 #include "lib/memory_disk.h"
 #include "persist/other_formats.h"
@@ -9,7 +9,9 @@
 #include "tools/backup/stream.h"
 #include <stdio.h>
 
-#define TAKEN_MAX (4 * MIB) /* a few bytes can unpack to any size */
+/* The limit on the unpacked bytes that are read, because a few compressed bytes can unpack to any
+ * size. */
+#define TAKEN_MAX (4 * MIB)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

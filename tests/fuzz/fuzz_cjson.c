@@ -9,7 +9,8 @@ static const char check[] =
     "local is_written, json = pcall(cjson.encode, value)\n"
     "if is_read and is_written then\n"
     "  local again = cjson.encode(cjson.decode(json))\n"
-    "  if #again ~= #json then error(json .. ' became ' .. again) end\n" /* key order may change */
+    /* Compare only the lengths, because the order of an object's keys may change. */
+    "  if #again ~= #json then error(json .. ' became ' .. again) end\n"
     "end\n";
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,6 +1,7 @@
-/* Fuzzes the consensus store, consensus messages and the metadata. What is understood is written
- * again as the same bytes, and a core takes any sequence of well-formed messages. The checksums are
- * added here, because a mutation would hardly ever get past them. */
+/* Fuzzes the parsers of the saved consensus state, of consensus messages and of the metadata. Input
+ * that parses must encode to the same bytes again, and the consensus core must survive any sequence
+ * of well-formed messages. The checksums are added here, because a mutation would hardly ever get
+ * past them. */
 #include "base/crc32c.h"
 #include "cluster/consensus/consensus.h"
 #include "cluster/consensus/metadata.h"
@@ -66,8 +67,8 @@ static void check_message(struct consensus *core, struct bytes input, time_ms no
     buffer_fini(&bytes);
 }
 
-/* Reads the input as a store, followed by messages for a consensus core with that store. Each part
- * has two bytes of length in front. */
+/* Reads the fuzzer's input as a saved consensus state, followed by messages for a consensus core
+ * that starts from that state. Each part is preceded by its length in two bytes. */
 static void check_core(struct bytes input)
 {
     struct cursor cursor = { .left = input };

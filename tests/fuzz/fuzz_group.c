@@ -9,7 +9,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 struct group {
-    struct metadata *metadata;     /* owned */
+    struct metadata *metadata;     /* owned; the cluster metadata, in decoded form */
     struct consensus_value *value; /* owned; `metadata` in encoded form */
 };
 

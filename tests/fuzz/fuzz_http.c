@@ -7,7 +7,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void expect_inside(struct bytes slice, const uint8_t *data, size_t size)
 {
-    /* The path of a request target that has none. It does not point into the input. */
+    /* The parser returns the constant "/" for a URL without a path, so that slice does not point
+     * into the input. */
     static const struct bytes root = { .data = "/", .size = 1 };
     if (slice.size == 0 || bytes_equal(slice, root)) return;
     ensure((const uint8_t *)slice.data >= data);

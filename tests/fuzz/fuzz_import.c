@@ -15,7 +15,7 @@ static void import_all(struct world *world, struct bytes input, const uint8_t *s
     struct buffer error = { 0 };
     request_init(&request);
     engine_begin(world->engine, world->clock);
-    /* A real job ends at the first error; here the rest of the input is tried too. */
+    /* A real slot import ends at the first error; the fuzzer tries the rest of the input too. */
     while (input.size > 0) {
         enum request_result result = request_parse(&parser, input, &limits, &request);
         if (result != REQUEST_READY && result != REQUEST_SKIP) break;

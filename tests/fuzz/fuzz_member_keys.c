@@ -1,4 +1,5 @@
-/* Fuzzes the file of the members' keys: any bytes are refused, or are whole records. */
+/* Fuzzes the parser for the file of the members' authentication keys. It must refuse any input that
+ * does not consist of whole records. */
 #include "base/ensure.h"
 #include "node/auth/member_keys.h"
 

@@ -24,7 +24,8 @@ static struct cluster *start(struct bytes conf, struct bytes file)
     return cluster;
 }
 
-/* No connection comes up, and every save succeeds at once. */
+/* Runs the cluster core for a few steps, in which no connection is established and every save
+ * succeeds at once. */
 static void run(struct cluster *cluster)
 {
     struct cluster_facts facts = { .offset = 1000, .has_keys = true, .has_synced = true };

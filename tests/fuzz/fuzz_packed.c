@@ -4,7 +4,9 @@
 #include "base/compress.h"
 #include "base/ensure.h"
 
-#define OUTPUT_MAX (16 * MIB) /* four bytes of zstd can stand for 128 KiB */
+/* The limit on decompressed output. It is needed because four bytes of zstd can expand to 128
+ * KiB. */
+#define OUTPUT_MAX (16 * MIB)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

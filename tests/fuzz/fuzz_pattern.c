@@ -62,7 +62,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     parts[3] = take_part(&input, 8);
     interpreter->steps = 0;
     ensure(interpreter_check(interpreter, check, parts, COUNT_OF(parts)));
-    bool has_back_reference = false; /* a %1 disables memoization */
+    bool has_back_reference = false; /* a back-reference (%1) disables the matcher's memoization */
     for (size_t i = 1; i < parts[1].size; ++i)
         has_back_reference =
             has_back_reference ||

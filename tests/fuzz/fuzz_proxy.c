@@ -148,9 +148,9 @@ static const char *const requests[] = {
     "UNKNOWN",
 };
 
-/* The requests for input bytes from 216 on, which would otherwise repeat `requests` a fifth time.
- * Only the second node has proxy-announce, so transactions and scripts cross between a node with
- * that option and one without. */
+/* The requests that fuzz input bytes of 216 and above select. Those bytes would otherwise wrap
+ * around the table `requests` a fifth time. Only the second node has proxy-announce, so
+ * transactions and scripts cross between a node with that option and one without. */
 static const char *const cluster_requests[] = {
     "CLUSTER SLOTS",
     "CLUSTER SHARDS",
@@ -356,8 +356,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     close_clients();
     /* Subscription links outlive their subscribers for a second or two. */
     for (int left = 100; left > 0 && is_anything_left(); left--) {
-        /* After any damage, close the hops: the proxy keeps a disconnected client until its replies
-         * arrive, and a damaged hop may never bring them. */
+        /* If the fuzzer has corrupted any traffic, close the connections between the nodes. The
+         * proxy keeps a disconnected client until its replies arrive, and a corrupted connection
+         * may never bring them. */
         for (struct end *end = world.ends; end < world.ends + ENDS_MAX; end++)
             end->is_closing |= end->is_hop && has_damaged;
         pass(1, 200);

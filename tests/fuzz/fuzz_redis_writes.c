@@ -6,7 +6,8 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* A primary's stream has no size limits, so commands such as SETRANGE would only cost time. */
+/* Whether the fuzzer runs this command. Commands such as SETRANGE are left out: no size limit
+ * applies to a replication stream, so they would only waste time. */
 static bool is_fuzzed(const struct request *request)
 {
     static const char *const names[] = {

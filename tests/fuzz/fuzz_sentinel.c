@@ -1,8 +1,9 @@
-/* Fuzzes a client of the Sentinel port, between changes of the view. Whatever it sends, its output
- * is RESP, its limits hold, it gets only errors without the password, and no failover in doubt.
+/* Fuzzes the requests of a sentinel-port client, while the node's view of the shard changes.
+ * Whatever the client sends, the replies are valid RESP, its limits hold, it gets only errors
+ * without the password, and it starts no failover while the node doubts its view.
  *
- * The first byte chooses the password and the size of the pieces. A piece that begins with a byte
- * above 127 also changes the view, by that byte's other bits. */
+ * The input's first byte chooses the password and the size of the pieces in which the rest is sent.
+ * A piece that begins with a byte above 127 also changes the view, by that byte's other bits. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "node/sentinel/client.h"

@@ -1,5 +1,6 @@
-/* Fuzzes the record of a cluster's source, which must survive being printed, and the source's
- * replies, which must lie within the input. */
+/* Fuzzes two parsers for a cluster's source, the outside server that it replicates. The stored
+ * description of the source must be unchanged after printing and parsing it again. A parsed reply
+ * of the source must lie within the input. */
 #include "base/ensure.h"
 #include "node/repl/source_record.h"
 #include "node/repl/source_reply.h"

@@ -6,7 +6,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static struct tls_setup *setups[2]; /* TLS 1.2 and 1.3 */
+static struct tls_setup *setups[2]; /* one TLS configuration each for TLS 1.2 and TLS 1.3 */
 
 struct network {
     const uint8_t *cuts;

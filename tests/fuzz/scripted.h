@@ -1,4 +1,4 @@
-/* An engine with scripts and one client, for the harnesses that need them. */
+/* A fixture for fuzzers: an engine with Lua scripting and one client. */
 #ifndef EIR_TESTS_FUZZ_SCRIPTED_H
 #define EIR_TESTS_FUZZ_SCRIPTED_H
 

@@ -20,10 +20,11 @@ static void check_node(const struct node *node);
 /* A node's end of a connection. */
 struct end {
     int side;                 /* the node that has this end of the connection: 0 or 1 */
-    connection_number number; /* 0: free */
-    struct end *peer;         /* the other end; NULL if the fuzzer plays it, or it is closed */
+    connection_number number; /* the connection's number; 0: this entry is unused */
+    struct end *peer; /* the connection's other end; NULL if closed or played by the fuzzer */
     struct buffer inbox;
-    /* Owned; set if the heartbeat thread serves this end, NULL if the event loop does. */
+    /* Owned; the lease grant with which the heartbeat thread serves this end of the connection.
+     * NULL if the event loop serves it. */
     struct lease_grant *grant;
     bool is_hop, is_connecting, is_held, is_ending, is_closing;
 };

@@ -7,7 +7,7 @@
 
 #define MARKS_MAX 256
 
-static const char *reached[MARKS_MAX]; /* string literals */
+static const char *reached[MARKS_MAX]; /* the names of the marks reached, as string literals */
 static size_t reached_count;
 
 void marks_reset(void)

@@ -8,7 +8,7 @@
 
 #include "base/test_hooks.h"
 
-/* Forgets all marks that were reached so far. */
+/* Forgets which coverage marks the code has reached so far. */
 void marks_reset(void);
 bool marks_was_reached(const char *name);
 

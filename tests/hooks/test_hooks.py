@@ -1,5 +1,6 @@
-"""Test hooks are in the simulators and in no shipped program. Only a real catch passes, and only a
-coverage mark that is reached."""
+"""Checks that test hooks are in the simulators and in no shipped program. Also checks that a
+simulator run with a planted bug passes only if it catches that bug, and a run that asks for a
+coverage mark only if it reaches that mark."""
 import os
 import pathlib
 import subprocess
@@ -7,7 +8,8 @@ import unittest
 
 import eirtest
 
-MARKER = b"compiled with EIR_TEST_HOOKS"  # in every object file that has hooks: base/test_hooks.h
+# base/test_hooks.h puts this string into every object file that has test hooks.
+MARKER = b"compiled with EIR_TEST_HOOKS"
 SIM, DEEP = os.environ["EIR_SIM"], os.environ["EIR_DEEP"]
 PASSED, NOT_CAUGHT, USAGE = 0, 1, 2
 

@@ -47,7 +47,8 @@ class Deaths(TestCase):
 
 
 class InPlace(TestCase):
-    """Each node stops and starts again as another kind, on the same port and directory."""
+    """Each node stops, and restarts on the same port and directory as another server program:
+    Valkey, this Eir or an earlier release."""
 
     def setUp(self):
         super().setUp()
@@ -95,7 +96,8 @@ class InPlace(TestCase):
 
     @contextlib.contextmanager
     def under_load(self, nodes):
-        """A client writes meanwhile. Neither its writes nor older keys may be lost."""
+        """Keeps a client writing during the `with` block. Then checks that neither its writes nor
+        older keys were lost."""
         fill(nodes)
         with Writer(nodes) as self.writer:
             self.writer.wait_progress()

@@ -101,8 +101,8 @@ class Rolling(mixed_stories.InPlace):
         node.program = program_of(kind)
         try:
             node.start()
-        # The data went through another replication stream, so only the operator knows which file to
-        # load.
+        # The node may refuse to start if its AOF and its snapshot come from different replication
+        # streams. Only the operator then knows which file to load.
         except AssertionError:
             aof_files.choose(node, "snapshot")
             node.start()
@@ -169,7 +169,8 @@ class Rolling(mixed_stories.InPlace):
         primary.program = program_of(EIR)
         nodes = [replica.start(), primary.start()]
         self.assertEqual(voters.wait_writer(nodes).call("GET", "k"), b"new")
-        # Nothing proves that the AOF was the newer one.
+        # The replica saves its old data to a file, because nothing proves that the primary's AOF
+        # was newer.
         wait_until(lambda: glob.glob(os.path.join(replica.folder, "removed-*.rdb")))
 
     @eirtest.needs_release(1)

@@ -144,8 +144,9 @@ class LookingAtBoth(Looking, eirtest.TestCase):
 @eirtest.needs_peer
 class Plans(eirtest.TestCase):
     def test_create_spreads_nodes_over_hosts(self):
-        """Loopback has more than one address. The expected plans of the unit test of
-        tools/cluster/layout.c come from here."""
+        """Compares the layouts that eir-cli and valkey-cli propose, with several loopback addresses
+        as the hosts. The unit test of tools/cluster/layout.c takes its expected layouts from this
+        test."""
         nodes = start_nodes(self, [VALKEY], 9, bind=tuple(ADDRESSES))
         for hosts, replicas in (("111", 0), ("112233", 1), ("111222", 1),
                                 ("12341234", 1), ("123123123", 2)):
@@ -254,7 +255,8 @@ class Passwords(eirtest.TestCase):
 @eirtest.needs_peer
 class Backups(eirtest.TestCase):
     def found(self, program, node):
-        """Returns the output, the directory's files, and the contents of nodes.json."""
+        """Takes a backup with `program`. Returns its output and exit status, the backup's files,
+        and the contents of nodes.json."""
         with tempfile.TemporaryDirectory() as folder:
             done = run(program, "backup", node.address, folder)
             names = {name: os.path.getsize(os.path.join(folder, name)) > 100

@@ -94,7 +94,7 @@ class Second(WithRelease):
     old = SECOND_RELEASE
 
 
-del WithOlder, WithRelease  # or unittest would run these base classes without an older version
+del WithOlder, WithRelease  # keeps unittest from running the base classes, which set no old version
 
 if __name__ == "__main__":
     eirtest.main()

@@ -1,4 +1,5 @@
-"""Valkey without its JSON module and earlier releases never lose a document in silence."""
+"""Tests that no JSON document is silently lost when it meets a server without JSON support: Valkey
+without its JSON module, or an earlier release of Eir."""
 import os
 import shutil
 
@@ -162,7 +163,8 @@ class Valkey(Older, eirtest.TestCase):
         self.follow(older, ours)
         ours.call("CONFIG", "SET", "json.peers-have-module", "yes")
         ours.call("JSON.SET", "d", "$", 1)
-        # This server lacks the module after all, and logs the unknown command.
+        # Despite json.peers-have-module, the older server has no JSON module, so it logs an unknown
+        # command.
         wait_until(lambda: "jSoN.set" in older.log(), 20)
         ours.call("CONFIG", "SET", "json.peers-have-module", "no")
         wait_until(lambda: not is_linked(older), 20)
@@ -186,7 +188,8 @@ class FourthRelease(eirtest.TestCase):
                                     replicaof="127.0.0.1 %d" % primary.port)
         eirtest.wait_replicated(primary)
         json_writes.write_rounds(primary.client(), int(os.environ.get("JSON_ROUNDS", 120)))
-        # Release 0.4 finds this filter too costly, also when it comes from its primary.
+        # Release 0.4 refuses the JSONPath filter below as too costly, even as a replica that gets
+        # it from its primary.
         primary.call("JSON.SET", "rows", "$",
                      "[%s]" % ",".join('{"id":%d,"s":"%0900d"}' % (n, n) for n in range(500)))
         ids = "||".join("@.id==%d" % number for number in range(490, 1500))

@@ -20,7 +20,7 @@ class Mixed(eirtest.TestCase):
                                            "it runs Valkey, or a release without CLUSTER EVENTS"))
         today.kill()
         self.assertIn("No events from node", cluster_cli.eir("events", others[0].address, status=1))
-        today.program = programs[3]  # this program leaves the file of events alone
+        today.program = programs[3]  # restart with a server that does not touch the events file
         self.assertEqual(today.start().call("PING"), "PONG")
 
 

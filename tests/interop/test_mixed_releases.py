@@ -11,7 +11,8 @@ from slot_moves import Appender, move, reshard
 
 
 class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
-    """What holds for every release; a subclass names one."""
+    """The tests of a cluster that mixes this build with an earlier release. Each subclass names one
+    release."""
     old = None
     # Whether the old release has consensus mode, and proves the password on the bus.
     has_consensus = False
@@ -79,7 +80,7 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
         self.there_and_back(cluster.nodes, [self.old])
 
     def test_reshard_moves_slots_to_a_released_node_and_back(self):
-        """The first release refuses atomic moves, and gives away only empty slots."""
+        """Eir's first release refuses atomic slot migration, and gives away only empty slots."""
         cluster = self.start_cluster(shards=2, replicas=0, form="commands",
                                      programs=[program_of(EIR), program_of(self.old)])
         new, old = cluster.nodes
@@ -235,7 +236,8 @@ class Fourth(WithConsensus):
         fill(cluster.nodes)
 
 
-del WithRelease, WithAtomicMoves, WithConsensus  # or unittest would run them without a release
+# Delete the base classes, or unittest would run their tests with no release chosen.
+del WithRelease, WithAtomicMoves, WithConsensus
 
 if __name__ == "__main__":
     eirtest.main()

@@ -66,8 +66,9 @@ def contents(call, tag):
 
 
 class Load(threading.Thread):
-    """Sends each acknowledged write to a reference server as well, which then has what the cluster
-    must have. Eir refuses some of these commands from clients, and that changes nothing."""
+    """Writes to the cluster, and repeats each acknowledged write on a reference server, which so
+    holds the expected data. Eir refuses some of the commands from clients; a refused command
+    changes no data."""
 
     def __init__(self, ports, reference):
         super().__init__(daemon=True)
@@ -98,7 +99,7 @@ class Load(threading.Thread):
                 for request in writes_of(tag, self.numbers[tag]):
                     self.write(tag, request)
                 self.rounds += 1
-        except Exception as error:  # whatever it is, the test must see it
+        except Exception as error:  # record any error, so that the test sees it
             self.failure = error
 
     def wait_progress(self, rounds=20):
@@ -263,7 +264,8 @@ class Replacement(eirtest.TestCase):
 
     @unittest.skipIf(eirtest.redis() and eirtest.redis_version() < (8, 0), "needs Redis 8")
     def test_redis_does_not_take_an_announced_address_for_its_secret(self):
-        """Redis adopts a secret that sorts before its own, as the address 0.0.0.0 always would."""
+        """Redis replaces its internal secret with a peer's secret that sorts before it. The
+        announced address 0.0.0.0 would always sort first, if Redis mistook it for a secret."""
         redis, = self.start_redis_cluster(1, 0).nodes
         secret = redis.call("DEBUG", "INTERNAL_SECRET")
         node, = self.add_replicas([redis], cluster_announce_client_ipv4="0.0.0.0")

@@ -125,7 +125,7 @@ class WrittenByRedis(Files):
         for number, name in enumerate(names):
             client.call("ACL", "SETUSER", f"deny{number}", "on", "+@all", "-" + name)
             client.call("ACL", "SETUSER", f"allow{number}", "on", f"(+{name})")
-        client.call("DEBUG", "CONFIG-REWRITE-FORCE-ALL")  # with hidden options and defaults
+        client.call("DEBUG", "CONFIG-REWRITE-FORCE-ALL")  # also writes hidden and default options
         text = self.path(redis).read_text()
 
         server = self.with_file(text, "--dir", "{folder}").start()

@@ -1,4 +1,5 @@
-"""Random data that Redis wrote is the same in Eir, at default options, after each way in.
+"""Tests that random data written by Redis arrive unchanged in Eir, with default options, by every
+way of importing them.
 
 EIR_SEEDS="1 2 3" runs other seeds, and EIR_REDIS names another version of Redis."""
 import os
@@ -81,8 +82,9 @@ class WaysIn(eirtest.TestCase):
         return state
 
     def append_only_directory(self, preamble):
-        """Commands do not carry all that a stream's groups know, so what is wanted is what Redis
-        itself loads from the directory."""
+        """Checks that Eir loads the same data from Redis's AOF directory as Redis does. The
+        original data cannot be the reference, because AOF commands do not carry the whole state of
+        a stream's consumer groups."""
         for seed in SEEDS:
             redis, writer = self.filled(seed, appendonly="yes", aof_use_rdb_preamble=preamble,
                                         appendfsync="no")

@@ -1,7 +1,8 @@
-"""Random commands on streams: Eir follows Redis and loads its AOF, and Valkey follows Eir.
+"""Tests random stream commands: Eir replicates from Redis and loads its AOF, and Valkey replicates
+from Eir.
 
-EIR_SEEDS=first:count runs other seeds. Nodes are small, so that trims cross their ends.
-"""
+EIR_SEEDS=first:count runs other seeds. The streams' internal nodes hold few entries, so that
+trimming crosses node boundaries."""
 import os
 import random
 import shutil
@@ -15,8 +16,10 @@ KEYS = ["s%d" % number for number in range(6)]
 GROUPS = ["g", "g", "h", "i"]
 OPTIONS = {"save": "", "stream_node_max_entries": 5, "stream_node_max_bytes": 160,
            "repl_diskless_sync_delay": 0}
-FIRST_ID = 10 ** 13  # in the future, so that no clock chooses ids
-NEVER_IDLE = 10 ** 9  # a minimum idle time in ms that only released entries reach
+FIRST_ID = 10 ** 13  # a stream id in the future, so that new ids never depend on the clock
+# A min-idle-time for claims, in ms. It is so long that only pending entries which a consumer has
+# released can be claimed.
+NEVER_IDLE = 10 ** 9
 
 
 class Writes:
@@ -158,7 +161,7 @@ class Writes:
             client.call("XSETID", key, FIRST_ID)
 
     def send(self, client, count):
-        """Sends so many commands, and returns them with their replies."""
+        """Sends `count` random commands, and returns them with their replies."""
         commands = [self.random.choice(self.makers)(self.random.choice(KEYS)) for _ in range(count)]
         sent = list(zip(commands, client.pipeline(commands)))
         for command, reply in sent:

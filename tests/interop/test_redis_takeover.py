@@ -124,7 +124,7 @@ class Takeover(eirtest.TestCase):
         older.call("CONFIG", "SET", "replica-read-only", "no")
         older.call("DEL", "a")
         heir = self.start_replica(redis, **options)
-        # Redis then sends its replicas no more PINGs.
+        # Pause writes, so that Redis sends its replicas no more PINGs.
         redis.call("CLIENT", "PAUSE", 600000, "WRITE")
         wait_synced(heir, redis)
         wait_synced(older, redis)

@@ -1,5 +1,6 @@
-"""The Sentinel port beside three of Valkey's Sentinels: the same replies, records and events. And
-nodes of Valkey and of the releases skip the bus extension that announces the port."""
+"""Compares sentinel-port with three of Valkey's Sentinels: replies, records and events must be the
+same. Also checks that Valkey and earlier Eir releases skip the bus extension that announces the
+port."""
 import re
 
 import eirtest
@@ -25,7 +26,8 @@ SENTINEL CKQUORUM mymaster; SENTINEL FAILOVER other; SENTINEL FAILOVER mymaster 
 SENTINEL PENDING-SCRIPTS; HELLO; HELLO 2; HELLO 3 AUTH default x SETNAME app"""
 RECORDS = ["MASTER mymaster", "PRIMARY mymaster", "MASTERS", "PRIMARIES", "REPLICAS mymaster",
            "SLAVES mymaster", "SENTINELS mymaster"]
-# Times, counters and settings: only their being numbers is compared.
+# The fields that hold times, counters and settings. The test compares only that they are numbers,
+# not their values.
 NUMBERS = re.compile("link-|last-|.*-time|.*-milliseconds|info-refresh|.*epoch|.*-offset")
 # The Sentinel events that clients act on. Valkey also publishes the steps of its own election.
 CHANNELS = {"+sdown", "+odown", "+switch-master", "+slave"}
@@ -92,7 +94,8 @@ class Compared(sentinels.TestCase):
         return Side(primary, replicas, [sentinels.port_of(node) for node in replicas + [primary]])
 
     def expect_equal(self, ours, theirs):
-        """Valkey's Sentinels take seconds to learn, and on a busy machine flags come and go."""
+        """Waits until Eir's and Valkey's answers are equal, or fails. Valkey's Sentinels take
+        seconds to learn of a change, and on a busy machine their flags come and go."""
         try:
             wait_until(lambda: ours() == theirs(), 7)
         except AssertionError:
@@ -123,7 +126,8 @@ class Compared(sentinels.TestCase):
             if event[1].startswith("master"):
                 self.assertIn(event, ours)
 
-        def former_primary(side):  # at a failover, Valkey forgets what it knew of that node
+        # Leaves out the fields of the former primary that Valkey's Sentinel forgets at a failover.
+        def former_primary(side):
             return [[field for field in record if not field[1].startswith(("master-", "runid"))]
                     for record in side.records("REPLICAS mymaster") if "PRIMARY" in record[0][2]]
         self.expect_equal(lambda: former_primary(eir), lambda: former_primary(valkey))

@@ -24,7 +24,8 @@ class Shipped(eirtest.TestCase):
             text = file.read()
         server = self.new_server(words=["{folder}/valkey.conf", "--port", "{port}", *words])
         text = re.sub(r"(?m)^(dir|logfile|pidfile) .*/([^/\n]*)$", r"\1 {folder}/\2", text)
-        text = text.replace("{folder}/valkey\n", "{folder}\n")  # the working directory itself
+        # Point `dir` at the server's working directory itself, not at a sub-directory.
+        text = text.replace("{folder}/valkey\n", "{folder}\n")
         with open(os.path.join(server.folder, "valkey.conf"), "w", encoding="utf-8") as file:
             file.write(server.fill(text))
         return server

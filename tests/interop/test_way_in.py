@@ -144,7 +144,8 @@ class WayIn(one_shard.TestCase, encrypted.EncryptedCase):
             shutil.copytree(path, os.path.join(node.folder, "appendonlydir"))
 
     def wait_following(self, shard, source):
-        """Returns the primary. No node takes a write meanwhile."""
+        """Waits until the shard replicates `source`, and returns its primary. Checks that no node
+        accepts a write meanwhile."""
         def find():
             for node in shard.running():
                 self.assertRegex(ask(node, "SET", "early", 1), "^(READONLY|LOADING)")
@@ -409,7 +410,7 @@ class Online(WayIn):
             for voter in voters:
                 voter.signal(signal.SIGSTOP)
             operator.send("CLUSTER", "SOURCE", "127.0.0.1", old.port)
-            for _ in range(5):  # give the primary some turns in which to propose the source
+            for _ in range(5):  # give the primary time to propose the CLUSTER SOURCE change
                 client.call("PING")
             client.call("SET", "mine", 1)
             for voter in voters:

@@ -34,7 +34,8 @@ def progress(text: str) -> None:
 
 
 def wait_for(obstacle: Callable[[], str], seconds: float = PATIENCE_SECONDS) -> None:
-    """Waits until the function names no obstacle, and shows the present one now and then."""
+    """Polls `obstacle` until it returns an empty string. Any other result is a reason to keep
+    waiting, and is printed now and then."""
     started = shown = time.monotonic()
     while True:
         try:
@@ -100,7 +101,8 @@ class Release:
 
     def deploy(self, verb: str, changes: dict[str, object], wait: bool = True,
                chart: str = CHART) -> None:
-        """Installs or upgrades. The values count as changed only if that succeeds."""
+        """Runs helm install or helm upgrade. The changed chart values are remembered only if that
+        succeeds."""
         progress(" ".join(["helm", verb, self.name, *(f"{k}={v}" for k, v in changes.items())]))
         values = {**self.values, **changes}
         self.namespace.run("helm", verb, self.name, chart, *(["--wait"] if wait else []),

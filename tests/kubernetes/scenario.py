@@ -30,7 +30,8 @@ from certificates import Authority, context_of  # noqa: E402
 from release import CHART, Failure, Namespace, Release, progress, require, wait_for  # noqa: E402
 from resp_client import ReplyError  # noqa: E402
 
-RELEASED = "9845c74f4110750c35ecf70d8be849683499f02e"  # has chart 0.1
+# A git commit that has version 0.1 of the Helm chart.
+RELEASED = "9845c74f4110750c35ecf70d8be849683499f02e"
 KINDS: dict[str, dict[str, object]] = {
     "store": {"tls.secret": "tls", "tls.authClients": "true", "auth.usersSecret": "users",
               "scaling.timeoutSeconds": 15},
@@ -40,7 +41,8 @@ KINDS: dict[str, dict[str, object]] = {
 
 
 class Site:
-    """A namespace with the Secrets, the release `eir` of one kind, and a writer."""
+    """A test installation: a Kubernetes namespace with its Secrets, the Helm release `eir` of the
+    given `kind`, and a client that writes to it."""
 
     def __init__(self, kind: str, folder: str) -> None:
         self.kind = kind
@@ -250,7 +252,8 @@ def proxy(site: Site) -> None:
     count = 0
 
     def push() -> str:
-        """Returns what still keeps the release from its shape."""
+        """Checks a few commands through the proxy. Returns why the Helm release does not have its
+        wanted shards and replicas yet."""
         nonlocal count
         count += 1
         try:

@@ -44,7 +44,7 @@ def lines(manifest: bytes, kind: str) -> list[list[str]]:
 
 
 def read_stream(stream: bytes) -> dict[str, bytes]:
-    """The files that the same backup would have in a directory."""
+    """Unpacks a backup's tar stream into the files that the backup would have as a directory."""
     with tarfile.open(fileobj=io.BytesIO(stream), mode="r|") as archive:
         members = [(member.name, file.read()) for member in archive
                    if (file := archive.extractfile(member))]
@@ -76,7 +76,8 @@ def check(files: dict[str, bytes]) -> None:
 
 def load(case: eirtest.TestCase, files: dict[str, bytes],
          program: str | None = None) -> dict[bytes, bytes]:
-    """The strings of database 0 in all snapshots, as servers started on them see them."""
+    """Starts a server on each snapshot in `files`, and returns the string keys and values of
+    database 0 of all these servers."""
     found: dict[bytes, bytes] = {}
     for name in files:
         if not name.endswith(".rdb"):

@@ -1,9 +1,9 @@
-"""Runs the unittest cases of one file: those of the chosen depth, each within a time limit.
+"""Runs the unittest cases of one file that EIR_DEPTH selects, each within a time limit.
 
-tools/test passes its order as JSON in EIR_ORDER (see tools/testlib/process.py), and gets a report
-of the cases that it has to run alone: those marked `quiet`, and those that only ran out of time.
-Without an order all of them run here, and running out of time is a failure like any other.
-"""
+tools/test passes its instructions as JSON in EIR_ORDER (see tools/testlib/process.py). It gets back
+the cases that it must run with no other test beside them: those marked `quiet`, and those that only
+ran out of time. Without EIR_ORDER all cases run here, and running out of time is a failure like any
+other."""
 import fnmatch
 import json
 import os
@@ -59,7 +59,8 @@ def quiet(decorated):
 
 
 def by_depth(*values):
-    """A number of seeds or rounds: the usual one, that of --all, and perhaps that of --soak."""
+    """Picks a number of seeds or rounds by how thorough the test run is: the first value normally,
+    the second with --all, and the third, if given, with --soak."""
     return values[min(DEPTH, len(values) - 1)]
 
 

@@ -43,7 +43,7 @@ def eir(*args, **options):
 
 class TestCase(eirtest.TestCase):
     def servers(self, **options):
-        """An Eir server, and a Valkey server if there is a peer."""
+        """Starts and returns an Eir server and, if valkey-server is available, a Valkey server."""
         programs = [eirtest.eir_server(), eirtest.peer("valkey-server")]
         return [self.start_server(program=program, **options) for program in programs if program]
 
@@ -112,7 +112,8 @@ class Prompt:
 
 
 def stay_silent(connection):
-    """A reply of a Mock: none, until the client leaves."""
+    """Used in place of a reply of the Mock server: sends nothing, and waits until the client
+    disconnects."""
     while connection.recv(65536):
         pass
 

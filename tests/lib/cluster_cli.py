@@ -41,7 +41,8 @@ class Tool:
             self.process.stdin.close()
 
     def read(self, until=None, seconds=60.0 * eirtest.PATIENCE):
-        """Reads to the end, or until standard output has that text."""
+        """Reads the tool's output until it ends, or until standard output contains the text
+        `until`."""
         files, deadline = list(self.text), time.monotonic() + seconds
         while files and not (until and until in self.text[self.process.stdout]):
             ready, _, _ = select.select(files, [], [], max(0, deadline - time.monotonic()))
@@ -80,7 +81,8 @@ def masked(text, nodes):
 
 
 def eir(*words, status=0, **options):
-    """eir-cli --cluster, which must end with this status: its output, errors included."""
+    """Runs eir-cli --cluster, and checks that it exits with `status`. Returns its standard output
+    followed by its standard error."""
     done = run(eirtest.eir_cli(), *words, **options)
     if done.status != status:
         raise AssertionError("eir-cli --cluster %s gave %d:\n%s%s"

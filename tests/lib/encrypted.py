@@ -53,7 +53,7 @@ class ClusterCase(EncryptedCase):
         cluster.wait_ok()
 
     def begin_counting(self, cluster):
-        """Starts a client at each primary that never retries."""
+        """Starts one counting client at each primary. These clients never retry a request."""
         keys = [key_in_slot(slot) for slot in (0, 8000, 16000)]
         counters = [counting.Counter(cluster.primary_of(key_slot(key)), key, 1, is_paced=True)
                     for key in keys]

@@ -11,7 +11,8 @@ SLOTS = 1000
 
 def kill_and_restart(cluster: Cluster, victim: Server, chance: random.Random) -> None:
     victim.kill()
-    # The victim may restart before or after its replica has taken over.
+    # Wait a random time, so that the killed node restarts sometimes before and sometimes after its
+    # replica has taken over.
     time.sleep(chance.uniform(0, 0.4))
     victim.start()
     wait_until(lambda: all(job["state"] in ENDS for node in cluster.nodes for job in jobs(node)))

@@ -22,7 +22,8 @@ class MockPrimary:
             self.link.close()
 
     def read(self) -> Any:
-        """A request; None at the end of the connection."""
+        """Reads the replica's next request, and returns its arguments. Returns None when the
+        connection has ended."""
         line = b"\n"
         while line == b"\n":
             line = self.link.readline()

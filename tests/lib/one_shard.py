@@ -13,7 +13,8 @@ class Member(eirtest.Server):
                             **options})
 
     def application(self, **options):
-        """A connection as a library opens it."""
+        """Opens a connection as an ordinary client library would, without CLIENT CAPA
+        cluster-view."""
         if "requirepass" in self.options:
             options.setdefault("password", self.options["requirepass"])
         return Client(self.port, **options)

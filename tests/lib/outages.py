@@ -138,7 +138,7 @@ def wire(cluster: Any) -> None:
 
 @contextlib.contextmanager
 def wired_cluster(**options: Any) -> Iterator[Any]:
-    """Six nodes at default timeouts."""
+    """Starts and yields a cluster of six nodes with the default timeouts."""
     cluster = eirtest.Cluster(node_timeout_ms=15000, **options)
     wire(cluster)
     try:
@@ -154,8 +154,8 @@ def wired_cluster(**options: Any) -> Iterator[Any]:
 
 @contextlib.contextmanager
 def writers(cluster: Any, modules: Optional[str]) -> Iterator[Callable[[], None]]:
-    """python3-redis writes to slot 0, and ioredis if `modules` holds it. Yields a function that
-    waits until each has had new writes acknowledged."""
+    """Runs clients that write to slot 0: python3-redis, and also ioredis if its directory `modules`
+    is given. Yields a function that waits until each client has had new writes acknowledged."""
     words = [KEY + "count"]
     words += ["%s:%d" % (address_of(node), node.port) for node in cluster.nodes]
     programs = {"python3-redis": [sys.executable, "-c", PYTHON_WRITER]}

@@ -8,7 +8,8 @@ from eirtest import Server, wait_until
 
 OPTION = "cluster-pinned-databases"
 SLOTS = {0: 0, 1: 8192, 2: 4096, 3: 12288, 5: 10240}
-KEYS = sorted(b"key:%d" % number for number in range(200))  # their hashes are in every shard
+# Enough keys that some of them hash to every shard.
+KEYS = sorted(b"key:%d" % number for number in range(200))
 
 
 def ask(node: Server, db: int, *requests: tuple[Any, ...]) -> list[Any]:

@@ -1,4 +1,5 @@
-"""Clusters with a declared shape: their plans, nodes that join, and data that must stay."""
+"""Test helpers for clusters with a declared number of shards and replicas: reading their plans,
+adding nodes, and checking that no data are lost."""
 from __future__ import annotations
 
 from typing import Any, Iterable
@@ -39,7 +40,7 @@ def wait_plan(node: Server, seconds: float = 30, **fields: Any) -> Plan:
 
 
 def order(node: Server, *words: Any) -> None:
-    """Gives a command of CLUSTER, again while the voters have no leader."""
+    """Sends a CLUSTER subcommand, and retries while the voters have no leader."""
     wait_until(lambda: node.call("CLUSTER", *words) == "OK", 20, "CLUSTER %s" % (words,))
 
 
@@ -108,7 +109,8 @@ class PlannerCase(voters.VotersCase):
 
     def expect_shape(self, cluster: Cluster, shards: int, replicas: int,
                      seconds: float = 30) -> None:
-        """The plan says that the shape is reached, and the nodes bear that out."""
+        """Waits until both the cluster's plan and the nodes' actual roles show these numbers of
+        shards and of replicas per shard."""
         wait_plan(cluster.running()[0], seconds, state="ok", shards=shards, wanted_shards=shards,
                   wanted_replicas=replicas)
         wait_until(lambda: [len(cluster.replicas_of(primary)) for primary in cluster.primaries()]

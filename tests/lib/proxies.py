@@ -66,7 +66,8 @@ def wait_blocked(node: Server, count: int = 1) -> None:
 
 
 class Appender(threading.Thread):
-    """Appends rising numbers to lists in pipelines, on one connection, and never tries again."""
+    """A client that appends rising numbers to lists, in pipelines on one connection. It never
+    retries a request."""
 
     def __init__(self, client: Client, keys: list[str]) -> None:
         super().__init__(daemon=True)

@@ -68,7 +68,8 @@ def _value(client, key):
 
 
 def content(nodes):
-    """{(database, key): (value, expiry)} of all these nodes; no key may be on two."""
+    """Returns the data of all `nodes` as {(database, key): (value, expiry)}. Fails if a key is on
+    two nodes."""
     found = {}
     for node in nodes:
         with node.client() as client:

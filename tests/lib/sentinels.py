@@ -40,7 +40,8 @@ def ask(node, *words):
 
 
 def record_of(reply):
-    """A record of RESP2 or RESP3 as a dict of texts, in its order."""
+    """Converts a Sentinel reply of fields and values, in RESP2 or RESP3, to a dict of strings in
+    the same order."""
     pairs = reply.items() if isinstance(reply, dict) else zip(reply[::2], reply[1::2])
     return {name.decode(): value.decode() for name, value in pairs}
 
@@ -75,7 +76,8 @@ def wait_named(nodes, primary):
 
 
 def wait_all_shown(shard):
-    """Every node names the primary, and shows the others as healthy."""
+    """Waits until every node's Sentinel port names the primary, and shows the other nodes as
+    healthy."""
     shard.wait_ok()
     primary, nodes = shard.primary(), shard.running()
     wait_named(nodes, primary)

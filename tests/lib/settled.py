@@ -23,7 +23,8 @@ class Report:
         self.node, self.name = node, node.name
         with node.client() as client:
             self.info = client.cluster_info()
-            self.expect("cluster_state", "ok")  # checked first, since most polls fail here
+            # Check cluster_state first, since most polls of an unsettled cluster fail on it.
+            self.expect("cluster_state", "ok")
             self.replication = client.info("replication")
             lines = client.text("CLUSTER", "NODES").splitlines()
             self.migrations = client.ask("CLUSTER", "GETSLOTMIGRATIONS")
@@ -52,7 +53,8 @@ def check_same(reports, field, default=None):
 
 
 def check_agreement(reports):
-    """A member that is not among the nodes must be known to have failed."""
+    """Checks that the nodes' reports agree about the members. A member without a report must be
+    known to have failed."""
     names = {report.id: report.name for report in reports}
     for report in reports:
         report.expect("cluster_slots_ok", SLOT_COUNT)
@@ -69,13 +71,14 @@ def check_agreement(reports):
             if not is_right:
                 raise NotYet("%s shows %s as %s, and %s as %s" % (
                     report.name, names.get(name, name), member, reports[0].name, first))
-    # The current epochs must agree too: Valkey gives up an election that a higher epoch overtakes,
-    # as after the end of consensus mode.
+    # The nodes must also agree on the current epoch, because Valkey gives up an election when it
+    # learns of a higher epoch. That can happen after consensus mode has ended.
     check_same(reports, "cluster_current_epoch")
 
 
 def check_replicas(primary, replicas, offsets):
-    """Clients may be writing, so replicas need only reach the offset that was seen first."""
+    """Raises NotYet unless the replicas are in sync. Clients may be writing, so replicas need only
+    reach the offset that the primary had at the first check."""
     history = primary.replication["master_replid"]
     offset = offsets.setdefault(history, int(primary.replication["master_repl_offset"]))
     for replica in replicas:
@@ -140,7 +143,7 @@ def check_plans(reports):
 
 
 def wait_settled(nodes, seconds=40.0):
-    """`nodes` are all running members of one cluster."""
+    """Waits until the cluster has settled. `nodes` must list all of its running members."""
     assert nodes
     offsets = {}
 
@@ -151,4 +154,5 @@ def wait_settled(nodes, seconds=40.0):
         check_voters(reports)
         check_plans(reports)
         return True
-    wait_until(has_settled, seconds, "the cluster settles", pause=0.2)  # polling is costly
+    # Poll only every 0.2 seconds, because each check of the cluster is costly.
+    wait_until(has_settled, seconds, "the cluster settles", pause=0.2)

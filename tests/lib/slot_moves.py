@@ -61,7 +61,8 @@ def fill_types(node: Server, slot: int, db: int = 0) -> None:
 
 
 def read_types(node: Server, slot: int, db: int = 0) -> list[Any]:
-    """What fill_types wrote, from a primary or its replica; nothing if the slot has no keys."""
+    """Reads back the values that fill_types wrote, from a primary or its replica. Returns an empty
+    list if the slot has no keys."""
     tag = eirtest.key_in_slot(slot)
     with node.client() as client:
         if client.pipeline([("READONLY",), ("SELECT", db),

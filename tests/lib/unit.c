@@ -25,7 +25,7 @@ struct unit_file {
 
 static struct unit_file files[FILES_MAX];
 static size_t file_count;
-static char **arguments; /* ends with NULL */
+static char **arguments; /* the test's command-line arguments; the array ends with NULL */
 
 static struct unit_file *file_of(const char *path)
 {

@@ -31,8 +31,9 @@
 /* A word that follows the file's name on the command line, or NULL. */
 const char *unit_argument(size_t index);
 
-/* A file may have a `main` of its own instead, as those of release 0.1 do. This macro makes that
- * function static, and registers it. Its first line completes the `int` that stands before it. */
+/* A test file may define its own `main`, as those of release 0.1 do. This macro makes that function
+ * static, and registers it. The macro's first line is a dummy declaration that uses up the `int`
+ * written before `main`. */
 #define main(no_parameters)                                                                        \
     unit_takes_the_return_type(void);                                                              \
     static int unit_main_of_file(void);                                                            \

@@ -9,7 +9,8 @@ from eirtest import wait_until
 
 METADATA_FILE = "nodes.conf.meta"
 KEY = eirtest.key_in_slot(0)
-# One slot in each shard of every shape up to five shards.
+# Keys that are spread over the slots so that every shard has at least one, in a cluster of up to
+# five shards.
 KEYS = list(eirtest.keys_of_slots([0, 4000, 8000, 12000, 16000], "kept").values())
 
 
@@ -120,7 +121,8 @@ def kill_all(cluster):
 
 class VotersCase(eirtest.TestCase):
     def new_cluster(self, shards, size, **options):
-        """`shards` shards of `size` nodes that will form from seeds; default timeouts."""
+        """Creates a cluster of `shards` shards with `size` nodes each, which will form from seed
+        addresses. It uses the default timeouts."""
         options = {"node_timeout_ms": 15000, "repl_diskless_sync_delay": 0, **options}
         cluster = eirtest.Cluster(shards=shards, replicas=size - 1, **options)
         self._servers += cluster.nodes
@@ -137,7 +139,8 @@ class VotersCase(eirtest.TestCase):
         return self.settle(self.new_cluster(shards, size, **options).start())
 
     def expect_healed(self, cluster):
-        """What `settle` wrote is there, and every shard accepts writes."""
+        """Checks that the keys written by `settle` still have their values, and that every shard
+        accepts writes."""
         self.assertEqual(read_everywhere(cluster), {b"before"})
         with cluster.client() as client:
             for key in KEYS:

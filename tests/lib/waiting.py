@@ -16,15 +16,15 @@ class OutOfTime(AssertionError):
 
 
 class NotYet(Exception):
-    """Raised by a condition, to say why it does not hold."""
+    """Raised by a condition that wait_until polls, to say why it does not hold yet."""
 
 
 def wait_until(condition, seconds=15.0, what=None, patience=PATIENCE, pause=0.01):
-    """The first true value of condition(). NotYet, and errors of connections and replies, count as
-    false. Fails after `seconds` times the patience; `what` is a text, or a function that gives one.
-
-    A condition that reads data and stays false may have met a lost write or a wrong reply, so its
-    failure is not an OutOfTime."""
+    """Polls condition() and returns its first true value. A NotYet exception, a connection error or
+    an error reply counts as false. Fails after `seconds` times `patience`; `what` describes the
+    condition, as a text or a function that returns one. The failure is an OutOfTime, for which the
+    test is repeated, unless the condition reads data: then the cause may be a lost write or a wrong
+    reply."""
     seconds *= patience
     start = time.monotonic()
     data_requests = resp_client.sent.data_requests

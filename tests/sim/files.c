@@ -27,7 +27,8 @@ void files_add_facts(const struct sim *sim, const struct sim_node *node,
                      struct cluster_facts *facts)
 {
     if (sim->options.files == SIM_FILES_CURRENT) return;
-    /* A real server learns that it has lost its data only from its record in nodes.conf. */
+    /* Do not tell the core that the node has lost its data: a real server learns that only from
+     * what it recorded in nodes.conf. */
     facts->lost_lineage = false;
     facts->lacks_aof = !node->options.has_aof || node->data.lost_lineage;
     bool has_written = node->sync.synced_us != 0 && node->data.offset != node->synced_data.offset;

@@ -17,8 +17,8 @@ static const struct {
     { 1, 1, 0 }, { 1, 1, 1 }, { 1, 4, 0 }, { 2, 1, 0 }, { 2, 2, 0 }, { 3, 1, 1 },
 };
 
-/* Only a long node timeout distinguishes the rows of the table of recovery that wait for this
- * timeout from those that do not. */
+/* The timeouts that a run may use. Some recovery rules wait for the node timeout and others do not;
+ * only a long node timeout shows the difference. */
 static const struct {
     time_ms node_ms, silence_ms;
 } timeouts[] = { { 2000, 0 }, { 3000, 2000 }, { 5000, 1000 }, { 15000, 2000 } };

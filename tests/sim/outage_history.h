@@ -1,4 +1,5 @@
-/* Histories of the wide simulator that are an outage (outage/outage.h). */
+/* Runs of the wide simulator in which nodes fail, and return late, empty or never
+ * (outage/outage.h). */
 #ifndef EIR_TESTS_SIM_OUTAGE_HISTORY_H
 #define EIR_TESTS_SIM_OUTAGE_HISTORY_H
 

@@ -6,7 +6,8 @@
 
 #define SILENCE_MS 2000
 
-/* The node's cluster_state, by what it sees itself: here no node reports to another. */
+/* Whether the node would report cluster_state:ok from its own observations alone. In this test the
+ * nodes exchange no health reports. */
 static bool says_ok(struct sim *sim, unsigned who)
 {
     const struct cluster *core = sim_core(sim, who);
@@ -49,7 +50,8 @@ static struct sim *world_without_failover(unsigned primaries, unsigned replicas,
     return sim;
 }
 
-/* A process that has stood still dies with unread input, so its links are reset and not closed. */
+/* The primary is frozen before it crashes. It thus dies with unread input, so its peers see their
+ * connections reset instead of closed. */
 START_TEST(no_node_says_ok_for_long_after_a_crash)
 {
     struct sim *sim = _i % 2 ? world_without_failover(3, 1, _i) : world_without_failover(1, 2, _i);

@@ -74,18 +74,19 @@ START_TEST(a_winner_whose_save_takes_long_writes_nothing_that_a_later_one_discar
     wait_for(sim, first_has_votes, 2000, PRIMARY(1));
     unsigned first = voted_for(sim, 1);
     sim_set_disk(sim, first, false, 500);
-    /* Without a second election there is nothing to test: the first winner had finished its save
-     * before its disk became slow. */
+    /* If no second election happens, there is nothing to test: the first election's winner had
+     * finished saving before its disk became slow. */
     if (!sim_run_until(sim, second_has_votes, 1000)) {
         sim_destroy(sim);
         return;
     }
     unsigned second = voted_for(sim, 2);
     ck_assert_uint_ne(first, second);
-    sim_set_disk(sim, first, false, 0); /* only one save was slow */
+    sim_set_disk(sim, first, false, 0); /* the first winner's later saves are fast again */
     sim_set_disk(sim, second, false, 500);
     uint64_t before = sim_offset(sim, first);
-    /* The first winner finishes its save; the second winner's is still pending. */
+    /* Two replicas have won elections in turn. Run until the first has saved its promotion, while
+     * the second's save is still pending. */
     sim_run(sim, 400);
     uint64_t written = sim_offset(sim, first) - before;
     sim_set_disk(sim, second, false, 0);
@@ -114,7 +115,8 @@ START_TEST(a_winner_that_a_dead_one_may_overrule_waits_for_it_or_for_an_operator
     if (has_second) sim_power_off(sim, voted_for(sim, 2));
     uint64_t before = sim_offset(sim, first);
     sim_run(sim, 2000);
-    if (!sim_is_primary(sim, first)) { /* the second winner's claim got through after all */
+    /* The other elected replica's claim to the slots got through after all. */
+    if (!sim_is_primary(sim, first)) {
         sim_destroy(sim);
         return;
     }

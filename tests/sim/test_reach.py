@@ -5,13 +5,14 @@ import sys
 import unittest
 
 SIM = sys.argv.pop(1)
-# About one of these histories in three reaches the mark.
+# About one in three simulator runs with these options reaches the coverage mark MARK.
 OPTIONS = ["--consensus", "--only", "downgrade"]
 MARK = "only-primary-returns-from-downgrade"
 
 
 def run(seed, count, mark):
-    """Returns the exit status, the output, and the seeds that have reached the mark."""
+    """Runs the simulator. Returns its exit status, its output, and the seeds that have reached the
+    coverage mark `mark`."""
     command = [SIM, *OPTIONS, "--seed", str(seed), "--histories", str(count), "--reach", mark]
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
     seeds = re.findall(r"^REACHED \S+: seed (\d+)$", done.stdout, re.MULTILINE)

@@ -54,7 +54,7 @@ START_TEST(a_fresh_node_that_has_moved_meets_those_who_formed_without_it)
     const unsigned fresh = 6;
     sim_node(sim, fresh)->listens = false; /* no other node completes a handshake with `fresh` */
     wait_for(sim, sim_is_healthy, 20000, PRIMARY(0));
-    sim_run(sim, 2000); /* the fresh node saves the nodes that it has met */
+    sim_run(sim, 2000); /* give the fresh node time to save the peers that it has met */
     sim_crash(sim, fresh);
     sim_run(sim, 5000);
     ck_assert_int_lt(cluster_peer_find(sim_core(sim, 0), &sim_node(sim, fresh)->id), 0);
@@ -230,7 +230,8 @@ static bool all_have_answered(struct sim *sim, sim_who who)
     return true;
 }
 
-/* A restarted primary with a complete copy waits only a second for what its replicas have. */
+/* The other nodes must answer quickly, because a restarted primary with complete data waits only a
+ * second to hear what data its replicas have. */
 START_TEST(a_node_that_returns_from_a_power_loss_hears_all_others_at_once)
 {
     bool was_reached = false;

@@ -134,7 +134,8 @@ END_TEST
 START_TEST(a_failure_by_timeout_is_cleared_everywhere_when_the_node_returns)
 {
     struct sim *sim = world(_i);
-    /* The replica is up to date, but cannot save, and so cannot ask for votes. */
+    /* Make the replica's disk fail. The replica is up to date, but cannot save a new epoch, and so
+     * cannot ask for votes. */
     sim_set_disk(sim, REPLICA(0, 0), true, 0);
     sim_isolate(sim, PRIMARY(0));
     sim_run(sim, 3000);

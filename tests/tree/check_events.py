@@ -10,7 +10,8 @@ import sys
 from typing import Dict, Iterator, List, Set
 
 TABLE = "src/base/event_table.def"
-RELEASED_KINDS = "tests/data/released/events/kinds.txt"  # users' scripts know these names
+# The file that lists the event names of released versions, on which users' scripts rely.
+RELEASED_KINDS = "tests/data/released/events/kinds.txt"
 STRING = r'"(?:[^"\\]|\\.)*"'
 # Maps placeholders in event texts to the fields that they print, where the names differ. The plural
 # ending {s} needs no field.

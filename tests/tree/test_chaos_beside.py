@@ -1,5 +1,6 @@
-"""The schedule of tools/chaos --beside, and its judgement on made-up rounds: each price excuses its
-own case, and not the one next to it."""
+"""Tests the fault schedule of tools/chaos --beside, and how it compares Eir with Valkey on made-up
+results. Each documented trade-off must excuse Eir's worse result in its own case, and not in a
+similar one."""
 import os
 import sys
 import unittest

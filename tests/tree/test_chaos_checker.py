@@ -39,8 +39,8 @@ class Case(unittest.TestCase):
 
 
 class ThroughTheProxy(Case):
-    """With the proxy, a history names the nodes that the clients connected to, and any of them may
-    have forwarded to any primary."""
+    """Tests the checker on operations that went through the proxy. Their records name the node that
+    the client connected to, which may have forwarded them to any primary."""
     ONE, OTHER = dict(node=0, epoch=NO_EPOCH), dict(node=1, epoch=NO_EPOCH)
 
     def test_writes_through_several_nodes_are_not_two_writers(self):

@@ -132,7 +132,9 @@ class Lint(unittest.TestCase):
         commit({"src/b.c": bad})
         self.assertEqual(analyze("--record"), (1, first))
         self.write({"src/b.c": good + "\n"})
-        self.assertEqual(analyze("--record"), (0, first))  # HEAD still has the finding
+        # The base commit must not advance: the fix is uncommitted, so HEAD still has the analyzer's
+        # finding.
+        self.assertEqual(analyze("--record"), (0, first))
         second = commit({})
         self.assertEqual([analyze(), analyze("--record")], [(0, first), (0, second)])
         commit({"src/b.def": "#define N 0\n"})
@@ -142,4 +144,4 @@ class Lint(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(verbosity=2)  # the summary reads why a case was skipped
+    unittest.main(verbosity=2)  # verbose, so that the test summary can read the skip reasons

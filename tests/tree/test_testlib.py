@@ -146,7 +146,8 @@ class Runs(unittest.TestCase):
         self.add_program("", timeout=3600)
         self.rows[0]["cmd"] = ["sh", "-c", "read -r stat < /proc/$$/stat; echo $stat > notes"]
         self.expect(passed=1)
-        session, policy = (int(self.notes()[field - 1]) for field in (6, 41))  # as in proc(5)
+        # The fields of /proc/PID/stat are numbered as in proc(5).
+        session, policy = (int(self.notes()[field - 1]) for field in (6, 41))
         self.assertEqual((policy, session), (os.SCHED_IDLE, os.getsid(0)))
 
     def test_an_interrupt_leaves_no_process_and_no_file(self):

@@ -19,8 +19,9 @@ import os
 import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.realpath(__file__))))
-sys.path.insert(0, os.path.join(ROOT, "tests", "lib"))  # for resp_client and hosts.namespaces
+# Make resp_client and hosts.namespaces importable.
+sys.path.insert(0, os.path.join(ROOT, "tests", "lib"))
 
 
 class Failure(Exception):
-    """The run cannot be made. This says nothing about the server's safety."""
+    """The chaos test itself cannot be carried out. This says nothing about the server's safety."""

@@ -66,7 +66,8 @@ class Auditor:
         start = self.workload.now()
         copies = [row for shard in shards for row in self.read_shard(
             shard, sorted(key for key in keys if shard.owns(key_slot(key))))]
-        # A busy machine can cause a failover at any time, and copies may then differ.
+        # Retry the audit if the cluster has changed. A busy machine can cause a failover at any
+        # time, and the nodes of a shard may then hold different data.
         if self.cluster.healthy_shards() != shards:
             raise NotYet("the cluster changed during the audit")
         self.history.audits.append(Audit(start, copies))

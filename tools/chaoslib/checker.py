@@ -15,7 +15,7 @@ from .history import (ACKNOWLEDGED, NO_EPOCH, REFUSED, Copies, History, Read, Sa
 from .linearizability import (DIRTY_READS, NONLINEARIZABLE_WRITES, STALE_READS, check_list,
                               check_register)
 
-OUTAGE_MIN_SECONDS = 0.25  # anything shorter may be a busy machine
+OUTAGE_MIN_SECONDS = 0.25  # a shorter gap in service may only be due to a busy machine
 
 
 class Anomaly(NamedTuple):
@@ -42,13 +42,15 @@ class Key:
         return [write for write in self.writes.values() if write.outcome == ACKNOWLEDGED]
 
     def surviving(self) -> list[Write]:
-        """Acknowledged writes that some audit found, by the time of their acknowledgement."""
+        """Returns the acknowledged writes that some audit has found on a primary, sorted by the
+        time of their acknowledgement."""
         found = {value for _, copies in self.audits for value in copies.primary}
         return sorted((write for write in self.acknowledged() if write.value in found),
                       key=lambda write: write.end)
 
     def lists(self) -> Iterator[tuple[float, Values]]:
-        """The observed lists, without those that are a prefix of another."""
+        """Yields each list of values that was seen in this key, with its time, except lists that
+        are a prefix of another."""
         seen = [(read.end, read.values) for read in self.reads]
         seen += [(time, values) for time, copies in self.audits
                  for values in (copies.primary, *copies.replicas.values())]
@@ -142,9 +144,9 @@ def duplicated_writes(key: Key) -> Found:
 
 
 def reordered_writes(key: Key) -> Found:
-    """A write is executed once, so every list that contains it has it at the position that its
-    reply gave, and before all writes that were sent after that reply, or after it in one
-    pipeline."""
+    """Finds writes that are out of order in a list key. A write is executed once, so whenever it is
+    seen in the list, it must be at the position that its reply gave. It must also precede all
+    writes that were sent after that reply, or after it in the same pipeline."""
     found = {}
     for time, values in key.lists():
         latest_start = float("-inf")
@@ -176,10 +178,11 @@ def unexpected_values(key: Key) -> Found:
 
 
 def is_superseded(operation: Read | Write, write: Write) -> bool:
-    """Whether the node of `operation` had been replaced by that of `write` when it started.
+    """Whether, when `operation` started, its node had already been replaced as primary by the node
+    that ran `write`.
 
-    Data alone cannot tell: a successor may lack its predecessor's last writes, and those may
-    even come back if the predecessor is elected again. The epochs say who succeeded whom."""
+    The nodes' epochs decide this. Data alone cannot tell: a successor may lack its predecessor's
+    last writes, and those may even come back if the predecessor is elected again."""
     return (write.end < operation.start and operation.node != write.node
             and operation.epoch < write.epoch and not operation.is_asking)
 
@@ -188,7 +191,7 @@ def has_to_show(read: Read, write: Write) -> bool:
     """Whether the read must show the write, which was acknowledged before the read and has
     survived."""
     if read.epoch == NO_EPOCH:
-        return write.is_confirmed  # every possible successor had a confirmed write
+        return write.is_confirmed  # a confirmed write was on every replica that could take over
     return (read.node, read.epoch) == (write.node, write.epoch) or is_superseded(read, write)
 
 
@@ -211,8 +214,8 @@ def stale_reads(key: Key) -> Found:
 
 
 def superseded_writes(key: Key) -> Iterator[tuple[Write, Write]]:
-    """Yields each lost write together with an earlier, surviving write at a successor of its node.
-    The epochs say which node is a successor."""
+    """Yields pairs of a lost write and a surviving write that shows that the lost write's node was
+    already replaced. The surviving write had ended earlier, at another node with a higher epoch."""
     surviving = key.surviving()
     for _, late in key.lost():
         first = next((write for write in surviving if is_superseded(late, write)), None)
@@ -228,7 +231,8 @@ def interrupted_writes(writes: list[Write]) -> Iterator[tuple[Write, Write]]:
     writes = sorted((write for write in writes if write.outcome == ACKNOWLEDGED
                      and not write.is_asking and write.epoch != NO_EPOCH),
                     key=lambda write: write.end)
-    previous: dict[tuple[int, int], int] = {}  # by node and epoch: the index of the previous write
+    # Maps (node, epoch) to the index of the last write seen with that node and epoch.
+    previous: dict[tuple[int, int], int] = {}
     for at, write in enumerate(writes):
         before = previous.get((write.node, write.epoch), at)
         previous[write.node, write.epoch] = at
@@ -353,8 +357,9 @@ def nonlinearizable(history: History) -> Iterator[Anomaly]:
 
 class Kind(NamedTuple):
     name: str
-    # A kind with neither `find` nor `find_in_history` is an incident that the run records, or is
-    # found by `nonlinearizable`.
+    # The function that searches one key's history for this kind of anomaly. A kind with neither
+    # `find` nor `find_in_history` is recorded during the chaos run, or is found by
+    # `nonlinearizable`.
     find: Callable[[Key], Found] | None = None
     find_in_history: Callable[[History], Found] | None = None
     is_violation: bool = True

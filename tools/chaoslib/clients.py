@@ -24,7 +24,8 @@ from .history import ACKNOWLEDGED, REFUSED, UNKNOWN, History, Read, Values, Writ
 from .nodes import NOT_NOW, PORT, Node
 from .topology import Cluster
 
-WRITES_PER_KEY = 60  # roughly; then a slot gets a new key, so that reads stay short
+# A slot gets a new key after about this many writes, so that the replies to reads stay short.
+WRITES_PER_KEY = 60
 TIMEOUT_SECONDS = 0.5
 PATIENT_SECONDS = 15.0  # a server withholds a synchronous reply for up to 10 s
 WAIT_MS = 100
@@ -74,7 +75,8 @@ class Workload:
         self.slots = [(2 * index + 1) * SLOT_COUNT // (2 * count) for index in range(count)]
         self.pause_seconds = count * len(cluster.nodes) / rate
         self.key_seconds = 2 * WRITES_PER_KEY * count / rate
-        # With this pause, all PinnedWriter clients together add half of `rate`.
+        # The pause between the writes of a client that writes to one node only (PinnedWriter).
+        # Together these clients add half of `rate` to the load.
         self.pinned_pause_seconds = 2 * len(cluster.nodes) / rate
         # For each node, the slot used by the client that writes only to that node (PinnedWriter).
         self.pinned: dict[Node, int] = {}
@@ -137,7 +139,7 @@ class LaneClient(threading.Thread):
         self.workload, self.home, self.slot = workload, home, slot
         self.random = random.Random("%d/%d/%d" % (seed, home.index, slot))
         self.pause_seconds = workload.pause_seconds
-        self.owner = home  # as far as this client knows
+        self.owner = home  # the node that this client believes to own its slot
         self.connections: dict[Node, Any] = {}
 
     def run(self) -> None:

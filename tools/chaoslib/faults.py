@@ -17,7 +17,7 @@ from .nodes import BUS_PORT, PORT, PRIMARY_PORT, PROXY_PORT, SENTINEL_PORT, Node
 from .observer import Observer
 from .topology import Cluster, NotYet, Shard, fields_of, owner_of, view_of
 
-FAILOVER_SECONDS = 6.0  # a server aborts a manual failover after five
+FAILOVER_SECONDS = 6.0  # how long to wait for a manual failover; a server aborts one after 5 s
 CASCADE_NODES_MAX = 3
 
 
@@ -27,7 +27,7 @@ class Scene:
     cluster: Cluster
     network: Network
     observer: Observer
-    shards: list[Shard]  # as they were before the fault
+    shards: list[Shard]  # the cluster's shards as they were before the fault
     slots: list[int]  # the hash slots that the workload's clients use
     node_timeout: float
     silence_timeout: float
@@ -146,8 +146,9 @@ def partitioned(scene: Scene, node: Node) -> ContextManager[None]:
 
 
 def partly_cut(scene: Scene, node: Node) -> ContextManager[None]:
-    """The node loses most of its links, and so does a second one, which may go on supporting it
-    without hearing of a failover. The others lose few. Some cuts are in one direction only."""
+    """Cuts most network links of `node` and of a second node, which may go on supporting `node`
+    without hearing of a failover. Few links between other nodes are cut. Some cuts are in one
+    direction only."""
     weak = {node.index, scene.random.choice(scene.others())}
     chances = scene.random.choice([0.05, 0.25]), scene.random.choice([0.5, 0.8]), 0.0
     links = [scene.random.sample(pair, 2) for pair in itertools.combinations(scene.others(), 2)
@@ -168,7 +169,7 @@ def bridged(scene: Scene, node: Node) -> ContextManager[None]:
     mates = [other.index for other in scene.shard_of(node).nodes if other is not node]
     free = [index for index in scene.others(node) if index not in mates]
     scene.random.shuffle(free)
-    if not free:  # with a single shard, one of its own nodes reaches both sides
+    if not free:  # with a single shard, one of its nodes reaches both sides of the partition
         mates.remove(scene.random.choice(mates))
     first, second = sorted(scene.random.randrange(max(len(free), 1)) for _ in range(2))
     side = sorted([node.index, *free[:first]])
@@ -269,7 +270,7 @@ def lose_write(scene: Scene) -> None:
     slot = scene.random.choice(scene.slots)
     shard = owner_of(scene.shards, slot)
     old, new = shard.primary, scene.random.choice(shard.replicas)
-    key = "%s:%d" % (workload.key(slot), next(workload.values))  # no other client uses it
+    key = "%s:%d" % (workload.key(slot), next(workload.values))  # no other client uses this key
 
     def perform(operation: Operation, node: Node) -> None:
         if error := operation(node, key, False):
@@ -296,7 +297,7 @@ def lose_write(scene: Scene) -> None:
 def wipe(scene: Scene) -> None:
     cluster, node = scene.cluster, scene.victim()
     voter_count = len(cluster.nodes) if cluster.needs_consensus else cluster.shard_count
-    if voter_count < 3:  # too few to replace a primary
+    if voter_count < 3:  # too few voters for a failover, so wipe a replica
         node = scene.shard_of(node).replicas[0]
     old_id = cluster.retry(node.id)
     with killed(scene, node):
@@ -402,9 +403,9 @@ def reshard(scene: Scene) -> None:
 
 
 def reshape(scene: Scene, *words: object) -> None:
-    """Gives the planner an order, shortly before or during a fault. The fault hits only one node,
-    which may be a spare: the nodes of a shard are not known in advance, and one of them must keep
-    the data."""
+    """Sends a command for the planner, shortly before or during a fault. The fault hits only one
+    node, which may be a spare. That is because it is not known in advance which nodes will share a
+    shard, and one node of each shard must keep the data."""
     cluster = scene.cluster
     scene.observer.expect_any_move()
     victim = scene.random.choice([scene.victim(), scene.random.choice(cluster.nodes),

@@ -12,10 +12,11 @@ Values = tuple[int, ...]
 
 ACKNOWLEDGED = "acknowledged"
 REFUSED = "refused"  # an error reply said that the command was not executed
-UNKNOWN = "unknown"  # no reply, or no confirmation: it may be executed at any later time, or never
+# The command got no reply, or no confirmation. It may be executed at any later time, or never.
+UNKNOWN = "unknown"
 
-# The epoch recorded for a request through proxy-port, whose `node` is the node that the client
-# reached, not the primary.
+# Recorded in place of an epoch for a request sent through proxy-port. For such a request, the
+# recorded node is the one that the client connected to, not the primary.
 NO_EPOCH = -1
 
 
@@ -26,8 +27,8 @@ class Write(NamedTuple):
     start: float
     end: float
     outcome: str = ACKNOWLEDGED
-    position: int = 0  # the length of the list that the reply gave
-    epoch: int = 0  # the node's config epoch, asked between the command and `end`
+    position: int = 0  # the list's length after this write, as RPUSH returned it
+    epoch: int = 0  # the node's config epoch, queried after the write and before the time `end`
     # The write must not be lost: WAIT counted every replica, or the run is checked for
     # linearizability.
     is_confirmed: bool = False
@@ -52,8 +53,9 @@ class Read(NamedTuple):
 
 
 class Copies(NamedTuple):
-    """One key in a healthy cluster. The primary is read, then the replicas once they have reached
-    its offset, then the primary again, because clients go on writing."""
+    """The values of one key on a primary and its replicas, in a healthy cluster. The primary is
+    read first, then the replicas once they have reached its offset, then the primary again, because
+    clients go on writing."""
     key: str
     primary: Values
     replicas: dict[int, Values]
@@ -70,7 +72,8 @@ class Sample(NamedTuple):
     time: float
     voters: tuple[int, ...]  # the voters' node indexes; -1: a voter whose files were deleted
     up: tuple[int, ...]  # the nodes that are neither ended, ending nor paused
-    cut: tuple[tuple[int, int], ...]  # pairs that lose packets, in either direction, on any port
+    # The pairs of nodes between which packets are lost, in either direction and on any port.
+    cut: tuple[tuple[int, int], ...]
     # By hash tag: for each shard that the tag's keys depend on, the nodes that could serve that
     # shard.
     fit: dict[str, list[tuple[int, ...]]]
@@ -86,8 +89,8 @@ class Episode(NamedTuple):
 
 
 class Incident(NamedTuple):
-    # The name of a kind in checker.KINDS that the run records itself, so that it has no search
-    # function.
+    # The kind of incident, as a name in checker.KINDS. The chaos run records incidents when they
+    # happen, so the checker has no search function for these kinds.
     kind: str
     time: float
     text: str
@@ -99,7 +102,7 @@ class History:
     # The longest time for which a shard that has to serve may accept no write.
     outage_max: float = float("inf")
     node_timeout: float = 0.0  # added to outage_max during some partial network cuts
-    copies: int = 0  # how many copies confirm a write; if not 0, the history must be linearizable
+    copies: int = 0  # how many nodes must confirm a write; if not 0, linearizability is required
     writes: list[Write] = dataclasses.field(default_factory=list)
     reads: list[Read] = dataclasses.field(default_factory=list)
     register_writes: list[Write] = dataclasses.field(default_factory=list)
@@ -110,7 +113,7 @@ class History:
     incidents: list[Incident] = dataclasses.field(default_factory=list)
 
     def dump(self, file: TextIO) -> None:
-        """One JSON object a line."""
+        """Writes all records of the history to `file`, one JSON object per line."""
         for name in ("writes", "reads", "register_writes", "register_reads", "audits", "samples",
                      "episodes", "incidents"):
             for record in getattr(self, name):

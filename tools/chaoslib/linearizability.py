@@ -72,9 +72,11 @@ def sort_out_dirty(reads: Iterable[Read],
 
 
 def check_register(writes: list[Write], reads: list[Read]) -> Iterator[Violation]:
-    """A write and the reads of its value stand together in any linearization. So one value precedes
-    another if any operation on it ended before any on the other started, and the history is
-    linearizable unless two values precede each other (Gibbons and Korach's zones)."""
+    """Checks that the writes and reads of one key are linearizable, by Gibbons and Korach's zones.
+
+    In any linearization, a write is directly followed by the reads of its value. So value A must
+    precede value B if any operation on A ended before any on B started. The history is linearizable
+    unless two values must each precede the other."""
     reads, dirty = sort_out_dirty(reads, {write.value: write for write in writes})
     yield from dirty
     operations: list[Operation] = [*(one for one in writes if one.outcome != REFUSED), *reads]
@@ -134,7 +136,9 @@ def rank_of(operation: Operation, position_of: dict[int, int]) -> int:
 
 
 def out_of_order(operations: list[Operation], position_of: dict[int, int]) -> Iterator[Violation]:
-    furthest: Operation | None = None  # the highest-ranked operation that has ended
+    # Of the operations that have ended so far, the one that comes last in the only possible serial
+    # order (rank_of).
+    furthest: Operation | None = None
     for is_end, index in in_time(operations):
         operation = operations[index]
         is_behind = furthest and rank_of(operation, position_of) < rank_of(furthest, position_of)
@@ -146,8 +150,9 @@ def out_of_order(operations: list[Operation], position_of: dict[int, int]) -> It
 
 
 def check_list(writes: list[Write], reads: list[Read]) -> Iterator[Violation]:
-    """All replies must show parts of one list, and its order must agree with that of time. Where
-    two replies disagree the later one is believed, so the blame falls on what was lost."""
+    """Checks that the operations on a list are linearizable: all replies must show parts of the
+    same list, whose order must agree with the times of the operations. Where two replies disagree
+    the later one is believed, so the violation names the operation whose data were lost."""
     reads, dirty = sort_out_dirty(reads, {write.value: write for write in writes})
     yield from dirty
     answered: list[Operation] = [*(one for one in writes if one.outcome == ACKNOWLEDGED), *reads]

@@ -1,7 +1,8 @@
-"""One network namespace for each node, and a router between them that drops what a cut names.
+"""One network namespace for each node, and a router between them that drops packets to simulate
+partitions.
 
-The calling process moves into the router's namespace, from where it reaches every node whatever is
-cut."""
+The calling process moves into the router's namespace, from where it reaches every node during any
+partition."""
 import contextlib
 import os
 import shutil
@@ -15,7 +16,7 @@ from hosts.namespaces import Unavailable
 
 from . import ROOT
 
-NODES_MAX = 250  # one byte of the address
+NODES_MAX = 250  # a node's number must fit in one byte of its IP address
 PACKAGES = {"nft": "nftables", "ip": "iproute2", "setpriv": "util-linux"}
 
 
@@ -24,7 +25,8 @@ def address_of(node: int) -> str:
 
 
 class Rule(NamedTuple):
-    """Packets to drop. With ports it hits only connections that the sources have opened."""
+    """A firewall rule that drops packets from `sources` to `targets`. With `ports`, it affects only
+    connections that the sources have opened to those ports."""
     sources: tuple[int, ...]
     targets: tuple[int, ...]
     ports: tuple[int, ...]
@@ -75,7 +77,8 @@ class Network:
 
     @contextlib.contextmanager
     def inside(self, node: int) -> Iterator[None]:
-        """Sockets and processes that this thread creates meanwhile are on the node's host."""
+        """Enters the node's network namespace for a `with` block. Sockets and processes that this
+        thread creates in the block are on the node's simulated host."""
         self.namespaces[node].enter()
         try:
             yield

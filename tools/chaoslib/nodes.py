@@ -16,8 +16,8 @@ from .network import Network, address_of
 
 PORT, BUS_PORT = 6379, 16379
 PROXY_PORT = 6381
-PRIMARY_PORT, SENTINEL_PORT = 6380, 26379  # in standalone client mode
-# Without this command, standalone client mode hides the cluster.
+PRIMARY_PORT, SENTINEL_PORT = 6380, 26379  # these ports are used in standalone client mode
+# The command that makes a node in standalone client mode show its cluster to the client.
 CLUSTER_VIEW = "CLIENT", "CAPA", "cluster-view"
 REPLY_SECONDS = 5.0
 STOP_SECONDS = 60.0
@@ -28,7 +28,7 @@ NOT_NOW = (OSError, ReplyError)
 
 class Workspace(NamedTuple):
     directory: str
-    pipe: int  # the directory is removed when no process has this open any more
+    pipe: int  # the workspace's directory is removed once no process has this pipe open
 
 
 @contextlib.contextmanager
@@ -58,7 +58,8 @@ class Node:
         self.address = address_of(index)
         self.directory = os.path.join(space.directory, "%s-%d" % (name, index))
         self.log_path = self.directory + ".log"
-        self.process: subprocess.Popen[bytes] | None = None  # None: ended on purpose
+        # The node's server process; None if it was ended on purpose.
+        self.process: subprocess.Popen[bytes] | None = None
         self.is_halted = False  # the process is paused, or is being ended
         self.crashes: list[str] = []  # this node's crashes that the run's history does not have yet
 
@@ -146,7 +147,8 @@ class Node:
             return client.call(*words)
 
     def attempt(self, *words: object) -> Any:
-        """The reply, or the error in its place."""
+        """Sends a command and returns its reply. If the node cannot serve it now, returns the
+        exception instead of raising it."""
         try:
             return self.call(*words)
         except NOT_NOW as error:

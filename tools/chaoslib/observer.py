@@ -18,15 +18,18 @@ class Observer:
     def __init__(self, workload: Workload) -> None:
         self.workload, self.nodes = workload, workload.cluster.nodes
         self.network = self.nodes[0].network
-        self.index_of: dict[str, int] = {}  # by node id
-        self.holders: dict[int, list[Shard]] = {}  # by slot: its shard, or both ends of its move
-        # The shards that every slot depends on: all, under cluster-require-full-coverage.
+        self.index_of: dict[str, int] = {}  # maps a node's id to its index
+        # For each slot, the shard that owns it, or the source and target shards while it moves.
+        self.holders: dict[int, list[Shard]] = {}
+        # The shards that must be up for any slot to be served: all shards, if
+        # cluster-require-full-coverage is on.
         self.needed: list[Shard] = []
         self.unfit: set[Node] = set()
-        self.group: Group | None = None  # the newest group that any node has shown
+        self.group: Group | None = None  # the newest consensus group that any node has reported
 
     def reset(self, shards: list[Shard]) -> None:
-        """After an audit: the cluster is healthy, and every replica is fit."""
+        """Resets the observer after an audit, when the cluster is healthy and no replica counts as
+        unfit to take over."""
         retry = self.workload.cluster.retry
         self.index_of = {retry(node.id): node.index for node in self.nodes}
         _, coverage = retry(

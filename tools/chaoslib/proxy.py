@@ -1,7 +1,9 @@
-"""The workload on `proxy-port`: plain clients of a sharded cluster, behind round robin.
+"""The workload on `proxy-port`: clients without cluster support, which reach a sharded cluster by
+round robin.
 
-Each connection goes to the next node, and lasts for some operations. Every second slot is that of
-a pinned database. A client cannot tell which primary has answered, so its records have no epoch."""
+Each connection goes to the next node, and lasts for some operations. Every second slot in use holds
+a pinned database (a whole database in one slot). A client cannot tell which primary has answered,
+so its operations are recorded without a config epoch."""
 import itertools
 from typing import Any
 
@@ -14,15 +16,18 @@ from .nodes import NOT_NOW, PROXY_PORT, Node
 # The failover after a crash ends within this time, but that of a silent primary does not. So
 # clients see both delays and MASTERDOWN.
 PROXY_TIMEOUT_MS = 1000
-OPERATIONS_PER_CONNECTION = 20  # on average
+OPERATIONS_PER_CONNECTION = 20  # the average number of operations before a client reconnects
 PIPELINE_MAX = 4
 REDIRECTIONS = "MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "READONLY"
-PINNED_IS_AWAY = "LOADING MASTERDOWN "  # the proxy's own error in a pinned database
+# The start of the error that the proxy itself returns when a pinned database, which has all its
+# keys in one slot, is unavailable.
+PINNED_IS_AWAY = "LOADING MASTERDOWN "
 
 
 def slots_and_databases(shards_max: int) -> dict[int, int]:
-    """The slots that clients use, each with its database. That of pinned database n is n with its
-    14 bits reversed, so round slots have low numbers."""
+    """Maps each slot that the clients use to its database. The slot of pinned database n is n with
+    its 14 bits reversed, so slots that are multiples of a large power of two give low database
+    numbers."""
     count = Workload.slots_per_shard * shards_max
     step = SLOT_COUNT >> (2 * count).bit_length()
     found = {}
@@ -64,7 +69,8 @@ class ProxyWorkload(Workload):
 
 
 class ProxiedClient(LaneClient):
-    """Has one connection, to `owner`. It never repeats a request, and stays after MASTERDOWN."""
+    """A client of proxy-port with one connection, to the node `owner`. It never repeats a request,
+    and stays connected after a MASTERDOWN error."""
     workload: ProxyWorkload
 
     def __init__(self, workload: ProxyWorkload, home: Node, slot: int, seed: int) -> None:
@@ -146,6 +152,7 @@ class ProxiedClient(LaneClient):
                 route=self.route, error=code, pipeline=values[0]))
 
     def confirm(self, node: Node) -> bool:
-        """Confirms no write while a shape is declared: the planner then changes the number of
-        replicas, and only the primary could tell that number."""
+        """Confirms no write while the cluster has a declared target of shards and replicas. The
+        planner then changes the number of replicas, and only the primary could tell how many must
+        confirm."""
         return not self.workload.cluster.is_declared and super().confirm(node)

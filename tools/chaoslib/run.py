@@ -32,7 +32,7 @@ class Settings(NamedTuple):
     spares: int
     options: list[str]  # server options, each as NAME=VALUE
     by_seeds: bool
-    faults: list[Fault]  # empty: all faults that suit the cluster
+    faults: list[Fault]  # the faults to inject; empty: all that suit the cluster
     seed: int
     seconds: float
     rounds: int | None  # how many times to run all the faults; replaces `seconds`
@@ -40,7 +40,7 @@ class Settings(NamedTuple):
     recovery_seconds: float
     # The longest outage allowed; None: a multiple of the heartbeat timeout.
     outage_seconds: float | None
-    is_standalone: bool = False  # the client mode
+    is_standalone: bool = False  # whether the nodes run in standalone client mode
     copies: int = 0  # nodes that confirm each write; if not 0, the history has to be linearizable
     confirmation: str | None = None  # how writes are confirmed: BY_SYNC, BY_WAIT or BY_NOTHING
     is_proxied: bool = False  # clients come through proxy-port

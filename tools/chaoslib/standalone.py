@@ -1,8 +1,10 @@
-"""The workload in standalone client mode: clients that know no cluster.
+"""The workload in standalone client mode, for clients without cluster support.
 
-They come through `primary-port`, or ask `sentinel-port` where to go. Each route has keys of its
-own, so that its outages show; on the keys of the pinned writers they meet. Every command runs in a
-transaction, on its key and on a twin in another slot and database, and both must answer alike."""
+A client takes one of two routes: it connects to `primary-port`, or asks `sentinel-port` for the
+primary. Each route has its own keys, so that its outages can be seen. The routes share only the
+keys of the clients that write to one fixed node (PinnedWriter). Every command runs twice in one
+transaction: on its key, and on a second key in another slot and database. Both replies must be
+equal."""
 import zlib
 from typing import Any
 
@@ -24,13 +26,16 @@ def transaction_of(command: Request) -> list[Request]:
 
 
 class StandaloneWorkload(Workload):
-    slots_per_shard = 3  # one for each route; the last is for the writers that stay at one node
+    # One slot each for the clients of primary-port and of sentinel-port, and a last one for the
+    # writers that stay at one node.
+    slots_per_shard = 3
 
     def record(self, kind: str, text: str) -> None:
         self.history.incidents.append(Incident(kind, self.now(), text))
 
     def reply_of(self, node: Node, command: Request, executed: Any) -> Any:
-        """The command's reply, given that of EXEC."""
+        """Extracts the command's reply from `executed`, the EXEC reply of the transaction that
+        wrapped the command."""
         if not isinstance(executed, list):
             return executed
         reply, _, twin, _ = executed
@@ -73,8 +78,9 @@ class PinnedTransactions(PinnedWriter):
 
 
 class RoutedClient(LaneClient):
-    """Has one connection, to `owner`. Like an application it never asks for the cluster's view, so
-    the connection ends when that node's role changes, and one epoch holds for all of its life."""
+    """A client with one connection, to the node `owner`. Like an application, it never asks for the
+    cluster's topology. So the connection ends when that node's role changes, and all its requests
+    belong to one config epoch."""
     workload: StandaloneWorkload
     epoch = 0
 

@@ -15,7 +15,7 @@ Result = TypeVar("Result")
 
 
 class NotYet(Exception):
-    """Why the cluster is not as it should be."""
+    """The cluster has not reached the expected state yet. The text says what is wrong."""
 
 
 class NoRecovery(Exception):
@@ -46,7 +46,7 @@ class Shard(NamedTuple):
 
 class Group(NamedTuple):
     """Consensus mode as one node sees it."""
-    stamp: tuple[int, int]  # the term and version of its metadata
+    stamp: tuple[int, int]  # the term and version of the metadata that the node has
     leader: str | None
     voters: tuple[str, ...]
 
@@ -124,7 +124,9 @@ class Cluster:
         self.replica_count = replica_count
         self.shards_max = shards_max_of(shard_count, replica_count,
                                         len(nodes) - shard_count * (1 + replica_count))
-        self.is_declared = False  # the cluster keeps its shape itself
+        # True after CLUSTER SCALE: the cluster then maintains its numbers of shards and replicas
+        # itself.
+        self.is_declared = False
         # No shard has more replicas than this. The test's clients use it as the number of replicas
         # that WAIT must count.
         self.replicas_max = self.replica_count
@@ -164,8 +166,8 @@ class Cluster:
         return nodes, views[0]
 
     def shards(self) -> list[Shard]:
-        """The shards by lowest slot. NotYet unless all nodes agree and serve, with replicas in
-        sync."""
+        """Returns the shards, sorted by their lowest slot. Raises NotYet unless all nodes agree on
+        the topology and serve, and the replicas are in sync."""
         nodes, view = self.agreed_view()
         shards = [Shard(nodes[name], tuple(node for other, node in nodes.items()
                                            if view[other].primary == name),

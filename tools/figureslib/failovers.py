@@ -1,7 +1,8 @@
-"""The time from the loss of a primary until a replica accepts a write.
+"""Measures the time from the loss of a primary until a replica accepts a write.
 
-Each round has a new cluster: after a failover, Eir's leader waits a minute before the votes follow
-the new roles. Valkey needs a node timeout for each round, so the clusters wait side by side."""
+Each measurement gets a new cluster, because after a failover Eir's leader waits a minute before it
+adapts the set of voters to the new roles. Each of Valkey's failovers takes a node timeout, so the
+clusters run in parallel."""
 import contextlib
 import itertools
 import random
@@ -68,7 +69,7 @@ def a_primary(side: str, cluster: Cluster) -> Server:
 
 
 def the_leader(side: str, cluster: Cluster) -> Server:
-    """Returns the leader, after promoting it if it is not a primary."""
+    """Returns the consensus leader, after promoting it if it is not a primary."""
     assert side == EIR
     leader: Server
     while not voters.is_primary(leader := voters.leader_of(cluster)):
@@ -80,7 +81,7 @@ class Case(NamedTuple):
     side: str
     fault: str
     node_timeout_ms: int
-    shape: tuple[int, int] = (3, 2)  # shards, and nodes of each
+    shape: tuple[int, int] = (3, 2)  # the number of shards, and of nodes per shard
     choose: Callable[[str, Cluster], Server] = a_primary
 
 

@@ -1,6 +1,8 @@
-"""Many real nodes in shards of two: formation, idle CPU, an open status page, and failover.
+"""Measures a large cluster of real nodes, two per shard: formation, idle CPU, an open status page,
+and failover.
 
-The nodes share the cores with this process, so it asks one node at a time, until that is ready."""
+The nodes share the CPU cores with this script, so it polls only one node at a time, until that node
+is ready."""
 import pathlib
 import time
 from collections.abc import Callable
@@ -91,7 +93,8 @@ def large_cluster(side: str, sizes: Sizes) -> Figures:
 
         if side == EIR:
             usual = cluster.nodes[idle.index(sorted(idle)[len(idle) // 2])]
-            pages.status(usual)  # the first request asks all nodes at once
+            # Do not measure the first request for the status page, which queries all nodes at once.
+            pages.status(usual)
             time.sleep(1)
             yield Figure("large-page", side,
                          _cpu_percent([usual], sizes.idle_s * 2 // 3, lambda: pages.status(usual)))

@@ -152,7 +152,7 @@ def main() -> int:
     measures = options.names or not options.earlier
     try:
         results = _begin(options) if measures else _load(options.earlier)
-        _save(results, paths)  # a path that cannot be written is found before the run
+        _save(results, paths)  # save now, so that an unwritable path fails before the benchmark
     except (machine.Unusable, OSError) as error:
         parser.error(str(error))
     try:

@@ -38,7 +38,9 @@ def _move(nodes: Cluster, source: Server, target: Server, keys: list[str]) -> tu
             start = time.monotonic()
             slot_moves.move(source, target, 0, SLOTS - 1)
             seconds = time.monotonic() - start
-            time.sleep(0.3)  # the source drops the keys now, which may also hold up a write
+            # Keep measuring while the source deletes the migrated keys, which may also delay a
+            # write.
+            time.sleep(0.3)
         finally:
             is_over.set()
     assert target.call("DBSIZE") == len(keys), "the target lacks keys"

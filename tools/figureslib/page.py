@@ -54,7 +54,7 @@ class Row(NamedTuple):
 
 
 class Section(NamedTuple):
-    title: str  # empty: this section continues the previous section
+    title: str  # the section's heading; empty: it continues the previous section
     text: str
     rows: list[Row]
 
@@ -95,8 +95,8 @@ def _names(names: list[str]) -> str:
 
 
 def render(results: Results, method: str, sections: list[Section]) -> str:
-    # FULL supplies the sizes that were added after the results were recorded. The results have no
-    # figure measured with those sizes.
+    # Older results lack the size parameters that were introduced after they were recorded, so take
+    # those from FULL. No figure in such results was measured with those parameters.
     fields = {**FULL._asdict(), **results["sizes"], **results["run"]}
     parts = ["# Figures"]
     if results["is_quick"]:

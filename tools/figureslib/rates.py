@@ -52,7 +52,8 @@ def _primary(side: str, has_aof: bool, has_replica: bool) -> Iterator[Server]:
     with contextlib.ExitStack() as stack:
         node = (stack.enter_context(cluster(side, 1, 2, **options)).primary_of(0) if has_replica
                 else stack.enter_context(server(side, **options)))
-        # Nearly all keys exist from the start, so that the first round is like the last.
+        # Create nearly all keys beforehand, so that the first round of measurement does the same
+        # work as the last.
         benchmark("-p", node.port, "-t", "set", *DATA, "-P", PIPELINE, "-n", 4 * KEYS)
         yield node
 

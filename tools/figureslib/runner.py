@@ -32,7 +32,8 @@ class Failure(Exception):
 
 
 def _child(measurement: Measurement, sizes: Sizes, folder: str, parent: Connection) -> None:
-    """Sends each figure, and then None or the text of a failure."""
+    """Runs a measurement in a child process. Sends the parent each measured figure, and then None
+    on success or the traceback of a failure."""
     os.setsid()
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     os.environ["TMPDIR"] = tempfile.tempdir = folder
@@ -65,7 +66,8 @@ def _follow(child: Connection, seconds_max: float, take: Callable[[Figure], None
 
 def run(measurement: Measurement, sizes: Sizes, seconds_max: float, take: Callable[[Figure], None],
         tick: Callable[[float], None]) -> None:
-    """Calls `take` with each figure, and `tick` now and then between them. Raises Failure."""
+    """Runs a measurement in a child process. Calls `take` with each figure measured, and `tick` now
+    and then in between. Raises Failure if the measurement fails."""
     ours, theirs = multiprocessing.Pipe(duplex=False)
     with ours, tempfile.TemporaryDirectory(prefix="figures-", ignore_cleanup_errors=True) as folder:
         child = multiprocessing.get_context("fork").Process(

@@ -18,7 +18,8 @@ OPTIONS = {"loglevel": "notice", "repl_diskless_sync_delay": 0}
 
 
 class Figure(NamedTuple):
-    """All rounds of one figure for one server. Times are in seconds, and sizes in bytes."""
+    """The samples of one measured quantity for one server, from all rounds. Times are in seconds,
+    and sizes in bytes."""
     name: str
     side: str
     samples: list[float]
@@ -67,7 +68,8 @@ def server(side: str, **options: Any) -> Iterator[Server]:
 
 @contextlib.contextmanager
 def replicated(side: str, replica_count: int, **options: Any) -> Iterator[list[Server]]:
-    """A primary without a cluster, and then its replicas."""
+    """Starts a stand-alone primary and its replicas, and yields them as a list, the primary
+    first."""
     with contextlib.ExitStack() as stack:
         primary = stack.enter_context(server(side, **options))
         replicas = [stack.enter_context(server(side, replicaof=("127.0.0.1", primary.port)))
@@ -79,7 +81,8 @@ def replicated(side: str, replica_count: int, **options: Any) -> Iterator[list[S
 
 @contextlib.contextmanager
 def unstarted_cluster(side: str, shards: int, size: int, **options: Any) -> Iterator[Cluster]:
-    """`shards` shards of `size` nodes. Eir's will form from seeds."""
+    """Yields a cluster of `shards` shards with `size` nodes each, not started yet. An Eir cluster
+    will form itself from seed addresses."""
     options = {**OPTIONS, "node_timeout_ms": FULL.node_timeout_ms, **options}
     nodes = Cluster(shards, size - 1, "seeds" if side == EIR else "commands", [program(side)],
                     **options)

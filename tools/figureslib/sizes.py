@@ -1,12 +1,13 @@
-"""How much is measured. The page quotes these numbers by their names."""
+"""The sizes of the benchmarks, such as their numbers of rounds and requests. The generated page of
+results refers to these numbers by name."""
 from typing import NamedTuple
 
 
 class Sizes(NamedTuple):
     rounds: int = 5
-    slow_rounds: int = 3  # for measurements that take seconds in each round
+    slow_rounds: int = 3  # the number of rounds for measurements that take seconds per round
     cpu_rounds: int = 11
-    sweep_rows: str = ""  # as for eir-benchmark -t; empty for all
+    sweep_rows: str = ""  # the workloads to run, as for eir-benchmark -t; empty: all
     rate_rounds: int = 21  # many short rounds, as a virtual machine's speed changes within seconds
     # The requests in one round of a throughput measurement, before scaling for pipeline depth and
     # clients.
@@ -17,7 +18,7 @@ class Sizes(NamedTuple):
     moved_keys: int = 200_000
     large_value_mb: int = 100
     nodes: int = 100
-    node_timeout_ms: int = 15000  # the default of both servers
+    node_timeout_ms: int = 15000  # the default node timeout of both Eir and Valkey
     # How long idle CPU use is measured; Valkey pings each peer twice in a node timeout.
     idle_s: int = 15
 

@@ -11,7 +11,8 @@ LOAD_S = 1
 
 
 def _stop(side: str) -> tuple[float, int, int]:
-    """Seconds until the exit, acknowledged writes, and how many of them a replica lacks."""
+    """Stops a primary under load. Returns the seconds until it exits, the number of acknowledged
+    writes, and how many of them a replica lacks."""
     with replicated(side, 2, save=["3600 1"]) as (primary, *replicas):
         counters = counting.begin(primary, CLIENTS)
         time.sleep(LOAD_S)

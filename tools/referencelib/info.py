@@ -16,7 +16,7 @@ CONSTANT = re.compile(r"INT\(-?\d+\)|REAL\(\d+, \d\)")
 
 class Row(NamedTuple):
     fields: list[str]  # the INFO fields that the row is used for; empty if it is only a metric
-    metrics: list[str]  # several if the row is used for several metrics; none: only an INFO field
+    metrics: list[str]  # the metrics that the row is used for; empty if it is only an INFO field
     type: str
     labels: list[str]
     sentence: str
@@ -79,7 +79,8 @@ class Walk:
         self.files = {path: without_comments(code) for path, code in sources.items()
                       if re.fullmatch(r"src/admin/\w+\.c", path) and "info_sink" in code
                       and path != "src/admin/info_fields.c"}
-        # A static function is known by its file and name, another by its name alone.
+        # A static C function is looked up by its file and name, any other function by its name
+        # alone.
         self.functions = {(path if match[1] else "", match[2]): (path, match[3])
                           for path, code in self.files.items() for match in FUNCTION.finditer(code)}
         self.labels: list[str] = []
@@ -103,7 +104,8 @@ class Walk:
             elif word != name:
                 outer = self.labels
                 yield from self.rows(path, word)
-                # The function is a callback, so the labels that it sets apply only to its own rows.
+                # If the scanned C function is passed as a callback rather than called, the metric
+                # labels that it sets apply only to its own rows. Restore the earlier labels.
                 if not step["call"]:
                     self.labels = outer
 

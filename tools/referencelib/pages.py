@@ -1,4 +1,5 @@
-"""Writes the pages of docs/reference/. Only their introductions stand here; the rest is in rows."""
+"""Writes the pages of docs/reference/. This file holds only their introductions; the rest comes
+from tables in the C source."""
 import pathlib
 import re
 from typing import Iterable, Iterator
@@ -97,7 +98,8 @@ def syntax(args: str) -> str:
 
 
 def command_rows(sources: Sources) -> Iterator[tuple[str, dict[str, str]]]:
-    """Yields the full name and the row of each command that sets `is_ours` or `more`."""
+    """Yields the full name and the table row of each command that Valkey lacks (`is_ours`), or that
+    has extra text for the reference (`more`)."""
     for code in sources.values():
         if "struct command " not in code or not re.search(r"\.is_ours = |\.more = ", code):
             continue

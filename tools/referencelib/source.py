@@ -7,14 +7,14 @@ import pathlib
 import re
 from typing import Iterator
 
-Sources = dict[str, str]  # texts by their path from the root
+Sources = dict[str, str]  # the text of each source file, by its path from the repository's root
 
 STRING = r'"(?:\\.|[^"\\\n])*"'
 TOKEN = re.compile(r"/\*.*?\*/|%s|'(?:\\.|[^'\\])'|[][(){},]" % STRING, re.S)
 
 
 class BadRow(Exception):
-    """A row lacks what the reference needs of it."""
+    """A table row in the source code lacks something that the generated reference pages need."""
 
 
 def read(root: pathlib.Path) -> Sources:
@@ -36,7 +36,7 @@ def without_comments(code: str) -> str:
 
 
 def items(code: str, at: int) -> list[str]:
-    """What stands between the commas inside the bracket that opens at `at`."""
+    """Returns the comma-separated items inside the bracket that opens at index `at` of `code`."""
     found, depth, start = [], 0, at + 1
     for token in TOKEN.finditer(code, at):
         depth += (token[0] in ("(", "[", "{")) - (token[0] in (")", "]", "}"))
@@ -55,7 +55,7 @@ def text(expression: str) -> str:
 
 
 def members(row: list[str]) -> dict[str, str]:
-    """The designated members of an initializer."""
+    """Returns the `.name = value` items of a C initializer, as a dict."""
     found = (re.fullmatch(r"\.(\w+) =\s*(.*)", item, re.S) for item in row)
     return {match[1]: match[2] for match in found if match}
 

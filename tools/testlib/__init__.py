@@ -15,4 +15,4 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.realpath(__file__
 
 
 class UsageError(Exception):
-    """What is wrong with the arguments."""
+    """An error in the command-line arguments."""

@@ -10,7 +10,7 @@ import summary
 from . import UsageError, catalog, durations, process, schedule
 from .catalog import Test
 
-SOAK_IO_THREADS = 3  # two beside the main thread, so that connections are on different ones
+SOAK_IO_THREADS = 3  # the main thread and two I/O threads, so connections use different threads
 
 
 def parse() -> argparse.Namespace:

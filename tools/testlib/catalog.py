@@ -24,7 +24,7 @@ class Test:
     environment: dict[str, str]
     seconds_max: float  # the time limit; it applies to each case, if the test has cases
     sources: tuple[str, ...] = ()  # the absolute paths of the test's source files
-    targets: tuple[str, ...] = ()  # for ninja
+    targets: tuple[str, ...] = ()  # the ninja targets to build for the test
     has_cases: bool = False  # the test has cases, which it runs by tests/lib/cases.py
     cases: tuple[str, ...] = ()  # patterns of cases to run; empty: all at the chosen test depth
     part: int = 0
@@ -117,8 +117,8 @@ def matching(tests: list[Test], word: str) -> list[Test]:
 
 def choose(tests: list[Test], words: list[str], depth: str,
            left_out: Sequence[str] = ()) -> list[Test]:
-    """Returns the tests that the words select at this depth. A word that matches only tests of a
-    greater depth selects those tests anyway."""
+    """Returns the tests that `words` select at this depth (thoroughness) of testing. If a word
+    matches only tests that this depth skips, it selects them anyway."""
     def within_depth(found: list[Test]) -> list[Test]:
         return [test for test in found if not LEFT_OUT[depth].intersection(test.suites)]
 

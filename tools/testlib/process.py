@@ -33,7 +33,7 @@ class Interrupted(Exception):
 
 @dataclasses.dataclass
 class Outcome:
-    result: str  # OK, SKIP, FAIL or TIMEOUT
+    result: str  # the test's result: OK, SKIP, FAIL or TIMEOUT
     output: str
     seconds: float
     cpu_seconds: float
@@ -95,7 +95,8 @@ def supervise(process: subprocess.Popen[bytes], must_end: Callable[[], bool]) ->
 
 
 def end_strays(directory: str) -> None:
-    """Daemons leave the process group. They are known by the directory that they have inherited."""
+    """Kills the daemons that a test has left behind. They have left its process group, so they are
+    found by the TMPDIR that they have inherited."""
     mark = b"TMPDIR=" + os.fsencode(directory)
     for path in glob.glob("/proc/[0-9]*/environ"):
         with contextlib.suppress(OSError), open(path, "rb") as file:

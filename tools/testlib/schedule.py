@@ -19,14 +19,14 @@ from .catalog import Test
 
 CORES = len(os.sched_getaffinity(0))
 BUILD_SECONDS_MAX = 3600
-OUTPUT_SHOWN = 12000  # characters; the log has all
+OUTPUT_SHOWN = 12000  # how many final characters of a test's output are printed; its log has all
 
 
 class Schedule:
     def __init__(self, build: str, log: TextIO, waiting_max: int) -> None:
         self.build, self.log, self.waiting_max = build, log, waiting_max
         self.interrupt = threading.Event()
-        self.lock = threading.Lock()  # for all that follows
+        self.lock = threading.Lock()  # guards all the attributes below
         # Tests to run alone, each with whether that run is a repetition.
         self.alone: list[tuple[Test, bool]] = []
         self.measured: durations.Durations = collections.defaultdict(float)

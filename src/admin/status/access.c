@@ -21,8 +21,8 @@ enum status_audience status_audience_of(const struct node *node)
     return is_protected ? AUDIENCE_LOOPBACK : AUDIENCE_EVERYBODY;
 }
 
-/* Whether the client port listens on all addresses. If not, http-bind, which is everywhere by
- * default, may reach further than bind. */
+/* Whether the client port listens on all addresses. If not, the HTTP port may be reachable from
+ * more hosts than the client port, because http-bind defaults to all addresses. */
 static bool listens_everywhere(const struct config *config)
 {
     for (size_t i = 0; i < config->bind.count; i++)

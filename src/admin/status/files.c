@@ -1,5 +1,5 @@
-/* The paths of the page's files. They refer to each other by relative ones, so that a proxy may
- * serve them under a prefix. */
+/* The URL paths of the status page's files. The files refer to each other by relative URLs, so that
+ * a reverse proxy may serve them under a prefix. */
 #include "admin/status/files.h"
 
 #include "base/units.h"

@@ -1,7 +1,8 @@
-/* The cause that the status page gives at its top: a table of findings, the worst first.
+/* Chooses the problem that the status page shows at its top, from a table of possible problems, the
+ * worst first.
  *
- * Whether a cluster serves is the verdict of cluster/health.c. The other findings come from the
- * statistics that only the page asks for, and also cover a server without a cluster. */
+ * cluster/health.c decides whether a cluster serves. The other problems are found in statistics
+ * that only the page asks for, and also apply to a server without a cluster. */
 #include "admin/status/internal.h"
 
 #include "base/ensure.h"
@@ -201,10 +202,12 @@ static struct judgement judge_refusal(const struct status_node *node)
 
 static const struct finding {
     enum health_level level;
-    const char *remedy; /* advice for the operator; NULL: the verdict or the refusal gives it */
+    /* Advice for the operator. If NULL, the advice comes from the cluster's health verdict, or from
+     * the reason why a node refuses requests. */
+    const char *remedy;
     bool (*say)(const struct status *status, struct buffer *summary);
-    /* If `say` is NULL, this test is applied to each node. The status page then describes the
-     * matching nodes by the text `one` or `several`, depending on their number. */
+    /* The test that finds the nodes with this health problem; used if `say` is NULL. The status
+     * page describes these nodes by the text `one` or `several`, depending on their number. */
     node_test test;
     const char *one, *several;
 } findings[] = {
@@ -230,8 +233,8 @@ static const struct finding {
     { LEVEL_CHANGING, "", NULL, is_loading, "is loading its data", "are loading their data" },
     { LEVEL_CHANGING, "", .say = say_moves },
     { LEVEL_CHANGING, "", NULL, syncs, "is in a full sync", "are in a full sync" },
-    /* A full sync is reported in preference to a cluster that lacks its wanted shape, because the
-     * sync may be restoring that shape. */
+    /* Report a full sync in preference to missing shards or replicas, because the sync may be
+     * adding what is missing. */
     { LEVEL_WARNING, "Add what is missing, or change the shape with eir-cli --cluster scale",
       .say = say_shape_missed },
     { LEVEL_CHANGING, "", .say = say_shape_changing },

@@ -1,5 +1,5 @@
-/* A status as plain values: capture.c fills it in, health.c and impact.c judge it, and print.c
- * makes JSON of it. */
+/* The data of the status page: capture.c collects them, health.c and impact.c evaluate them, and
+ * print.c writes them as JSON. */
 #ifndef EIR_ADMIN_STATUS_INTERNAL_H
 #define EIR_ADMIN_STATUS_INTERNAL_H
 
@@ -18,16 +18,16 @@ enum node_role { ROLE_PRIMARY, ROLE_REPLICA, ROLE_WITNESS };
 enum node_condition {
     CONDITION_UP,
     CONDITION_UNKNOWN,     /* the primary of a stand-alone replica, while the link is down */
-    CONDITION_UNREACHABLE, /* no link, or no answers, but no timeout has passed yet */
-    CONDITION_SUSPECTED,   /* PFAIL */
-    CONDITION_DOWN,        /* FAIL, or its host refuses connections */
+    CONDITION_UNREACHABLE, /* the node has no link or is silent, but has not timed out yet */
+    CONDITION_SUSPECTED,   /* the node is marked PFAIL */
+    CONDITION_DOWN,        /* the node is marked FAIL, or its host refuses connections */
 };
 
 /* The offset of a zero-terminated string in the status's `texts` buffer. 0 is the empty string. */
 typedef uint32_t status_text;
 
 struct status_node {
-    struct node_id id, shard_id; /* none without a cluster */
+    struct node_id id, shard_id; /* both ids are unset if cluster mode is off */
     status_text name, host, zone;
     uint16_t port;
     enum node_role role;
@@ -38,11 +38,12 @@ struct status_node {
     /* The node has not finished its bus handshake, so only its address is known. It keeps its
      * index, but the status page does not show it. */
     bool is_handshake;
-    /* Whether the health verdict says that requests for this node's slots are refused, and that the
-     * node refuses writes. */
+    /* Whether, according to the cluster's health check, requests for this node's slots are refused;
+     * and whether the node refuses writes. */
     bool refuses_slots, refuses_writes;
     time_ms refusing_wall_ms; /* since when the node refuses writes; 0: unknown */
-    time_ms missing_wall_ms;  /* since when the node does not answer; 0: it does, or unknown */
+    /* The Unix time at which the node stopped answering; 0 if it answers or the time is unknown. */
+    time_ms missing_wall_ms;
     bool has_lag;
     struct replica_stats lag;
     bool has_stats;
@@ -67,13 +68,13 @@ struct status_cluster {
     struct status_verdict verdict;
     uint64_t epoch;
     struct survival survival;
-    bool has_plan; /* a shape is declared */
+    bool has_plan; /* the wanted numbers of shards and replicas have been declared */
     enum shape_state plan_state;
     status_text plan_reason;
     struct shape_size wanted;
     unsigned slots_to_move;
     struct peer_events events;
-    int16_t owners[SLOT_COUNT]; /* indexes of nodes; -1: none */
+    int16_t owners[SLOT_COUNT]; /* for each slot, the index of the node that owns it; -1: none */
 };
 
 #define STATUS_HOT_KEYS_MAX 10
@@ -87,11 +88,11 @@ struct status_hot_key {
 struct status {
     time_ms wall_ms;
     struct buffer texts;
-    struct status_node *nodes; /* owned; the first is this node */
+    struct status_node *nodes; /* owned; the nodes on the status page, this node first */
     size_t node_count;
-    struct status_cluster *cluster; /* owned; NULL: a stand-alone server */
+    struct status_cluster *cluster; /* owned; the cluster's status; NULL on a stand-alone server */
     status_text loading;            /* the progress of loading; empty: the node is not loading */
-    struct event_record *events[STATUS_EVENTS_MAX]; /* owned; oldest first */
+    struct event_record *events[STATUS_EVENTS_MAX]; /* owned; recent events, oldest first */
     size_t event_count;
     bool shows_hot_keys;
     struct status_hot_key hot_keys[STATUS_HOT_KEYS_MAX];
@@ -107,7 +108,9 @@ enum health_level { LEVEL_OK, LEVEL_CHANGING, LEVEL_WARNING, LEVEL_CRITICAL };
 
 struct judgement {
     enum health_level level;
-    const char *remedy;    /* borrowed from the status; empty: nothing is to be done */
+    /* Borrowed from the status: what the operator should do about the problem. Empty if nothing is
+     * to be done. */
+    const char *remedy;
     time_ms since_wall_ms; /* when the reported problem began; 0: unknown */
 };
 

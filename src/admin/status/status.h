@@ -16,7 +16,7 @@ bool status_is_ready(struct node *node);
 /* Copies the node's status. It also asks the other nodes for their statistics, which a later call
  * shows. */
 struct status *status_capture(struct node *node);
-void status_destroy(struct status *status); /* NULL is allowed */
+void status_destroy(struct status *status); /* `status` may be NULL */
 void status_print(const struct status *status, struct buffer *into);
 /* Prints /status.json for a node whose event loop has been unresponsive for `silent_ms`. */
 void status_print_blocked(time_ms silent_ms, struct buffer *into);

@@ -51,19 +51,21 @@ struct auth {
     bool is_caller;
     bool is_proved; /* the last finished authentication round has succeeded */
     bool wants_another;
-    uint8_t matched; /* the index of the secret that the last successful round has proved */
+    uint8_t matched; /* index of the secret that matched in the last successful authentication */
     enum auth_phase phase;
-    struct auth_side caller, called; /* the two ends in the current authentication round */
-    struct node_id peer;             /* the authenticated node */
-    uint8_t key[SHA256_SIZE]; /* derived in each round; both ends know it, and neither sends it */
-    uint64_t ticket_count;    /* the highest ticket number that was made or accepted */
-    uint64_t tickets_taken;   /* bit n: ticket number ticket_count - n was accepted */
+    struct auth_side caller, called; /* the two nodes in the current authentication exchange */
+    struct node_id peer;             /* the id of the authenticated node at the other end */
+    /* The link's signing key. Both ends derive it in each authentication round, and neither sends
+     * it. */
+    uint8_t key[SHA256_SIZE];
+    uint64_t ticket_count;  /* the highest number of a login ticket that was issued or accepted */
+    uint64_t tickets_taken; /* bit n: ticket number ticket_count - n was accepted */
 };
 
 /* Starts an authentication round, after the current one if there is one. Appends the bytes to send
  * to `out`. */
 void auth_begin(struct auth *auth, struct authenticator *authenticator, struct buffer *out);
-/* Whether this complete bus message belongs to auth_receive. */
+/* Whether this complete bus message is an authentication message, to be passed to auth_receive. */
 bool auth_is_message(struct bytes message);
 /* Returns which credential an authentication message is about. */
 enum auth_kind auth_kind_of(struct bytes message);
@@ -81,7 +83,8 @@ enum auth_result auth_receive(struct auth *auth, struct authenticator *authentic
 void auth_make_ticket(struct auth *auth, char ticket[AUTH_TICKET_SIZE]);
 bool auth_take_ticket(struct auth *auth, struct bytes ticket);
 
-/* Both ends of an authenticated link get the same signature for a text, and nobody else does. */
+/* Signs `text` for an authenticated link. Both ends of the link compute the same signature, and
+ * nobody else can. */
 void auth_sign(const struct auth *auth, struct bytes text, uint8_t signature[SHA256_SIZE]);
 
 #endif

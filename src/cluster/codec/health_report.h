@@ -10,14 +10,14 @@
 #include "base/units.h"
 #include "cluster/codec/types.h"
 
-#define HEALTH_TEXT_MAX 480 /* with the terminator */
+#define HEALTH_TEXT_MAX 480 /* bytes in a health report's text, with the terminating zero */
 #define UNACKED_MAX     64  /* the most replicas whose acknowledgements a primary watches */
 
 /* cluster/health.c has a row for each kind of problem. */
 enum problem_kind {
     /* A node reports the following problems to its peers. Their numbers are on the wire. */
     PROBLEM_NONE,
-    PROBLEM_NOT_SERVING, /* the report's text gives the reason */
+    PROBLEM_NOT_SERVING, /* the node is not serving; the health report's text says why */
     PROBLEM_LOADING,
     PROBLEM_CUT_OFF, /* the node cannot reach enough voters */
     PROBLEM_NO_LEASE,
@@ -27,7 +27,7 @@ enum problem_kind {
     PROBLEM_DATA_LOST,
     PROBLEM_NO_FAILOVER,
     PROBLEM_PROMOTES,
-    PROBLEM_NOT_REPLACED, /* no failover replaces a primary; its replica's health report says why */
+    PROBLEM_NOT_REPLACED, /* a primary is not being failed over; its replica's report says why */
     PROBLEM_REFUSES_WRITES,
     PROBLEM_CANNOT_SAVE,
     PROBLEM_REPORTED_COUNT,
@@ -43,7 +43,7 @@ enum problem_kind {
     PROBLEM_GIVEN_UP,
     PROBLEM_NODE_DOWN,
     PROBLEM_NODE_SUSPECTED,
-    /* A replica is not replicating, or is syncing, if its primary reports that it acknowledges
+    /* The next two problems are those of a replica whose primary reports that it acknowledges
      * nothing. */
     PROBLEM_NOT_REPLICATING,
     PROBLEM_SYNCING,

@@ -10,9 +10,9 @@
 #define LOSS_RECORDS_MAX 64
 
 struct loss_record {
-    /* The shard id and the time together identify a record. */
+    /* `shard_id` and `wall_ms` together identify the record of a data loss. */
     struct node_id shard_id;
-    time_ms wall_ms; /* when the shard served again, by its primary's clock */
+    time_ms wall_ms; /* when the shard served again after losing data, by its primary's clock */
 
     struct slot_set slots;
     /* The nodes without which the shard resumed: writes that only they have may be lost. An empty
@@ -24,14 +24,16 @@ struct loss_record {
     struct node_id history_id;
     uint64_t offset;
 
-    /* Only `is_acknowledged` and the bits of `returned` ever change, and only from 0 to 1. */
+    /* In a record of lost data, only `is_acknowledged` and the bits of `returned` ever change, and
+     * only from 0 to 1. */
     bool is_acknowledged;
-    /* A bit for each node in `given_up` that has come back, and has no data left to set aside. */
+    /* One bit for each node whose data the shard has given up (`given_up`). It is set when that
+     * node has come back, and has no data left to save in a separate file. */
     uint16_t returned;
 };
 
 struct loss_records {
-    struct loss_record *items; /* owned */
+    struct loss_record *items; /* owned; an array of records of lost data */
     uint32_t count;
 };
 

@@ -10,7 +10,7 @@
 
 #define HEADER_SIZE 16
 #define REPORT_SIZE 33
-#define NOTICE_SIZE 52 /* a gap notice's body without its receivers */
+#define NOTICE_SIZE 52 /* body size of a missed-PUBLISH notice, without its receiver list */
 /* The bus header's bytes after the length. */
 #define REPORT_TAIL 0x00010000c5750000
 #define NOTICE_TAIL 0x00010000c5760000

@@ -7,13 +7,16 @@
 #include "base/err.h"
 #include "cluster/codec/message.h"
 
-/* The versions of two tenures of a shard, of which the later has all writes of the earlier. */
+/* A planned failover, identified by the versions of the old and the new primary's tenures (periods
+ * as primary). The new primary has all writes of the old one. */
 struct planned_failover {
-    uint64_t from, to; /* the tenure versions before and after a planned failover; both 0: none */
+    /* The versions that identify the shard's primary before and after a planned failover; both 0:
+     * there was none. */
+    uint64_t from, to;
 };
 
 struct proxy_report {
-    uint64_t run; /* names the sender's process; never 0 */
+    uint64_t run; /* identifies the sender's process, to tell its restarts apart; never 0 */
     /* How many PUBLISH messages the sender has published without putting them on this link. The
      * receiver uses this to detect lost messages. */
     uint64_t elsewhere_count;
@@ -25,10 +28,11 @@ struct proxy_report {
 void proxy_report_write(const struct proxy_report *report, struct buffer *into);
 NODISCARD enum err proxy_report_read(struct bytes message, struct proxy_report *report);
 
-/* A process has published while it had no link to some nodes. Third nodes forward this to them. */
+/* A notice that a node has published Pub/Sub messages while it had no bus link to some nodes. Other
+ * nodes forward the notice to those nodes. */
 struct gap_notice {
     struct node_id publisher;
-    uint64_t run;           /* names the publisher's process; never 0 */
+    uint64_t run;           /* identifies the process of the node that published; never 0 */
     struct bytes receivers; /* borrowed: the ids of the nodes without a link, one after another */
 };
 

@@ -13,10 +13,10 @@
 #define STATS_REPLICAS_MAX 8
 #define STATS_MOVES_MAX    4
 #define STATS_RANGES_MAX   8
-#define STATS_TEXT_MAX     160 /* with the terminator */
-#define STATS_VERSION_MAX  32  /* with the terminator */
+#define STATS_TEXT_MAX     160 /* size limit of a text field, including its zero byte */
+#define STATS_VERSION_MAX  32  /* the maximum size of a version string, including its NUL */
 
-/* The numbers of these enums are on the wire. */
+/* The numeric values of the following enums are sent on the cluster bus. */
 enum stream_phase {
     STREAM_NONE, /* the node is not a replica */
     STREAM_DOWN,
@@ -30,18 +30,18 @@ enum move_phase {
     MOVE_COPYING,
     MOVE_CATCHING_UP,
     MOVE_HANDING_OVER,
-    MOVE_BY_KEY, /* CLUSTER SETSLOT MIGRATING */
+    MOVE_BY_KEY, /* the slot moves key by key, after CLUSTER SETSLOT MIGRATING */
     MOVE_PHASE_COUNT
 };
 
 /* An online replica, as its primary sees it. */
 struct replica_stats {
     struct node_id id;
-    uint64_t lag_bytes;  /* what the replica has not acknowledged */
+    uint64_t lag_bytes;  /* replication stream bytes that the replica has not acknowledged */
     uint32_t ack_age_ms; /* time since the replica's last ACK; it sends one each second */
 };
 
-/* Slots that leave the node. */
+/* The progress of a slot migration from the reporting node to another node. */
 struct move_stats {
     struct node_id target;
     enum move_phase phase;
@@ -58,7 +58,7 @@ struct node_details {
     char version[STATS_VERSION_MAX];
     uint64_t errors_per_s;
     uint64_t command_ns;    /* the mean duration of recent commands; 0: there were none */
-    uint64_t last_backup_s; /* Unix time; 0: none is known */
+    uint64_t last_backup_s; /* the Unix time of the last backup; 0: none is known */
     bool has_aof, has_save_points;
     /* The port of the sender's status page, or 0. Release 0.4 drops statistics that include this
      * port. */
@@ -73,9 +73,9 @@ struct stats_question {
 
 struct node_stats {
     uint64_t used_bytes;
-    uint64_t maxmemory_bytes; /* 0: no limit */
+    uint64_t maxmemory_bytes; /* the node's maxmemory; 0: no limit */
     uint64_t key_count;
-    uint64_t commands_per_s; /* clients' commands only; release 0.3 counts all commands */
+    uint64_t commands_per_s; /* clients' commands per second; release 0.3 counts all commands */
     uint32_t client_count;
     uint32_t uptime_s;
     bool evicts; /* the node evicts keys, so full memory is normal */

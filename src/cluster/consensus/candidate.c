@@ -12,7 +12,9 @@
  * vote, and a candidate that asks for pre-votes again still counts the votes that arrive. */
 #include "cluster/consensus/internal.h"
 
-#define STAGGER_MS 20 /* between the voters' first attempts, so that votes are rarely split */
+/* The delay between the first election attempts of successive voters, so that votes are rarely
+ * split. */
+#define STAGGER_MS 20
 /* The first delay before an election is retried. It doubles with each attempt, in case answers take
  * longer than that. */
 #define RETRY_MIN_MS 100
@@ -46,10 +48,11 @@ static bool is_saving_vote(const struct consensus *consensus)
     return consensus->saving.saved_change < consensus->saving.vote_change;
 }
 
-/* Postpones the next election once a vote is saved. The vote or the request for votes leaves only
- * now, and other voters may need as long for their save, after finishing one that is under way. The
- * random spread keeps two candidates from splitting the votes again. One long save after quick
- * saves was a stall, which is over: it must not delay the next attempt. */
+/* Postpones this node's next election once its vote is on disk. The vote, or the request for votes,
+ * is sent only now. Other voters may need as long to save their votes, after finishing a save that
+ * is under way. A random extra delay keeps two candidates from splitting the votes again. One long
+ * save after quick ones counts as a disk stall that is over, and must not delay the next
+ * election. */
 void candidate_on_saved(struct consensus *consensus)
 {
     if (!is_saving_vote(consensus)) return;
@@ -65,8 +68,8 @@ void candidate_on_saved(struct consensus *consensus)
 
 /* --- giving votes --- */
 
-/* Sends the committed value to a candidate that was refused a vote, if the candidate's accepted
- * value is older. */
+/* Sends the committed metadata to a candidate that was refused a vote, if the metadata that the
+ * candidate has accepted are older. */
 static void correct(struct consensus *consensus, const struct consensus_message *message)
 {
     if (stamp_compare(consensus_value_stamp(consensus->store.committed), message->accepted) > 0)

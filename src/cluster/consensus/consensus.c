@@ -50,7 +50,8 @@ static void end_step(struct consensus *consensus)
     consensus->effects = NULL;
 }
 
-/* False: the message belongs to a term that is over, and its sender has been told so. */
+/* Compares a message's term with this node's. Returns false if the message belongs to a term that
+ * is over; its sender is then told so, unless the message is CONSENSUS_STATUS. */
 static bool compare_terms(struct consensus *consensus, const struct consensus_message *message)
 {
     /* Two messages skip the comparison of terms: a relayed value carries no term, and a voter may

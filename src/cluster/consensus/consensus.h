@@ -30,47 +30,55 @@ struct consensus_options {
 };
 
 enum consensus_event_type {
-    CONSENSUS_TIMEOUT,     /* the time that consensus_deadline named */
-    CONSENSUS_RECEIVED,    /* `message` has arrived */
-    CONSENSUS_SAVED,       /* the last CONSENSUS_SAVE is durable */
-    CONSENSUS_SAVE_FAILED, /* the file may or may not be durable; the core asks again */
-    CONSENSUS_SUSPECTS,    /* suspects: all voters of the accepted value that seem to have failed */
+    CONSENSUS_TIMEOUT,  /* the time that consensus_deadline returned has come */
+    CONSENSUS_RECEIVED, /* `message` has arrived from another node */
+    CONSENSUS_SAVED,    /* the last CONSENSUS_SAVE is durable */
+    /* The last CONSENSUS_SAVE has failed, and may or may not be durable. The core will ask for
+     * another save. */
+    CONSENSUS_SAVE_FAILED,
+    /* The event's `suspects` lists all voters that seem to have failed, among the voters in the
+     * consensus value that this node has accepted. */
+    CONSENSUS_SUSPECTS,
 };
 
 struct consensus_event {
     enum consensus_event_type type;
     time_ms now_ms;
-    const struct consensus_message *message; /* borrowed */
+    const struct consensus_message *message; /* borrowed; the message that has arrived */
     /* The voters that seem to have failed, at most VOTERS_MAX; borrowed. */
     const struct voter_identity *suspects;
     size_t suspect_count;
 };
 
 enum consensus_effect_type {
-    /* Replace the store's file with `file`, in the background, and answer SAVED or SAVE_FAILED.
-     * Only one save is under way at a time. */
+    /* Asks the shell to replace the file of the consensus state with `file`, in the background, and
+     * to answer CONSENSUS_SAVED or CONSENSUS_SAVE_FAILED. Only one save is under way at a time. */
     CONSENSUS_SAVE,
-    CONSENSUS_SEND,      /* `message` to `receiver`; it may be lost, repeated or reordered */
-    CONSENSUS_COMMITTED, /* `value` takes effect. Versions only rise, and some may be skipped */
-    /* This node's store was restored from an old copy: it lacks an acknowledgement that the leader
-     * remembers. The core has stopped; the caller goes on with an empty store under a new id. */
+    CONSENSUS_SEND, /* send `message` to `receiver`; it may be lost, repeated or reordered */
+    /* A new version of the metadata, `value`, is committed and takes effect. Versions only rise,
+     * and some may be skipped. */
+    CONSENSUS_COMMITTED,
+    /* This node's saved consensus state (its store) was restored from an old copy: it lacks an
+     * acknowledgement that the leader remembers. The consensus core has stopped. The caller
+     * continues with an empty store under a new store id. */
     CONSENSUS_STORE_IS_STALE,
-    /* `value` and this node's committed value differ, but have one version: an assumption of the
-     * protocol was broken. The core has stopped, and the node must not write any more. */
+    /* The metadata in `value` differ from this node's committed metadata, but have the same
+     * version: an assumption of the protocol was broken. The core has stopped, and the node must
+     * not write any more. */
     CONSENSUS_FORKED,
 };
 
 struct consensus_effect {
     enum consensus_effect_type type;
-    struct buffer file; /* owned by the list of effects */
+    struct buffer file; /* the file content for CONSENSUS_SAVE; owned by the list of effects */
     struct node_id receiver;
-    struct consensus_message message; /* owned by the list of effects */
-    struct consensus_value *value;    /* owned by the list of effects */
+    struct consensus_message message; /* the message to send; owned by the list of effects */
+    struct consensus_value *value;    /* a version of the metadata; owned by the list of effects */
 };
 
-/* All zero is an empty list. */
+/* The list of effects that the consensus core returns. A zeroed struct is an empty list. */
 struct consensus_effects {
-    struct consensus_effect *items; /* owned */
+    struct consensus_effect *items; /* owned; the array of effects */
     size_t count;
     size_t capacity;
 };
@@ -78,7 +86,8 @@ struct consensus_effects {
 void consensus_effects_clear(struct consensus_effects *effects);
 void consensus_effects_fini(struct consensus_effects *effects);
 
-/* Adopts the store, which must be durable unless it is empty. */
+/* Creates a consensus core, which takes ownership of `store`, the state that survives restarts.
+ * That state must already be on disk, unless it is empty. */
 struct consensus *consensus_create(const struct consensus_options *options,
                                    struct consensus_store *store, time_ms now_ms);
 void consensus_destroy(struct consensus *consensus);
@@ -87,9 +96,11 @@ void consensus_step(struct consensus *consensus, const struct consensus_event *e
 time_ms consensus_deadline(const struct consensus *consensus);
 
 struct consensus_view {
-    const struct consensus_store *store; /* borrowed until the next step */
-    const struct voter_identity *leader; /* borrowed until the next step; NULL: none is known */
-    struct stamp saved; /* the stamp of the accepted value that a restart would find */
+    /* The consensus state that this node keeps on disk; borrowed until the next step. */
+    const struct consensus_store *store;
+    /* The current leader, borrowed until the core's next step; NULL if none is known. */
+    const struct voter_identity *leader;
+    struct stamp saved; /* the term and version of the accepted metadata that are saved on disk */
     bool is_leader;
     bool may_propose;  /* this node leads, and its last proposal is committed */
     bool must_propose; /* this node has just been elected: nothing commits until it proposes */
@@ -98,14 +109,16 @@ struct consensus_view {
 
 struct consensus_view consensus_view(const struct consensus *consensus);
 
-/* Founds a group on an empty store. This node must be among the voters, and leads the first term.
- * The value counts as committed once it is saved here. */
+/* Founds a consensus group. This node must have no saved consensus state and must be among the
+ * voters; it leads the first term. The initial value, `data`, counts as committed once this node
+ * has saved it. */
 void consensus_found(struct consensus *consensus, const struct voter_config *config,
                      struct bytes data, time_ms now_ms, struct consensus_effects *effects);
 
-/* Commits `data` with this node as the sole voter, and `ballot` as term and version, which must be
- * above the present ones. The caller has made sure that no earlier voters can commit any more. The
- * value counts as committed once it is saved here. */
+/* Commits `data` as the new metadata, with this node as the sole voter. `ballot` becomes both the
+ * term and the version, and must be above the present term and version. The caller has made sure
+ * that no earlier voters can commit any more. The data count as committed once this node has saved
+ * them. */
 void consensus_rescue(struct consensus *consensus, uint64_t ballot, struct bytes data,
                       time_ms now_ms, struct consensus_effects *effects);
 
@@ -113,15 +126,16 @@ enum proposal_verdict {
     PROPOSAL_ALLOWED,
     PROPOSAL_NOT_LEADER,
     PROPOSAL_LAST_UNCOMMITTED,
-    PROPOSAL_CHANGE_TOO_EARLY, /* the first proposal of a term keeps the configuration */
+    PROPOSAL_CHANGE_TOO_EARLY, /* a term's first proposal may not change the voter configuration */
     PROPOSAL_CHANGE_TOO_LARGE, /* with three or more voters, one is added or removed at a time */
     /* With three or more voters, the leader may not remove itself; it must first pass the
      * leadership on with consensus_hand_over. */
     PROPOSAL_REMOVES_LEADER,
 };
 
-/* Proposes `data`, which the caller has derived from the accepted value. `config` is the new
- * configuration, whose id is ignored, or NULL to keep it. Changes nothing unless it is allowed. */
+/* Proposes `data` as the new metadata; the caller has derived it from the last accepted metadata.
+ * `config` is the new set of voters, whose id is ignored, or NULL to keep the voters. A proposal
+ * that is refused changes nothing. */
 NODISCARD enum proposal_verdict consensus_propose(struct consensus *consensus, struct bytes data,
                                                   const struct voter_config *config, time_ms now_ms,
                                                   struct consensus_effects *effects);
@@ -132,7 +146,7 @@ NODISCARD enum proposal_verdict consensus_propose(struct consensus *consensus, s
 bool consensus_hand_over(struct consensus *consensus, const struct voter_identity *preferred,
                          time_ms now_ms, struct consensus_effects *effects);
 
-/* Sends the committed value, if there is one, to any node. */
+/* Sends the committed metadata, if there are any, to `receiver`, which need not be a voter. */
 void consensus_relay(struct consensus *consensus, const struct node_id *receiver, time_ms now_ms,
                      struct consensus_effects *effects);
 

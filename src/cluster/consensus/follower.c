@@ -19,8 +19,8 @@ static void learn_if_accepted(struct consensus *consensus, struct stamp committe
 void follower_on_proposal(struct consensus *consensus, const struct consensus_message *message)
 {
     ensure(message->term == consensus->store.term);
-    /* An acknowledgement is sent only after its save, so a store that lacks a value which it has
-     * acknowledged must be an old copy. */
+    /* A voter acknowledges a proposal only after saving it. So if this node lacks a proposal that
+     * it has acknowledged, its metadata file must be an old copy. */
     if (message->acknowledged_store_id == consensus->store.me.store_id &&
         is_above_accepted(consensus, message->acknowledged)) {
         consensus_stop(consensus, CONSENSUS_STORE_IS_STALE, NULL);
@@ -28,7 +28,8 @@ void follower_on_proposal(struct consensus *consensus, const struct consensus_me
     }
     consensus_become(consensus, ROLE_FOLLOWER);
     consensus->leader = message->sender;
-    /* Learn whether the accepted value is committed, before a new value replaces it. */
+    /* Check whether the proposal that this node accepted earlier is now committed, before the new
+     * proposal replaces it. */
     learn_if_accepted(consensus, message->committed);
     if (message->value != NULL && is_above_accepted(consensus, message->value->stamp))
         consensus_accept(consensus, message->value);
@@ -37,8 +38,8 @@ void follower_on_proposal(struct consensus *consensus, const struct consensus_me
                          consensus_message_of(consensus, CONSENSUS_STATUS));
 }
 
-/* Whether two values cannot both have been committed. Committed values form one chain, in which the
- * version rises with the stamp. */
+/* Whether two versions of the metadata cannot both have been committed. Commits form one chain, so
+ * ordering them by version and by stamp (term, then version) must agree. */
 static bool contradicts(const struct consensus_value *mine, const struct consensus_value *other)
 {
     if (mine == NULL) return false;
@@ -55,7 +56,8 @@ void follower_on_relay(struct consensus *consensus, const struct consensus_messa
         return;
     }
     if (is_above_accepted(consensus, value->stamp)) {
-        /* Votes that were counted under the former configuration count no more. */
+        /* Become a follower before accepting the newer consensus value: votes that were counted
+         * under the former set of voters are no longer valid. */
         if (value->stamp.term > consensus->store.term)
             consensus_enter_term(consensus, value->stamp.term);
         else if (consensus->role != ROLE_FOLLOWER)

@@ -12,7 +12,7 @@ enum field {
     /* The sender's status. In bytes: store id 8, answered 8, digest 8, flags 2, standing 1, further
      * bits 1. */
     FIELD_STATUS = 1 << 0,
-    FIELD_NODE = 1 << 1,   /* an optional id */
+    FIELD_NODE = 1 << 1,   /* an optional node id */
     FIELD_SHARD = 1 << 2,  /* an optional shard id, then 8 bytes of revision */
     FIELD_TOKEN = 1 << 3,  /* the message's `token`, in 8 bytes */
     FIELD_OFFSET = 1 << 4, /* the message's `offset`, in 8 bytes */
@@ -26,8 +26,8 @@ enum field {
     FIELD_NAME = 1 << 15,
 };
 
-/* These bits are in the last byte of a group status, because the 16 bits of the flags are all used.
- * Release 0.4 knows only the lowest bit. */
+/* Further flags of a GROUP_STATUS message. They are in the last byte of the encoded status, because
+ * its 16-bit flags field is full. Release 0.4 knows only the lowest bit. */
 #define WANTS_REPLY      1
 #define HAS_CRASHED_LOAD 2
 

@@ -6,21 +6,24 @@
 #include "base/err.h"
 #include "cluster/consensus/requests.h"
 
-/* The comments name the fields that each type uses. The numbers are on the wire. */
+/* The types of the bus messages of consensus mode. Each type's comment names the message fields
+ * that it uses. The numbers are part of the wire format. */
 enum group_message_type {
     /* Tells the sender's state regarding consensus mode. Uses `status`, `shard.id`, `wants_reply`,
      * `name` and `cluster_name_hash`. */
     GROUP_STATUS = 1,
     /* Carries a message of the consensus core (messages.h) in `body`. */
     GROUP_CONSENSUS,
-    /* Carries a committed value in `body`, encoded as a delta (delta.h). */
+    /* Carries the committed consensus value (the metadata) in `body`, as a difference from an
+     * earlier value (delta.h). */
     GROUP_DELTA,
-    GROUP_FETCH, /* asks for the receiver's committed value */
+    GROUP_FETCH, /* asks the receiver for its committed version of the metadata */
     /* Asks for the metadata change in `request`. If the sender only forwards the request, `node` is
      * its author. */
     GROUP_REQUEST,
-    /* A voter confirms that its lease grants for a tenure have expired. Uses `shard.id`,
-     * `shard.revision` for the tenure's version, and `token` for the set of voters. */
+    /* A voter confirms that the leases that it granted to a primary have expired. `shard.id` is the
+     * primary's shard, `shard.revision` is the version of the primary's tenure, and `token`
+     * identifies the set of voters. */
     GROUP_FENCE,
     /* A primary asks a voter for a lease grant. Uses `token` for the tenure, and `asked_ms`. */
     GROUP_LEASE_ASK,
@@ -34,11 +37,13 @@ enum group_message_type {
     GROUP_RELEASE,
     /* The owner of `slots` refuses to give them away, because it has keys in them. */
     GROUP_RELEASE_REFUSED,
-    /* Asks for a vote in a rescue. Uses `token` for the ballot, and `stamp` for the sender's
-     * accepted value. */
+    /* Asks for a vote in a rescue, by which the remaining members go on after most voters are gone.
+     * `token` is the ballot number, and `stamp` the term and version of the sender's accepted
+     * metadata. */
     GROUP_RESCUE_ASK,
-    /* Tells the highest rescue ballot that the sender has voted for (`token`), and that ballot's
-     * candidate (`node`). */
+    /* A vote in a rescue, in which the remaining members agree to go on after most voters are gone.
+     * `token` is the highest ballot that the sender has voted for, and `node` is that ballot's
+     * candidate. */
     GROUP_RESCUE_VOTE,
     /* Asks a member for its report to the planner. The message's `token` field is 1 if the report
      * should include the member's load: how full and how busy it is. */
@@ -47,29 +52,32 @@ enum group_message_type {
     GROUP_REPORT,
     /* Carries a step of the planner in `body`, to the node that performs the step. */
     GROUP_STEP,
-    /* Refuses a rescue, because the candidate lacks the commit whose version is in `token`. */
+    /* Refuses a vote in a rescue (the election held when no majority of voters remains), because
+     * the candidate lacks the commit whose version is in `token`. */
     GROUP_RESCUE_REFUSAL,
-    /* What data the sender has of `shard`: its position in the body, and flags in the token. */
+    /* Describes the sender's copy of the data of `shard`: `body` holds its replication position,
+     * and `token` holds flags. */
     GROUP_COPY,
-    /* The messages about tenures pass only between nodes with EIR_CAN_AGE
-     * (group/voter_answers.c). */
+    /* The next messages are about a tenure, one process's time as a shard's primary. Only nodes
+     * with the capability EIR_CAN_AGE exchange them (group/voter_answers.c). */
     /* Asks a voter what it remembers of a shard's last tenure. Uses `shard.id`, and
      * `shard.revision` for the tenure's version. */
     GROUP_TENURE_ASK,
-    /* Tells in `body` what a voter remembers of the tenure that `shard` names. */
+    /* A voter's answer to GROUP_TENURE_ASK. `shard` names a tenure (one process's time as the
+     * shard's primary), and `body` holds what the voter remembers of it. */
     GROUP_TENURE_ANSWER,
     GROUP_MESSAGE_END
 };
 
-/* A node's relation to the group whose number it announces. These values are in nodes.conf and on
- * the wire. */
+/* A node's relation to the group (one period of consensus mode) whose number it announces. These
+ * enum values appear in nodes.conf and in bus messages. */
 enum group_standing {
     STANDING_NONE,      /* the node was never in a group */
-    STANDING_PREPARED,  /* the node waits for the decision whether the group begins */
-    STANDING_IN,        /* consensus mode */
-    STANDING_OFF,       /* the group has ended by a commit */
-    STANDING_CANCELLED, /* the group never began */
-    STANDING_ABANDONED, /* the group has ended without a commit */
+    STANDING_PREPARED,  /* the node waits for the decision whether consensus mode begins */
+    STANDING_IN,        /* the node is in the group, and so in consensus mode */
+    STANDING_OFF,       /* consensus mode was ended by a committed decision */
+    STANDING_CANCELLED, /* the switch to consensus mode was cancelled before the mode began */
+    STANDING_ABANDONED, /* consensus mode has ended without a commit by the voters */
     STANDING_COUNT
 };
 
@@ -79,18 +87,20 @@ enum group_flag {
     GROUP_IS_WITNESS = 1 << 2,
     GROUP_IS_SELF_FORMED = 1 << 3,
     GROUP_IS_STOPPING = 1 << 4,
-    GROUP_IS_QUIET = 1 << 5,     /* the node is in no group, and free to prepare for one */
-    GROUP_IS_READY = 1 << 6,     /* the node is prepared, and agrees that the group begins */
+    GROUP_IS_QUIET = 1 << 5, /* the node is in no group, and free to prepare for one */
+    /* The node has prepared for the switch to consensus mode, and agrees that it happens. */
+    GROUP_IS_READY = 1 << 6,
     GROUP_IS_APPLICANT = 1 << 7, /* the node keeps its role until a commit admits it */
     GROUP_IS_REPLICA = 1 << 8,
     GROUP_HAS_LEADER = 1 << 9, /* the node is a voter, and trusts a leader */
     /* The node hears a peer that lacks consensus mode: Valkey or an older Eir. */
     GROUP_KNOWS_INCAPABLE = 1 << 10,
-    GROUP_IS_RESETTING = 1 << 11,   /* CLUSTER RESET waits until the node votes no more */
-    GROUP_IS_UNSYNCED = 1 << 12,    /* a replica whose data are of unknown age, or being replaced */
+    GROUP_IS_RESETTING = 1 << 11, /* the node's CLUSTER RESET waits until it is no longer a voter */
+    GROUP_IS_UNSYNCED = 1 << 12,  /* a replica whose data are of unknown age, or being replaced */
     GROUP_IS_IN_MINORITY = 1 << 13, /* a primary with slots that hears no majority of voters */
     GROUP_HEARS_ALL = 1 << 14,      /* the sender hears all voters, and none is being removed */
-    GROUP_IS_FRESH = 1 << 15,       /* a named node that is no member, and has no data to lose */
+    /* The sender has a cluster-member-name, is not a member, and has no data to lose. */
+    GROUP_IS_FRESH = 1 << 15,
     /* The node is loading its files, and its last process crashed while loading. Only nodes with
      * EIR_CAN_AGE get this flag. */
     GROUP_HAS_CRASHED_LOAD = 1 << 16,
@@ -104,22 +114,23 @@ struct group_status {
     /* A hash of the node's view of members, roles, epochs and slots; used while it is in no
      * group. */
     uint64_t digest;
-    uint32_t flags;   /* enum group_flag; others are ignored */
-    uint8_t standing; /* enum group_standing */
+    uint32_t flags;   /* bits of enum group_flag; unknown bits are ignored */
+    uint8_t standing; /* the node's relation to consensus mode: enum group_standing */
 };
 
 struct group_message {
     enum group_message_type type;
     /* Every message carries the sender's incarnation, group number and version. */
     uint64_t incarnation;
-    uint64_t group_number; /* of the sender's present or last group; 0: none */
-    uint64_t version;      /* of the committed value that the sender can pass on; 0: none */
+    uint64_t group_number; /* numbers the sender's latest period in consensus mode; 0: none */
+    uint64_t version;      /* the committed metadata version that the sender can pass on; 0: none */
 
     struct group_status status;
     bool wants_reply;
-    char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: it has none */
-    uint64_t cluster_name_hash;     /* sent only if `name` is not empty */
-    struct bytes body;              /* borrowed from the payload */
+    char name[MEMBER_NAME_MAX + 1]; /* the sender's cluster-member-name; empty if it has none */
+    /* A hash of the cluster's name; sent only if the sender has a cluster-member-name. */
+    uint64_t cluster_name_hash;
+    struct bytes body; /* the type-specific content; borrowed from the bus message's payload */
     struct metadata_request request;
     struct node_id node;
     struct shard_revision shard;

@@ -1,16 +1,18 @@
 /* The in-sync sets in the metadata, and the rules by which they change
  * (docs/internals/consensus.md).
  *
- * Each process in a shard's set has every write that a synchronous reply has acknowledged or shown.
- * Dropping a process cannot make that false, so a member that leaves the shard simply leaves the
- * set. The shard still has a set then, even an empty one, and no outsider is promoted by itself. */
+ * Each process in a shard's in-sync set has every write that a reply to a synchronous command has
+ * acknowledged or shown. Removing a process cannot make that false, so a member that leaves the
+ * shard simply leaves the set. The set still applies if it becomes empty, and no node outside it is
+ * promoted automatically. */
 #ifndef EIR_CLUSTER_CONSENSUS_IN_SYNC_SET_H
 #define EIR_CLUSTER_CONSENSUS_IN_SYNC_SET_H
 
 #include "cluster/consensus/metadata.h"
 #include "cluster/consensus/processes.h"
 
-/* cluster-sync-copies among these items; 0 if it is not set, or is no valid number. */
+/* Returns the value of cluster-sync-copies in the shared settings `items`; 0 if it is not set, or
+ * is no valid number. */
 unsigned shared_sync_copies(const struct shared_items *items);
 bool shared_sync_default(const struct shared_items *items);
 static inline unsigned metadata_sync_copies(const struct metadata *metadata)
@@ -28,7 +30,8 @@ bool in_sync_set_binds(const struct metadata *metadata, const struct metadata_sh
 /* Whether `node` can leave its shard's in-sync set without bringing the set below
  * cluster-sync-copies. */
 bool in_sync_set_can_spare(const struct metadata *metadata, const struct node_id *node);
-/* Whether slots of `source` may go to `target`. Either may be NULL. */
+/* Whether cluster-sync-copies allows slots to move from the shard `source` to the shard `target`.
+ * Either may be NULL. */
 bool in_sync_set_allows_move(const struct metadata *metadata, const struct metadata_shard *source,
                              const struct metadata_shard *target);
 /* Why the shard's primary may not replace the in-sync set by `wanted`, as a clause; NULL: it
@@ -37,8 +40,9 @@ const char *in_sync_set_obstacle(const struct metadata *metadata,
                                  const struct metadata_shard *shard,
                                  const struct processes *wanted);
 
-/* Makes `set` the shard's in-sync set. Each of its processes must be a member of the shard. No
- * function that changes an in-sync set updates the shard's revision. */
+/* Makes `set` the shard's in-sync set. Each process in `set` must belong to a member of the shard.
+ * Like all functions that change an in-sync set, this leaves the shard's revision number
+ * unchanged. */
 void in_sync_set_write(struct metadata *metadata, struct metadata_shard *shard,
                        const struct processes *set);
 /* Updates the in-sync set after the shard's new primary has replaced the node `former`. */

@@ -36,7 +36,8 @@ struct voter_progress {
 struct unsent_message {
     struct node_id receiver;
     struct consensus_message message;
-    /* The message is sent once the change of term, vote or value with this number is on disk. */
+    /* Changes of the consensus state (term, vote or value) are numbered. The message is sent once
+     * the change with this number is on disk. */
     uint64_t change;
 };
 
@@ -46,17 +47,19 @@ struct unsent_message {
  * value gets a number, so that a message can wait until that change is on disk. */
 struct saving {
     uint64_t last_change;
-    uint64_t saving_change; /* the last change in the save that is under way */
+    uint64_t saving_change; /* the number of the last change that the running save includes */
     uint64_t saved_change;
-    uint64_t vote_change; /* the sequence number of the store's last change that recorded a vote */
-    struct stamp saving_stamp; /* of the accepted value in the save that is under way */
+    /* The sequence number of the last change to the metadata file that recorded a vote. */
+    uint64_t vote_change;
+    /* The stamp (term and version) of the accepted consensus value that is being saved now. */
+    struct stamp saving_stamp;
     struct stamp saved_stamp;
-    bool is_needed; /* the store has unsaved changes; a new commit alone counts as a change */
+    bool is_needed; /* the consensus state has unsaved changes, if only a new commit */
     /* When the running save began, or the first of a series of failed saves. TIME_NEVER: no save
      * runs or has to be repeated. */
     time_ms began_ms;
     bool is_running;
-    time_ms retry_ms; /* no save begins before this */
+    time_ms retry_ms; /* the earliest time at which the next save of the metadata may begin */
     time_ms takes_ms; /* the duration of the longest recent save; older saves count less */
     struct unsent_message unsent[UNSENT_MAX];
     unsigned unsent_count;
@@ -71,12 +74,12 @@ struct consensus {
 
     struct consensus_store store;
     struct saving saving;
-    /* Owned. A value that needs no other voter: it is committed by being saved here, and no other
-     * node may see it before that. NULL: there is none. */
+    /* Owned; NULL: none. Proposed metadata that need no other voter's acknowledgement. Saving them
+     * on this node commits them, and no other node may see them before that. */
     struct consensus_value *commits_when_saved;
 
     enum consensus_role role;
-    struct voter_identity leader; /* this term's leader; no identity: none is known */
+    struct voter_identity leader; /* the leader of the current term; unset if none is known */
     struct voter_identity suspects[VOTERS_MAX];
     unsigned suspect_count;
 
@@ -84,14 +87,19 @@ struct consensus {
     /* When this node next tries to be elected; TIME_NEVER while it trusts the leader. */
     time_ms election_ms;
     unsigned attempts; /* election attempts since a leader was last trusted */
-    /* The pre-votes won in this attempt, as a bit for each voter of the accepted value. */
+    /* The pre-votes won in this election attempt, as one bit for each voter in the metadata that
+     * this node has last accepted. */
     unsigned prevotes;
-    /* The votes won in this term, as a bit for each voter of the accepted value. */
+    /* The votes won in this term: a bit for each voter listed in the metadata that this node last
+     * accepted. */
     unsigned votes;
 
     /* Only the leader uses the following fields. */
-    struct voter_progress progress[VOTERS_MAX]; /* in the order of the accepted value's voters */
-    time_ms resend_ms;                          /* TIME_NEVER: nothing is outstanding */
+    /* What each voter has accepted and committed, in the order in which the accepted metadata list
+     * the voters. */
+    struct voter_progress progress[VOTERS_MAX];
+    /* When the leader sends its proposal again; TIME_NEVER if no answer is outstanding. */
+    time_ms resend_ms;
     time_ms minority_ms; /* since when most voters are suspected; TIME_NEVER: they are not */
 };
 
@@ -110,27 +118,29 @@ bool consensus_suspects(const struct consensus *consensus, const struct voter_id
 void consensus_become(struct consensus *consensus, enum consensus_role role);
 /* Becomes a follower that knows no leader. */
 void consensus_step_down(struct consensus *consensus);
-/* Steps down, into a higher term. */
+/* Adopts the higher term `term`, and becomes a follower. */
 void consensus_enter_term(struct consensus *consensus, uint64_t term);
 void consensus_stop(struct consensus *consensus, enum consensus_effect_type why,
                     struct consensus_value *value);
 void consensus_vote(struct consensus *consensus, const struct voter_identity *candidate);
 void consensus_accept(struct consensus *consensus, struct consensus_value *value);
-/* Records that `value` is committed. It must not be newer than this node's accepted value. */
+/* Records that `value`, a version of the metadata, is committed. It must not be newer than the last
+ * version that this node has accepted. */
 void consensus_learn(struct consensus *consensus, struct consensus_value *value);
 
-/* A message that shows this node's term and stamps. */
+/* Returns a message with this node's term, and the stamps (term and version) of the metadata that
+ * it has last accepted and committed. */
 struct consensus_message consensus_message_of(const struct consensus *consensus,
                                               enum consensus_message_type type);
-/* Both sending functions adopt the message. consensus_send_saved holds it back until all state that
- * it reveals is durable. */
+/* consensus_send_now and consensus_send_saved take ownership of the message. The latter delays it
+ * until all consensus state that it reveals is on disk. */
 void consensus_send_now(struct consensus *consensus, const struct node_id *receiver,
                         struct consensus_message message);
 void consensus_send_saved(struct consensus *consensus, const struct node_id *receiver,
                           struct consensus_message message);
 void consensus_send_committed(struct consensus *consensus, const struct node_id *receiver);
 bool consensus_is_saved(const struct consensus *consensus);
-/* How long the save under way has run, up to a limit. */
+/* Returns how long the current save of the metadata file has run. The result is capped. */
 time_ms consensus_save_age_ms(const struct consensus *consensus);
 void consensus_save_if_needed(struct consensus *consensus);
 void consensus_on_save_ended(struct consensus *consensus, bool has_failed);
@@ -144,7 +154,8 @@ void follower_on_relay(struct consensus *consensus, const struct consensus_messa
 
 void leader_begin(struct consensus *consensus);
 void leader_found(struct consensus *consensus, struct consensus_value *value);
-bool leader_has_proposed(const struct consensus *consensus); /* in the leader's current term */
+/* Whether the leader has made a proposal in its current term. */
+bool leader_has_proposed(const struct consensus *consensus);
 enum proposal_verdict leader_judge(const struct consensus *consensus,
                                    const struct voter_config *config);
 void leader_propose(struct consensus *consensus, struct bytes data,
@@ -165,7 +176,8 @@ void candidate_on_grant(struct consensus *consensus, const struct consensus_mess
 void candidate_on_handover(struct consensus *consensus, const struct consensus_message *message);
 /* Call this after a successful save, before consensus_on_save_ended. */
 void candidate_on_saved(struct consensus *consensus);
-/* At the end of every step: starts, continues and wins elections. */
+/* Starts or continues this node's election as leader, and checks whether it has won. Runs at the
+ * end of every step of the consensus core. */
 void candidate_review(struct consensus *consensus);
 
 #endif

@@ -217,8 +217,8 @@ static void commit_by_majority(struct consensus *consensus)
     send_to_voters(consensus, false);
 }
 
-/* Steps down as leader, and sends the committed value to the new voters. They see that none of them
- * is the leader, and elect one at once. */
+/* Steps down as leader, and sends the last commit to the new set of voters. They see that none of
+ * them is the leader, and elect one at once. */
 static void leave_to_others(struct consensus *consensus)
 {
     const struct voter_config *config = accepted_config(consensus);
@@ -267,8 +267,9 @@ static void watch_majority(struct consensus *consensus)
         consensus->minority_ms = MIN(consensus->minority_ms, consensus->now_ms);
 }
 
-/* From when on the leader's disk is so slow that another voter should lead. A node that was
- * elected with a slow disk stays: where all disks are slow, each leader would hand over in turn. */
+/* Returns the time at which the leader's pending save has taken so long that another voter should
+ * lead. A leader whose disk was already slow at its election stays: otherwise, where all disks are
+ * slow, each leader would hand over in turn. */
 static time_ms slow_disk_ms(const struct consensus *consensus)
 {
     const struct voter_config *config = accepted_config(consensus);

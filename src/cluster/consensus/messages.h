@@ -6,13 +6,16 @@
 #include "cluster/consensus/value.h"
 
 enum consensus_message_type {
-    CONSENSUS_PREVOTE = 1,   /* would the receiver vote for the sender in the next term? */
-    CONSENSUS_PREVOTE_GRANT, /* grants a pre-vote; `asked_term` repeats the question's term */
-    CONSENSUS_VOTE,          /* a candidate asks for the vote of this term */
+    CONSENSUS_PREVOTE = 1, /* would the receiver vote for the sender in the next term? */
+    /* Grants a pre-vote. `asked_term` repeats the term of the pre-vote request. */
+    CONSENSUS_PREVOTE_GRANT,
+    CONSENSUS_VOTE, /* a candidate asks for the vote of this term */
     CONSENSUS_VOTE_GRANT,
-    CONSENSUS_PROPOSAL, /* from the leader; without `value` if the receiver has accepted it */
+    /* The leader proposes `value`. That field is left out if the receiver has already accepted the
+     * proposal. */
+    CONSENSUS_PROPOSAL,
     CONSENSUS_STATUS,   /* answers a proposal, or tells a node that its term is over */
-    CONSENSUS_RELAY,    /* `value` is committed; from any node */
+    CONSENSUS_RELAY,    /* announces that `value` is committed; any node may send it */
     CONSENSUS_HANDOVER, /* the leader asks the receiver to start an election at once */
     CONSENSUS_MESSAGE_END
 };
@@ -21,7 +24,7 @@ struct consensus_message {
     enum consensus_message_type type;
     struct voter_identity sender;
     uint64_t term;          /* the sender's term; 0 in a CONSENSUS_RELAY, as are the stamps */
-    struct stamp accepted;  /* the stamp of the sender's accepted value */
+    struct stamp accepted;  /* the term and version of the metadata that the sender has accepted */
     struct stamp committed; /* the stamp of the sender's committed value */
     uint64_t asked_term;
     bool is_handover; /* PREVOTE: the leader has asked for this election */
@@ -29,7 +32,7 @@ struct consensus_message {
      * store that the receiver had then. */
     uint64_t acknowledged_store_id;
     struct stamp acknowledged;
-    struct consensus_value *value; /* owned; NULL except in PROPOSAL and RELAY */
+    struct consensus_value *value; /* owned; the metadata in a PROPOSAL or RELAY, otherwise NULL */
 };
 
 void consensus_message_fini(struct consensus_message *message);

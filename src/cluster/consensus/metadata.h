@@ -1,5 +1,5 @@
-/* The cluster's metadata: its members, its shards and who owns which slots. They are the data of a
- * consensus value. Addresses and health are not among them: those travel by gossip. */
+/* The cluster's metadata: its members, its shards and who owns which slots. This is what the voters
+ * agree on by consensus. Addresses and health are not part of it: those travel by gossip. */
 #ifndef EIR_CLUSTER_CONSENSUS_METADATA_H
 #define EIR_CLUSTER_CONSENSUS_METADATA_H
 
@@ -9,20 +9,21 @@
 
 #define METADATA_FORMAT      1
 #define METADATA_MEMBERS_MAX 16000
-#define MEMBER_NAME_MAX      63 /* a DNS label, such as the name of a pod */
-#define NO_SHARD             UINT16_MAX
+/* The longest cluster-member-name. This is the limit of a DNS label, such as the name of a pod. */
+#define MEMBER_NAME_MAX 63
+#define NO_SHARD        UINT16_MAX
 
 enum group_phase {
     GROUP_PREPARING,
     GROUP_ON,
     GROUP_OFF,       /* consensus mode was on and has ended; this phase is final */
-    GROUP_CANCELLED, /* the group was given up while preparing; this phase is final */
+    GROUP_CANCELLED, /* the switch to consensus mode was cancelled; this phase is final */
     GROUP_PHASE_COUNT
 };
 
 /* One period in which a cluster decides by consensus. */
 struct metadata_group {
-    uint64_t number; /* higher than the number of every earlier group */
+    uint64_t number; /* identifies this consensus group; higher than that of any earlier group */
     struct node_id founder;
     enum group_phase phase;
     bool is_self_formed; /* the cluster formed itself, so its members want consensus by default */
@@ -30,11 +31,13 @@ struct metadata_group {
 
 struct metadata_member {
     struct voter_identity identity;
-    uint16_t shard; /* an index; NO_SHARD for a witness. A spare is alone in an empty shard */
+    /* The index of the member's shard; NO_SHARD for a witness. A spare node is alone in an empty
+     * shard. */
+    uint16_t shard;
     bool is_witness;
     bool is_draining;               /* after CLUSTER DRAIN: the member gives up its data and vote */
     char name[MEMBER_NAME_MAX + 1]; /* cluster-member-name; empty: the member has none */
-    bool is_succeeded; /* a successor has taken the name; this member waits to be removed */
+    bool is_succeeded; /* a new node has taken this member's name; the member awaits removal */
     /* The incarnation with which this member is in its shard's in-sync set; 0: it is not in the
      * set. */
     uint64_t in_sync_incarnation;
@@ -42,7 +45,7 @@ struct metadata_member {
 
 /* One period in which one process is the primary of a shard. */
 struct tenure {
-    struct node_id node;  /* the primary's id; none: this struct holds no tenure */
+    struct node_id node;  /* the primary's node id; unset if this struct is empty */
     uint64_t incarnation; /* identifies the primary's process */
     uint64_t version;     /* the metadata version that promoted the process */
 };
@@ -50,7 +53,8 @@ struct tenure {
 enum shard_state {
     SHARD_SERVING, /* voters grant leases to the primary's tenure */
     SHARD_FENCING, /* the primary's tenure has ended, but its lease may still run */
-    SHARD_VACANT,  /* no lease runs any more, and no node has asked to be promoted */
+    /* The former primary's lease has ended, and no node has asked to be promoted. */
+    SHARD_VACANT,
     SHARD_STATE_COUNT
 };
 
@@ -62,18 +66,19 @@ struct shard_position {
 
 struct metadata_shard {
     struct node_id id;
-    /* The version that last changed this shard, its slots or its members. */
+    /* The version of the metadata that last changed this shard, its slots or its members. */
     uint64_t revision;
     uint64_t config_epoch;
     enum shard_state state;
     /* The shard's last tenure that has started; always set. The node of that tenure is a member of
      * the cluster, unless the shard is vacant (has no primary). */
     struct tenure primary;
-    /* In SHARD_FENCING, the tenure that starts when the fence is complete, or none. The successor
-     * has never served, so another can replace it without a further fence. */
+    /* In SHARD_FENCING, the next primary's tenure, or none. It starts when most voters have
+     * confirmed that the old primary's lease has ended. The successor has never served, so another
+     * can replace it without a second such confirmation. */
     struct tenure successor;
-    /* Data below the minimum position lack keys that were moved to this shard, so no automatic
-     * failover promotes a node with such data. */
+    /* The lowest replication position at which a node has all keys that were migrated to this
+     * shard. No automatic failover promotes a node whose data are older. */
     struct shard_position minimum;
     enum shard_mark mark;
     /* A shard has an in-sync set from when the set is first filled until cluster-sync-copies
@@ -85,10 +90,10 @@ struct metadata {
     struct metadata_group group;
     struct node_id leader; /* the leader that proposed this version of the metadata */
     uint64_t highest_epoch;
-    uint64_t members_revision;       /* the version that last added or removed a member */
-    struct metadata_member *members; /* owned; sorted by node id */
+    uint64_t members_revision;       /* the metadata version that last added or removed a member */
+    struct metadata_member *members; /* owned; the cluster's members, sorted by node id */
     size_t member_count;
-    struct metadata_shard *shards; /* owned; each has at least one member */
+    struct metadata_shard *shards; /* owned; the shards, each with at least one member */
     size_t shard_count;
     uint16_t owners[SLOT_COUNT]; /* the index of each slot's shard, or NO_SHARD */
     struct metadata_shape shape;

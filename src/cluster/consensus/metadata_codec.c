@@ -210,7 +210,8 @@ static bool has_valid_tenures(const struct metadata *metadata, const struct meta
            metadata_shard_of(metadata, &shard->successor.node) == shard;
 }
 
-/* Every index names a shard, every shard has a member, and its tenures belong to its members. */
+/* Checks decoded metadata: every shard index is valid, every shard has a member, and a shard's
+ * primary and its successor are members of that shard. */
 static bool is_consistent(const struct metadata *metadata)
 {
     uint8_t has_member[METADATA_MEMBERS_MAX / 8] = { 0 };

@@ -1,4 +1,5 @@
-/* Sets of processes. They are so small that every search is linear. */
+/* Sets of server processes, each identified by its node id and incarnation. The sets are small, so
+ * every search is linear. */
 #include "cluster/consensus/processes.h"
 
 #include "base/ensure.h"

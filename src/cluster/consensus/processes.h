@@ -7,10 +7,10 @@
 /* The most processes in an in-sync set, and so the highest cluster-sync-copies. */
 #define IN_SYNC_MAX 16
 
-/* One run of a node. */
+/* Identifies one process of a node. A node that restarts keeps its id, but is another process. */
 struct process {
     struct node_id node;
-    uint64_t incarnation; /* not 0 */
+    uint64_t incarnation; /* a number that differs at every start of the node; never 0 */
 };
 
 /* An unordered set of processes. All zero is the empty set. */
@@ -19,7 +19,7 @@ struct processes {
     struct process items[2 * IN_SYNC_MAX]; /* room for the union of two in-sync sets */
 };
 
-/* Returns the set's process of the given node, or NULL if there is none. */
+/* Returns the process in `set` that has this node id, or NULL if there is none. */
 const struct process *processes_find_node(const struct processes *set, const struct node_id *node);
 bool processes_have(const struct processes *set, const struct process *process);
 bool processes_equal(const struct processes *a, const struct processes *b);

@@ -35,7 +35,8 @@ bool position_reaches(struct shard_position position, struct shard_position mini
     return position.epoch >= minimum.epoch && position.offset >= minimum.offset;
 }
 
-/* Valkey's clients and tools compare config epochs, so a new one also exceeds those on the bus. */
+/* Gives the shard a new config epoch. It also exceeds all epochs seen on the bus, because Valkey's
+ * clients and tools compare config epochs. */
 void metadata_raise_epoch(struct metadata *metadata, struct metadata_shard *shard,
                           const struct request_context *context)
 {
@@ -98,7 +99,8 @@ static bool apply_promote(const struct metadata_change *change)
     if (request->promotion == PROMOTION_FAILURE) {
         if (!position_reaches(request->position, shard->minimum)) return false;
     } else if (!is_planned) {
-        /* No node has better data than the promoted one, so the minimum position is dropped. */
+        /* No node has better data than the promoted one, so clear the minimum replication position
+         * that the shard requires of a new primary. */
         shard->minimum = (struct shard_position){ 0 };
     }
     bool needs_fence = shard->state != SHARD_VACANT && !is_planned;
@@ -123,10 +125,10 @@ static bool apply_raise_epoch(const struct metadata_change *change)
     return true;
 }
 
-/* Adapts the shape to a move of slots; call it before the move. Slots that move while no shard is
- * filling or leaving are moved by an operator or for balance, and do not move again for balance for
- * a while. If such a move adds or empties a shard, the wanted number of shards follows, so that the
- * planner does not undo the move. */
+/* Updates the cluster's declared shape for a slot move; call it before the move. If no shard is
+ * being added or removed, the move comes from an operator or from rebalancing, and the slots are
+ * exempt from rebalancing for a while. If such a move adds or empties a shard, the wanted number of
+ * shards changes to match, so that the planner does not undo the move. */
 static void keep_shape(const struct metadata_change *change)
 {
     struct metadata *metadata = change->metadata;
@@ -363,7 +365,8 @@ bool request_is_settled(const struct metadata *committed, const struct metadata_
            committed->members_revision != request->members_revision;
 }
 
-/* A revision that this proposal has set is not committed, so no valid request can name it. */
+/* Whether the request names a revision at or above `version`, the metadata version that is being
+ * proposed. Such a revision is not committed yet, so no valid request can name it. */
 static bool names_future(const struct metadata_request *request, uint64_t version)
 {
     return request->shard.revision >= version || request->target.revision >= version ||

@@ -16,16 +16,19 @@ enum metadata_request_type {
     REQUEST_CANCEL = 1,
     /* Makes `node` the primary of `shard`. Uses `incarnation`, `promotion` and `position` too. */
     REQUEST_PROMOTE,
-    /* Ends the tenure of the primary of `shard` with a fence, although there is no successor. */
+    /* Ends the tenure of the primary of `shard` without promoting another node. A majority of the
+     * voters must confirm that the primary's leases have expired. */
     REQUEST_END_TENURE,
     /* Raises the config epoch of `shard`. */
     REQUEST_RAISE_EPOCH,
     /* Moves `slots` from `shard` (none: they are unassigned) to `target` (none: they become
-     * unassigned). A `position` other than zero becomes the target's minimum position. */
+     * unassigned). A nonzero `position` becomes the replication position that a node of `target`
+     * needs to be promoted automatically. */
     REQUEST_MOVE_SLOTS,
     /* Moves `node` from `shard` to `target`. A primary without slots takes its replicas along. */
     REQUEST_JOIN_SHARD,
-    /* The replica `node` leaves `shard` and founds `new_shard`. Uses `incarnation` too. */
+    /* The replica `node` leaves `shard` and founds `new_shard`. The request's field `incarnation`
+     * must be set too. */
     REQUEST_NEW_SHARD,
     /* Removes the member `node`. Uses `members_revision`, and `shard` if the node is in one. */
     REQUEST_REMOVE_MEMBER,
@@ -35,8 +38,8 @@ enum metadata_request_type {
     /* Applies the encoded items in `change` to the shared settings, whose revision must be
      * `shared_base`. Uses `change_id` too. */
     REQUEST_SHARE,
-    /* Stores `change` as the note of `node` on the shared settings in its files. `shared_base` is
-     * the digest of the node's previous note. */
+    /* Stores `change` as the note of `node`: its report of the shared settings in its configuration
+     * files. `shared_base` is the digest of the node's previous note. */
     REQUEST_NOTE_FILES,
     /* The primary of `shard` makes `in_sync` the shard's in-sync set. */
     REQUEST_SET_IN_SYNC,
@@ -47,15 +50,17 @@ enum metadata_request_type {
 
 enum promotion_kind {
     PROMOTION_FAILURE, /* the primary has failed */
-    /* A planned failover: the primary has paused at the revision that the request names, and its
-     * successor has all its writes. The new tenure starts at once, because the primary writes
-     * nothing until it knows the outcome. */
+    /* A planned failover: the old primary has paused writes at the shard revision that the request
+     * names, and its successor has all its writes. The successor may serve at once, because the old
+     * primary writes nothing until it knows the outcome. */
     PROMOTION_PLANNED,
-    PROMOTION_FORCED,  /* by an operator, or by a primary that has lost data */
+    PROMOTION_FORCED,  /* a failover forced by an operator, or by a primary that has lost data */
     PROMOTION_RESTART, /* the shard's last primary is itself promoted again */
     /* Only a recovery or a takeover promotes a process outside the in-sync set. That process then
      * becomes the set's only member. */
-    PROMOTION_RECOVERY, /* no in-sync process can lead, and the node has all acknowledged writes */
+    /* No member of the in-sync set can become primary, and the promoted node has all acknowledged
+     * writes. */
+    PROMOTION_RECOVERY,
     PROMOTION_TAKEOVER, /* an operator accepts that acknowledged writes are lost */
     PROMOTION_KIND_COUNT
 };
@@ -78,7 +83,7 @@ struct metadata_request {
     struct slot_set slots;
     struct reshape reshape;
     uint64_t shared_base, change_id;
-    struct bytes change; /* borrowed */
+    struct bytes change; /* borrowed; the encoded payload of REQUEST_SHARE or REQUEST_NOTE_FILES */
     struct processes in_sync;
 };
 
@@ -107,14 +112,16 @@ enum request_verdict request_apply(struct metadata *metadata,
  * made. */
 bool request_is_settled(const struct metadata *committed, const struct metadata_request *request);
 
-/* Whether the metadata show the effect of a REQUEST_RESHAPE that was made after this version. */
+/* Whether the metadata show the effect of `request`, a REQUEST_RESHAPE that was made after the
+ * metadata version `old_version`. */
 bool reshape_holds(const struct metadata *metadata, const struct metadata_request *request,
                    uint64_t old_version);
 
 /* The next two functions are changes of the metadata that the leader makes without a request. Each
  * gives the changed shard a new revision. */
 
-/* The fence of the shard is complete: its successor starts, or it becomes vacant. */
+/* Call when no lease of the shard's old primary can still run. Its successor becomes the primary;
+ * without a successor, the shard is left with no primary. */
 void metadata_complete_fence(struct metadata *metadata, struct metadata_shard *shard,
                              const struct request_context *context);
 /* Gives the shard a config epoch above all others. */

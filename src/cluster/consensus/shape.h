@@ -18,7 +18,7 @@ enum shard_mark {
 
 struct shape_size {
     uint16_t shards;
-    uint16_t replicas; /* of each shard */
+    uint16_t replicas; /* the number of replicas of each shard */
 };
 
 static inline bool shape_size_equal(struct shape_size a, struct shape_size b)
@@ -27,7 +27,8 @@ static inline bool shape_size_equal(struct shape_size a, struct shape_size b)
 }
 
 struct metadata_shape {
-    /* If zero shards are wanted, no shape is declared, and the planner does nothing. */
+    /* The wanted numbers of shards and replicas. Zero shards means that none were declared, and the
+     * planner does nothing. */
     struct shape_size wanted;
     /* The highest values of cluster-shards and cluster-replicas-per-shard that have already been
      * applied to the shape. Values up to these are not applied again, so they do not undo a later
@@ -37,18 +38,20 @@ struct metadata_shape {
     /* Two periods are timed: the planner's pause, and the time for which moved slots are not moved
      * again. Clocks differ, so each node measures a period from when it first saw the metadata
      * version that began it. */
-    uint32_t pause_s; /* CLUSTER PAUSE-PLAN; 0: not paused */
+    uint32_t pause_s; /* the length of the pause set by CLUSTER PAUSE-PLAN; 0: not paused */
     uint64_t pause_version;
-    uint64_t resting_version; /* the metadata version that last added slots to `resting` */
-    struct slot_set resting;  /* slots that moved recently, and are not moved again for balance */
-    struct slot_set pinned;   /* never moved by the planner */
+    /* The metadata version that last added to `resting`, the set of recently moved slots. */
+    uint64_t resting_version;
+    struct slot_set resting; /* slots that moved recently, and are not moved again for balance */
+    struct slot_set pinned;  /* slots that the planner never moves */
 };
 
 /* An operator's change of the shape. The comments name the fields that each kind uses, in struct
  * reshape or in the request. */
 enum reshape_kind {
-    RESHAPE_SCALE,   /* makes `size` the wanted shape */
-    RESHAPE_DRAIN,   /* drains `node`; `size` becomes the shape if none is declared */
+    RESHAPE_SCALE, /* sets the wanted numbers of shards and replicas to `size` */
+    /* Drains `node`. If no wanted number of shards and replicas is declared yet, `size` sets it. */
+    RESHAPE_DRAIN,
     RESHAPE_UNDRAIN, /* ends the draining of `node` */
     RESHAPE_PAUSE,   /* pauses the planner for `pause_s` seconds */
     RESHAPE_PIN,     /* forbids the planner to move `slots` */
@@ -64,8 +67,9 @@ struct reshape {
 
 struct metadata;
 
-/* The shape has its own section of the metadata. Nothing is written if the shape is blank, no shard
- * is marked and no member is draining. */
+/* These functions encode and decode the metadata's section for the shape: the wanted cluster size
+ * and the planner's constraints. Nothing is written if the shape is blank, no shard is marked as
+ * filling or leaving, and no member is draining. */
 void put_shape(struct buffer *into, const struct metadata *metadata);
 void take_shape(struct cursor *cursor, struct metadata *metadata);
 

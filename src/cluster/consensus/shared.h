@@ -12,7 +12,8 @@
 /* The size limit for shared options, users and libraries together. Every commit, even that of a
  * failover, writes them to each node's disk. */
 #define SHARED_BYTES_MAX (512 * KIB)
-/* One change may remove all shared settings, and put as many bytes in their place. */
+/* The size limit for one change of the shared settings. It is enough to remove all settings, and to
+ * add as many bytes of new ones. */
 #define SHARED_CHANGE_MAX (2 * SHARED_BYTES_MAX + 64 * KIB)
 #define SHARED_HISTORY    64
 
@@ -23,26 +24,26 @@
 #define SHARED_SYNC_DEFAULT "cluster-sync-default"
 #define SHARED_USERS        "users"
 #define SHARED_FUNCTIONS    "functions"
-/* The voter preference is always shared, from a group's first value on. Eir 0.3 did not store it,
- * and prefers replicas. */
+/* The option cluster-voter-preference is always kept in the shared metadata, from the founding of a
+ * consensus group on. Eir 0.3 did not store it, and prefers replicas as voters. */
 #define SHARED_VOTER_PREFERENCE "cluster-voter-preference"
 /* The cluster's replication source is kept like an option that is always shared, but no
  * configuration file has it: see node/repl/source.h. */
 #define SHARED_SOURCE "cluster-source"
 
-/* An option that says what the cluster survives or may lose. Such options are always shared, even
- * if neither TLS nor a required secret protects the bus. They start with the values of the node
- * that founds the group. They change by a command, or when the configuration files of most members
- * change. */
+/* Describes an option that decides which failures the cluster survives or which data it may lose.
+ * All nodes always share one value of such an option, even if neither TLS nor a required secret
+ * protects the bus. The first value comes from the node that starts consensus mode. It changes by a
+ * command, or when the configuration files of most members change. */
 struct shared_guarantee {
     const char *name;
-    const char *preset; /* the value for a file that does not name the option */
+    const char *preset; /* the option's value if a configuration file does not set it */
     const char *absent; /* the option's value while the metadata do not contain it */
-    /* If the option has the value in `absent`, it is left out of the metadata, because an earlier
-     * release refuses that value there. */
+    /* Whether this shared option is left out of the metadata while its value equals `absent`. An
+     * earlier release refuses that value in the metadata. */
     bool omits_absent;
-    /* The option is stored when the group is founded. After that, only a command changes it, not
-     * the members' configuration files. */
+    /* Whether this shared option ignores changes to the members' configuration files. Its value is
+     * stored when consensus mode starts, and after that only a command changes it. */
     bool ignores_files;
 };
 extern const struct shared_guarantee shared_guarantees[];
@@ -62,8 +63,8 @@ struct metadata_shared {
 enum shared_outcome {
     SHARED_OPEN,
     SHARED_APPLIED,
-    SHARED_OVERTAKEN, /* another change came first, so this change can never be applied */
-    SHARED_UNKNOWN,   /* too many later changes hide whether this change was applied */
+    SHARED_OVERTAKEN, /* this change of shared settings can never apply: another came first */
+    SHARED_UNKNOWN,   /* too many changes have followed to tell whether this one was applied */
 };
 
 struct metadata;

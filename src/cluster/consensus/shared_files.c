@@ -7,8 +7,8 @@
 
 #include "base/crc32c.h"
 
-/* With this limit on all members' notes, the metadata of 16,000 nodes stay below
- * CONSENSUS_DATA_MAX. */
+/* The limit on the total size of the members' notes, which hold digests of their configuration
+ * files' settings. It keeps the metadata of 16,000 nodes below CONSENSUS_DATA_MAX. */
 #define NOTES_BYTES_MAX (6 * MIB)
 
 uint32_t shared_digest(struct bytes value)
@@ -27,7 +27,8 @@ void put_note_entry(struct buffer *into, const struct note_entry *entry)
     put_number(into, entry->is_written, 1);
 }
 
-/* Reads the next entry of a note. Returns false at the end, and if the cursor fails. */
+/* Reads the next entry of a member's note, which records what its configuration files say of each
+ * shared setting. Returns false at the end, or if the bytes are malformed. */
 static bool take_entry(struct cursor *cursor, struct note_entry *entry)
 {
     if (cursor->left.size == 0) return false;

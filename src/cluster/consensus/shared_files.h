@@ -15,30 +15,33 @@
 
 #define NOTE_BYTES_MAX (4 * KIB)
 
-/* What a member's files say of one shared setting. The member's note is a sequence of such
- * entries. */
+/* What a member's configuration files say about one cluster-wide setting. The metadata keep a
+ * sequence of these entries for each member, called its note. */
 struct note_entry {
-    struct bytes setting; /* up to 255 bytes */
-    uint32_t digest;      /* shared_digest of the value */
-    /* CONFIG REWRITE or ACL SAVE put the shared value into the file, so the entry is no request to
-     * change the setting. */
+    struct bytes setting; /* the setting's name, up to 255 bytes */
+    uint32_t digest;      /* a hash of the setting's value, made by shared_digest */
+    /* Whether CONFIG REWRITE or ACL SAVE wrote the cluster-wide value into the member's
+     * configuration file. If so, the file's value does not count as a request to change the
+     * setting. */
     bool is_written;
 };
 
-uint32_t shared_digest(struct bytes value); /* 0 for an empty value */
+/* Returns the checksum of a setting's value; 0 for an empty value. */
+uint32_t shared_digest(struct bytes value);
 void put_note_entry(struct buffer *into, const struct note_entry *entry);
 
-/* Returns the note of what a node's files say. It is empty if the node has no note or is no
- * member. */
+/* Returns the metadata's record of what a node's own files say about the shared settings. It is
+ * empty if the node has no such record or is not a member. */
 struct bytes shared_note_of(const struct metadata *metadata, const struct node_id *node);
-/* Replaces the note of what a member's files say. False, and nothing has changed, if the note is
- * malformed or does not fit. */
+/* Replaces the metadata's record of the shared settings in a member's configuration files. Returns
+ * false and changes nothing if `note` is malformed or does not fit. */
 bool shared_apply_note(struct metadata *metadata, const struct node_id *node, struct bytes note);
 
 /* These two functions read an item of the kind SHARED_AGREED, whose name is that of a setting. */
 bool shared_is_due(const struct shared_item *agreed);
 uint32_t shared_agreed_digest(const struct shared_item *agreed);
-/* Records in `change` that the setting no longer has to be updated from the members' files. */
+/* Records in `change` that a shared setting no longer has to be updated to the value in the
+ * members' configuration files. */
 void shared_change_settle(struct shared_items *change, struct bytes setting, uint32_t digest);
 
 #endif

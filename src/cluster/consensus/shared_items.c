@@ -157,7 +157,8 @@ void shared_change_reduce(struct shared_items *change, const struct shared_items
     change->count = kept;
 }
 
-/* The two sorted sets are merged, so each item is appended to the result and none is shifted. */
+/* `change` and `items` are both sorted, and are merged in one pass. So each item is appended to the
+ * result, and none has to be shifted. */
 struct shared_items shared_change_apply(const struct shared_items *change,
                                         const struct shared_items *items)
 {

@@ -1,8 +1,9 @@
-/* The consensus core's role and store, and the rule that no answer shows what is not durable.
+/* The consensus core's Raft role and persistent state. No answer to another node may report state
+ * that is not on disk yet.
  *
- * A node that showed a vote or an acceptance and then lost it in a crash could count towards two
- * conflicting majorities. Saves run in the background, so such messages wait here for their save.
- */
+ * A node that reported a vote or an accepted proposal and then lost it in a crash could count
+ * towards two conflicting majorities. Saves run in the background, so such messages wait here for
+ * their save. */
 #include "base/memory.h"
 #include "cluster/consensus/internal.h"
 
@@ -200,9 +201,9 @@ void consensus_save_if_needed(struct consensus *consensus)
 {
     struct saving *saving = &consensus->saving;
     if (!saving->is_needed || saving->is_running || consensus->now_ms < saving->retry_ms) return;
-    /* A value whose commit needs no other voter is saved as already committed. Otherwise, if the
-     * value names other voters, this node could not get it committed after a restart, and they
-     * would never hear of it. */
+    /* A proposal whose commit needs no other voter is saved as already committed. That matters if
+     * the proposal names other voters: after a restart this node could not get it committed, and
+     * those voters would never hear of it. */
     struct consensus_store saved = consensus->store;
     struct stamp committed = consensus_value_stamp(saved.committed);
     if (stamp_compare(consensus_value_stamp(consensus->commits_when_saved), committed) > 0)

@@ -5,19 +5,22 @@
 #include "base/err.h"
 #include "cluster/consensus/value.h"
 
-/* The store's file holds at most an accepted and a committed value, and their headers. */
+/* The size limit of the metadata file. The file holds at most two versions of the metadata, one
+ * accepted and one committed, and their headers. */
 #define CONSENSUS_STORE_SIZE_MAX (2 * (size_t)CONSENSUS_DATA_MAX + 65536)
 
 struct consensus_store {
     struct voter_identity me;
-    uint64_t term;              /* never falls */
-    struct voter_identity vote; /* the candidate voted for in `term`; no identity: no vote yet */
-    struct consensus_value *accepted;  /* owned; NULL: none yet */
-    struct consensus_value *committed; /* owned; the newest known commit; never above `accepted` */
+    uint64_t term;              /* this node's Raft term, which never decreases */
+    struct voter_identity vote; /* the candidate that this node voted for in `term`; unset: none */
+    struct consensus_value *accepted; /* owned; the last accepted proposal, or NULL if none yet */
+    /* Owned; the newest metadata that this node knows to be committed. Never newer than
+     * `accepted`. */
+    struct consensus_value *committed;
 };
 
 void consensus_store_fini(struct consensus_store *store);
-/* Appends the whole content of the store's file to `into`. */
+/* Encodes a node's saved consensus state as a whole metadata file, and appends that to `into`. */
 void consensus_store_write(const struct consensus_store *store, struct buffer *into);
 NODISCARD enum err consensus_store_read(struct bytes file, struct consensus_store *store);
 

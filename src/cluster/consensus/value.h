@@ -1,4 +1,5 @@
-/* The value that voters agree on: opaque bytes, with a stamp and the voters that decide it. */
+/* The value that voters agree on: opaque bytes, with a stamp (term and version) and the list of the
+ * voters that decide it. */
 #ifndef EIR_CLUSTER_CONSENSUS_VALUE_H
 #define EIR_CLUSTER_CONSENSUS_VALUE_H
 
@@ -7,33 +8,38 @@
 #define VOTERS_WANTED_MAX 7
 #define VOTERS_MAX        8 /* a voter is added before the one that it replaces is removed */
 
-/* The metadata of 16,000 nodes, each in a shard of its own, take less than half of this. */
+/* The size limit of the encoded metadata. Those of 16,000 nodes, each in a shard of its own, take
+ * less than half of it. */
 #define CONSENSUS_DATA_MAX (16u << 20)
 /* The limit for terms and versions, low enough that incrementing them never overflows. */
 #define STAMP_NUMBER_MAX ((uint64_t)1 << 62)
 
-/* Orders values: by the term of the leader that proposed it, then by version. All zero: none. */
+/* A stamp puts proposals of the consensus protocol in order: by the term of the leader that made
+ * the proposal, then by version. All zero: no proposal. */
 struct stamp {
     uint64_t term;
-    uint64_t version; /* one more than that of the value that it was made from */
+    uint64_t version; /* one more than the version of the metadata that the proposal changes */
 };
 
 int stamp_compare(struct stamp a, struct stamp b);
 
-/* A node that has lost its store has forgotten its votes, so it comes back as another voter. */
+/* Identifies a voter by its node id and the id of its saved consensus state. A node that has lost
+ * that state has forgotten its votes, so it comes back as a different voter. */
 struct voter_identity {
     struct node_id node;
-    uint64_t store_id; /* random; 0: no identity */
+    /* A random id of the node's saved consensus state; 0 if this struct names no voter. */
+    uint64_t store_id;
 };
 
 bool voter_identity_equal(const struct voter_identity *a, const struct voter_identity *b);
 
 struct voter_config {
-    struct stamp id;     /* the stamp of the value that introduced this configuration */
+    struct stamp id; /* the term and version of the metadata that introduced this configuration */
     uint32_t silence_ms; /* the heartbeat timeout, and the length of a lease grant */
-    uint32_t lease_ms;   /* the longest lease that may still run; at least silence_ms */
-    unsigned count;      /* 1 to VOTERS_MAX */
-    struct voter_identity voters[VOTERS_MAX]; /* sorted by node id; no id occurs twice */
+    /* The length of the longest lease that may still be running. It is at least silence_ms. */
+    uint32_t lease_ms;
+    unsigned count;                           /* the number of voters, from 1 to VOTERS_MAX */
+    struct voter_identity voters[VOTERS_MAX]; /* the voters, sorted by node id; no id repeats */
 };
 
 /* The index of a voter, or -1. */
@@ -61,11 +67,13 @@ struct consensus_value {
 struct consensus_value *consensus_value_create(struct stamp stamp,
                                                const struct voter_config *config,
                                                struct bytes data);
-struct consensus_value *consensus_value_share(struct consensus_value *value); /* NULL is allowed */
-void consensus_value_destroy(struct consensus_value *value);                  /* NULL is allowed */
+/* Returns a new reference to `value`, which may be NULL. */
+struct consensus_value *consensus_value_share(struct consensus_value *value);
+void consensus_value_destroy(struct consensus_value *value); /* `value` may be NULL */
 /* Releases the value in `*place`, and stores a new reference to `value` there. */
 void consensus_value_assign(struct consensus_value **place, struct consensus_value *value);
-struct stamp consensus_value_stamp(const struct consensus_value *value); /* zero for NULL */
+/* Returns the stamp (term and version) of a consensus value, or a zero stamp if `value` is NULL. */
+struct stamp consensus_value_stamp(const struct consensus_value *value);
 bool consensus_value_equal(const struct consensus_value *a, const struct consensus_value *b);
 
 static inline struct bytes consensus_value_bytes(const struct consensus_value *value)

@@ -72,10 +72,10 @@ static struct cost cost_of(const struct voter_choice *choice, const struct selec
         cost.parts[COST_NEW] += voter_config_find(choice->config, &member->identity) < 0;
     }
     cost.parts[COST_SPARES] = spares - MIN(spares, wanted / 2);
-    /* The majority of the voters can be primaries, and survive the loss of all replicas, or the
-     * reverse, but not both. A sole voter is always a primary: it can then go on writing whichever
-     * other node fails. A witness is never the sole voter, because nobody looks after its
-     * machine. */
+    /* If most voters are primaries, the quorum survives the loss of all replicas; if most are
+     * replicas, it survives the loss of all primaries. No choice gives both. A sole voter is always
+     * a primary: it can then go on writing whichever other node fails. A witness is never the sole
+     * voter, because nobody looks after its machine. */
     cost.parts[COST_ROLE] = choice->prefers_replicas && wanted > 1
                                 ? primaries - MIN(primaries, wanted / 2)
                                 : selection->count - primaries;
@@ -186,7 +186,8 @@ static struct voter_step change_to(const struct voter_choice *choice,
     return step;
 }
 
-/* Returns the step that removes `voter`. A leader first hands over to a voter of `remaining`. */
+/* Returns the next step towards removing `voter` from the voters. If `voter` is the leader, the
+ * step hands leadership over to one of `remaining` first. */
 static struct voter_step remove_voter(const struct voter_choice *choice,
                                       const struct voter_identity *voter,
                                       const struct selection *remaining)
@@ -201,8 +202,8 @@ static struct voter_step remove_voter(const struct voter_choice *choice,
     return step;
 }
 
-/* Whether adding the best other member, and then removing the worst, gives better voters. Every
- * change lowers the cost, so the voters come to rest. */
+/* Whether adding the best non-voter and then removing the worst voter gives a better set of voters.
+ * Each such swap lowers the set's cost, so swapping cannot go on for ever. */
 static bool can_improve(const struct voter_choice *choice, const struct selection *current)
 {
     struct selection trial = *current;
@@ -257,8 +258,8 @@ static struct voter_step next_single_change(const struct voter_choice *choice,
         const struct voter_prospect *worst = remove_worst(choice, &current, wanted);
         return remove_voter(choice, &worst->identity, &current);
     }
-    /* Add a voter to an odd number of voters only if all of them run. The addition raises the size
-     * of a majority, which must not then depend on the new voter. */
+    /* If the number of voters is odd, add one only if all of them are running. The addition raises
+     * the size of a majority, and reaching that majority must not depend on the new voter. */
     bool may_add = do_all_run || current.count % 2 == 0;
     if (may_add && (current.count < wanted || can_improve(choice, &current)))
         add_best(choice, &current, wanted);

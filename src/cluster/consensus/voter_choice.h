@@ -14,16 +14,19 @@
 /* The states of health are ordered from the best voter to the worst. */
 enum member_health {
     MEMBER_HEALTHY,
-    MEMBER_STOPPING, /* shutting down, and still voting */
-    MEMBER_FAILED,   /* not heard by the leader for 2.5 heartbeat timeouts; it may return */
-    MEMBER_REMOVED,  /* on its way out of the cluster, so it loses its vote in any case */
+    MEMBER_STOPPING, /* the member is shutting down, but still votes */
+    /* The leader has not heard from the member for 2.5 heartbeat timeouts. The member may
+     * return. */
+    MEMBER_FAILED,
+    MEMBER_REMOVED, /* the member is leaving the cluster, so it loses its vote in any case */
 };
 
-/* A voter that is not among the members counts as removed. */
+/* A member that may be chosen as a voter. A current voter that is missing from the list of these
+ * members counts as removed from the cluster. */
 struct voter_prospect {
     struct voter_identity identity;
     enum member_health health;
-    uint32_t zone, host; /* equal numbers for equal zones and hosts */
+    uint32_t zone, host; /* numbers that identify the member's zone and host */
     bool is_silent;      /* the member seems down right now, even if `health` is good */
     bool is_unsynced;    /* the member is a replica that has not synced, so it cannot take over */
     bool is_witness;
@@ -45,7 +48,7 @@ struct voter_choice {
 
 enum voter_step_type {
     VOTERS_STAY,
-    VOTERS_CHANGE, /* propose `config` */
+    VOTERS_CHANGE, /* the leader should propose the new set of voters in `config` */
     /* The voter to remove is the leader, so first call consensus_hand_over for `successor`. */
     VOTERS_HAND_OVER,
 };

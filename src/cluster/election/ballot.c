@@ -52,8 +52,8 @@ static bool has_vote_outstanding(const struct cluster *cluster, const struct pee
     return false;
 }
 
-/* A new epoch claims all of the requester's slots again, so none of them may have gone to another
- * node. */
+/* Whether the node that asks for a new config epoch still claims a slot that has gone to another
+ * node. It must not, because the new epoch would win all its claimed slots back. */
 static bool has_lost_slots(const struct cluster *cluster, const struct peer *asker,
                            const struct slot_set *claimed, const struct eir_ballot *ballot)
 {
@@ -99,8 +99,9 @@ static bool owns_all(const struct cluster *cluster, const struct peer *asker,
     return asker->config_epoch == ballot->epoch;
 }
 
-/* The highest ballot is tracked per shard, because the successors of source and target may continue
- * the transfer. */
+/* Returns the highest epoch that was put to a vote for a slot transfer to the shard of `target`. It
+ * is tracked per shard, because promoted replicas of the source and the target may continue the
+ * transfer. */
 static uint64_t highest_ballot(const struct cluster *cluster, const struct peer *target)
 {
     uint64_t highest = MAX(target->transfer.ballot_epoch, cluster->transfer.ballot_floor);

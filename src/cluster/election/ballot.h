@@ -7,8 +7,9 @@
 struct cluster;
 struct peer;
 
-/* Decides a BALLOT_VOTE or BALLOT_CONFIRM of `asker`, which may be this node and claims `claimed`
- * now. Records nothing. */
+/* Decides how to answer a request to vote on, or to confirm, a slot transfer (BALLOT_VOTE or
+ * BALLOT_CONFIRM). `asker` may be this node, and `claimed` is the slots that it claims now. Records
+ * nothing. */
 enum ballot_verdict ballot_judge(struct cluster *cluster, const struct peer *asker,
                                  const struct slot_set *claimed, const struct eir_ballot *ballot);
 /* Records a vote. True when that must be saved before anybody relies on it. */

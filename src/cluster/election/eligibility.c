@@ -5,7 +5,8 @@ const char *election_why_not(const struct candidate *candidate)
 {
     ensure(candidate->age_ms >= 0);
     if (candidate->is_stopping) return "this node is shutting down";
-    if (candidate->is_forced) return NULL; /* who orders it knows what is left */
+    /* An operator who forces a failover is trusted to know which data are left. */
+    if (candidate->is_forced) return NULL;
     if (!candidate->has_synced) return "this replica has not completed a sync in this shard";
     if (candidate->has_diverged) return "this replica could not apply a write of its primary";
     if (candidate->is_manual) return NULL;
@@ -42,25 +43,29 @@ const char *election_why_unfit(const struct cluster *cluster, enum election_kind
     bool has_crashed = primary != NULL && primary->evidence.has_crashed;
     time_ms until_ms = has_crashed ? primary->evidence.closed_ms : cluster->now_ms;
     candidate.age_ms = MAX(until_ms - current_ms, 0);
-    /* A primary is silent for a node timeout before it fails: that is not the replica's fault. */
+    /* Subtract a node timeout from the age of the replica's data, because a primary is silent for
+     * that long before it is marked as failed. */
     if (candidate.age_ms > options->node_timeout_ms) candidate.age_ms -= options->node_timeout_ms;
     if (cluster->positions.is_recent && !IS_PLANTED(cluster, PLANT_AGE_BY_OWN_CLOCK))
         candidate.age_ms = 0;
     bool is_bound = peer_needs_in_sync(cluster->me);
     if (!waives_age && !is_bound) candidate.age_max_ms = election_age_max_ms(cluster);
     ensure(options->node_timeout_ms > 0);
-    /* Back from a restart, before anybody told which slots it has: there is nothing to win yet, and
-     * voters would oppose a primary that nobody replaces. */
+    /* Start no election while the failed primary is not known to own slots, as just after a
+     * restart. There is nothing to win yet, and the voters would oppose a primary that nobody
+     * replaces. */
     bool is_failure = kind == ELECTION_FAILURE && primary != NULL;
     if (is_failure && !peer_is_owner(primary) && !first_slot_is_awaited(cluster))
         return "the primary owns no slots";
     if (peer_is_outside_in_sync(cluster, cluster->me))
         return "this replica is not in the in-sync set";
-    /* A process of the set has every synchronous write, however old its data are, or it has none to
-     * offer. Only CLUSTER FAILOVER TAKEOVER may lose such writes. */
+    /* A replica in the in-sync set has every synchronous write, however old its data are, unless it
+     * has lost its data. In that case it must not be elected: only CLUSTER FAILOVER TAKEOVER may
+     * lose synchronous writes. */
     if (is_bound && (!candidate.has_synced || facts->has_diverged))
         return "this replica has lost data since it joined the in-sync set";
-    /* Its data are better than none, but its primary gets a node timeout to come back. */
+    /* A replica that has diverged from its primary may still be elected, because its data are
+     * better than none. But the failed primary first gets one node timeout to come back. */
     bool is_long_gone =
         is_failure && cluster->now_ms >= options->node_timeout_ms +
                                              MAX(primary->data_received_ms, primary->created_ms);

@@ -111,8 +111,8 @@ static struct recovery_verdict await(enum recovery_row row, const struct copy *n
                                       node, left_ms };
 }
 
-/* Returns the time left before a recovery may give up the absent nodes' data. Those nodes must have
- * been away for a minute, and a node that is loading is never given up. */
+/* Returns the time left until a shard may go on without the data of its absent nodes. Those nodes
+ * must have been away for a minute. A node that is loading its data is awaited without a limit. */
 static time_ms left_of_minute_ms(const struct recovery_case *shard, const struct copy *absent)
 {
     if (absent->presence == COPY_LOADING) return TIME_NEVER;
@@ -164,8 +164,8 @@ static bool has_failed(const struct recovery_case *shard, const struct copy *pri
     bool has_asked_since = asked_ms - failed_ms > shard->silence_ms;
     COVERAGE_MARK("primary-has-asked-since-silence", failed > 0 && has_asked_since);
     if (failed > 0 && !has_asked_since) return true;
-    /* The crash of a single voter is no evidence that the primary crashed too, even if that node
-     * has since become the sole voter. */
+    /* The crash of a single voter is no evidence that the primary crashed too, even if that voter
+     * has since become the only one. */
     COVERAGE_MARK("crashed-voter-is-left-alone", crashed == 1 && voters->majority == 1);
     return crashed > 1 && crashed >= voters->majority;
 }
@@ -198,8 +198,8 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct copy
     if (row == ROW_RECENT_COPY || row == ROW_OLD_COPY) {
         if (census->absent->presence == COPY_LOADING) return TIME_NEVER;
         /* If a replica is eligible for failover, the wait for absent nodes is limited even with
-         * cluster-accept-loss no: the best copy has no less data than an ordinary failover would
-         * keep. */
+         * cluster-accept-loss no: the best available node has at least the data that an ordinary
+         * failover would keep. */
         COVERAGE_MARK("restarted-primary-equals-running-replica", shard->policy == LOSS_NO &&
                                                                       census->eligible != NULL &&
                                                                       census->best->is_primary);
@@ -207,9 +207,9 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct copy
         if (HAS_PLANT(shard,
                       row == ROW_OLD_COPY ? PLANT_OLD_SNAPSHOT_WAITS : PLANT_POWER_LOSS_WAITS))
             return TIME_NEVER;
-        /* Wait one more node timeout. For that long a replica may take a restarted primary for a
-         * second process with the same id, and then it still has to answer
-         * (gossip/duplicate_id.c). */
+        /* Extend the shard's wait by one node timeout. For that long a replica may mistake a
+         * restarted primary for a second process with the same id (gossip/duplicate_id.c). After
+         * that the replica still needs time to answer. */
         bound_ms += shard->node_timeout_ms;
         if (row == ROW_OLD_COPY && shard->policy != LOSS_YES)
             bound_ms = MAX(bound_ms, LOSS_PATIENCE_MS);
@@ -217,9 +217,9 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct copy
     return MAX(bound_ms - shard->waited_ms, RECOVERY_GRACE_MS - shard->quiet_ms);
 }
 
-/* Whether a shard without data waits for a volume that may be missing. If it served by itself, a
- * missing volume would turn into missing keys. Nodes without member names do serve, because their
- * users delete the data files to empty a cluster. */
+/* Whether a shard without data waits, because its storage volume may just be missing. If it served
+ * automatically, clients would find their keys gone. Nodes without cluster-member-name do serve,
+ * because their users delete the data files to empty a cluster. */
 static bool awaits_volume(const struct recovery_case *shard, const struct copy_census *census)
 {
     if (HAS_PLANT(shard, PLANT_EMPTY_SHARD_WAITS)) return true;
@@ -275,8 +275,10 @@ static struct recovery_verdict decide_by_table(const struct recovery_case *shard
 
 /* --- with an in-sync set --- */
 
-/* In a group every restart of a primary brings a new config epoch. So a later history within one
- * config epoch was begun in classic mode, after a downgrade, and need not continue the earlier. */
+/* Whether a node's data (`copy`) may have diverged from those of `complete`. In consensus mode
+ * every restart of a primary brings a new config epoch. So a later replication history within the
+ * same config epoch began in classic mode, after a downgrade, and need not continue the earlier
+ * history. */
 static bool has_forked(const struct copy *copy, const struct copy *complete)
 {
     if (complete == NULL || copy->is_complete) return false;
@@ -285,14 +287,17 @@ static bool has_forked(const struct copy *copy, const struct copy *complete)
 }
 
 struct set_census {
-    const struct copy *newest; /* the best copy that continues the in-sync set's history */
+    /* The node with the newest data among those whose data continue the in-sync set's replication
+     * history. */
+    const struct copy *newest;
     /* The node with the newest data among those that may be promoted, and whose data continue the
      * in-sync set's replication history. */
     const struct copy *successor;
     /* The best running process of the in-sync set that may be promoted. */
     const struct copy *process;
-    const struct copy *absent; /* a node of the in-sync set that is not heard */
-    const struct copy *late;   /* a running in-sync process that has not reported its data */
+    const struct copy *absent; /* a node of the in-sync set that does not answer, or NULL */
+    /* A running member of the in-sync set that has not yet reported what data it has. */
+    const struct copy *late;
 };
 
 static struct set_census take_set_census(const struct recovery_case *shard,
@@ -323,10 +328,11 @@ static struct recovery_verdict choose_complete(const struct recovery_case *shard
                                                const struct set_census *set)
 {
     const struct copy *winner = set->successor, *primary = census->primary;
-    ensure(set->newest != NULL); /* a complete copy has not diverged */
+    /* `newest` is set, because a node with complete data never counts as diverged. */
+    ensure(set->newest != NULL);
     if (winner == NULL || compare(shard, winner, census->complete) < 0) {
-        /* cluster-replica-no-failover gives way when the primary is back without its data: nobody
-         * else could ever serve the shard. */
+        /* Ignore cluster-replica-no-failover if the primary has returned without its data.
+         * Otherwise no node could ever serve the shard. */
         bool lacks_writes =
             primary->presence == COPY_HEARD && (has_forked(primary, census->complete) ||
                                                 compare(shard, primary, census->complete) < 0);
@@ -347,9 +353,10 @@ static struct recovery_verdict choose_complete(const struct recovery_case *shard
     return verdict_of(ROW_SET_COMPLETE, RECOVERY_PROMOTES, winner);
 }
 
-/* Whether the restarted primary is ahead of a running in-sync process in the same history. It then
- * has every synchronous write too, and more asynchronous ones. No other node outside the in-sync
- * set is trusted like this, because the old primary might still be confirming writes. */
+/* Whether the restarted primary's data are ahead of those of `process`, a running member of the
+ * in-sync set, in the same replication history. The primary then also has every synchronous write,
+ * and more asynchronous ones. No other node outside the in-sync set is trusted for being ahead,
+ * because the old primary might still be confirming writes. */
 static bool is_beyond(const struct recovery_case *shard, const struct copy *primary,
                       const struct copy *process)
 {

@@ -1,5 +1,6 @@
-/* Who serves a shard that has lost its primary's process, with which data, and when: one pure
- * function (docs/internals/design.md, 12). group/recovery.c gathers its input and acts on it. */
+/* The recovery rules: one pure function decides which node serves a shard that has lost its
+ * primary's process, with which data, and when (docs/internals/design.md, 12). group/recovery.c
+ * gathers the function's input and acts on its result. */
 #ifndef EIR_CLUSTER_ELECTION_RECOVERY_RULES_H
 #define EIR_CLUSTER_ELECTION_RECOVERY_RULES_H
 
@@ -17,13 +18,14 @@
 
 enum presence { COPY_UNHEARD, COPY_LOADING, COPY_HEARD, COPY_GONE };
 
-/* One node of the shard. */
+/* What the recovery rules know about one node of a shard and its data. */
 struct copy {
     struct node_id id;
     enum presence presence;
     bool is_primary;
     bool has_left_address; /* the node refuses connections, or another has its address */
-    /* The node crashed while loading its files, so it counts as unheard even while it answers. */
+    /* The node crashed while loading its data, so recovery treats it as absent even while it
+     * answers. */
     bool has_crashed_load;
     bool is_in_set;      /* the node's current or an earlier process is in the in-sync set */
     bool is_set_process; /* the node's current process is in the in-sync set */
@@ -31,12 +33,12 @@ struct copy {
     struct position position;
     /* The node has keys that cannot be compared with the primary's, so `position` is empty. */
     bool is_incomparable;
-    bool is_below_minimum; /* the node lacks the keys of slots moved to its shard */
+    bool is_below_minimum; /* the node's data predate a slot move to its shard, and lack keys */
     /* The node still has every write that it acknowledged as a primary or in the in-sync set. */
     bool is_complete;
     bool is_eligible;    /* a replica that may stand in an ordinary election */
     bool is_up_to_date;  /* the replica is current enough for a fast failover */
-    bool is_recent;      /* by the voters' count, the node's data are within the age limit */
+    bool is_recent;      /* the node's data are within the age limit, as the voters measure age */
     bool has_aof;        /* the primary has loaded its AOF */
     bool may_stand;      /* the node can be promoted automatically */
     bool needs_election; /* a Valkey replica, which takes over only from a failed primary */
@@ -47,13 +49,14 @@ struct copy {
 struct voter_answers {
     unsigned count, majority;
     struct tenure_report reports[VOTERS_MAX]; /* each voter's report on the absent primary */
-    /* How far out of date the data of the node in question are. Each voter measures this time, and
-     * the highest value is taken. */
+    /* How far out of date the data of the candidate for promotion are. Each voter measures this
+     * time, and the highest value is taken. */
     time_ms age_ms;
 };
 
 struct recovery_case {
-    /* The shard's nodes; borrowed. One of them is the primary, and at least one is heard. */
+    /* The state of each node of the shard; borrowed. One node is the primary, and at least one
+     * answers. */
     const struct copy *copies;
     size_t count;
     struct voter_answers voters;
@@ -65,7 +68,7 @@ struct recovery_case {
      * failed. */
     bool has_quorum;
     bool keeps_files;    /* some node of the shard has an AOF or save points */
-    bool misses_volume;  /* the primary is a named member that has lost its files */
+    bool misses_volume;  /* the primary has a member name, and has restarted without its files */
     bool is_behind_stop; /* the primary was stopped before this replica had caught up with it */
     /* How long the recovery has waited. Time counts only while there is a quorum and the wait has a
      * deadline. */
@@ -77,7 +80,8 @@ struct recovery_case {
     enum cluster_plant TEST_FIELD(plant);
 };
 
-/* The rows of the table in docs/internals/elections.md, then the outcomes with an in-sync set. */
+/* The cases that a shard's recovery distinguishes: first the rows of the table in
+ * docs/internals/elections.md, then the cases of a shard with an in-sync set. */
 enum recovery_row {
     ROW_ALL_HEARD = 1,
     ROW_NO_DATA,
@@ -86,7 +90,7 @@ enum recovery_row {
     ROW_RECENT_COPY,
     ROW_OLD_COPY,
     ROW_OTHER,
-    ROW_SET_PROCESS,  /* a process of the in-sync set takes over, and the set stays */
+    ROW_SET_PROCESS,  /* a member of the in-sync set becomes primary, and that set is kept */
     ROW_SET_COMPLETE, /* a node with every synchronous write starts a new in-sync set */
     ROW_SET_LOST,     /* no node is known to have every synchronous write */
 };
@@ -95,7 +99,7 @@ struct recovery_verdict {
     enum recovery_row row;
     enum recovery_reason reason; /* with RECOVERY_PROMOTES, `node` becomes the primary */
     const struct copy *node;     /* the node to promote or to wait for, or NULL */
-    time_ms left_ms;             /* until this verdict ends by itself; or TIME_NEVER */
+    time_ms left_ms; /* the time left until this recovery decision expires, or TIME_NEVER */
     /* Promoting `node` may lose writes, because other nodes may have more data. */
     bool gives_up;
 };
@@ -103,7 +107,8 @@ struct recovery_verdict {
 struct recovery_verdict recovery_decide(const struct recovery_case *shard);
 /* Whether a node has loaded or received anything of its shard, even if no key is left of it. */
 bool recovery_has_history(const struct position *position);
-/* Whether `copy` may hold writes that are lost if `winner` serves. */
+/* Whether the node `copy` may hold writes that are lost if the node `winner` becomes the
+ * primary. */
 bool recovery_may_have_more(const struct copy *copy, const struct copy *winner);
 
 #endif

@@ -22,8 +22,8 @@
 #include "cluster/election/ballot.h"
 #include "cluster/gossip/rules.h"
 
-/* The target asks for votes for this long, and the source waits a little longer. Safety depends on
- * neither. */
+/* The target of a slot transfer asks for votes for this long. The source waits a little longer for
+ * the target to claim the slots. Safety depends on neither timeout. */
 #define VOTES_AWAITED_MS 2000
 #define CLAIM_AWAITED_MS 2500
 /* The bounds of the backoff before a slot transfer repeats a request to other nodes. */
@@ -120,8 +120,8 @@ static void ask_voters(struct cluster *cluster)
     struct eir_ballot ballot = question_to_voters(cluster);
     enum ballot_verdict own = judge_own(cluster, &ballot);
     transfer->is_overtaken = own == BALLOT_OVERTAKEN;
-    /* If this node would refuse its own ballot, it asks no voter. So no epoch is used up, and no
-     * election disturbed. */
+    /* Ask the voters only if this node would itself agree to the request. A hopeless request would
+     * use up an epoch, and might disturb an election. */
     if (own != BALLOT_AGREED) return;
     if (transfer->round == 0) {
         ballot.round = transfer->round = (uint32_t)prng_next(&cluster->prng) | 1;
@@ -193,7 +193,8 @@ static enum transfer_phase phase_in_doubt(const struct cluster *cluster, const s
     bool is_new = owner->config_epoch > transfer->source_epoch;
     if (owner != cluster->me && peers_share_shard(owner, cluster->me) &&
         peer_is_replaced(cluster, owner))
-        return TRANSFER_VOTING; /* the previous primary had begun to take the slots back */
+        /* This shard's previous primary had begun to take back the slots of the transfer. */
+        return TRANSFER_VOTING;
     /* If a third node owns the slots with a newer epoch, the transfer is over: that node was
      * elected with these slots, or got them from a confirmed owner. */
     if (owner != cluster->me) return is_new ? TRANSFER_IDLE : TRANSFER_VOTING;
@@ -346,13 +347,15 @@ static void on_settled(struct cluster *cluster, struct peer *sender,
     const struct transfer *transfer = &cluster->transfer;
     if (!transfer->is_in_doubt || !node_id_equal(&transfer->partner, &sender->id)) return;
     if (memcmp(&transfer->slots, &ballot->slots, sizeof(ballot->slots)) != 0) return;
-    /* If a slot move was requested in consensus mode, and that group was then abandoned, the source
-     * needs no higher epoch to keep the slots. So when the target asks how the move has ended, the
-     * source answers with its old epoch, but only after it has left the group too. */
+    /* Recognize a slot move that was requested in a consensus group which has since been abandoned.
+     * The source then keeps the slots without a higher epoch. So when the target asks how the move
+     * has ended, the source answers with its old epoch, but only after it has left the group
+     * too. */
     bool is_abandoned =
         transfer->role == TRANSFER_TARGET && ballot->epoch == transfer->source_epoch;
     /* Ignore a message whose epoch is not above the source's epoch in this slot move: it is about
-     * an earlier move of the same slots. The exception is a move whose group was abandoned. */
+     * an earlier move of the same slots. The exception is a move that was requested in a consensus
+     * group which has since been abandoned. */
     if (ballot->epoch <= transfer->source_epoch && !is_abandoned) return;
     if (owner_of(cluster, &transfer->slots) == sender) settle(cluster);
 }
@@ -418,14 +421,15 @@ void transfer_on_order(struct cluster *cluster, const struct cluster_order *orde
 
 void transfer_on_role_changed(struct cluster *cluster)
 {
-    /* A successor inherits the undecided transfer. A node that becomes a replica leaves it to its
-     * new primary. */
+    /* A newly promoted primary inherits its shard's undecided slot transfer. A node that becomes a
+     * replica forgets the transfer, and leaves it to its new primary. */
     if (!peer_has_slots(cluster->me) || !cluster->transfer.is_in_doubt) transfer_forget(cluster);
     /* Record the epoch of a promotion even without slots, as when the shard is importing its first
      * slot. Otherwise an old message from the former primary would make this node step down. */
     if (peer_is_primary(cluster->me)) cluster->transfer.promoted_epoch = cluster->me->config_epoch;
     if (!peer_has_slots(cluster->me)) return;
-    /* The former primary may have voted in ballots up to this epoch. */
+    /* The primary that this node replaces may have voted on slot transfers in epochs up to this
+     * node's config epoch. */
     cluster->transfer.ballot_floor = cluster->me->config_epoch;
 }
 

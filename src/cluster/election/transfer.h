@@ -12,7 +12,7 @@
 struct cluster;
 struct peer;
 
-/* Transfer state for each peer. */
+/* What this node keeps for each peer about votes on slot transfers. */
 struct transfer_peer {
     /* The highest epoch at which this node has voted on a transfer of slots to the peer. */
     uint64_t ballot_epoch;

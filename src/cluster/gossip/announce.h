@@ -8,7 +8,7 @@ struct cluster;
 struct peer;
 
 struct announcement {
-    time_ms next_ms; /* no peer is told of a change before then */
+    time_ms next_ms; /* the earliest time to tell peers of a change in this node's addresses */
     /* This process announces a host name or an address for clients, or has withdrawn such an
      * announcement. */
     bool concerns_clients;

@@ -1,6 +1,7 @@
-/* Two primaries with one config epoch. In Valkey the primary with the smaller id takes the next
- * epoch. That claims all its slots again, also those that a successor serves by now; so a primary
- * that can have a successor asks the voters for the epoch (transfer.c). */
+/* Resolves a collision of two primaries that have the same config epoch. In Valkey the primary with
+ * the smaller id takes the next epoch. But a new epoch claims all its slots again, even those that
+ * a promoted replica serves by now. So a primary that a replica could replace asks the voters for
+ * the epoch (transfer.c). */
 #include "cluster/gossip/rules.h"
 
 static bool claims_slots_of_mine(struct cluster *cluster, const struct cluster_message *message)
@@ -17,7 +18,9 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
 {
     struct peer *me = cluster->me;
     if (!peer_is_primary(sender) || !peer_is_primary(me)) return;
-    if (formation_is_open(cluster)) return; /* the formation gives each primary its own epoch */
+    /* Ignore a collision of config epochs while the cluster is forming, because that gives each
+     * primary its own epoch. */
+    if (formation_is_open(cluster)) return;
     if (sender->config_epoch != me->config_epoch) return;
     bool is_rival = !IS_CLASSIC(cluster) && peers_share_shard(sender, me) &&
                     (claims_slots_of_mine(cluster, message) || sender->eir_flags & EIR_IMPORTS);
@@ -40,7 +43,8 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
     COVERAGE_MARK("rival-with-lease-ends-collision", !is_first);
     /* Take no new config epoch while slots leave this node, because it would claim them back. */
     if (cluster->facts.gives_slots || cluster->transfer.role != TRANSFER_NONE) return;
-    /* If two nodes were promoted in one shard, one must raise its epoch even without votes. */
+    /* If two nodes were promoted in the same shard and have the same config epoch, one of them must
+     * raise its epoch, even without the voters' consent. */
     if (!(is_first && is_rival && is_promoted)) {
         if (!epochs_may_rise(cluster)) return;
         if (me->slot_count > 0 && me->replica_count > 0 && epochs_can_be_voted(cluster)) {

@@ -100,8 +100,8 @@ bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct 
         *sender->contest = (struct contest){ .incarnation = incarnation };
         ask_first(cluster, sender->contest, first);
     }
-    /* The second process with this id waits for an answer on the link that it has opened, so an
-     * inbound link is preferred. */
+    /* Two processes use the same node id. Prefer an inbound link for answering the second, because
+     * it waits for the answer on the link that it has opened. */
     bool is_first_link = sender->contest->link == 0;
     COVERAGE_MARK("second-process-speaks-on-both-links",
                   !link->is_inbound && !is_first_link && sender->contest->link != link->number);

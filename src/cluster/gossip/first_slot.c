@@ -28,8 +28,9 @@ void first_slot_review(struct cluster *cluster)
 static bool has_replaced(const struct peer *successor, const struct peer *former)
 {
     ensure(peer_is_primary(successor));
-    /* A successor that still imports the shard's first slot can replace a primary that has slots:
-     * that primary may have taken the slot, and failed before the successor heard of it. */
+    /* If the new primary is still importing the shard's first slot, it can replace even a former
+     * primary that has slots. The former primary may have taken that slot, and failed before the
+     * new one heard of it. */
     bool is_first = former->slot_count == 0 || successor->eir_flags & EIR_IMPORTS;
     return successor != former && is_first && peers_share_shard(successor, former) &&
            successor->config_epoch > former->config_epoch;
@@ -46,12 +47,13 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
         if (has_replaced(sender, move->partner)) move_set(cluster, move->slot, move->state, sender);
     }
     const struct peer *mine = peer_shard_primary(cluster->me);
-    /* Check for a replacement only if the node that leads this shard is really a primary. A replica
-     * shows its primary's epoch, and keeps it for a while, so its epoch would mislead. */
+    /* Check whether the sender has replaced this shard's primary, but only if that node still has
+     * the primary role. A replica announces its primary's epoch, and keeps it for a while, so
+     * comparing epochs would mislead. */
     if (!peer_is_primary(mine) || !has_replaced(sender, mine)) return;
-    /* The election may have ended the import of the shard's first slot. A sender that runs Eir
-     * counts as this shard's elected primary even then, because unlike other servers, Eir never
-     * keeps the id of a shard that it has left. */
+    /* Accept a sender that runs Eir as this shard's elected primary even if the shard no longer
+     * awaits its first slot: the election may have ended that import. This is safe because Eir,
+     * unlike other servers, never keeps the id of a shard that it has left. */
     bool is_elected = first_slot_is_awaited(cluster) || position_is_spoken_by(sender);
     if (sender->slot_count == 0 && !is_elected) return;
     role_follow(cluster, sender, EVENT_FOLLOWS_SUCCESSOR);

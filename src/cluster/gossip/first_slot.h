@@ -12,7 +12,8 @@ bool first_slot_is_awaited(const struct cluster *cluster);
 /* Makes this primary count as an owner (peer_is_owner) while it imports its first slot, and
  * announces a change to the voters. */
 void first_slot_review(struct cluster *cluster);
-/* Checks, after a known node's header was applied, if it has replaced a primary without slots. */
+/* Checks whether `sender`, a known node, has replaced a primary without slots. Call it after
+ * applying the header of the sender's bus message. */
 void first_slot_on_header(struct cluster *cluster, struct peer *sender);
 
 #endif

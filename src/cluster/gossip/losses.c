@@ -21,8 +21,8 @@ bool losses_is_shown(const struct cluster *cluster, const struct loss_record *re
     return !record->is_acknowledged && cluster->wall_ms - record->wall_ms < SHOWN_MS;
 }
 
-/* Returns the node's bit in a loss record's `returned`, or 0 if the record does not name the
- * node. */
+/* Returns the node's bit in the mask `returned` of a record of lost data, or 0 if the record does
+ * not list the node. */
 static uint16_t bit_of(const struct loss_record *record, const struct node_id *node)
 {
     for (uint32_t i = 0; i < record->given_up_count; i++)
@@ -50,7 +50,8 @@ static bool names_my_shard(const struct cluster *cluster, const struct loss_reco
 
 /* Evicts the oldest record of a data loss, and returns its index. Half of the table is reserved for
  * records that a returning node of this shard needs. The records' flags do not affect the choice: a
- * record evicted because of a flag would come back from a node whose copy lacks that flag. */
+ * record evicted because of a flag would be gossiped back by a node that has it without that
+ * flag. */
 static uint32_t evict(struct cluster *cluster)
 {
     struct loss_records *records = &cluster->losses.records;
@@ -108,7 +109,8 @@ void losses_clear(struct cluster *cluster)
 
 /* --- on the bus --- */
 
-/* A message without `records` confirms that the loss records of `version` have arrived. */
+/* Sends a peer the records of possible data loss, with their `version`. If `records` is NULL, the
+ * message instead confirms that the peer's records of that version have arrived. */
 static void send_message(struct cluster *cluster, struct link *link, uint32_t version,
                          const struct loss_records *records)
 {
@@ -127,9 +129,10 @@ static void send_records(struct cluster *cluster, struct link *link, uint32_t ca
     send_message(cluster, link, losses->version, &losses->records);
 }
 
-/* Sends the loss records to the sender of a PING. An unknown sender gets them too if they name it:
- * it may have been removed while it was away, and must learn that its data were given up before it
- * syncs from a primary. */
+/* Sends the loss records to the sender of a PING. A loss record says that a shard has resumed
+ * without nodes that may have had more data. An unknown sender gets the records too if they name
+ * it: it may have been removed while it was away, and must learn that its data were given up before
+ * it syncs from a primary. */
 void losses_on_ping(struct cluster *cluster, struct link *link, const struct peer *sender,
                     const struct cluster_message *ping)
 {
@@ -147,8 +150,8 @@ static void note_change(struct cluster *cluster)
     cluster_changed(cluster);
 }
 
-/* Only the node that changes a loss record broadcasts it. The others pass it on with their
- * PONGs. */
+/* Sends the records of data losses to all Eir peers. Only the node that changes a record does this.
+ * The others pass it on with their PONGs. */
 static void broadcast(struct cluster *cluster)
 {
     PEERS_EACH(cluster, peer)
@@ -223,9 +226,10 @@ void losses_acknowledge(struct cluster *cluster)
     broadcast(cluster);
 }
 
-/* Offsets compare within one history only. Data of any other history may hold writes that the shard
- * lacks, even if their epoch is older. A primary that hung or was cut off has gone on sending
- * PINGs, which raise its offset and are not worth saving. */
+/* Whether this node may have writes that its shard has lost. Offsets are comparable only within one
+ * replication history. Data of any other history may hold such writes, even if their epoch is
+ * older. PINGs do not count: a primary that hung or was cut off has gone on sending them, which
+ * raises its offset but adds nothing worth saving. */
 static bool may_have_more(const struct cluster_facts *facts, const struct loss_record *record)
 {
     bool is_same_history = !node_id_is_none(&record->history_id) &&

@@ -1,5 +1,5 @@
-/* Records of losses: every node learns that a shard went on without some of its data, and a node
- * that may have those data saves them when it returns. */
+/* Records of data losses. They tell every node that a shard resumed serving without some of its
+ * data. A node that may still have those data saves them when it returns. */
 #ifndef EIR_CLUSTER_GOSSIP_LOSSES_H
 #define EIR_CLUSTER_GOSSIP_LOSSES_H
 
@@ -11,9 +11,10 @@ struct link;
 struct peer;
 
 struct losses {
-    struct loss_records records; /* oldest first */
-    uint32_t version;            /* counts the changes of the records in this process */
-    /* A loss record names this node, which must not sync before its data are set aside. */
+    struct loss_records records; /* the records of lost data, oldest first */
+    uint32_t version;            /* how often this process has changed the records of data loss */
+    /* This node's shard has resumed without it, although it may have had more data. The node must
+     * not sync from a primary before it has set a copy of its data aside. */
     bool is_given_up;
     /* `set_aside_count` reaches this value once a copy of the data is on disk. It is 0 if no copy
      * was asked for. */
@@ -28,13 +29,15 @@ void losses_record(struct cluster *cluster, const struct node_id *given_up, size
  * that only the nodes `given_up` have may be lost; with a count of 0, data are known to be lost. */
 void losses_record_shard(struct cluster *cluster, struct peer *primary,
                          const struct node_id *given_up, size_t count, bool is_acknowledged);
-/* Marks the losses that this node knows as seen by an operator, and tells all nodes. */
+/* Marks all of this node's records of possible data loss as acknowledged by an operator, and tells
+ * all nodes. */
 void losses_acknowledge(struct cluster *cluster);
-/* A loss is shown while nobody has acknowledged it and it is less than a day old. */
+/* Whether a record of data loss is still shown to operators: none has acknowledged it, and it is
+ * less than a day old. */
 bool losses_is_shown(const struct cluster *cluster, const struct loss_record *record);
 
-/* Sends the loss records in front of the PONG, unless the other end of the link has confirmed them.
- * `sender` may be NULL. */
+/* On a PING, sends the records of shards' data losses before the PONG, unless the other end of the
+ * link has confirmed that it has them. `sender` may be NULL. */
 void losses_on_ping(struct cluster *cluster, struct link *link, const struct peer *sender,
                     const struct cluster_message *ping);
 void losses_on_eir(struct cluster *cluster, struct link *link,

@@ -91,7 +91,8 @@ void handshake_meet_probed(struct cluster *cluster, struct peer *peer);
  * bound to that node once it is known. */
 void handshake_note_stranger(struct link *link, const struct node_id *id);
 void handshake_bind_stranger(struct cluster *cluster, struct link *link);
-/* The address in a header, with the link's IP if the header has none. */
+/* Returns the sender's address from a bus message's header. If the header has no IP, the link's IP
+ * is used. */
 struct address address_of_message(const struct link *link, const struct cluster_message *message);
 /* Reconnects if the sender of a PING shows a new address. */
 void address_on_ping(struct cluster *cluster, struct link *link, struct peer *sender,

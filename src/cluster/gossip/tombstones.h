@@ -17,11 +17,11 @@ struct banned {
 
 /* The latest FORGET or MEET of each node that was ever forgotten, newest last. */
 struct tombstones {
-    struct eir_tombstone *items; /* owned */
+    struct eir_tombstone *items; /* owned; one record for each node that was ever forgotten */
     uint32_t count;
 };
 
-/* Records a CLUSTER FORGET on this node. */
+/* Records that this node has run CLUSTER FORGET for the node `id`. */
 void tombstone_put(struct cluster *cluster, const struct node_id *id);
 /* Readmits the node, after a MEET or gossip from a peer without tombstones. */
 void tombstone_remove(struct cluster *cluster, const struct node_id *id);

@@ -1,8 +1,10 @@
-/* The view from the metadata: members, roles, config epochs, the slot map and open slots.
+/* Updates this node's view of the cluster from the committed metadata: members, roles, config
+ * epochs, the slot map and open slots.
  *
- * Versions may be skipped, so nothing here asks what a commit has changed. It compares the view
- * with the metadata. A shard is shown with its last started primary, also while that is being
- * fenced: replicas keep its stream, and clients its address, until a successor can serve. */
+ * A node may miss versions, so this file never asks what one commit has changed. It compares the
+ * whole view with the metadata. A shard is shown with its last started primary, even while the
+ * voters wait for that primary's lease to run out: replicas keep its stream, and clients its
+ * address, until a successor can serve. */
 #include "cluster/gossip/rules.h"
 #include "cluster/group/internal.h"
 #include "cluster/group/sync_settings.h"
@@ -12,7 +14,7 @@ struct application {
     const struct metadata *metadata;
     /* This node's shard; NULL if it is a witness or was removed. */
     const struct metadata_shard *mine;
-    struct peer **primaries; /* owned; by shard. NULL: the primary was forgotten */
+    struct peer **primaries; /* owned; each shard's primary, or NULL if that node was forgotten */
     struct slot_set lost;    /* slots of this node that another shard has now */
     struct peer *taker;      /* the primary that now owns the slots this node has lost */
 };
@@ -289,8 +291,8 @@ void apply_metadata(struct cluster *cluster)
     forget_former_members(cluster, metadata);
     memory_free(application.primaries);
 
-    /* The slots were committed to an earlier process of this node, so their keys may have been lost
-     * in the restart. */
+    /* The metadata gave this node its slots before it restarted, so the keys of those slots may
+     * have been lost in the restart. */
     if (!had_slots && peer_has_slots(cluster->me) &&
         !group_tenure_is_mine(cluster, &application.mine->primary))
         lineage_on_slots_committed(cluster);

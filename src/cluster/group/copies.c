@@ -8,9 +8,10 @@
 
 #include "cluster/liveness/rules.h"
 
-#define REPORT_MS 1000 /* how long a GROUP_COPY report counts; ten are sent meanwhile */
+#define REPORT_MS 1000 /* how long a GROUP_COPY report stays valid; ten are sent in that time */
 
-/* These flags travel in the token of GROUP_COPY. */
+/* Flags in the `token` field of a GROUP_COPY message, by which a node reports what data it has of
+ * its shard. */
 enum copy_flag { COPY_IS_COMPLETE = 1, COPY_MAY_STAND = 2 };
 
 /* Whether the peer belongs to this node's shard. In classic mode that includes a former primary
@@ -32,8 +33,9 @@ bool copies_is_gone(const struct cluster *cluster, const struct peer *peer)
     /* A peer that the metadata do not list counts as gone only if it is this node's primary. A
      * replica may be unlisted merely because it was down when the group was founded. */
     if (member == NULL) return peer == cluster->me->primary;
-    /* If the primary counts as gone, even a replica without data takes over by force. So the
-     * metadata must say that it is gone; this node's own view is not enough. */
+    /* Count this node's primary as gone for good only if the metadata say so, not by this node's
+     * own observation. Once the primary counts as gone, even a replica without data takes over by
+     * force. */
     if (peer == cluster->me->primary && !peer_needs_in_sync(cluster->me))
         return member->is_succeeded;
     return names_member_has_vanished(cluster, member);
@@ -231,9 +233,9 @@ static bool is_kept_waiting(const struct cluster *cluster, const struct peer *pr
 }
 
 /* Whether a replica at `position` is up to date with its primary. If the heartbeat timeout is far
- * below the node timeout, the voters wait for the node timeout only when no replica is up to date,
- * so the time of the FAIL gives the answer. With other timeouts, only the primary's last bus header
- * can show that a replica is up to date. */
+ * below the node timeout, the time at which the primary was marked FAIL gives the answer: the
+ * voters wait the full node timeout only when no replica is up to date. With other timeouts, only
+ * the primary's last bus header can show that a replica is up to date. */
 static bool is_up_to_date(const struct cluster *cluster, const struct position *position)
 {
     const struct peer *primary = cluster->me->primary;
@@ -271,21 +273,24 @@ static bool replaces_by_backup(const struct position *mine, const struct positio
            !theirs->has_keys;
 }
 
-/* Whether this primary has just been upgraded on Valkey's AOF, which has every write of the primary
- * but no position. A replica has a position however far it lags, and would always win. */
+/* Whether this primary's data are preferred to a replica's because the primary has just been
+ * upgraded from Valkey and has loaded Valkey's AOF. That AOF has every write of the primary, but no
+ * replication position. A replica has a position however far it lags, so it would otherwise always
+ * seem to have newer data. */
 static bool prefers_valkeys_aof(const struct cluster *cluster, const struct position *mine,
                                 const struct position *theirs)
 {
     if (!cluster->options.has_aof || cluster->facts.lacks_aof || !mine->has_keys) return false;
     if (lineage_has_record(cluster) || mine->epoch.config_epoch != 0) return false;
-    /* The snapshot of Valkey's shutdown has supplied an offset, and the primary wins by that. */
+    /* Valkey's AOF needs no preference here: the snapshot from Valkey's shutdown has given this
+     * primary a replication offset, and that is not behind the other node's. */
     if (theirs->is_offset_only && mine->offset >= theirs->offset) return false;
     return memcmp(mine->history_id, theirs->history_id, sizeof(mine->history_id)) != 0 &&
            theirs->epoch.config_epoch <= cluster->me->config_epoch;
 }
 
-/* Whether the peer was loading its files recently, and may be restarting. If it were not awaited, a
- * replica with less data would be promoted before the peer is back. */
+/* Whether the peer was loading its data files recently, and may be restarting. Recovery waits for
+ * such a peer, or else a replica with less data would be promoted before the peer is back. */
 static bool may_load_again(const struct cluster *cluster, const struct peer *peer)
 {
     time_ms loading_ms = peer->loading_ms;
@@ -331,7 +336,9 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
         if (has_left_shard(cluster, peer, mine)) copy->presence = COPY_GONE;
     } else if (report == NULL && position_is_spoken_by(peer)) {
         if (mine->is_primary && !(peer->eir_capabilities & EIR_CAN_RECOVERY))
-            copy->presence = COPY_LOADING; /* a loading older release answers only PINGs */
+            /* Assume that this replica of an older release is loading its data: while it loads, it
+             * answers only PINGs. */
+            copy->presence = COPY_LOADING;
     } else if (report != NULL && report->is_loading) {
         copy->presence = COPY_LOADING;
     } else {
@@ -339,7 +346,8 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
         copy->position = position_of(cluster, peer);
         bool prefers_aof =
             mine->is_primary && prefers_valkeys_aof(cluster, &mine->position, &copy->position);
-        /* A replica that has just started on Valkey's files too is no sign of a loss. */
+        /* Do not take a replica's data as a sign of data loss if that replica, like this node, has
+         * only just started from files that Valkey wrote. */
         bool has_replicated = copy->position.epoch.config_epoch != 0 ||
                               (report != NULL ? report->is_eligible : copy->position.exists);
         copy->is_incomparable = prefers_aof && copy->position.has_keys && has_replicated;
@@ -347,12 +355,14 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
             (mine->is_primary && replaces_by_backup(&mine->position, &copy->position)))
             copy->position = (struct position){ 0 };
         copy->needs_election = mine->is_primary && !peer->is_eir;
-        /* A replica that has sent no report of its position may have restarted from old files. So
-         * it is eligible only if this node is its primary, and is not ahead of it. */
+        /* A replica that has not reported its replication position may have restarted from old
+         * files. So it is eligible for promotion only if this node is its primary, and has no newer
+         * data than the replica. */
         bool seems_running = mine->is_primary && !lineage_is_ahead_of(cluster, &copy->position);
         copy->is_eligible =
             copy->position.exists && (report != NULL ? report->is_eligible : seems_running);
-        /* A restarted primary overrides cluster-replica-no-failover: nobody else could serve. */
+        /* When a restarted primary chooses a replica to take over, it ignores
+         * cluster-replica-no-failover, because otherwise no node could serve. */
         copy->may_stand = mine->is_primary ? peer->is_eir && !copy->position.has_diverged &&
                                                  !node_id_equal(&peer->id, &recovery->passed_over)
                                            : !(peer->flags & NODE_NOFAILOVER);

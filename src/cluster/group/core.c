@@ -19,7 +19,7 @@ void known_value_learn(struct known_value *known, struct consensus_value *value)
     if (value == NULL) return;
     known->value = consensus_value_share(value);
     enum err err = metadata_read(consensus_value_bytes(value), &known->metadata);
-    ensure(!err); /* every value is checked before the core gets it */
+    ensure(!err); /* metadata are always validated before the consensus core gets them */
 }
 
 void core_create(struct cluster *cluster, struct consensus_store *store)
@@ -160,9 +160,10 @@ static bool removes_me(const struct cluster *cluster, const struct consensus_val
     return !is_member;
 }
 
-/* A node that learns of its removal drops its slots and follows another primary, which erases its
- * data. So it ignores such metadata until its data are set aside, and then fetches them again. A
- * replica that is connected to its primary has no data of its own to keep. */
+/* Whether this node must ignore, for now, metadata that remove it from the cluster. A removed node
+ * drops its slots and follows another primary, which erases its data. So it first sets a copy of
+ * its data aside, and then fetches the metadata again. A replica that is connected to its primary
+ * has no data of its own to keep. */
 static bool awaits_setting_aside(struct cluster *cluster, const struct consensus_value *value)
 {
     struct group *group = cluster->group;
@@ -171,8 +172,8 @@ static bool awaits_setting_aside(struct cluster *cluster, const struct consensus
     if ((cluster->positions.has_facts && !may_have_own) || !removes_me(cluster, value))
         return false;
     if (!cluster->positions.has_facts) return true;
-    /* Do not ask to set the data aside if that is already under way because of a data loss. That
-     * attempt is enough, even if it fails. */
+    /* Do not ask the node to set a copy of its data aside if it is already doing so because of a
+     * data loss. That attempt is enough, even if it fails. */
     if (cluster->losses.set_aside_awaited != 0) return true;
     if (group->set_aside_awaited == 0) {
         group->set_aside_awaited = facts->set_aside_count + 1;

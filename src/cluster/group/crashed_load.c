@@ -37,17 +37,18 @@ void crashed_load_on_status(struct cluster *cluster, struct peer *sender)
     set_crashed(cluster, sender, group_peer_says(cluster, sender, GROUP_HAS_CRASHED_LOAD));
 }
 
-/* A primary whose load has crashed still answers, so no voter would suspect it, and it may be the
- * sole voter itself. So each node that hears it marks it as failed, after the node timeout that any
- * primary gets to return. */
+/* Marks a primary as failed if its last process crashed while loading its data, and the new one is
+ * still loading after the node timeout, which any primary gets to return. Every node that hears the
+ * primary does this by itself: the primary still answers, so no voter would suspect it, and it may
+ * be the sole voter. */
 static void review_primary(struct cluster *cluster, struct peer *primary)
 {
     const struct metadata *metadata = group_metadata(cluster);
     const struct metadata_shard *shard =
         metadata != NULL ? metadata_shard_of(metadata, &primary->id) : NULL;
     if (shard == NULL || primary->group.status_ms == 0) return;
-    /* If the metadata name the primary's current process, its load has finished, and the status
-     * message that says so is only delayed. */
+    /* If the metadata name the primary's current process, that process has finished loading its
+     * data. Its status message that says so is only delayed. */
     if (shard->primary.incarnation == primary->incarnation) set_crashed(cluster, primary, false);
     if (primary->crashed_load_ms == 0 || group_peer_is_silent(cluster, primary)) return;
     time_ms due_ms = primary->crashed_load_ms + cluster->options.node_timeout_ms;

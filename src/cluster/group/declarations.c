@@ -1,11 +1,12 @@
-/* What operators have declared outlasts an abandoned group: the shape, the pins, the pause and the
- * draining members. The founder of the next group copies them from the last value that it had.
+/* Carries operators' settings over from an abandoned consensus group to the next: the wanted
+ * numbers of shards and replicas, the pinned slots, the planner's pause and the draining members.
+ * The node that founds the next group copies them from the last metadata that it had.
  *
- * A group that was switched off passes nothing on. Classic mode may then last for years, and the
- * planner would undo what was built by hand meanwhile. */
+ * Nothing is carried over if consensus mode was switched off. Classic mode may then last for years,
+ * and the planner would undo what was built by hand meanwhile. */
 #include "cluster/group/internal.h"
 
-/* The version of a group's first value. */
+/* The version of the first metadata after the cluster enters consensus mode. */
 #define FIRST_VERSION 1
 
 /* When a group is abandoned, keeps its last metadata for the next group. They need a field of their
@@ -18,7 +19,8 @@ void declarations_keep(struct cluster *cluster, enum group_standing standing)
                            standing == STANDING_ABANDONED ? group->last_value : NULL);
 }
 
-/* Whether the other nodes have been in a later group while this node was away. */
+/* Whether the other nodes have entered consensus mode anew, and left it again, while this node was
+ * away. */
 static bool is_outdated(const struct cluster *cluster, const struct metadata *old)
 {
     PEERS_EACH(cluster, peer)
@@ -67,8 +69,9 @@ void declarations_inherit(const struct cluster *cluster, struct metadata *metada
         struct metadata_member *member = metadata_find_member(metadata, &former->identity.node);
         if (member != NULL) member->is_draining = former->is_draining;
     }
-    /* Copy the shards' marks, filling or leaving, from the abandoned group's metadata. Otherwise a
-     * new shard with half of its slots would count as complete. */
+    /* Copy whether each shard is being filled or is leaving, from the metadata that were in force
+     * when consensus mode was abandoned. Otherwise a new shard with half of its slots would count
+     * as complete. */
     for (size_t i = 0; i < old->shard_count; i++) {
         struct metadata_shard *shard = metadata_find_shard(metadata, &old->shards[i].id);
         if (shard != NULL) shard->mark = old->shards[i].mark;

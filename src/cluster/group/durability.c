@@ -94,9 +94,10 @@ static void refresh_record(struct cluster *cluster)
     cluster_save_later(cluster);
 }
 
-/* Updates the record in nodes.conf by which a process vouches that its files have its writes. A
- * process that cannot vouch for its files removes the record. Otherwise the range of incarnations
- * that the next process records would include this process. */
+/* Updates the record in nodes.conf which says that the data files hold all writes acknowledged by a
+ * range of this node's successive processes (incarnations). A process that cannot guarantee that
+ * removes the record. Otherwise the range that the next process records would include this
+ * process. */
 void durability_review(struct cluster *cluster)
 {
     struct durability *durability = &cluster->group->durability;

@@ -1,6 +1,6 @@
-/* Ending consensus mode on nodes that do not learn of the end from a commit. This file tells a node
- * that has missed the end of its group, and detects a group that can never commit again. Such a
- * group is rescued if possible (rescue.c), and otherwise abandoned. */
+/* Ends consensus mode on nodes that do not learn of its end from a commit. This file informs a node
+ * that has missed the end, and detects when the voters can never commit again. The cluster then
+ * goes on with new voters if possible (rescue.c), and otherwise abandons consensus mode. */
 #include "cluster/group/internal.h"
 #include "cluster/liveness/rules.h"
 
@@ -31,8 +31,9 @@ static bool has_ended_here(const struct cluster *cluster, const struct peer *pee
 void ending_on_status(struct cluster *cluster, const struct peer *sender)
 {
     enum group_standing its = sender->group.status.standing;
-    /* Leave the group if a member is in a later one. Voters that an operator has given up may
-     * return together, and would have a quorum of their own in the old group. */
+    /* Leave the consensus group if one of its members is already in a newer group. Otherwise voters
+     * that an operator has declared lost could return together, and form a quorum of their own in
+     * the old group. */
     if (sender->is_member && its == STANDING_IN &&
         sender->group.status_number > cluster->group->number) {
         switch_leave(cluster, STANDING_OFF, "it has ended while this node was away");
@@ -50,10 +51,13 @@ void ending_on_status(struct cluster *cluster, const struct peer *sender)
 
 struct outlook {
     bool has_hope; /* a quorum may return: a node knows a leader, or has newer metadata */
-    bool is_off;   /* a node says that the group has ended by a commit, or is in a later one */
+    /* A node reports that a commit has ended this period of consensus mode, or is already in a
+     * later period. */
+    bool is_off;
     bool are_all_heard;
     bool has_any_value;
-    bool has_outsider; /* a member runs in classic mode, so it cannot vote for a rescue */
+    /* A member runs in classic mode, so it cannot vote to restore the lost quorum. */
+    bool has_outsider;
 };
 
 static bool has_vanished(const struct cluster *cluster, const struct node_id *node)
@@ -116,7 +120,8 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
     return outlook;
 }
 
-/* Whether so many voters are gone, or run without their stores, that the others are no majority. */
+/* Whether so many voters are gone, or have lost their metadata files, that the remaining voters are
+ * not a majority. */
 static bool are_voters_lost(const struct cluster *cluster, bool must_be_classic)
 {
     const struct voter_config *config = group_electing_config(cluster);
@@ -143,7 +148,8 @@ static bool are_voters_lost(const struct cluster *cluster, bool must_be_classic)
     return config->count - lost < voter_config_majority(config);
 }
 
-/* Begins a rescue if one is needed and possible. */
+/* Whether the consensus group cannot be saved even by a rescue, in which the remaining members go
+ * on without the lost voters. Begins a rescue if one is needed and possible. */
 static bool is_beyond_rescue(struct cluster *cluster, const struct outlook *outlook)
 {
     bool has_value = group_config(cluster) != NULL;
@@ -165,8 +171,8 @@ static void give_up(struct cluster *cluster)
     }
 }
 
-/* The group is given up only when every member is heard: no primary can then be serving out of
- * reach. */
+/* Decides whether to leave consensus mode while the voters have no quorum. The mode is abandoned
+ * only when every member is reachable, because then no unreachable primary can still be serving. */
 static void review_without_quorum(struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -209,9 +215,9 @@ static void log_quorum(struct cluster *cluster, bool has_quorum)
                  .node = missing);
 }
 
-/* If consensus mode is required, it stays on when a member is downgraded to a program without it. A
- * downgraded primary obeys the rules of classic mode, so it must be replaced although it
- * answers. */
+/* Declares a primary failed if it was downgraded to a server without consensus mode, while the
+ * cluster requires that mode and so stays in it. Such a primary obeys the rules of classic mode, so
+ * it must be replaced although it answers. */
 static void fail_downgraded_primaries(struct cluster *cluster)
 {
     bool is_required = group_is_required(cluster);

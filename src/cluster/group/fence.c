@@ -1,16 +1,18 @@
-/* The fence: when a tenure has ended, its successor starts only after a majority of the voters has
- * confirmed that no lease of it can run any more.
+/* The fence: when a primary's tenure (its time as primary) has ended, its successor starts only
+ * after a majority of the voters has confirmed that the old primary can hold no lease any more.
  *
- * A voter grants nothing to a tenure that its value has ended. Any lease needs a majority too, so
- * one of the voters that confirm has granted it, and waits for its end. Two cases break that
- * argument, and each makes the voter wait for the longest lease instead: it has restarted and
- * forgotten its grants, or the lease came from voters of an earlier configuration. */
+ * A voter grants no lease to a tenure that has ended in the voter's metadata. A lease needs a
+ * majority too, so at least one confirming voter has granted it, and that voter waits until its
+ * grant expires. This argument fails in two cases: the voter has restarted and forgotten its
+ * grants, or the lease came from an earlier set of voters. In both, the voter waits for the longest
+ * possible lease instead. */
 #include "cluster/group/internal.h"
 #include "cluster/state/lease_grant.h"
 
 /* --- the voter --- */
 
-/* Whether the process of the ended tenure has stopped serving, whatever leases it has. */
+/* Whether the shard's former primary process is known to have stopped serving, even if it still
+ * holds a lease. */
 static bool has_stopped(const struct cluster *cluster, const struct metadata_shard *shard,
                         const struct peer *primary)
 {
@@ -106,12 +108,12 @@ void fence_review(struct cluster *cluster)
     const struct voter_identity *leader = consensus_view(group->core).leader;
     if (group->accepted.value == NULL || committed->value == NULL || leader == NULL) return;
     if (stamp_compare(group->accepted.value->config.id, committed->value->config.id) != 0) return;
-    /* A voter confirms a fence only after saving the end of the tenure. Otherwise a restart would
-     * let it grant leases to that tenure again, and complete a majority with grants that still
-     * run. */
+    /* A voter confirms that an old primary's leases have run out only after saving that this
+     * primary was deposed. Otherwise a restart would let the voter grant it a lease again, which
+     * could form a majority with other voters' unexpired grants. */
     if (stamp_compare(consensus_view(group->core).saved, committed->value->stamp) < 0) return;
-    /* Each confirmation of a fence is sent as soon as it is possible, and all of them are repeated
-     * periodically. */
+    /* A voter confirms a fence when no lease of the shard's old primary can be valid any more. Send
+     * each confirmation as soon as possible, and repeat all of them periodically. */
     uint64_t version = committed->value->stamp.version;
     bool is_repeated =
         version != group->confirmed_version || cluster->now_ms - group->confirmed_ms >= TICK_MS;

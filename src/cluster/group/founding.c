@@ -5,7 +5,7 @@
  * checks it, and then either prepares or refuses for good. A prepared node changes no slot's owner
  * by the rules of classic mode. The new voters commit the outcome (survey.c). Only that commit, or
  * a refusal, releases a prepared node; never a timeout. */
-#include "cluster/group/internal.h"
+#include "cluster/group/leader.h"
 
 #define UNCHANGED_MS 1000
 #define ASK_MS       10
@@ -36,7 +36,8 @@ static const char *objection_of(const struct cluster *cluster, const struct peer
     return has_spoken && !peer_speaks_consensus(peer) ? is_incapable : NULL;
 }
 
-/* Returns a reason against founding a group that every node can see, or NULL. */
+/* Returns why no consensus group can be founded, or NULL. It considers only obstacles that every
+ * node can see. */
 static const char *why_not(struct cluster *cluster)
 {
     const char *reason = NULL;
@@ -59,7 +60,8 @@ static const char *why_not(struct cluster *cluster)
     return cluster->slots_assigned < SLOT_COUNT ? "not all slots are assigned" : reason;
 }
 
-/* Returns a reason to wait that the founder learns by asking the other nodes, or NULL. */
+/* Returns why this node cannot found the consensus group yet, judging by the status that it asks of
+ * the other nodes, or NULL. */
 static const char *why_not_yet(struct cluster *cluster, uint64_t digest, time_ms pause_ms)
 {
     const char *const is_busy = "a failover, a slot move or a restart is under way";
@@ -76,8 +78,9 @@ static const char *why_not_yet(struct cluster *cluster, uint64_t digest, time_ms
     return reason;
 }
 
-/* Returns a group number above all known numbers, with a random part so that two founders
- * differ. */
+/* Returns the number for a new group (one period of consensus mode). It is above all known group
+ * numbers, and has a random part so that two nodes that found a group at once get different
+ * numbers. */
 static uint64_t next_number(struct cluster *cluster)
 {
     uint64_t highest = cluster->group->answered;
@@ -99,7 +102,9 @@ static void add_members(struct cluster *cluster, struct metadata *metadata)
     }
 }
 
-/* Slot owners get their shards first: a node that was reset has kept the id of its former shard. */
+/* Adds a shard to the metadata for each primary with slots, or for each without. Those with slots
+ * must be added first, so that they keep their shard ids: a node that was reset still has the id of
+ * its former shard. */
 static void add_shards(struct cluster *cluster, struct metadata *metadata, bool with_slots)
 {
     PEERS_EACH(cluster, peer)
@@ -166,8 +171,9 @@ static void found(struct cluster *cluster)
     switch_absorb(cluster);
 }
 
-/* A config epoch that was raised in a collision is broadcast, because the nodes' views would
- * otherwise differ until the next PING, seconds later. A large cluster cannot afford that. */
+/* Broadcasts this node's config epoch after an epoch collision has raised it. The nodes' views
+ * would otherwise differ until the next PING, seconds later. A large cluster skips the broadcast,
+ * which would cost too much. */
 static void announce_epoch(struct cluster *cluster)
 {
     struct group *group = cluster->group;
@@ -233,7 +239,8 @@ static const char *why_not_prepare(const struct cluster *cluster, const struct m
     return is_given ? NULL : "it names another shard id";
 }
 
-/* True if this node has entered the group. */
+/* Responds to the metadata of a consensus group that this node is not in yet. Returns true if the
+ * node has entered that group. */
 static bool answer(struct cluster *cluster, const struct metadata *metadata)
 {
     struct group *group = cluster->group;
@@ -292,8 +299,9 @@ void founding_on_value(struct cluster *cluster, struct peer *sender,
 
 /* --- a prepared node --- */
 
-/* Whether the member has refused to enter the group. That is never assumed if its store id has
- * changed: it has then forgotten its answer, which may have been yes. */
+/* Whether the member has refused to enter the consensus group. Returns false if the id of its
+ * metadata file (its store id) has changed: it has then forgotten its answer, which may have been
+ * yes. */
 static bool has_refused(const struct cluster *cluster, const struct metadata_member *member)
 {
     const struct peer *peer = peers_find(cluster, &member->identity.node);
@@ -319,8 +327,9 @@ void preparing_review(struct cluster *cluster)
         switch_leave(cluster, STANDING_CANCELLED, "no outcome was heard");
         return;
     }
-    /* Ask the voters for their status, because they exchange no heartbeats yet. Any node may have
-     * the outcome of the switch to consensus mode, or the group's first value. */
+    /* During the switch to consensus mode there are no heartbeats with the voters yet, so ask them
+     * for their status. Any node may know whether the switch has succeeded, or have the first
+     * version of the metadata. */
     status_ask_voters(cluster, TICK_MS);
     group_review_at(cluster, cluster->now_ms + REPEAT_MS * (1 + cluster->peer_count / CROWD));
     if (metadata == NULL || (group->accepted.value == NULL && cluster->peer_count > CROWD)) return;

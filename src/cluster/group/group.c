@@ -1,6 +1,7 @@
 /* The entry points of consensus mode: startup, incoming messages, and the review of the group's
  * state that follows both. */
 #include "cluster/consensus/delta.h"
+#include "cluster/group/leader.h"
 #include "cluster/group/planning.h"
 #include "cluster/group/recovery.h"
 
@@ -22,8 +23,8 @@ void group_init(struct cluster *cluster)
 {
     struct group *group = cluster->group;
     if (IS_CLASSIC(cluster)) *group = (struct group){ .reason = "this node runs Valkey" };
-    /* The store id does not come from the random generator, so that a cluster which never uses
-     * consensus draws the same numbers as without this code. */
+    /* Derive the id of this node's metadata file without the random generator. A cluster that never
+     * uses consensus then draws the same random numbers as it would without this code. */
     if (group->store_id == 0) group->store_id = hash_integer(cluster->incarnation) | 1;
     group->answered = MAX(group->answered, group->number);
     member_reports_clear(cluster);
@@ -63,8 +64,9 @@ void group_load(struct cluster *cluster, struct bytes file)
         may_have_successor(cluster, file)) {
         lineage_await_replicas(cluster);
         COVERAGE_MARK("only-primary-returns-from-downgrade", true);
-        /* Record the store id in nodes.conf. Without it, every later start would again conclude
-         * that an older release had run in between and rewritten that file. */
+        /* Record the id of the metadata file (the store id) in nodes.conf. Without it, every later
+         * start would again conclude that an older release had run in between and rewritten
+         * nodes.conf. */
         group->is_store_saved = true;
     }
     if (group->standing == STANDING_NONE) return;
@@ -127,7 +129,8 @@ void group_destroy(struct cluster *cluster)
 
 /* --- the review --- */
 
-/* Runs the group's checks in order. Each of them may end the group, or begin consensus mode. */
+/* Runs the checks of consensus mode in order. Each of them may take this node out of consensus
+ * mode, or into it. */
 static void review_group(struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -231,8 +234,8 @@ static void on_consensus(struct cluster *cluster, struct peer *sender,
     consensus_message_fini(&inner);
 }
 
-/* A node enters the group when it receives a consensus value that lists the id of its store. Send
- * that value again to a member that may have missed it. */
+/* A node enters the consensus group when it receives metadata that list its store id, the id of its
+ * metadata file. This sends the metadata again to a member that may have missed them. */
 static void invite(struct cluster *cluster, struct peer *peer)
 {
     const struct group *group = cluster->group;
@@ -262,7 +265,8 @@ static void on_message_of_group(struct cluster *cluster, struct peer *sender,
     bool is_on = cluster->group->standing == STANDING_IN;
     switch (message->type) {
     case GROUP_STATUS: ending_on_status(cluster, sender); break;
-    case GROUP_CONSENSUS: break; /* handled earlier, since it may come from outside the group */
+    /* GROUP_CONSENSUS was handled earlier, since its sender may be outside the consensus group. */
+    case GROUP_CONSENSUS: break;
     case GROUP_DELTA: on_delta(cluster, sender, message->body); break;
     case GROUP_FETCH: on_fetch(cluster, sender); break;
     case GROUP_REQUEST: requests_on_message(cluster, sender, message); break;
@@ -319,8 +323,8 @@ void group_on_message(struct cluster *cluster, struct peer *sender, struct bytes
         ending_on_status(cluster, sender);
     }
     if (!is_same) return;
-    /* Review the group's state soon: the sender's newer metadata version may let this voter confirm
-     * a fence. */
+    /* Review the consensus state soon: the sender's newer metadata version may let this voter
+     * confirm that a former primary can hold no lease any more. */
     if (is_newer && group->accepted.value != NULL) group_review_soon(cluster);
     on_message_of_group(cluster, sender, &message);
     switch_absorb(cluster);

@@ -9,7 +9,7 @@
 /* --- group.c --- */
 /* Creates the state of consensus mode. Call it before nodes.conf is read. */
 void group_create(struct cluster *cluster);
-void group_init(struct cluster *cluster); /* after nodes.conf is read */
+void group_init(struct cluster *cluster); /* call this after nodes.conf has been read */
 void group_load(struct cluster *cluster, struct bytes file);
 void group_begin(struct cluster *cluster); /* called in the cluster core's first step */
 void group_destroy(struct cluster *cluster);
@@ -25,7 +25,8 @@ bool group_note_exit(struct cluster *cluster);
 void group_on_peer(struct cluster *cluster, struct peer *peer);
 void group_on_peer_restarted(struct cluster *cluster, struct peer *peer);
 void group_on_peer_removed(struct peer *peer);
-void group_on_link(struct cluster *cluster, const struct peer *peer); /* when a link closes */
+/* Called when a bus link with this peer closes. */
+void group_on_link(struct cluster *cluster, const struct peer *peer);
 
 /* --- peers.c --- */
 void group_review_soon(struct cluster *cluster);
@@ -33,9 +34,11 @@ bool group_has_quorum(const struct cluster *cluster);
 /* The cluster-accept-loss in force: that of the metadata, or without metadata this node's
  * option. */
 enum loss_policy group_loss_policy(const struct cluster *cluster);
-/* With a declared shape the planner places all nodes, and none moves by itself. */
+/* Whether the wanted numbers of shards and replicas are declared. If so, the planner places all
+ * nodes, and no node changes its shard by itself. */
 bool group_has_shape(const struct cluster *cluster);
-const char *group_classic_reason(const struct cluster *cluster); /* a clause in lower case */
+/* Returns why the cluster is in classic mode, as a clause in lower case. */
+const char *group_classic_reason(const struct cluster *cluster);
 
 /* --- status.c --- */
 /* Whether this replica would not stand for election by itself, because it has not synced. Other
@@ -75,18 +78,19 @@ void group_reset(struct cluster *cluster);
 
 /* --- orders.c --- */
 
-/* An order that waits for commits, and how far it is. */
+/* An operator's command that waits for commits of the metadata, and its progress. */
 struct group_order {
     struct cluster_order order; /* `order.slots` points to this struct's own `slots` */
     struct slot_set slots;
-    time_ms began_ms;     /* when the order reached the head of the queue; 0: not yet */
-    time_ms quorum_ms;    /* when this node last had a quorum while the order waited */
-    time_ms asked_ms;     /* when the voters were asked for their versions; 0: not yet */
-    time_ms passed_ms;    /* when the order was last passed to the owner of its slots */
-    bool came_in_group;   /* the order was given in consensus mode */
-    bool has_acted;       /* a change was requested for the order */
-    uint64_t old_epoch;   /* BUMPEPOCH: the config epoch that is to be raised */
-    uint64_t old_version; /* the metadata's version when a change of shape was first requested */
+    time_ms began_ms;  /* when this operator's command became the first in the queue; 0: not yet */
+    time_ms quorum_ms; /* when this node last had a quorum while the order waited */
+    time_ms asked_ms;  /* when this node asked the voters for their metadata versions; 0: not yet */
+    time_ms passed_ms; /* when the order was last passed to the owner of its slots */
+    bool came_in_group; /* the operator's command arrived in consensus mode */
+    bool has_acted;     /* a change was requested for the order */
+    uint64_t old_epoch; /* BUMPEPOCH: the config epoch that is to be raised */
+    /* The metadata version when this command first requested a change of the cluster's shape. */
+    uint64_t old_version;
     struct node_id new_shard; /* REPLICATE NO ONE: the id of this node's new shard */
 
     /* For a change of shared settings: the first metadata version seen to hold it; 0: none yet. */
@@ -96,8 +100,8 @@ struct group_order {
 
 enum order_progress {
     ORDER_WAITS,
-    ORDER_IS_DONE,    /* the order has finished, and its answer is filled in */
-    ORDER_IS_CLASSIC, /* the handler of classic mode carries the order out */
+    ORDER_IS_DONE,    /* the operator's command has finished, and its answer is filled in */
+    ORDER_IS_CLASSIC, /* the operator's command is left to its handler for classic mode */
 };
 
 /* Whether consensus mode handles this order in the node's present state. If so, the caller carries

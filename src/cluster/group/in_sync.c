@@ -1,9 +1,10 @@
-/* The in-sync set of this node's shard: the primary's requests to change it, and a replica's to
- * leave it.
+/* The in-sync set of this node's shard: the primary's requests to change it, and a replica's
+ * requests to leave it.
  *
- * The node, which sees the acknowledgements, says which set it wants (in_sync_view.h). Until the
- * shard's revision has changed, a copy of that request may still be committed, so barriers wait for
- * the processes of both sets. */
+ * The node layer sees the replicas' acknowledgements, and says which in-sync set it wants
+ * (in_sync_view.h). A duplicate of that request may still be committed until the shard's revision
+ * has changed. Until then, synchronous commands wait for the members of both the committed and the
+ * requested set. */
 #include "cluster/group/internal.h"
 
 unsigned in_sync_copies(const struct cluster *cluster)

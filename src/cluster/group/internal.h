@@ -36,18 +36,20 @@
 #include "cluster/group/state.h"
 
 #define REPEAT_MS 25 /* the pause before an unanswered message is sent again */
-/* A node that has not asked for the whole consensus value is sent it at most this often. */
-#define RELAY_PAUSE_MS        200
-#define MEMBERS_MS            1000   /* how long an order waits for connected members' answers */
+/* The minimum interval for sending the whole cluster metadata to a node that has not asked for
+ * them. */
+#define RELAY_PAUSE_MS 200
+/* How long an operator's command waits for answers from the connected members. */
+#define MEMBERS_MS            1000
 #define FOUNDING_PAUSE_MAX_MS 10000  /* longest pause between attempts to found a group */
-#define DEAD_MS               600000 /* after this, a failed node is no longer expected back */
+#define DEAD_MS               600000 /* a node failed for this long is not expected back */
 
 #define REFUSE(answer, ...) (order_refuse(answer, __VA_ARGS__), ORDER_IS_DONE)
 
-/* A proposal in the making. */
+/* A change of the metadata that the leader is putting together, and has not proposed yet. */
 struct draft {
-    const struct metadata *base; /* the accepted metadata */
-    struct metadata *metadata;   /* owned; NULL until something is to be changed */
+    const struct metadata *base; /* the last accepted metadata, on which the proposal builds */
+    struct metadata *metadata;   /* owned; the edited copy of `base`, or NULL before any edit */
     struct request_context context;
     bool has_changed;
 };
@@ -61,20 +63,23 @@ static inline struct metadata *draft_edit(struct draft *draft)
 /* --- peers.c --- */
 
 bool group_hears_majority(const struct cluster *cluster, const struct voter_config *config);
-bool group_hears_all(const struct cluster *cluster); /* whether all committed voters are heard */
+/* Whether this node hears from every voter in the committed metadata. */
+bool group_hears_all(const struct cluster *cluster);
 
 static inline bool group_is_active(const struct group *group)
 {
     return group->standing == STANDING_PREPARED || group->standing == STANDING_IN;
 }
 struct voter_identity group_identity(const struct cluster *cluster);
-/* The committed metadata, if the view is made from them; otherwise NULL. */
+/* Returns the committed metadata if this node's view of the cluster is derived from them; otherwise
+ * NULL. */
 struct metadata *group_metadata(const struct cluster *cluster);
 /* Returns this node's shard in the committed metadata, or NULL. */
 struct metadata_shard *group_my_shard(const struct cluster *cluster);
 /* This node's shard in the committed metadata, or NULL; always NULL until consensus mode is on. */
 const struct metadata_shard *group_my_active_shard(const struct cluster *cluster);
-const struct voter_config *group_config(const struct cluster *cluster); /* committed, or NULL */
+/* Returns the committed configuration of voters, or NULL if there is none. */
+const struct voter_config *group_config(const struct cluster *cluster);
 time_ms group_silence_ms(const struct cluster *cluster);
 time_ms group_silence_wanted_ms(const struct cluster *cluster);
 struct shape_size group_size_of_options(const struct cluster *cluster);
@@ -82,7 +87,8 @@ bool group_tenure_is_mine(const struct cluster *cluster, const struct tenure *te
 bool group_is_started(const struct cluster *cluster);
 /* Returns the version of the committed metadata that this node can send to others. */
 uint64_t group_version(const struct cluster *cluster);
-/* Whether this node has voted for a rescue, and does not have the rescue's value yet. */
+/* Whether this node has voted for a rescue (going on after most voters are gone), and does not have
+ * the resulting metadata yet. */
 bool group_is_closed(const struct cluster *cluster);
 /* Schedules a review of the group's state for `due_ms` at the latest. */
 void group_review_at(struct cluster *cluster, time_ms due_ms);
@@ -96,16 +102,19 @@ time_ms group_removal_ms(const struct cluster *cluster);
 time_ms group_peer_absent_ms(const struct cluster *cluster, const struct peer *peer);
 /* Whether the peer is suspected, and this process has heard nothing from it for `for_ms`. */
 bool group_peer_is_dead(const struct cluster *cluster, const struct peer *peer, time_ms for_ms);
-/* The process that has the voter's store; NULL if there is none, as far as is known. */
+/* Returns the peer that is this voter, which means that it still has the voter's metadata file.
+ * Returns NULL if no such peer is known. */
 struct peer *group_find_voter(const struct cluster *cluster, const struct voter_identity *voter);
 /* Whether this consensus value lists the node as a voter. The store id is not compared. */
 bool group_names_voter(const struct known_value *known, const struct node_id *node);
 bool group_peer_is_incapable(const struct cluster *cluster, const struct peer *peer);
 bool group_peer_says(const struct cluster *cluster, const struct peer *peer, enum group_flag flag);
 struct peer *group_find_saying(const struct cluster *cluster, enum group_flag flag);
-/* Whether consensus must stay on: a member says cluster-consensus yes, or sync copies are set. */
+/* Whether consensus mode must stay on: a member has cluster-consensus yes, or cluster-sync-copies
+ * is above 0. */
 bool group_is_required(const struct cluster *cluster);
-/* Returns the voters that elect a leader: those of an accepted proposal, or the committed ones. */
+/* Returns the voters that elect a leader: those listed in a proposal that this node has accepted,
+ * or else those in the committed metadata. */
 const struct voter_config *group_electing_config(const struct cluster *cluster);
 
 /* --- core.c --- */
@@ -115,9 +124,11 @@ void core_create(struct cluster *cluster, struct consensus_store *store);
 void core_create_empty(struct cluster *cluster);
 void core_destroy(struct cluster *cluster);
 void core_step(struct cluster *cluster, struct consensus_event event);
-void core_perform(struct cluster *cluster, struct consensus_effects *effects); /* frees `effects` */
+/* Performs the consensus core's `effects`, and frees them. */
+void core_perform(struct cluster *cluster, struct consensus_effects *effects);
 bool core_is_of_group(const struct cluster *cluster, const struct consensus_value *value);
-/* Gives a message to the consensus core, unless its value is not valid metadata of this group. */
+/* Passes a message to the consensus core, unless it carries metadata that are invalid or belong to
+ * another consensus group. */
 void core_receive(struct cluster *cluster, const struct consensus_message *message);
 void core_hand_over(struct cluster *cluster, const struct voter_identity *preferred);
 void core_review(struct cluster *cluster);
@@ -143,12 +154,14 @@ void names_review(struct cluster *cluster);
 bool names_has_predecessor(const struct cluster *cluster);
 /* Returns the member name of the peer's current process; empty if it has shown none. */
 const char *group_peer_name(const struct cluster *cluster, const struct peer *peer);
-/* The member that has this name and no successor; NULL if there is none. */
+/* Returns the member whose cluster-member-name is `name` and that no fresh node is replacing, or
+ * NULL if there is none. */
 struct metadata_member *names_find_holder(const struct metadata *metadata, const char *name);
 /* Gives the member `name`, or no name if another member holds it. True if its name changed. */
 bool names_give(struct metadata *metadata, struct metadata_member *member, const char *name);
-/* Returns a member's successor in this node's view, or NULL: a fresh node with its name that is
- * heard while the member is not, or the member itself if it has returned with another store. */
+/* Returns the node that is to replace `member` in this node's view, or NULL. That is a fresh node
+ * with the same member name that answers while the member does not, or the member itself if it has
+ * returned without its saved consensus state. */
 struct peer *group_find_successor(const struct cluster *cluster,
                                   const struct metadata_member *member);
 /* Whether the member is gone, and no process with its node id runs any more. Needs no quorum. */
@@ -165,7 +178,8 @@ enum order_progress request_for_order(struct cluster *cluster, struct group_orde
                                       const struct metadata_request *request);
 void request_join(struct cluster *cluster, const struct metadata_shard *target);
 void request_cancel(struct cluster *cluster, const struct metadata_shard *shard);
-/* Stops repeating the request with this purpose. A copy already sent may still be committed. */
+/* Stops resending this node's request for a metadata change, identified by `purpose`. If the
+ * request was already sent, it may still be committed. */
 void request_withdraw(struct cluster *cluster, enum request_purpose purpose);
 bool request_is_open(const struct cluster *cluster, enum request_purpose purpose);
 void request_drop_kept(struct cluster *cluster, size_t index);
@@ -203,27 +217,32 @@ void moves_on_message(struct cluster *cluster, struct peer *sender,
                       const struct group_message *message);
 void moves_drop_keys(struct cluster *cluster, const struct slot_set *slots);
 void moves_review(struct cluster *cluster);
-void moves_end(struct cluster *cluster, bool is_outcome_known); /* ends a move as the group ends */
+/* Ends any slot move in progress when consensus mode ends. */
+void moves_end(struct cluster *cluster, bool is_outcome_known);
 void stopping_begin(struct cluster *cluster);
-/* Whether a CLUSTER RESET that began at `began_ms` must still wait before it erases the store. */
+/* Whether a CLUSTER RESET that began at `began_ms` must still wait before it erases this node's
+ * saved consensus state. */
 bool stopping_holds_reset(struct cluster *cluster, time_ms began_ms);
 void stopping_review(struct cluster *cluster);
 bool joining_admits(struct cluster *cluster, const struct cluster_message *message,
                     bool is_ordered);
 void joining_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
-/* Whether this node is outside a group that it wants to join. The next review copies the result to
- * `is_applicant`. */
+/* Whether this node wants to join a consensus group, and has not been admitted yet. The field
+ * `is_applicant` gets this result only at the next review of the group's state. */
 bool joining_is_awaited(const struct cluster *cluster);
 void joining_review(struct cluster *cluster);
 
 /* --- in_sync.c and durability.c --- */
-unsigned in_sync_copies(const struct cluster *cluster); /* committed sync copies; classic mode: 0 */
+/* Returns the committed value of cluster-sync-copies, or 0 in classic mode. */
+unsigned in_sync_copies(const struct cluster *cluster);
 bool in_sync_is_changing(const struct cluster *cluster);
 bool in_sync_may_add(const struct cluster *cluster, const struct process *process);
-bool in_sync_can_be_left(const struct cluster *cluster); /* may this replica leave the set now? */
+/* Whether this node is a replica that may leave its shard's in-sync set now. */
+bool in_sync_can_be_left(const struct cluster *cluster);
 void in_sync_on_commit(struct cluster *cluster);
 void in_sync_review(struct cluster *cluster);
-/* Whether this node's data, if any, hold all that its process `incarnation` has acknowledged. */
+/* Whether this node's data, if it has any, include every write that it acknowledged while it ran as
+ * the process `incarnation`. */
 bool durability_covers(const struct cluster *cluster, uint64_t incarnation);
 bool durability_is_vouching(const struct cluster *cluster);
 void durability_on_facts(struct cluster *cluster);
@@ -231,13 +250,15 @@ void durability_forget(struct cluster *cluster);
 void durability_review(struct cluster *cluster);
 
 /* --- rescue.c --- */
-/* Tries to rescue a group that cannot commit any more. Returns false if all members are heard, and
- * none has a value to go on from. */
+/* Tries to rescue a consensus group that cannot commit any more. Returns false if all members are
+ * reachable, and none has metadata from which the group could continue. */
 bool rescue_try(struct cluster *cluster);
 void rescue_on_message(struct cluster *cluster, struct peer *sender,
                        const struct group_message *message);
 void rescue_review(struct cluster *cluster);
-void rescue_clear(struct cluster *cluster); /* keeps only the promised ballot */
+/* Forgets an attempt to go on without the lost voters (a rescue), except for the ballot that this
+ * node has promised. */
+void rescue_clear(struct cluster *cluster);
 /* --- sharing.c --- */
 enum order_progress sharing_order_step(struct cluster *cluster, struct group_order *pending,
                                        struct cluster_answer *answer);
@@ -253,48 +274,24 @@ void switch_leave(struct cluster *cluster, enum group_standing standing, const c
 void switch_absorb(struct cluster *cluster);
 
 /* --- declarations.c --- */
-/* Keeps the declared shape of an abandoned group. Call it at a group's end; needs `last_value`. */
+/* Keeps the declared numbers of shards and replicas if consensus mode ends without a commit. Call
+ * it when consensus mode ends, while `last_value` is set. */
 void declarations_keep(struct cluster *cluster, enum group_standing standing);
-/* Adds an abandoned group's shape to the next group's first metadata, after members and slots. */
+/* Copies the declared shape (such as the number of shards) of an abandoned consensus group into the
+ * next group's first metadata. Call it after members and slots were added. */
 void declarations_inherit(const struct cluster *cluster, struct metadata *metadata);
 
 /* --- founding.c and ending.c --- */
 void founding_review(struct cluster *cluster);
-/* Handles a committed value of a group that this node is not in. */
+/* Handles committed metadata from a consensus group that this node is not in. */
 void founding_on_value(struct cluster *cluster, struct peer *sender,
                        const struct consensus_message *message);
 void preparing_review(struct cluster *cluster);
 void ending_on_status(struct cluster *cluster, const struct peer *sender);
-/* Handles a message from a node that still names the group which has ended here. */
+/* Handles a message from a node that is still in a consensus group which this node knows to have
+ * ended. */
 void ending_on_message(struct cluster *cluster, struct peer *sender,
                        const struct group_message *message);
 void ending_review(struct cluster *cluster);
-
-/* --- succession.c, survey.c and leader.c --- */
-/* False if a member that is not gone has the name of this applicant. */
-bool succession_allows(struct cluster *cluster, const struct metadata *metadata, struct peer *peer);
-/* Marks any member with the peer's name as replaced. Returns the peer's new shard, or NULL. */
-struct metadata_shard *succession_begin(struct cluster *cluster, struct metadata *metadata,
-                                        const struct peer *peer);
-void succession_survey(struct cluster *cluster, struct draft *draft);
-void succession_review(struct cluster *cluster); /* runs on every node, not only on the leader */
-void survey_members(struct cluster *cluster, struct draft *draft);
-void survey_phase(struct cluster *cluster, struct draft *draft);
-/* The voters for these metadata, which differ from `config` by at most one safe step. */
-struct voter_step survey_voters(struct cluster *cluster, const struct metadata *metadata,
-                                const struct voter_config *config);
-struct voter_config survey_first_voters(struct cluster *cluster, const struct metadata *metadata);
-void leading_review(struct cluster *cluster);
-
-/* --- member_reports.c, planning.c, shape_orders.c --- */
-void member_reports_on_commit(struct cluster *cluster);
-void member_reports_on_facts(struct cluster *cluster);
-void member_reports_review(struct cluster *cluster);
-void member_reports_clear(struct cluster *cluster);
-/* Runs the planner on the leader. The proposal in `draft` must have no change yet. */
-void planning_review(struct cluster *cluster, struct draft *draft);
-bool shape_is_order(const struct cluster_order *order);
-enum order_progress shape_order_step(struct cluster *cluster, struct group_order *pending,
-                                     struct cluster_answer *answer);
 
 #endif

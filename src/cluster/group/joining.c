@@ -99,8 +99,9 @@ void joining_follow(struct cluster *cluster, struct peer *primary, enum event_ki
     group_review_soon(cluster);
 }
 
-/* Other nodes change the revision of the shard that this node wants to join, so it asks again for a
- * while. A request is never withdrawn: no import may begin here while it can be committed. */
+/* Repeats this node's request to join a shard for a while, because other nodes' changes of that
+ * shard can make the request outdated. A request is never withdrawn, so no slot import may begin on
+ * this node while the request can still be committed. */
 static void review_place(struct cluster *cluster)
 {
     struct group *group = cluster->group;

@@ -1,6 +1,7 @@
 /* The changes of the metadata that the leader proposes: members' requests, the end of fences that a
  * majority has confirmed, and changes of members and voters (survey.c). One proposal batches all
  * changes since the last proposal. */
+#include "cluster/group/leader.h"
 #include "cluster/group/recovery.h"
 #include "cluster/liveness/verdict.h"
 
@@ -47,8 +48,8 @@ static struct failover_verdict verdict_on(const struct cluster *cluster, const s
     return failover_decide(&facts);
 }
 
-/* Returns why a request has to wait although its revisions are current, or NULL. An empty reason is
- * not logged. */
+/* Returns why the leader must delay a request to change the metadata, although the request is not
+ * outdated; or NULL. An empty string delays it without a log message. */
 static const char *obstacle_to(const struct cluster *cluster, const struct metadata *metadata,
                                const struct metadata_request *request)
 {
@@ -119,9 +120,9 @@ static void grant_requests(struct cluster *cluster, struct draft *draft)
 
 /* --- fences --- */
 
-/* Whether the successor can start its tenure when the fence completes. A successor that seems to be
- * down is not started. If it is running after all, it requests promotion again, and then starts at
- * once. */
+/* Whether the chosen successor can start as primary once the voters have confirmed that the old
+ * primary's leases have ended. A successor that seems to be down is not started. If it is running
+ * after all, it requests promotion again, and then starts at once. */
 static bool can_start(const struct cluster *cluster, const struct tenure *successor)
 {
     const struct peer *peer = peers_find(cluster, &successor->node);
@@ -191,9 +192,9 @@ void leading_review(struct cluster *cluster)
     if (!view.must_propose && is_survey_due(cluster)) {
         if (is_on) survey_members(cluster, &draft);
         survey_phase(cluster, &draft);
-        /* Change the voters only in a proposal that changes nothing else. A fence's confirmations
-         * count under one set of voters only, and voters must be chosen by roles that are already
-         * committed. */
+        /* Change the voters only in a proposal that changes nothing else. Confirmations that an old
+         * primary's lease has ended are valid for one set of voters only, and voters must be chosen
+         * by roles that are already committed. */
         if (is_on && !draft.has_changed)
             step = survey_voters(cluster, draft.base, &accepted->config);
     }

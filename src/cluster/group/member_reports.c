@@ -3,6 +3,7 @@
  * A member sends its state to the leader when that changes, and now and then in case a message was
  * lost. Its load takes work to measure, so that is sent only when asked for. A cluster without a
  * shape, whose options ask for none, sends nothing. */
+#include "cluster/group/leader.h"
 #include "cluster/group/planning.h"
 
 #define REPORT_PERIOD_MS       5000

@@ -15,9 +15,10 @@ static void exit_at_once(struct cluster *cluster)
     effects_add(cluster, CLUSTER_HANDED_OVER);
 }
 
-/* Whether this node may be the successor of a member with the same name. After a restart, it can
- * learn that only from a member. Such a node must not sync yet: once it had keys, it could no
- * longer replace its predecessor, and a rescue would wait for that predecessor. */
+/* Whether this node might have to replace an earlier member that has the same member name. After a
+ * restart, it can learn that only from a member. Such a node must not sync yet: once it had keys,
+ * it could no longer replace its predecessor, and a recovery from lost voters would wait for that
+ * predecessor. */
 static bool may_be_successor(const struct cluster *cluster, const struct peer *primary)
 {
     if (cluster->options.member_name[0] == 0) return false;
@@ -31,8 +32,9 @@ static void follow_unless_applying(struct cluster *cluster, struct peer *primary
     if (cluster->group->is_applicant)
         joining_follow(cluster, primary, why);
     else if (why == EVENT_FOLLOWS_AS_SPARE && may_be_successor(cluster, primary))
-        /* This spare may have to replace a member with its name, and so must not sync yet. Ask for
-         * the primary's status to find out; the spare chooses a primary again later. */
+        /* This spare may have to replace a member that has the same cluster-member-name, so it must
+         * not start replicating yet. Ask for the primary's status to find out; the spare chooses a
+         * primary again later. */
         status_ask(cluster, primary, 0);
     else
         role_follow(cluster, primary, why);

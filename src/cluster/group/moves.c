@@ -184,8 +184,9 @@ static void claim(struct cluster *cluster, const struct metadata_shard *mine)
                                         .shard = offered->shard,
                                         .target = request_name(mine),
                                         .slots = transfer->slots };
-    /* The minimum position uses the tenure's first config epoch, because offsets run on through a
-     * tenure while each slot move raises the epoch. */
+    /* The request carries a minimum replication position, as an epoch and an offset. Use the config
+     * epoch with which this node's time as primary began: offsets run on through that time, while
+     * each slot move raises the epoch. */
     if (!IS_PLANTED(cluster, PLANT_NO_MINIMUM))
         request.position = (struct shard_position){ group->lease.first_epoch, group->move.offset };
     request_submit(cluster, PURPOSE_MOVE, &request);
@@ -202,8 +203,8 @@ void moves_review(struct cluster *cluster)
     const struct metadata_shard *mine = group_my_shard(cluster);
     group_review_at(cluster, cluster->now_ms + REPEAT_MS);
     if (mine == NULL) return;
-    /* Finish a slot move that began before a restart once this process has its own tenure, because
-     * the move's outcome is final by then. */
+    /* A slot move that began before a restart is finished once the voters have made this process
+     * the primary, or it is a replica. The move's outcome is final by then. */
     if (move->hold == HOLD_NONE) {
         if (group_is_started(cluster) || peer_is_replica(cluster->me)) finish(cluster);
         return;
@@ -226,8 +227,8 @@ void moves_review(struct cluster *cluster)
         claim(cluster, mine);
 }
 
-/* Ends this node's part in a slot move when the group ends. If the move's target does not know the
- * outcome, it keeps the keys, and asks the source as in classic mode. */
+/* Ends this node's part in a slot move when consensus mode ends. If the move's target does not know
+ * the outcome, it keeps the keys, and asks the source as in classic mode. */
 void moves_end(struct cluster *cluster, bool is_outcome_known)
 {
     struct slot_move_state *move = &cluster->group->move;

@@ -92,8 +92,8 @@ struct peer *group_find_successor(const struct cluster *cluster,
                    ? peers_find(cluster, &holder->identity.node)
                    : NULL;
     }
-    /* Search all nodes for a fresh one with this member's name only if the member is silent. A
-     * healthy cluster then never pays for the search. */
+    /* Look for a fresh node that has this member's name, but only if the member is silent. The
+     * search visits all nodes, and a healthy cluster should not pay for that. */
     if (member->name[0] != 0 && is_unheard(cluster, peer, 0)) {
         struct peer *fresh = find_fresh_with_name(cluster, member->name);
         if (fresh != NULL && fresh != peer &&
@@ -115,8 +115,8 @@ bool names_has_predecessor(const struct cluster *cluster)
     return false;
 }
 
-/* An idle member says nothing for seconds, so a member whose name a fresh node claims is asked for
- * its status. */
+/* When a new node claims a member's name, asks that member for its status, to learn whether it
+ * still runs. An idle member would otherwise send nothing for seconds. */
 void names_review(struct cluster *cluster)
 {
     const struct metadata *metadata = cluster->group->committed.metadata;

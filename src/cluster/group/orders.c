@@ -4,18 +4,22 @@
  * A command whose effect holds already answers OK, because tools send it to every node. */
 #include "base/error_text.h"
 #include "cluster/gossip/rules.h"
+#include "cluster/group/leader.h"
 #include "cluster/group/recovery.h"
 
 #define NO_QUORUM_MS 2000
-#define NEWEST_MS    200 /* how long a refusal waits to hear whether there are newer metadata */
+/* Before it refuses an operator's command, a node waits at most this long to hear whether the
+ * voters have newer metadata. */
+#define NEWEST_MS 200
 
 #define TOO_FEW_COPIES                                                                             \
     "ERR The shard would have fewer in-sync copies than cluster-sync-copies. Add a replica "       \
     "first, "                                                                                      \
     "or lower that setting"
 
-/* A running primary has to give up its slots itself. A failed primary is fenced, and the order
- * waits until its shard is vacant. */
+/* Makes an operator's order wait until a failed primary's shard is vacant (has no primary), and
+ * asks the voters to depose that primary. A running primary must give up its slots itself
+ * instead. */
 static enum order_progress await_vacancy(struct cluster *cluster, struct group_order *pending,
                                          const struct metadata_shard *shard)
 {
@@ -46,7 +50,7 @@ static enum order_progress forget(struct cluster *cluster, struct group_order *p
         return REFUSE(answer, "ERR Can't forget my master before it is flagged fail. Try again "
                               "after cluster-node-timeout");
     if (peer == cluster->me || (peer == cluster->me->primary && !may_be_primary))
-        return ORDER_IS_CLASSIC; /* the classic handler refuses the order */
+        return ORDER_IS_CLASSIC; /* classic mode's handler refuses this CLUSTER FORGET */
     const struct metadata_shard *shard = metadata_shard_of(metadata, id);
     if (peer != NULL && peer_has_slots(peer) && shard->state != SHARD_VACANT) {
         if (shard->state == SHARD_SERVING && !peer_is_failed(peer))
@@ -183,7 +187,8 @@ static enum order_progress await_successor(const struct cluster *cluster,
     return REFUSE(answer, error_owner_failed, slot);
 }
 
-/* Takes the next step towards giving all slots of the order to `target`, one owner at a time. */
+/* Takes the next step of an operator's command that gives slots to the shard `target`. The slots
+ * are taken from one current owner at a time. */
 static enum order_progress move_slots(struct cluster *cluster, struct group_order *pending,
                                       const struct metadata_shard *target,
                                       struct cluster_answer *answer)
@@ -275,7 +280,8 @@ static enum order_progress set_slot_node(struct cluster *cluster, struct group_o
     const struct metadata *metadata = group_metadata(cluster);
     const struct peer *peer = peers_find(cluster, &order->id);
     const struct metadata_shard *target = metadata_shard_of(metadata, &order->id);
-    if (order->slot >= SLOT_COUNT) return ORDER_IS_CLASSIC; /* the classic handler refuses */
+    /* Leave an invalid slot number to the handler of classic mode, which refuses it. */
+    if (order->slot >= SLOT_COUNT) return ORDER_IS_CLASSIC;
     /* SETSLOT NODE succeeds if the target's shard has the slot already, whatever the roles: a
      * source without slots is a replica by now, and the target may have failed over. */
     if (target != NULL && owner_of(metadata, order->slot) == target) {

@@ -14,9 +14,12 @@ struct peer_name {
     time_ms heard_ms; /* when this node first heard the peer's member name */
 };
 
-/* What this node remembers of a member, across the restarts of both: tenure_watch.c. */
+/* What this node remembers about another member, even if either of them restarts. See
+ * tenure_watch.c. */
 struct member_watch {
-    uint64_t tenure; /* for a primary, the version of the tenure in `report`; otherwise 0 */
+    /* The version that identifies the member's period as primary (tenure) which `report` describes;
+     * 0 if the member is no primary. */
+    uint64_t tenure;
     struct tenure_report report;
     /* At the last review, the peer still ran the process that its shard's tenure names. */
     bool is_tenure_process;
@@ -29,15 +32,16 @@ struct member_watch {
 struct group_peer {
     struct group_status status;
     struct member_watch watch;
-    struct peer_name *name; /* owned; NULL: the peer has shown no name */
-    uint64_t status_number; /* the group that this status is about */
+    struct peer_name *name; /* owned; the peer's cluster-member-name; NULL: it has sent none */
+    uint64_t status_number; /* the group (period of consensus mode) that `status` is about */
     /* The group number and metadata version in the peer's last group message. */
     uint64_t number, version;
-    time_ms status_ms;      /* when the last status arrived; 0: none has */
-    time_ms asked_ms;       /* when the peer was last asked for its status */
-    time_ms waiting_ms;     /* since when a request for status is unanswered; 0: none is */
-    time_ms silent_ms;      /* a voter: since when it is suspected; 0: it is not */
-    time_ms relayed_ms;     /* when the peer was last sent a whole value unasked */
+    time_ms status_ms; /* when the peer's last status message arrived; 0: never */
+    time_ms asked_ms;  /* when the peer was last asked for its status */
+    /* Since when the peer has left a status request unanswered; 0: it has not. */
+    time_ms waiting_ms;
+    time_ms silent_ms;  /* since when the peer, a voter, is suspected to be down; 0: it is not */
+    time_ms relayed_ms; /* when the peer was last sent the full metadata without asking */
     time_ms lease_asked_ms; /* when the unanswered GROUP_LEASE_ASK was sent; 0: none */
     /* The metadata say that a fresh node with the peer's cluster-member-name has replaced the peer.
      * The flag is kept when the peer restarts. */

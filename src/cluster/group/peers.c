@@ -1,5 +1,5 @@
-/* The other nodes, as consensus mode sees them: sending to one, and whether it is silent. Also the
- * plain reads of the group's state that all its rules use. */
+/* Helpers for consensus mode: sending to another node, telling whether a node is silent, and simple
+ * accessors for the state of the consensus group. */
 #include "cluster/group/internal.h"
 
 /* --- this node --- */

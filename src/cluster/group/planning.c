@@ -2,6 +2,7 @@
  * reports that the planner needs, and begins the planned steps. The leader itself proposes the
  * steps that mark a shard as being added or removed; members carry out all other steps. */
 #include "cluster/group/planning.h"
+#include "cluster/group/leader.h"
 
 /* The pause between two plans, while nothing is known to have changed. */
 #define REST_MS           1000
@@ -61,9 +62,10 @@ static struct options_survey survey_options(const struct cluster *cluster, struc
     return survey;
 }
 
-/* Raises the wanted number of shards or replicas to what most members' options say, and returns
- * true if it grew. `spent` is the highest option value that the cluster has reached: that value has
- * no effect again, until all members' options have been below it. */
+/* Raises the wanted number of shards or replicas to the number that most members have configured,
+ * and returns true if it grew. `spent` is the highest configured number that the cluster has
+ * already reached. That number takes effect again only after all members have been configured with
+ * a lower one. */
 static bool follow_option(const struct options_survey *survey, const struct tally *tally,
                           uint16_t *wanted, uint16_t *spent)
 {
@@ -263,7 +265,8 @@ void planning_review(struct cluster *cluster, struct draft *draft)
         const struct plan_step *step = &plan->steps[i];
         if (step->is_hypothetical || !is_step_due(cluster, step)) continue;
         emit_step(cluster, step);
-        /* A failover that does not succeed pauses writes too, so it is not repeated at once. */
+        /* Delay the next failover that spreads primaries over hosts, because even an unsuccessful
+         * one pauses writes. */
         if (step->reason == REASON_PRIMARIES) planning->calm.began_ms = cluster->now_ms;
         if (step_is_mark(step->action))
             set_mark(draft, step);

@@ -16,7 +16,7 @@
 /* What this node has heard from a member, and what it has asked of it. */
 struct report_row {
     struct node_id node;
-    uint64_t incarnation; /* of the process that the other fields describe */
+    uint64_t incarnation; /* identifies the member's process, which the other fields describe */
     struct member_state state;
     time_ms state_ms; /* when `state` arrived; 0: none has */
     struct member_load load;
@@ -39,7 +39,9 @@ struct period {
 };
 
 struct planning {
-    struct report_row *rows; /* owned; NULL, or in the order of the committed members */
+    /* Owned; what each member has reported, in the order of the members in the committed metadata.
+     * May be NULL. */
+    struct report_row *rows;
     size_t row_count;
     uint32_t *slot_sizes; /* each slot's data size; owned; NULL until a member reports its load */
     struct period pause, resting;
@@ -51,12 +53,13 @@ struct planning {
     struct node_id told_leader;
     /* When this node last reported its state to the planner; 0: nothing to report. */
     time_ms told_ms;
-    struct node_id askers[ASKERS_MAX]; /* the nodes that wait for this node's load */
+    struct node_id askers[ASKERS_MAX]; /* the nodes that wait for this node's load report */
     unsigned asker_count;
-    uint64_t measured_revision; /* The shard's revision when this node began to measure its load. */
-    uint64_t measured_maxmemory_bytes; /* maxmemory when the load was last sent */
+    /* The version of the shard's metadata when this node began to measure its load. */
+    uint64_t measured_revision;
+    uint64_t measured_maxmemory_bytes; /* this node's maxmemory at its last load report */
 
-    /* The fields that only the leader uses. */
+    /* The following fields are used only while this node is the consensus leader. */
     time_ms planned_ms;
     bool is_due;
     unsigned rotation;
@@ -70,8 +73,9 @@ void member_reports_on_message(struct cluster *cluster, struct peer *sender,
 const struct member_state *member_reports_find_state(const struct cluster *cluster,
                                                      size_t member_index);
 struct report_row *member_reports_row(struct cluster *cluster, const struct node_id *node);
-/* Asks the members whose reports, or loads, are missing or older than `since_ms`. Returns true if
- * an answer is still awaited. */
+/* Requests a report for the planner from each member whose last report is missing or older than
+ * `since_ms`. With `wants_loads`, this applies to the members' load figures. Returns true if an
+ * answer is still awaited. */
 bool member_reports_ask(struct cluster *cluster, bool wants_loads, time_ms since_ms);
 /* Asks the members whose state reports are missing or older than `since_ms`; their load is not
  * requested. Returns true if an answer is still awaited. */

@@ -74,8 +74,9 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
     bool is_wanted =
         election->state == ELECTION_REQUESTING && node_id_is_none(&shard->successor.node);
     if (is_wanted && election->kind == ELECTION_PAUSED) is_wanted = has_all_writes(cluster, shard);
-    /* Do not take over if the shard's config epoch has risen since the primary asked for it. While
-     * this replica hung, the primary may have stopped waiting, and accepted writes. */
+    /* A primary that lost its data has asked this replica to take over. Ignore that request if the
+     * shard's config epoch has risen since: while this replica hung, the primary may have stopped
+     * waiting, and accepted writes. */
     if (election->reason == TAKEOVER_LOST_DATA)
         is_wanted &= shard->config_epoch <= election->lost_epoch;
     is_wanted |= group->recovery.is_wanted;

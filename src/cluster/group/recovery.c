@@ -1,9 +1,9 @@
-/* Carries out the recovery of this node's shard: keeps the time of its waits, has the chosen node
- * promoted, and records what that has given up.
+/* Recovers this node's shard after the primary's process was lost: times the waits for absent
+ * nodes, has the chosen node promoted, and records which data the promotion gives up.
  *
  * A restarted primary decides for its shard, and asks a better replica to take over. The replicas
- * of an absent primary each decide for themselves, and so do all nodes with an in-sync set. Two
- * nodes that decide differently do no harm, since the voters promote only one. */
+ * of an absent primary each decide for themselves, and so do all nodes of a shard with an in-sync
+ * set. Two nodes that decide differently do no harm, since the voters promote only one. */
 #include "cluster/group/recovery.h"
 
 #include "cluster/gossip/losses.h"
@@ -45,9 +45,9 @@ static bool is_voter_present(const struct cluster *cluster, const struct peer *v
     if (voter == cluster->me) return true;
     time_ms silent_ms = cluster->now_ms - voter->data_received_ms;
     bool has_pinged = silent_ms < 2 * cluster->options.node_timeout_ms + RECOVERY_GRACE_MS;
-    /* While this node keeps silent on the bus, a voter can count as missing only if a replica has
-     * been asked to take over. A missing voter would restart the recovery's wait, which is allowed
-     * only then. */
+    /* While this node keeps silent on the bus, count every voter as present until a replica has
+     * been asked to take over. A missing voter restarts the wait of the shard's recovery, which
+     * must not happen before that request. */
     if (cluster->shown.is_mute) return has_pinged || node_id_is_none(&recovery->asked.node);
     /* A primary that has kept silent on the bus, to let a Valkey replica take over, does not
      * suspect absent voters yet. So it counts a voter as present only if it also has a recent
@@ -208,7 +208,8 @@ static void show_wait(struct cluster *cluster, const struct recovery_verdict *ve
                    (wait.until_ms == TIME_NEVER) == (old.until_ms == TIME_NEVER);
     if (!is_same || wait.until_ms != old.until_ms) cluster_changed(cluster);
     if (!is_same) recovery->log_ms = cluster->now_ms + RECOVERY_GRACE_MS;
-    /* Log the wait after a grace period, so that a quick reconnect is silent. */
+    /* Log that the recovery waits for a node only after a grace period, so that a quick reconnect
+     * logs nothing. */
     bool is_due = wait.reason == RECOVERY_AWAITS_NODE && cluster->now_ms >= recovery->log_ms &&
                   verdict->left_ms > RECOVERY_GRACE_MS;
     if (!is_due && (is_same || wait.reason != RECOVERY_DATA_LOST)) return;
@@ -270,9 +271,9 @@ static void ask_to_take_over(struct cluster *cluster, struct peer *replica)
     lineage_send_request(cluster, replica);
 }
 
-/* Records that this primary has asked a Valkey replica to take over, which it does by going silent
- * on the bus. The recovery's wait for a takeover may then restart, at most VALKEY_RENEWALS_MAX
- * times. */
+/* Records that this primary has asked a Valkey replica to take over. The primary asks by going
+ * silent on the bus. The shard's wait for a takeover may then start again, at most
+ * VALKEY_RENEWALS_MAX times. */
 static void note_valkey_asked(struct recovery *recovery, const struct peer *replica)
 {
     if (node_id_equal(&recovery->asked.node, &replica->id)) return;
@@ -294,7 +295,9 @@ static const char *why_primary_serves(const struct recovery_case *shard,
 static void record_loss_as_primary(struct cluster *cluster, const struct recovery_case *shard,
                                    const struct copy *winner)
 {
-    /* Valkey's AOF may be old or cut short, so a replica that loses to it sets its data aside. */
+    /* Count it as a loss of data if the primary is chosen over a replica whose data cannot be
+     * compared with its own. An AOF that Valkey wrote may be old or truncated, so that replica must
+     * set its data aside. */
     for (size_t i = 0; i < shard->count; i++)
         cluster->group->recovery.is_loss |= shard->copies[i].is_incomparable && winner->is_primary;
     note_stakes(&cluster->group->recovery, shard, winner);
@@ -309,10 +312,10 @@ static void act_as_primary(struct cluster *cluster, const struct recovery_case *
     struct peer *peer = verdict->node != NULL ? peers_find(cluster, &verdict->node->id) : NULL;
     bool is_valkey = peer != NULL && peer != cluster->me && !peer->is_eir && !peer_is_failed(peer);
     bool promotes = verdict->reason == RECOVERY_PROMOTES, was_mute = cluster->shown.is_mute;
-    /* A Valkey replica takes over only from a failed primary, so this primary goes silent on the
-     * bus, and stays so while the replica drops its links. In consensus mode the primary keeps
-     * answering: no Valkey replica is promoted there, and the voters may need this node to end
-     * their group. */
+    /* A Valkey replica takes over only from a failed primary. To let it take over, this primary
+     * goes silent on the bus, and stays so while the replica drops its links. In consensus mode the
+     * primary keeps answering: no Valkey replica is promoted there, and the voters may need this
+     * node in order to leave consensus mode. */
     bool is_in_group = group_is_active(cluster->group);
     COVERAGE_MARK("primary-of-group-awaits-valkey", is_valkey && promotes && is_in_group);
     cluster->shown.is_mute = is_valkey && (promotes || was_mute) && !is_in_group;
@@ -334,8 +337,9 @@ void recovery_take_over(struct cluster *cluster)
     group_review_soon(cluster);
 }
 
-/* Notes whether a takeover may lose data, and which node it gives up. A recovery normally notes
- * this, but an operator may order the takeover before a recovery has begun. */
+/* Notes whether a takeover may lose data, and that the shard goes on without `primary`. The shard's
+ * automatic recovery normally notes this, but an operator may order the takeover before that
+ * recovery has begun. */
 static void note_early_takeover(struct cluster *cluster, const struct peer *primary)
 {
     struct recovery *recovery = &cluster->group->recovery;
@@ -462,7 +466,8 @@ void recovery_review(struct cluster *cluster)
     bool has_successor = shard != NULL && !node_id_is_none(&shard->successor.node);
     group->recovery.is_wanted = false;
     if (lacks_primary(cluster) && !has_successor) decide(cluster);
-    /* The recovery's record of what may be lost is kept while a successor waits for its fence. */
+    /* Do not finish the shard's recovery while a successor waits for the old primary's leases to
+     * run out. The record of which data may be lost is kept until then. */
     if (!lacks_primary(cluster) && !has_successor) finish(cluster);
     if (peer_shard_primary(cluster->me) == primary) group->recovery.primary = primary->id;
     if (cluster->now_ms >= group->consent_until_ms || has_successor) return;

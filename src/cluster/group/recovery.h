@@ -1,6 +1,7 @@
-/* Recovery of a shard that has lost its primary's process, in both modes: copies.c gathers,
- * election/recovery_rules.c decides, and recovery.c acts. In consensus mode the other files add
- * what the voters remember, and whose load has crashed. */
+/* Recovery of a shard that has lost its primary's process, in classic and consensus mode. copies.c
+ * gathers what data each node has, election/recovery_rules.c decides, and recovery.c acts. In
+ * consensus mode, other files add what the voters remember of the primary, and which nodes have
+ * crashed while loading their data. */
 #ifndef EIR_CLUSTER_GROUP_RECOVERY_H
 #define EIR_CLUSTER_GROUP_RECOVERY_H
 
@@ -10,7 +11,8 @@
 /* Returns an array that describes the data of each node of this shard, with this node first. The
  * caller frees the array. */
 struct copy *copies_create(const struct cluster *cluster, size_t *count);
-/* Exchanges positions with the other nodes if that is due, and sets the next review. */
+/* During the recovery of a shard, exchanges replication positions with other nodes if that is due,
+ * and schedules the next check. */
 void copies_exchange(struct cluster *cluster, const struct copy *mine);
 void copies_on_report(struct cluster *cluster, const struct peer *sender,
                       const struct group_message *message); /* a message of type GROUP_COPY */
@@ -27,8 +29,8 @@ bool copies_is_gone(const struct cluster *cluster, const struct peer *peer);
 /* --- tenure_watch.c --- */
 void tenure_watch_review(struct cluster *cluster);
 void tenure_watch_on_status(struct cluster *cluster, const struct peer *sender);
-/* Notes that the process of the primary's tenure asked for a lease, at `asked_ms` on its own
- * clock. */
+/* Records that the process which the metadata name as the shard's primary has asked for a lease.
+ * `asked_ms` is on that process's own clock. */
 void tenure_watch_note_ask(struct peer *primary, time_ms asked_ms);
 /* Forgets what was observed of tenures and members. Call it when the group ends. */
 void tenure_watch_forget(struct cluster *cluster);
@@ -38,7 +40,8 @@ void tenure_watch_forget(struct cluster *cluster);
 void voter_answers_ask(struct cluster *cluster);
 void voter_answers_on_message(struct cluster *cluster, struct peer *sender,
                               const struct group_message *message);
-/* Returns what the voters say of the shard's last tenure, and of the copy at `node`. */
+/* Returns what the voters report about the shard's last primary, and how far out of date they
+ * consider the data of `node`. */
 struct voter_answers voter_answers_about(const struct cluster *cluster, const struct node_id *node);
 void voter_answers_clear(struct cluster *cluster);
 

@@ -15,13 +15,13 @@ struct copy_report {
     bool is_complete, may_stand;
 };
 
-/* A voter's last answer about this shard: voter_answers.c. */
+/* A voter's last answer to this replica's question about its absent primary (voter_answers.c). */
 struct voter_answer {
     struct node_id voter;
     /* The shard and tenure version about which this node asked the voter. */
     struct shard_revision tenure;
     time_ms heard_ms;
-    struct buffer body; /* owned */
+    struct buffer body; /* owned; the body of the voter's answer */
 };
 
 /* The state of a shard's recovery. It is cleared when the shard has a serving primary again. */
@@ -42,27 +42,29 @@ struct recovery {
     time_ms first_asked_ms, asked_ms;
     struct node_id passed_over;
     unsigned valkey_asked_count;
-    /* The last replica whose return made this primary end its deliberate silence on the bus. */
+    /* A restarted primary may stay silent on the bus so that a Valkey replica takes over. This is
+     * the last replica whose return has ended that silence. */
     struct process woken_by;
     time_ms deferred_ms; /* time spent waiting for the node with most data to take over */
 
-    /* The fields of a replica without an in-sync set. */
+    /* The next fields are used on a replica whose shard has no in-sync set. */
     struct voter_answer answers[VOTERS_MAX];
     time_ms voters_asked_ms;
 
-    /* The fields of a shard with an in-sync set. */
-    struct copy_report *reports; /* owned */
+    /* The following fields are used only if the shard has an in-sync set: the nodes that confirm
+     * its synchronous writes. */
+    struct copy_report *reports; /* owned; the reports of what data the shard's nodes hold */
     size_t report_count;
     bool is_behind;    /* another node has more of the shard's surviving data */
     bool lacks_report; /* a running node, which may have more data, has not reported */
-    bool is_wanted;    /* this node is to request a promotion of `kind` */
+    bool is_wanted;    /* this node should request its own promotion; `kind` says of which type */
     enum promotion_kind kind;
 
     /* The shard waits for better data, so a promotion by an operator counts as a data loss. */
     bool is_waiting;
     uint64_t orders_before; /* how often operators have promoted this node so far */
     bool is_loss;
-    struct node_id recorded_for; /* the node for whose promotion the data loss was recorded */
+    struct node_id recorded_for; /* the node whose promotion was recorded as a loss of data */
     struct node_id given_up[16];
     size_t given_up_count;
 };

@@ -1,8 +1,9 @@
-/* Requests on their way to the leader.
+/* Delivers requests for metadata changes to the consensus leader.
  *
  * A node sends its request to every voter, and repeats that until a commit settles it. A voter that
- * does not lead passes it on, so a node that cannot reach the leader is still heard. Each voter
- * keeps it for a second, so a leader that is elected meanwhile has it for its first proposal. */
+ * is not the leader forwards the request, so a node that cannot reach the leader is still heard.
+ * Each voter keeps the request for a second, so a leader that is elected meanwhile has it for its
+ * first proposal. */
 #include "cluster/group/internal.h"
 #include "cluster/liveness/rules.h"
 

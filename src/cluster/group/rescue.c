@@ -64,8 +64,9 @@ static void promise(struct cluster *cluster, uint64_t ballot, const struct peer 
 
 /* --- who must vote --- */
 
-/* Returns the metadata from which a rescue would go on: the last that this node has accepted, or
- * NULL. A node that has voted for a rescue accepts no others meanwhile. */
+/* Returns the metadata from which the members would continue in a rescue, after most voters are
+ * lost: the last version that this node has accepted, or NULL. A node that has voted for a rescue
+ * accepts no other version meanwhile. */
 static const struct metadata *update_base(struct cluster *cluster)
 {
     struct rescue *rescue = &cluster->group->rescue;
@@ -87,8 +88,9 @@ static bool is_still_applying(const struct cluster *cluster, const struct peer *
            group_peer_says(cluster, peer, GROUP_IS_APPLICANT);
 }
 
-/* Whether a rescue needs this member's vote. A member that has only lost its store must vote,
- * because a commit that is lost may have made it a primary. */
+/* Whether a rescue (the election held when no majority of voters remains) needs this member's vote.
+ * A member that has only lost its metadata file must vote, because a lost commit may have made it a
+ * primary. */
 static bool is_needed(const struct cluster *cluster, const struct metadata_member *member)
 {
     const struct peer *peer = peers_find(cluster, &member->identity.node);
@@ -101,8 +103,9 @@ static bool is_needed(const struct cluster *cluster, const struct metadata_membe
            !group_peer_is_dead(cluster, peer, LOSS_PATIENCE_MS);
 }
 
-/* Returns a member whose vote a rescue needs and that is not heard, or NULL. No rescue begins
- * without it, because a node that has voted grants no lease until the rescue is complete. */
+/* Returns a silent member whose vote is needed for a rescue, or NULL. In a rescue the remaining
+ * members agree to go on after most voters are gone. It does not begin without such a member,
+ * because a node that has voted grants no lease until the rescue is complete. */
 static const struct metadata_member *find_unheard(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -118,8 +121,9 @@ static const struct metadata_member *find_unheard(const struct cluster *cluster)
 
 /* --- the candidate --- */
 
-/* Whether a rescue may go on from this node's accepted metadata. It may not if nodes.conf has a
- * higher version, because this node has then acted on a commit that those metadata lack. */
+/* Whether this node's accepted metadata may be the basis of a rescue, in which the remaining
+ * members go on after most voters are gone. They may not if nodes.conf has a higher version,
+ * because this node has then acted on a commit that those metadata lack. */
 static bool can_rescue(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -131,7 +135,9 @@ static bool can_rescue(const struct cluster *cluster)
            metadata_find_member(base->metadata, &cluster->me->id) != NULL;
 }
 
-/* Whether every process of the shard remains, so none can have acted on a commit that is lost. */
+/* Whether the shard's primary still runs as the same process, and all its members take part in the
+ * rescue after the loss of most voters. If so, none of them can have acted on a metadata commit
+ * that is lost. */
 static bool is_shard_whole(const struct cluster *cluster, const struct metadata *metadata,
                            const struct metadata_shard *shard)
 {
@@ -148,8 +154,9 @@ static bool is_shard_whole(const struct cluster *cluster, const struct metadata 
     return is_whole;
 }
 
-/* Nodes that are gone may have changed an in-sync set, and acknowledged writes without the others.
- * So a rescue empties such a set, and the shard waits for consent to lose data (recovery.c). */
+/* In a rescue (going on without a majority of voters), empties each in-sync set that cannot be
+ * trusted: nodes that are gone may have changed it, and acknowledged writes without the others. The
+ * shard then waits for consent to lose data (recovery.c). */
 static void doubt_in_sync_sets(const struct cluster *cluster, struct metadata *metadata)
 {
     if (metadata_sync_copies(metadata) == 0) return;
@@ -214,8 +221,9 @@ static void ask(struct cluster *cluster)
     }
 }
 
-/* Makes this node a candidate for a rescue. A node that has voted for a rescue stands even if it
- * cannot win, because that prompts the node with the newest metadata to stand. */
+/* Makes this node a candidate to lead a rescue, by which the remaining members go on after most
+ * voters are gone. A node that has voted in a rescue becomes a candidate even if it cannot win,
+ * because that prompts the node with the newest metadata to become one. */
 static void stand(struct cluster *cluster, uint64_t above)
 {
     struct rescue *rescue = &cluster->group->rescue;
@@ -262,10 +270,10 @@ static bool is_fit(const struct cluster *cluster, const struct peer *candidate, 
     return !is_rival || node_id_compare(&candidate->id, &cluster->me->id) < 0;
 }
 
-/* Answers a request for a rescue vote. A candidate with outdated metadata gets no vote; it will
- * hear of a better candidate, or the group is abandoned. The candidate is told if it lacks a
- * commit, since this node may have lost that commit too, and would then never become a candidate
- * itself. */
+/* Answers a candidate that asks to lead a rescue, in which the remaining members go on without the
+ * lost voters. A candidate with outdated metadata gets no vote; it will hear of a better candidate,
+ * or the consensus group is abandoned. The candidate is told if it lacks a committed version, since
+ * this node may have lost that version too, and would then never become a candidate itself. */
 static void on_ask(struct cluster *cluster, struct peer *sender,
                    const struct group_message *message)
 {
@@ -323,8 +331,9 @@ bool rescue_try(struct cluster *cluster)
     ensure(cluster->group->standing == STANDING_IN);
     (void)update_base(cluster);
     const struct metadata_member *unheard = find_unheard(cluster);
-    /* Log the wait for an unheard member only after a delay, because the members do not all learn
-     * of a successor at once. */
+    /* Recovery from the loss of most voters waits for any silent member whose vote it needs. Log
+     * that wait only after a delay, because the members do not all learn at once that a node has
+     * been replaced. */
     bool is_late = cluster->now_ms - cluster->group->quorum_ms >= 2 * group_silence_ms(cluster);
     if (unheard != NULL && is_late) log_wait(cluster, unheard);
     if (unheard != NULL || cluster->now_ms < rescue->patient_until_ms) {

@@ -2,6 +2,7 @@
  *
  * The request is made even if this node's metadata show its effect already: the metadata may be a
  * commit behind, and the later of two commands must win. */
+#include "cluster/group/leader.h"
 #include "cluster/group/planning.h"
 
 bool shape_is_order(const struct cluster_order *order)
@@ -58,7 +59,8 @@ enum order_progress shape_order_step(struct cluster *cluster, struct group_order
     if (pending->has_acted && request_is_open(cluster, PURPOSE_ORDER)) return ORDER_WAITS;
     bool names_node = order->type == ORDER_DRAIN || order->type == ORDER_UNDRAIN;
     if (names_node && metadata_find_member(metadata, &order->id) == NULL) {
-        /* For a known node that is no member yet, the order waits until it is admitted. */
+        /* If the named node is known but is not a member yet, the order waits until that node is
+         * admitted. */
         if (peers_find(cluster, &order->id) != NULL) return ORDER_WAITS;
         return REFUSE(answer, "ERR Unknown node " ID_FORMAT, ID_TEXT(order->id));
     }

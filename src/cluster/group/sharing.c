@@ -1,4 +1,5 @@
-/* Orders that change the shared settings, or the note of this node's files. */
+/* Orders that change the cluster's shared settings, or the metadata's record of what this node's
+ * configuration files say about them. */
 #include "base/error_text.h"
 #include "cluster/consensus/shared_files.h"
 #include "cluster/group/planning.h"

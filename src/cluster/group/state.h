@@ -15,7 +15,8 @@ struct known_value {
     struct metadata *metadata;
 };
 
-/* Why this node asks the leader to change the metadata; at most one request each is pending. */
+/* The purposes for which this node asks the leader to change the metadata. At most one request is
+ * pending for each purpose. */
 enum request_purpose {
     PURPOSE_PROMOTION,
     PURPOSE_CANCEL,
@@ -32,7 +33,7 @@ struct own_request {
     time_ms due_ms, pause_ms;
 };
 
-/* A request that a voter keeps for the leader, whoever that will be. */
+/* A request to change the metadata, which a voter keeps for whichever node will be the leader. */
 struct kept_request {
     struct metadata_request request;
     struct node_id origin;
@@ -49,7 +50,7 @@ struct fence_confirmation {
 /* A primary's notice that it has paused for a slot move or a planned failover. The notice is valid
  * for one revision of its shard. */
 struct offer {
-    struct node_id from; /* the primary that has paused; none: there is no offer */
+    struct node_id from; /* the primary that has paused; an empty id if none has told of a pause */
     struct shard_revision shard;
     uint64_t offset;
     struct slot_set slots;
@@ -57,11 +58,13 @@ struct offer {
 
 struct tenure_lease {
     uint64_t token;       /* a hash of this node's tenure and the committed voters; 0: no tenure */
-    uint64_t version;     /* of this node's tenure */
+    uint64_t version;     /* the metadata version that identifies this node's tenure as primary */
     uint64_t first_epoch; /* the config epoch with which the tenure started */
     time_ms token_ms;     /* when this node's tenure or the voters last changed */
-    time_ms until_ms;     /* the lease's end, by this tenure's grants so far; it never falls */
-    time_ms floor_ms;     /* the last seen lease.floor_ms: older grants do not count */
+    time_ms until_ms;     /* when this primary's lease ends; it never decreases within a tenure */
+    /* The last seen value of cluster->lease.floor_ms. Lease grants requested before that time do
+     * not count. */
+    time_ms floor_ms;
     time_ms ask_ms, pause_ms; /* when to ask for a lease again, and the backoff (0: at once) */
 };
 
@@ -74,7 +77,8 @@ struct slot_move_state {
     uint64_t revision;
     uint64_t offset; /* on the target: the stream offset after the imported keys */
     time_ms told_ms; /* on the source: when GROUP_OFFER was last sent */
-    /* The node that has asked this one to give up slots. It is told if they still have keys. */
+    /* The node that has asked this node to give up slots. It is notified if those slots still hold
+     * keys. */
     struct node_id asker;
     /* The last notice from the source of a slot move that it has paused for that move. */
     struct offer offer;
@@ -87,40 +91,57 @@ struct slot_move_state {
 };
 
 struct rescue {
-    uint64_t promised;        /* in nodes.conf: the highest ballot that this node has voted for */
-    struct node_id candidate; /* the owner of the promised ballot; none after a restart */
-    /* Until when this node leaves the rescue to the node that it has voted for. */
+    /* The highest ballot number that this node has voted for in a rescue of the consensus group. It
+     * is saved in nodes.conf. */
+    uint64_t promised;
+    /* The node that this node voted for in the ballot `promised`; unset after a restart. */
+    struct node_id candidate;
+    /* Until when this node starts no rescue (an attempt to go on after most voters are lost),
+     * because it has voted for another node's. */
     time_ms patient_until_ms;
-    struct known_value base; /* the accepted metadata that a rescue would go on from */
-    uint64_t ballot;         /* this node's own ballot; 0: it is no candidate */
-    bool *votes;             /* owned; the votes for `ballot`, by member of `base` */
+    /* The accepted metadata from which the members would continue if most voters were lost (a
+     * rescue). */
+    struct known_value base;
+    /* This node's ballot number as a candidate to restore consensus after most voters are gone; 0:
+     * it is no candidate. */
+    uint64_t ballot;
+    bool *votes; /* owned; for each member listed in `base`, whether it has voted for `ballot` */
     time_ms asked_ms;
-    uint64_t needed_version; /* a rescue needs this version, since a member has acted on it */
-    /* Since when all members are heard, but none has metadata new enough for a rescue; or 0. */
+    /* The metadata version needed to go on after most voters are lost (a rescue), because a member
+     * has already acted on that version. */
+    uint64_t needed_version;
+    /* Since when all members are heard, but none has metadata new enough for a rescue (going on
+     * after most voters are lost); or 0. */
     time_ms unfit_ms;
-    struct node_id awaited; /* the awaited member that was last logged */
-    bool is_impossible;     /* the log has said that no rescue is possible */
+    /* The member that the log last named as being waited for, to restore a lost quorum. */
+    struct node_id awaited;
+    /* This node has logged that the remaining members cannot restore consensus without the lost
+     * voters. */
+    bool is_impossible;
 };
 
 /* The values of cluster-sync-copies and cluster-sync-default that nodes.conf keeps
  * (cluster/group/sync_settings.h). */
 struct sync_record {
-    uint64_t group_number; /* the group that the settings come from */
+    uint64_t group_number; /* the period of consensus mode that these values come from */
     unsigned copies;
     bool is_default;
 };
 
 struct in_sync_state {
     struct processes committed; /* the in-sync set of this node's shard */
-    /* The requested in-sync set. The request may still succeed while the shard's revision equals
-     * `wanted_revision`. */
+    /* The in-sync set that this node has asked the voters to commit. That request may still succeed
+     * while the shard's revision equals `wanted_revision`. */
     struct processes wanted;
     uint64_t wanted_revision;
 };
 
-/* The record in nodes.conf that the data files hold all acknowledged writes (durability.c). */
+/* An entry in nodes.conf which states that this node's data files hold all acknowledged writes
+ * (durability.c). */
 struct durable_record {
-    uint64_t first, last; /* the range of incarnations covered; 0: there is no record */
+    /* The first and last of this node's processes whose acknowledged writes are in its data files,
+     * as incarnation numbers; 0: nothing is recorded. */
+    uint64_t first, last;
     struct shard_position floor;
     bool needs_aof;               /* no clean stop was recorded, so only the AOF is trusted */
     struct shard_position synced; /* if `needs_aof`: a position that the AOF had recently synced */
@@ -128,7 +149,8 @@ struct durable_record {
 
 struct durability {
     struct durable_record record;
-    /* The range of earlier incarnations whose writes this process has loaded; 0: none. */
+    /* The first and last of this node's earlier processes whose writes this process has loaded, as
+     * incarnation numbers; 0: none. */
     uint64_t first, last;
     time_ms written_ms;
     bool is_checked, has_run_unsynced, has_vouched;
@@ -141,28 +163,29 @@ struct tenure_watch {
     time_ms looked_ms;
 };
 
-/* The state of `eir-loading` in nodes.conf. A mark found at the start shows a crash in loading. */
+/* The state of the flag `eir-loading` in nodes.conf. If the flag is found at startup, the previous
+ * process crashed while loading its data. */
 enum load_mark { LOAD_MARK_NONE, LOAD_MARK_SET, LOAD_MARK_FOUND };
 
 struct group {
-    /* The fields that nodes.conf keeps. */
+    /* The following fields are saved in nodes.conf. */
     enum group_standing standing;
     uint64_t number;
     uint64_t applied_version; /* the metadata version that this node's view has reached */
     uint64_t store_id;
     uint64_t answered;
     bool is_self_formed;
-    bool is_store_saved; /* nodes.conf has the store id */
-    bool is_named;       /* nodes.conf names the group, or will at its next save */
+    bool is_store_saved; /* `store_id` has been saved in nodes.conf */
+    bool is_named; /* nodes.conf names this node's consensus group, or will at its next save */
     struct tenure_watch watch;
     enum load_mark load_mark;
     bool has_exited; /* this process exits cleanly, so nodes.conf must show no crash */
 
-    struct consensus *core; /* owned; NULL in classic mode */
+    struct consensus *core; /* owned; the consensus state machine; NULL in classic mode */
     /* The last committed and the last accepted consensus value. `accepted` is kept only while it
      * names this node as a voter. */
     struct known_value committed, accepted;
-    /* Owned; the last value of a group that has ended, or NULL. */
+    /* Owned; the last metadata of a consensus group that has ended, or NULL. */
     struct consensus_value *last_value;
     struct consensus_value *abandoned; /* owned; an abandoned group's metadata, or NULL */
     /* How many saves of the metadata file are running, and for how many of them the result will be
@@ -170,13 +193,14 @@ struct group {
     unsigned saves_running, saves_unwanted;
     bool is_loaded, is_stale, is_forked;
     enum err load_err;
-    time_ms began_ms;  /* when this process began to use this store */
+    time_ms began_ms;  /* when this process began to use its current consensus state file */
     time_ms config_ms; /* when this node last accepted a new set of voters */
     struct stamp config_id;
     time_ms config_committed_ms;
-    time_ms fetched_ms; /* when a value newer than `fetched_version` was last asked for */
+    time_ms fetched_ms; /* when this node last asked for metadata newer than `fetched_version` */
     uint64_t fetched_version;
-    struct consensus_value *previous; /* owned; committed before `committed`, or NULL */
+    /* Owned; the version of the metadata that was committed before `committed`, or NULL. */
+    struct consensus_value *previous;
     struct voter_identity suspects[VOTERS_MAX];
     unsigned suspect_count;
     time_ms quorum_ms; /* when there was last a quorum */
@@ -189,7 +213,7 @@ struct group {
     unsigned set_aside_awaited;
     bool is_name_refused; /* another member has this node's name; that is logged */
 
-    uint32_t told_flags; /* the status flags that were last announced */
+    uint32_t told_flags; /* this node's consensus status flags, as last announced to others */
     bool is_applicant, knows_incapable;
     /* This node has agreed to the pending switch to consensus mode, and cannot withdraw that. */
     bool has_said_yes;
@@ -197,13 +221,13 @@ struct group {
     time_ms digest_ms;
 
     struct tenure_lease lease;
-    /* When this voter last sent confirmations of fences. The next two fields say how many, and for
-     * which version of the metadata. */
+    /* When this voter last confirmed that the leases of replaced primaries have ended. The next two
+     * fields say how many confirmations it sent, and for which version of the metadata. */
     time_ms confirmed_ms;
     unsigned confirmed_count;
     uint64_t confirmed_version;
     struct own_request own[PURPOSE_COUNT];
-    struct kept_request *kept; /* owned */
+    struct kept_request *kept; /* owned; the requests that this voter keeps for the leader */
     size_t kept_count;
     struct slot_move_state move;
     struct offer pause_offer; /* the primary's notice that it has paused for a failover */
@@ -211,20 +235,27 @@ struct group {
      * failover; 0 unless that failover is still undecided. */
     uint64_t pause_revision;
     time_ms pause_told_ms;
-    uint64_t promotion_revision; /* the revision in this replica's last promotion request */
+    /* The shard's revision (the metadata version that last changed it) that this replica named in
+     * its last request for promotion. */
+    uint64_t promotion_revision;
     enum takeover_reason takeover;
     bool is_recovering;
-    time_ms consent_until_ms; /* until when an operator lets this node take over despite loss */
-    uint64_t consent_tenure;  /* the tenure that an operator allows this node to replace */
+    /* Until when an operator allows this node to become primary even if that loses data. */
+    time_ms consent_until_ms;
+    /* Identifies the primary's tenure (its period as primary) that an operator allows this node to
+     * end by taking over. */
+    uint64_t consent_tenure;
     time_ms files_noted_ms;
     uint64_t recoveries;
-    uint64_t paused_tenure; /* the tenure that a planned failover to this node ends, or 0 */
+    /* In a planned failover to this node, the version of the old primary's tenure; otherwise 0. */
+    uint64_t paused_tenure;
     struct in_sync_state in_sync;
     struct sync_record sync_record;
     struct durability durability;
     struct recovery recovery;
     struct node_id place; /* the primary that this node has asked to follow */
-    /* Why this node has asked to follow the primary `place`: an EVENT_FOLLOWS_*. */
+    /* Why this node has asked to become a replica of the node in `place`: one of the
+     * EVENT_FOLLOWS_* values. */
     enum event_kind place_cause;
     time_ms place_until_ms;
     /* Until when CLUSTER RESET waits for this node to be removed from the voters and the in-sync
@@ -234,18 +265,21 @@ struct group {
     time_ms leaving_ms;
     struct planning *planning; /* this node's state for the planner (planning.h); owned */
 
-    /* The fields that only the leader uses. */
-    struct fence_confirmation *confirmations; /* owned */
+    /* The following fields are used only while this node is the consensus leader. */
+    /* Owned; the voters' confirmations that a former primary can no longer hold a lease. */
+    struct fence_confirmation *confirmations;
     size_t confirmation_count;
     time_ms surveyed_ms, stable_ms, handed_ms;
     uint64_t survey_digest;
     bool is_survey_due, is_kept_logged;
 
     /* The fields for switching consensus mode on. */
-    /* Until then, a new cluster does not serve while it waits for consensus mode. */
+    /* The time until which a new cluster waits for consensus mode before it serves clients. */
     time_ms awaited_until_ms;
-    time_ms founding_ms; /* the earliest time to found a group */
-    time_ms agreed_ms;   /* since when all agree on the view and can switch modes; or 0 */
+    time_ms founding_ms; /* the earliest time at which this node may found a consensus group */
+    /* Since when all nodes have had the same view of the cluster and been able to switch to
+     * consensus mode; 0 if that is not so. */
+    time_ms agreed_ms;
     uint64_t agreed_digest;
     /* The epoch that this node last broadcast for itself, in preparation for consensus mode. */
     uint64_t announced_epoch;

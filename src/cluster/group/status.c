@@ -6,11 +6,11 @@
  * none. */
 #include "cluster/group/recovery.h"
 
-/* A change of these flags is told to all nodes at once. */
+/* The status flags whose change a node reports to all other nodes immediately. */
 #define FLAGS_FOR_ALL                                                                              \
     (GROUP_SAYS_YES | GROUP_SAYS_NO | GROUP_IS_WITNESS | GROUP_IS_SELF_FORMED |                    \
      GROUP_IS_STOPPING | GROUP_IS_APPLICANT | GROUP_IS_FRESH | GROUP_HAS_CRASHED_LOAD)
-/* A change of these flags is told to the voters. */
+/* The status flags whose changes a node reports to the voters. */
 #define FLAGS_FOR_VOTERS                                                                           \
     (GROUP_IS_READY | GROUP_KNOWS_INCAPABLE | GROUP_IS_RESETTING | GROUP_IS_IN_MINORITY)
 
@@ -138,8 +138,9 @@ static bool has_leader(const struct cluster *cluster)
     return peer != NULL && !group_peer_is_incapable(cluster, peer);
 }
 
-/* Whether this node has a member name, and is neither a member nor holds data. A removed node needs
- * no check for keys: it has set its data aside before accepting its removal (core.c). */
+/* Whether this node has a cluster-member-name, but is not a member and holds no data. A node that
+ * was removed from the cluster needs no check for keys: it set its data aside before it accepted
+ * its removal (core.c). */
 static bool is_fresh(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -170,7 +171,8 @@ static uint32_t own_flags(const struct cluster *cluster)
     if (group->standing == STANDING_IN && peer_has_slots(cluster->me) &&
         !group_hears_majority(cluster, group_config(cluster)))
         flags |= GROUP_IS_IN_MINORITY;
-    /* A status can overtake a proposal to remove a voter, which a stopping voter must wait for. */
+    /* Do not announce GROUP_HEARS_ALL while the removal of a voter is proposed. This status message
+     * could arrive before the proposal, which a voter that is shutting down must wait for. */
     if (group->standing == STANDING_IN && peer_is_voter(cluster->me) && group_hears_all(cluster) &&
         group_electing_config(cluster)->count >= group_config(cluster)->count)
         flags |= GROUP_HEARS_ALL;

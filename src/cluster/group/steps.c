@@ -5,7 +5,8 @@
  */
 #include "cluster/group/planning.h"
 
-/* Whether the state for which the step was planned still holds. */
+/* Whether a step from the planner is still valid: the shards that it concerns are as they were when
+ * it was planned. */
 static bool is_current(const struct cluster *cluster, const struct step_message *step)
 {
     const struct metadata *metadata = group_metadata(cluster);
@@ -17,8 +18,8 @@ static bool is_current(const struct cluster *cluster, const struct step_message 
     if (is_within != (target == mine) || cluster->facts.is_stopping) return false;
     bool leaves = step->action == STEP_ADD_REPLICA || step->action == STEP_REMOVE_REPLICA;
     if (leaves && !in_sync_set_can_spare(metadata, &cluster->me->id)) return false;
-    /* Accept a step even in the last second of the plan's pause: the pause may have begun earlier
-     * at the leader, and so have ended there a moment before it ends here. */
+    /* Accept the planner's step even in the last second of a CLUSTER PAUSE-PLAN. The pause may have
+     * begun, and so ended, a moment earlier at the leader than on this node. */
     return member_reports_pause_left_s(cluster) <= 1 && !member_reports_is_busy(cluster);
 }
 
@@ -47,7 +48,9 @@ static void fail_over(struct cluster *cluster, const struct step_message *step)
 {
     if (!member_reports_is_synced(cluster) || cluster->election.state != ELECTION_IDLE) return;
     struct cluster_answer answer = { 0 };
-    /* The planner is in no hurry, and orders the step again. Writers here would have to wait. */
+    /* Refuse the planner's failover while this replica cannot write its AOF yet: after the
+     * promotion, clients' writes would have to wait. The planner is in no hurry, and will ask
+     * again. */
     if (cluster->facts.is_aof_unusable && cluster->facts.disk_alarms == 0)
         order_refuse(&answer, "this replica could not write to its AOF yet");
     else

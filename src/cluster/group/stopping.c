@@ -39,8 +39,10 @@ static bool others_are_majority(struct cluster *cluster, const struct voter_conf
     return running >= voter_config_majority(config);
 }
 
-/* A change of the voters cannot be withdrawn, so the voters that it names count already. And a
- * leader that misses a voter may be proposing its removal, although this node hears that voter. */
+/* Whether the voters could lose their majority if this node stopped. A proposed change of the
+ * voters cannot be withdrawn, so the proposed set must keep a majority too. This node's vote is
+ * also needed if it hears all voters but the leader does not: the leader may be proposing to remove
+ * one. */
 static bool is_vote_needed(struct cluster *cluster, time_ms since_ms)
 {
     const struct voter_identity *identity = consensus_view(cluster->group->core).leader;
@@ -83,7 +85,7 @@ static bool is_needed(struct cluster *cluster)
     if (cluster->now_ms - group->leaving_ms >= LEAVING_MS || duplicate_id_is_out(cluster))
         return false;
     /* Delay the shutdown while the metadata file is being saved. If nodes.conf were newer than that
-     * file, a rescue could not continue from the file. */
+     * file, the cluster could not use the file to recover from the loss of most voters. */
     if (group->saves_running > 0) return true;
     status_ask_voters(cluster, 2 * LOOK_MS);
     if (peer_is_owner(cluster->me) && !have_voters_answered(cluster, group->leaving_ms))
@@ -100,8 +102,9 @@ static bool is_needed(struct cluster *cluster)
     return true;
 }
 
-/* Whether CLUSTER RESET must still wait. A reset destroys the store, so the node first stops being
- * a voter, no matter which other voters run. A replica also leaves the in-sync set. */
+/* Whether CLUSTER RESET must still wait. A reset destroys the node's metadata file, so the node
+ * first stops being a voter, no matter which other voters run. A replica also leaves the in-sync
+ * set. */
 bool stopping_holds_reset(struct cluster *cluster, time_ms began_ms)
 {
     struct group *group = cluster->group;

@@ -1,11 +1,13 @@
-/* Succession: the leader gives a gone member's shard to the fresh node with its name, and removes
- * members that are succeeded or have been dead for long.
+/* Replacing members that are gone for good. A new node with the member name of such a member is its
+ * successor, and the leader puts it into that member's shard. The leader also removes members that
+ * have a successor or have been dead for long.
  *
  * A successor has no data, so it always enters as a replica. A gone primary stays a member, and the
- * primary of its shard, until a replica has replaced it by an ordinary promotion. The vote passes
- * by the choice of voters, for which a succeeded member has failed (survey.c). */
+ * primary of its shard, until a replica has replaced it by an ordinary promotion. A gone voter is
+ * replaced by the ordinary choice of voters, which treats a member with a successor as failed
+ * (survey.c). */
 #include "cluster/gossip/rules.h"
-#include "cluster/group/internal.h"
+#include "cluster/group/leader.h"
 
 /* The wait before a node is refused because a member already has its name. If that member is gone,
  * this is noticed within the wait. */
@@ -102,9 +104,10 @@ static bool is_needed(const struct cluster *cluster, const struct metadata *meta
     return node_id_equal(&metadata->shards[member->shard].primary.node, &member->identity.node);
 }
 
-/* Takes back a member that returns after a successor has taken its name, since it may have the only
- * copy of its shard's data. If the successor was stopped to make way for it, the two change places.
- * If not, two processes run with one name, and the returning member loses the name. */
+/* Takes back a member that returns after a new node has taken over its cluster-member-name, since
+ * it may have the only copy of its shard's data. If the new node was stopped to make way for it,
+ * the two change places. If not, two processes run with one name, and the returning member loses
+ * the name. */
 static void reinstate(struct cluster *cluster, struct draft *draft, const struct peer *peer)
 {
     struct metadata_member *member = metadata_find_member(draft_edit(draft), &peer->id);

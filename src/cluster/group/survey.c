@@ -1,6 +1,6 @@
-/* The leader's look at all nodes: which to admit, which should vote, and whether the group begins
- * or ends. */
-#include "cluster/group/internal.h"
+/* The consensus leader's review of all nodes. It decides which nodes become members, which should
+ * be voters, and whether consensus mode begins or ends. */
+#include "cluster/group/leader.h"
 
 /* The time that all nodes have to agree to a switch to consensus mode, before the leader cancels
  * it. It doubles with each of the first three cancellations, in case a disk is slow. */
@@ -74,9 +74,9 @@ static void admit(struct cluster *cluster, struct draft *draft, struct peer *pee
     cluster_emit(cluster, EVENT_MEMBER_ADMITTED, .node = event_peer(peer));
 }
 
-/* Records a member's new store. A member that has lost its store keeps its role, but counts as a
- * different voter from now on. A member that was reset and met again is treated as a new node,
- * unless its shard needs it as the last primary. */
+/* Records the id of a member's new metadata file (its store id). A member that has lost that file
+ * keeps its role, but counts as a different voter from now on. A member that was reset and met
+ * again is treated as a new node, unless its shard needs it as the last primary. */
 static void replace_store(struct cluster *cluster, struct draft *draft, const struct peer *peer)
 {
     struct metadata *metadata = draft_edit(draft);
@@ -88,7 +88,8 @@ static void replace_store(struct cluster *cluster, struct draft *draft, const st
     bool is_reset =
         (peer->group.status.flags & (GROUP_IS_APPLICANT | GROUP_IS_REPLICA)) == GROUP_IS_APPLICANT;
     if (!is_reset || shard == NULL || node_id_equal(&shard->primary.node, &peer->id)) return;
-    member->in_sync_incarnation = 0; /* the reset has discarded the member's data */
+    /* Remove the member from the in-sync set, because its reset has discarded its data. */
+    member->in_sync_incarnation = 0;
     struct metadata_request request = { .type = REQUEST_NEW_SHARD,
                                         .group_number = metadata->group.number,
                                         .shard = request_name(shard),
@@ -253,10 +254,11 @@ static bool is_being_removed(const struct cluster *cluster, const struct node_id
     return false;
 }
 
-/* Whether the cluster stops waiting for this member to return as a voter. Dropping a dead voter out
- * of three makes another voter indispensable. That is worthwhile only if the other voter can serve
- * alone, or if the operator wants the dead voter gone. A dead replica that is draining is given up
- * too, because it cannot leave its shard, and so never counts as drained. */
+/* Whether the cluster stops waiting for this member to return as a voter. If one of three voters is
+ * dead and is dropped, another voter becomes a single point of failure. That is worthwhile only if
+ * that voter can serve alone, or if the operator wants the dead voter gone. The cluster also gives
+ * up a dead replica that is being drained: it cannot leave its shard, so its drain would never
+ * finish. */
 static bool is_given_up(const struct cluster *cluster, const struct metadata_member *member,
                         const struct peer *peer)
 {
@@ -309,8 +311,8 @@ static bool is_leaving(const struct cluster *cluster, const struct peer *peer)
            is_being_removed(cluster, &peer->id);
 }
 
-/* Whether a voter is about to leave, and the others would be no majority. Silent voters must then
- * be removed while the leaving voter can still vote for that. */
+/* Whether a voter is about to leave, and the other voters that answer would not be a majority.
+ * Silent voters must then be removed while the leaving voter can still vote for their removal. */
 static bool is_change_urgent(const struct cluster *cluster, const struct voter_config *config)
 {
     unsigned staying = 0, leaving = 0;
@@ -373,7 +375,8 @@ static struct voter_choice choice_of(const struct cluster *cluster, const struct
     };
 }
 
-/* A proposal cannot be withdrawn, so the voters that it names must be able to commit it. */
+/* Whether enough of the voters in `next` are reachable to commit the change to `next`. This is
+ * checked first because a proposal cannot be withdrawn. */
 static bool can_commit(struct cluster *cluster, const struct voter_config *old,
                        const struct voter_config *next)
 {

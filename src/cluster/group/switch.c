@@ -1,9 +1,11 @@
 /* Entering and leaving consensus mode, and acting on newly accepted or committed metadata. */
 #include "cluster/consensus/delta.h"
+#include "cluster/group/leader.h"
 #include "cluster/group/recovery.h"
 #include "cluster/liveness/rules.h"
 
-/* The pause before the next attempt to found a group. It doubles with each cancelled attempt. */
+/* The initial pause between attempts to switch the cluster to consensus mode. It doubles with each
+ * cancelled attempt. */
 #define FOUNDING_PAUSE_MIN_MS 50
 
 /* --- modes --- */
@@ -49,9 +51,10 @@ static void change_standing(struct cluster *cluster, enum group_standing standin
     group_review_at(cluster, cluster->now_ms);
 }
 
-/* While a group is being founded, nodes.conf names it only after the metadata file is saved
- * (group.c). Otherwise a power loss in between would leave voters in the group without their
- * stores, unable to decide whether it begins. */
+/* Makes this node enter the consensus group `number`. While a group is being founded, nodes.conf
+ * names it only after the metadata file is saved (group.c). Otherwise a power loss between the two
+ * saves would leave voters in the group without metadata files, unable to decide whether consensus
+ * mode begins. */
 void switch_enter(struct cluster *cluster, uint64_t number, enum group_standing standing)
 {
     struct group *group = cluster->group;
@@ -83,7 +86,8 @@ static void forget_group(struct cluster *cluster)
     group->pause_offer.from = (struct node_id){ { 0 } };
     group->is_named = true;
     group->is_forked = group->is_quorum_loss_logged = group->is_kept_logged = false;
-    /* One store id is never used for two groups. */
+    /* Draw a new id for the metadata file, so that no such id is ever used in two consensus
+     * groups. */
     group->store_id = prng_next(&cluster->prng) | 1;
     group->is_store_saved = true;
     PEERS_EACH(cluster, peer)
@@ -185,7 +189,9 @@ void group_reset(struct cluster *cluster)
     core_save_last(cluster, NULL);
     group->number = group->applied_version = 0;
     change_standing(cluster, STANDING_NONE);
-    cluster->incarnation += 2; /* so that no earlier tenure belongs to this process any more */
+    /* Take a new process identity, so that no earlier period as primary (tenure) belongs to this
+     * process any more. */
+    cluster->incarnation += 2;
 }
 
 /* --- new values --- */
@@ -213,7 +219,8 @@ static void send_commit(struct cluster *cluster, const struct metadata_member *m
     bool is_voter = voter_config_find(group_config(cluster), &member->identity) >= 0;
     if (peer == NULL || peer == cluster->me) return;
     bool is_in = peer->group.number == group->number && peer->group.version > 0;
-    /* The consensus core itself tells the group's voters of a commit. */
+    /* Skip voters that are already in consensus mode: the consensus core itself tells them of each
+     * commit. */
     if (is_voter && is_in) return;
     if (is_in && delta.size > 0) {
         group_send(cluster, peer, &(struct group_message){ .type = GROUP_DELTA, .body = delta });
@@ -223,7 +230,8 @@ static void send_commit(struct cluster *cluster, const struct metadata_member *m
     group_send_value(cluster, peer, group->committed.value);
 }
 
-/* The node that has proposed a value tells the other members, those of changed shards first. */
+/* Sends newly committed metadata to the other members, first to those whose shards have changed.
+ * The node that proposed the change does this. */
 static void disseminate(struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -281,8 +289,8 @@ static void take_effect(struct cluster *cluster, bool was_started)
     if (group->standing == STANDING_PREPARED) {
         group->is_named = true;
         change_standing(cluster, STANDING_IN);
-        /* Saving nodes.conf can wait: after a restart the node would learn again that the group has
-         * begun. */
+        /* Saving nodes.conf can wait: after a restart the node would learn again that consensus
+         * mode has begun. */
         cluster_save_later(cluster);
     }
     if (group_metadata(cluster) != NULL) apply_metadata(cluster);
@@ -293,8 +301,8 @@ static void take_effect(struct cluster *cluster, bool was_started)
     emit_tenure(cluster, was_started, was_primary);
     const struct metadata_shard *shard = group_my_shard(cluster);
     if (shard == NULL || shard->revision != group->pause_revision) group->pause_revision = 0;
-    /* A primary that knows that its tenure has ended tells the voters, so that the fence need not
-     * wait for its lease to run out. */
+    /* A primary that learns that it is being replaced tells the voters, so that they need not wait
+     * for its lease to expire before its successor starts. */
     if (shard != NULL && shard->state == SHARD_FENCING && peer_is_primary(cluster->me))
         status_ask_voters(cluster, 0);
 }
@@ -327,8 +335,9 @@ static void absorb_committed(struct cluster *cluster, struct consensus_value *co
         switch_leave(cluster, STANDING_CANCELLED, "not every node has agreed");
 }
 
-/* Starts again with an empty store. The leader remembers an acknowledgement that this node's store
- * lacks, so the store was restored from an old copy. */
+/* Replaces this node's saved consensus state with an empty one. The leader remembers an
+ * acknowledgement that the saved state lacks, so its file must have been restored from an old
+ * copy. */
 static void replace_stale_store(struct cluster *cluster)
 {
     struct group *group = cluster->group;

@@ -13,9 +13,9 @@ struct sync_settings {
     bool is_default;
 };
 
-/* Returns cluster-sync-copies and cluster-sync-default as this node has kept them from its last
- * group. The values of a later group replace the kept values only once they are at least as high;
- * until then the node must propose the kept values. */
+/* Returns the values of cluster-sync-copies and cluster-sync-default that this node has kept from
+ * its last consensus group. A later group's values replace them only once they are at least as
+ * high. Until then, the node must propose the kept values to that group. */
 struct sync_settings cluster_sync_settings(const struct cluster *cluster);
 bool cluster_owes_sync_settings(const struct cluster *cluster);
 /* Lowers the cluster-sync-* values that nodes.conf keeps to `limit`, when a command lowers those
@@ -24,7 +24,8 @@ bool cluster_limit_sync_settings(struct cluster *cluster, struct sync_settings l
 
 /* ---- for the core ---- */
 
-/* Records the sync settings of the metadata that are being applied. */
+/* Records cluster-sync-copies and cluster-sync-default from the metadata that are being applied, so
+ * that nodes.conf keeps them. */
 void sync_settings_follow(struct cluster *cluster);
 void sync_settings_write(const struct cluster *cluster, struct buffer *into);
 NODISCARD bool sync_settings_read(struct cluster *cluster, struct bytes text);

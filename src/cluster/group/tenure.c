@@ -19,8 +19,8 @@ uint64_t tenure_config_token(const struct cluster *cluster, const struct voter_c
     return hash_integer(hash_integer(token + config->id.term) + config->id.version);
 }
 
-/* Returns the token, a hash that identifies the shard's tenure, or 0 if the metadata in `known`
- * allow no lease grant to the shard's primary. */
+/* Returns a hash that identifies the present tenure (period in office) of the shard's primary, or 0
+ * if the metadata in `known` allow no lease grant to that primary. */
 static uint64_t token_of(const struct cluster *cluster, const struct known_value *known,
                          const struct metadata_shard *shard)
 {
@@ -32,9 +32,9 @@ static uint64_t token_of(const struct cluster *cluster, const struct known_value
 
 /* --- the voter --- */
 
-/* Sets the tenures to which this voter grants leases, from the metadata that it has just accepted.
- * The responder thread applies the change before the core's step ends (liveness/promise.c), and so
- * before those metadata are even saved. */
+/* Updates the primaries to which this voter grants leases, from the metadata that it has just
+ * accepted. The thread that answers heartbeats applies the change before the cluster core's step
+ * ends (liveness/promise.c), and so before those metadata are even saved. */
 void tenure_on_accepted(struct cluster *cluster)
 {
     const struct known_value *accepted = &cluster->group->accepted;
@@ -130,7 +130,8 @@ time_ms tenure_lease_until_ms(struct cluster *cluster)
     struct tenure_lease *lease = &cluster->group->lease;
     const struct voter_config *config = group_config(cluster);
     if (lease->floor_ms != cluster->lease.floor_ms) {
-        lease->floor_ms = cluster->lease.floor_ms; /* after a suspension, only new grants count */
+        /* The lease was voided, as after a suspension. Only the voters' later grants count. */
+        lease->floor_ms = cluster->lease.floor_ms;
         lease->until_ms = 0;
         forget_grants(cluster);
     }

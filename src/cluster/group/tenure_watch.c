@@ -18,7 +18,8 @@
 #include "cluster/state/lease_grant.h"
 
 #define LOOK_MS 250
-/* A longer gap between reviews is a pause of this process, in which it granted nothing. */
+/* If two checks of the primaries' tenures are further apart than this, this process counts as
+ * having been paused, and so as having granted no lease in between. */
 #define LOOK_MAX_MS 1000
 
 /* --- tenures --- */
@@ -28,15 +29,15 @@ static enum tenure_state find_state(const struct cluster *cluster, const struct 
 {
     enum tenure_state state = primary->group.watch.report.state;
     bool has_spoken = primary->group.status_ms != 0 && primary->incarnation >= tenure->incarnation;
-    /* The tenure also counts as stopped if a later process of the primary announces a stop: the
-     * operator may stop that process before it serves. */
+    /* A primary also counts as stopped on purpose if it announces a stop after a restart: the
+     * operator may stop the new process before it serves. */
     if (has_spoken && group_peer_says(cluster, primary, GROUP_IS_STOPPING) &&
         !IS_PLANTED(cluster, PLANT_STOP_IS_FAILURE))
         return TENURE_STOPPED;
     if (primary->incarnation != tenure->incarnation)
         return state == TENURE_RUNS ? TENURE_FAILED : state;
-    /* Do not infer that a primary of an earlier release has failed: it may exit without announcing
-     * its stop. */
+    /* If the primary runs an earlier Eir release, do not take its disappearance for a failure: such
+     * a release may shut down without announcing it. */
     if (!has_spoken || !(primary->eir_capabilities & EIR_CAN_AGE)) return state;
     /* The FAIL flag alone may come from outdated reports of other nodes. */
     bool is_silent = !peer_is_healthy(primary) && group_peer_is_silent(cluster, primary);
@@ -71,8 +72,8 @@ static void watch_tenure(struct cluster *cluster, const struct metadata_shard *s
 
 void tenure_watch_on_status(struct cluster *cluster, const struct peer *sender)
 {
-    /* Record a stop at once: a restart of the sender could erase its status before the next
-     * review. */
+    /* If the sender says that it is stopping, record that at once: its restart could erase this
+     * status before tenure_watch_review next runs. */
     if (!group_peer_says(cluster, sender, GROUP_IS_STOPPING)) return;
     const struct metadata *metadata = group_metadata(cluster);
     if (cluster->group->standing != STANDING_IN || metadata == NULL) return;
@@ -124,8 +125,8 @@ void tenure_watch_review(struct cluster *cluster)
     watch->looked_ms = cluster->now_ms;
     watch->version = group_version(cluster);
     for (size_t i = 0; i < metadata->shard_count; i++) watch_tenure(cluster, &metadata->shards[i]);
-    /* If this node's previous process crashed, that is now noted for each tenure that was running
-     * at the crash. */
+    /* Forget any crash of this node's previous process: it has now been noted for each tenure (the
+     * period of one primary) that was running at the crash. */
     watch->crashed_version = 0;
     PEERS_EACH(cluster, peer)
     {

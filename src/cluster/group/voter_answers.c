@@ -67,8 +67,8 @@ static struct shard_revision name_tenure(const struct metadata_shard *shard)
     return (struct shard_revision){ shard->id, shard->primary.version };
 }
 
-/* Answers are kept by the voter's place in the configuration, and are checked against the voter in
- * that place when they are read. */
+/* Stores a voter's answer about the absent primary, at the voter's index in the list of voters.
+ * Code that reads the answer checks that the same voter still has that index. */
 static void keep_answer(struct cluster *cluster, const struct peer *voter,
                         const struct shard_revision *asked, struct bytes body)
 {
@@ -117,8 +117,8 @@ void voter_answers_ask(struct cluster *cluster)
     if (shard == NULL) return;
     struct recovery *recovery = &cluster->group->recovery;
     const struct voter_config *config = group_config(cluster);
-    /* Wait for ASK_MS before the voters are first asked, so that an ordinary failover ends without
-     * this question. */
+    /* Wait for ASK_MS before first asking the voters what they remember of the shard's primary. An
+     * ordinary failover ends sooner, and so asks nothing. */
     if (cluster->now_ms - MAX(recovery->since_ms, recovery->voters_asked_ms) < ASK_MS) return;
     recovery->voters_asked_ms = cluster->now_ms;
     struct group_message question = { .type = GROUP_TENURE_ASK, .shard = name_tenure(shard) };
@@ -156,7 +156,7 @@ struct voter_answers voter_answers_about(const struct cluster *cluster, const st
         time_ms age_ms;
         bool is_valid = read_answer(buffer_bytes(&cluster->group->recovery.answers[i].body), node,
                                     &answers.reports[answers.count++], &age_ms);
-        ensure(is_valid); /* the answer was checked when it came */
+        ensure(is_valid); /* the voter's answer was validated when it arrived */
         answers.age_ms = MAX(answers.age_ms, age_ms);
     }
     return answers.count >= answers.majority ? answers : (struct voter_answers){ 0 };

@@ -11,7 +11,9 @@
 #include "cluster/liveness/rules.h"
 #include "cluster/state/lease_grant.h"
 
-#define CHECKS       40 /* checks per timeout while an answer is missing */
+/* While a peer's answer to a heartbeat is missing, the peer is checked this many times per silence
+ * timeout. */
+#define CHECKS       40
 #define CHECK_MIN_MS 5
 #define CHECK_MAX_MS 1000
 /* The shortest connect timeout of a heartbeat link: TCP's minimum retransmission timeout. */
@@ -209,8 +211,8 @@ static void on_answer(struct cluster *cluster, struct peer *peer, const struct h
     peer->data_received_ms = cluster->now_ms;
     cluster->mode->on_heartbeat(cluster, peer, answer);
     failure_on_life(cluster, peer);
-    /* An answer from a node whose event loop is blocked postpones its failure, but does not clear
-     * FAIL. */
+    /* A heartbeat answer from a node whose event loop is blocked delays marking that node as
+     * failed, but does not clear an existing FAIL mark. */
     if (!is_busy || !peer_is_failed(peer)) failure_on_answer(cluster, peer);
     heartbeat_schedule(cluster, peer);
 }
@@ -304,9 +306,9 @@ void heartbeats_on_deadline(struct cluster *cluster)
     struct heartbeats *heartbeats = &cluster->heartbeats;
     promises_review(cluster);
     discount_own_stall(cluster);
-    /* An unheard majority is noted at every check, not only at the timeout. If the network returns
-     * just at the timeout, voters answer one by one, and this node would otherwise suspect the last
-     * of them. */
+    /* Record at every check, not only at the heartbeat timeout, that this node hears no majority of
+     * the voters. Otherwise, if the network returned just at the timeout and the voters answered
+     * one by one, this node would suspect the last of them. */
     if (!failure_hears_majority(cluster, late_ms(cluster))) heartbeats->deaf_ms = cluster->now_ms;
     /* Send heartbeats at once when this primary begins or ceases to have a replica that could take
      * over, so that the voters know. */

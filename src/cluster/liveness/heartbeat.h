@@ -12,7 +12,8 @@ struct peer;
 #define HEARTBEAT_ROUNDS 6
 
 struct heartbeats {
-    time_ms due_ms;   /* when the next check is due; an event loop that is later was blocked */
+    /* When the heartbeats are next checked. A late check shows that the event loop was blocked. */
+    time_ms due_ms;
     time_ms round_ms; /* when the next heartbeats are sent */
     time_ms awake_ms; /* when the event loop last resumed after being blocked */
     time_ms deaf_ms;  /* when this node last failed to hear a majority */
@@ -20,8 +21,9 @@ struct heartbeats {
     time_ms warned_ms;
 };
 
-/* Who exchanges heartbeats (struct mode): the primaries; or the voters, with each other and with
- * the primaries. */
+/* These two functions say whether this node exchanges heartbeats with `peer`; struct mode selects
+ * one. In classic mode the primaries exchange them. In consensus mode the voters do, with each
+ * other and with the primaries. */
 bool heartbeats_link_primaries(const struct cluster *cluster, const struct peer *peer);
 bool heartbeats_link_voters(const struct cluster *cluster, const struct peer *peer);
 /* Sends heartbeats with a stopping primary's last offset at once, because the process may exit

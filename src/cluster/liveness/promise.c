@@ -27,7 +27,8 @@
 
 static time_ms long_ms(const struct cluster *cluster)
 {
-    return MIN(cluster->options.node_timeout_ms, (time_ms)UINT32_MAX); /* 32 bits on the wire */
+    /* Cap the length of a lease grant, because bus messages carry it in 32 bits. */
+    return MIN(cluster->options.node_timeout_ms, (time_ms)UINT32_MAX);
 }
 
 static bool can_heartbeat(const struct peer *peer)
@@ -45,8 +46,9 @@ static time_ms length_for_ms(const struct cluster *cluster, const struct peer *p
     return promise_is_short(cluster, peer) ? cluster->promises.silence_ms : long_ms(cluster);
 }
 
-/* If every quorum needs a voter that waits for the node timeout, a short lease would only stop
- * writes sooner, without a faster failover. */
+/* Returns the heartbeat timeout to use; 0: none. There is none if every quorum needs a voter that
+ * lacks heartbeats and waits for the node timeout: a short lease would then stop writes sooner,
+ * without a faster failover. */
 static time_ms silence_wanted_ms(const struct cluster *cluster)
 {
     if (cluster->terms.silence_ms > 0) return cluster->terms.silence_ms;
@@ -229,8 +231,8 @@ bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, 
     struct heartbeat_offsets named;
     time_ms granted_ms = promise_last_grant(peer, &named);
     uint64_t needed = named.successor;
-    /* Ignore what the peer's heartbeats said of its successor before this node's promotion: this
-     * node was no voter then. */
+    /* A primary's heartbeats say which offset a replica needs in order to replace it. Ignore those
+     * from before this node's promotion, because this node was not a voter then. */
     bool is_told = granted_ms != 0 && granted_ms >= promises->past_ms;
     if (is_told && needed != HEARTBEAT_NO_SUCCESSOR && offset >= needed) return false;
     if (granted_ms != 0 && cluster->now_ms < granted_ms + promises->long_ms) return true;
@@ -277,8 +279,8 @@ void promises_on_step_end(struct cluster *cluster)
 {
     struct promises *promises = &cluster->promises;
     if (promises->grant_count == 0) return;
-    /* After the node timeout was lowered, keep the old `long_ms` until the longer lease grants that
-     * were already given have ended. */
+    /* After the node timeout was lowered, keep the old length of a long lease (`long_ms`) until the
+     * leases that were granted with that length have ended. */
     if (long_ms(cluster) >= promises->long_ms || cluster->now_ms >= promises->lowered_until_ms) {
         promises->long_ms = long_ms(cluster);
         promises->lowered_until_ms = cluster->now_ms + promises->long_ms + promises->silence_ms;

@@ -13,30 +13,38 @@ struct peer;
 
 struct promises {
     time_ms silence_ms; /* the silence timeout in force; 0: only the node timeout applies */
-    /* Until when a lease grant longer than `silence_ms`, given or received, may last. */
+    /* The latest expiry of any lease grant, given or received, that is longer than `silence_ms`. */
     time_ms long_until_ms;
-    time_ms past_until_ms; /* promises of an earlier run or the predecessor last until then */
-    /* When this process took over the promises of an earlier run, or this node was promoted; 0:
-     * neither. */
+    /* Until when leases may last that were granted by an earlier process of this node, or by the
+     * primary that it replaced. */
+    time_ms past_until_ms;
+    /* When this process took over the lease grants that the node gave before its restart, or when
+     * this node was promoted; 0 if neither has happened. */
     time_ms past_ms;
-    /* The longest grant that may still run for a primary without an up-to-date replica. */
+    /* The length of the longest lease that this voter has granted to a primary without an
+     * up-to-date replica, and that may still be running. */
     time_ms long_ms;
-    time_ms lowered_until_ms; /* until when grants from before a lowered node timeout run */
-    time_ms recorded_ms; /* the longest possible lease grant, for nodes.conf; 0: the node timeout */
+    /* Until this time, lease grants made before the node timeout was lowered may still be valid. */
+    time_ms lowered_until_ms;
+    /* The upper bound on the length of lease grants that is to be saved in nodes.conf; 0 stands for
+     * the node timeout. */
+    time_ms recorded_ms;
     /* The upper bound on the length of lease grants that is known to be on disk. */
     time_ms durable_ms;
     uint32_t grant_count;
 };
 
-void promises_init(struct cluster *cluster); /* after nodes.conf was read */
+/* Initializes the state of this node's lease grants. Call it after nodes.conf was read. */
+void promises_init(struct cluster *cluster);
 void promises_on_step_begin(struct cluster *cluster);
-/* Tells the heartbeat thread which leases it may grant, before any effect of the step is
- * performed. */
+/* Tells the heartbeat thread which leases it may grant. This runs at the end of each step of the
+ * cluster core, before any of the step's effects is performed. */
 void promises_on_step_end(struct cluster *cluster);
-/* Recomputes which timeout is in force, after options or voters changed. */
+/* Recomputes the heartbeat timeout that applies to this node's lease grants. Call it after the
+ * options or the voters have changed. */
 void promises_review(struct cluster *cluster);
 
-/* Whether the silence timeout applies between this node and the peer. */
+/* Whether leases between this node and the peer use the short heartbeat timeout. */
 bool promise_is_short(const struct cluster *cluster, const struct peer *peer);
 /* Makes the lease grant that goes with an answer to `peer`, and returns its length; 0: none is
  * made. */
@@ -44,11 +52,11 @@ time_ms promise_give(struct cluster *cluster, struct peer *peer);
 /* Whether this voter grants the peer a lease when its request names the right `tenure_token`
  * (group/tenure.c). */
 bool promise_may_grant_tenure(const struct peer *peer);
-/* Records that a promise of this length was given or received. */
+/* Records that this node has given or received a lease grant that lasts `length_ms`. */
 void promise_note(struct cluster *cluster, time_ms length_ms);
-/* An operator replaces `peer` by force: it gets no new promise for a while. */
+/* Stops granting leases to `peer` for a while, because an operator is replacing it by force. */
 void promise_withhold(struct cluster *cluster, struct peer *peer);
-/* When the promises made to the peer so far end. */
+/* Returns when the last of this voter's promises not to vote against the peer expires. */
 time_ms promise_end_ms(const struct peer *peer);
 /* Whether the peer's heartbeats say if it has an up-to-date replica, so that it can get longer
  * lease grants while it has none. */
@@ -61,19 +69,21 @@ time_ms promise_last_grant(const struct peer *peer, struct heartbeat_offsets *na
 /* A primary without an up-to-date replica gets a longer lease grant. Returns whether such a grant
  * to `peer` forbids a vote for its replica at this offset. Call promise_binds first. */
 bool promise_binds_long(const struct cluster *cluster, const struct peer *peer, uint64_t offset);
-/* Whether a lease grant forbids a vote against the peer. If not, the heartbeat thread grants the
- * peer nothing new for the rest of the step. */
+/* Whether a lease that this node has granted to the peer forbids a vote to replace that peer. If
+ * not, the heartbeat thread grants the peer no new lease for the rest of the cluster core's
+ * step. */
 bool promise_binds(const struct cluster *cluster, const struct peer *peer);
 
-struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *peer); /* borrowed */
+/* Returns the peer's lease grant, and creates it if there is none. The result is borrowed. */
+struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *peer);
 /* Closes the peer's lease grant, if it has one. */
 void promise_close_grant(struct cluster *cluster, struct peer *peer);
 
 /* Returns the longest duration of a lease grant that any voter is known to use. This node sends it
  * with each vote. */
 time_ms promises_longest_ms(const struct cluster *cluster);
-/* Makes this node honour the lease grants, of up to `length_ms`, that the voter which it replaces
- * may have given until now. */
+/* For a node that replaces another voter. That voter may have granted leases until now, each for up
+ * to `length_ms`; this call makes the node honour them. */
 void promises_inherit(struct cluster *cluster, time_ms length_ms);
 
 void promises_write_record(const struct cluster *cluster, struct buffer *into);

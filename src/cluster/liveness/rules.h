@@ -18,8 +18,8 @@ bool failure_is_news(const struct cluster *cluster, const struct peer *peer);
 /* Call this before the core's time moves on to `now_ms`. A deadline that is long overdue shows that
  * the process was paused. */
 void failure_notice_pause(struct cluster *cluster, time_ms now_ms);
-/* False for a message that was read before this node's last pause, or just after it: such a message
- * has waited in a socket. */
+/* Whether a message read at `read_ms` is fresh. It is not if it was read before this process's last
+ * pause, or just after it, since it has then waited in a socket. */
 bool failure_input_is_fresh(const struct cluster *cluster, time_ms read_ms);
 /* Returns how long a message may have waited in a socket while this process was paused, or 0 for a
  * fresh message. */
@@ -31,8 +31,8 @@ bool failure_is_late(const struct cluster *cluster, const struct peer *peer);
 void failure_on_report(struct cluster *cluster, struct peer *subject, struct peer *reporter);
 /* `reporter` withdraws its report that `subject` is failing. */
 void failure_on_acquittal(struct cluster *cluster, struct peer *subject, struct peer *reporter);
-/* The peer's flags for gossip: a node that answers is not reported as failed, even while the local
- * mark has to stay. */
+/* Returns the peer's flags to send in gossip. A peer that answers is not reported as failed, even
+ * while this node must keep it marked as failed. */
 uint16_t failure_flags_told(const struct cluster *cluster, const struct peer *peer);
 /* The peer did not answer within the node timeout: marks it PFAIL. */
 void failure_on_silence(struct cluster *cluster, struct peer *peer);
@@ -47,8 +47,9 @@ void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_
 /* Sends this voter's failure report about `subject` to the node `to`, whose gossip still shows the
  * failed `subject` as only PFAIL. */
 void failure_repeat_report(struct cluster *cluster, struct peer *to, const struct peer *subject);
-/* Passes the FAIL of a candidate's primary on to the leader. A leader that does not hear the
- * candidate has also missed the FAIL that preceded the candidate's request. */
+/* Tells the consensus leader that the primary of `candidate` is marked FAIL. Call it when
+ * forwarding the candidate's request for promotion: a leader that cannot hear the candidate has
+ * also missed the FAIL message before that request. */
 void failure_pass_on(struct cluster *cluster, struct peer *leader, const struct peer *candidate);
 /* Drops the expired failure reports about the peer, and clears its FAIL mark if that is due, now
  * that reports or votes may have expired. */
@@ -63,7 +64,7 @@ void failure_suspect(struct cluster *cluster, struct peer *peer);
 /* Call this when the voters have changed: tells them again which primaries this node suspects, and
  * recounts the failure reports. */
 void failure_on_new_voters(struct cluster *cluster);
-/* Marks a peer as FAIL because the voters have fenced it. */
+/* Marks a peer as FAIL because the voters have ended its time as primary. */
 void failure_declare(struct cluster *cluster, struct peer *peer);
 /* The peer sent something: discards the evidence of a crash. */
 void failure_on_life(struct cluster *cluster, struct peer *peer);
@@ -79,7 +80,8 @@ void evidence_on_message(struct cluster *cluster, struct peer *peer,
                          const struct cluster_message *message);
 void evidence_on_link_down(struct cluster *cluster, struct peer *peer, enum close_cause cause);
 void evidence_on_refused(struct cluster *cluster, struct peer *peer, enum close_cause cause);
-/* A link closed and the peer has been silent since: connects are retried quickly. */
+/* Whether a link to the peer closed recently, and the peer has been silent since. Connection
+ * attempts are then retried quickly. */
 bool evidence_is_young(const struct cluster *cluster, const struct peer *peer);
 
 /* --- renewal.c: promises renewed in a few bytes --- */
@@ -101,14 +103,15 @@ enum heartbeat_due {
     DUE_MEET,
     DUE_HANDSHAKE, /* the handshake timed out */
     DUE_TELL,
-    DUE_REVIEW, /* FAIL may be cleared */
+    DUE_REVIEW, /* time to check whether the peer's FAIL flag can be cleared */
     DUE_COUNT
 };
 bool heartbeat_is_due(const struct cluster *cluster, const struct peer *peer,
                       enum heartbeat_due due);
 /* Call this after any change that affects one of the peer's deadlines (enum heartbeat_due). */
 void heartbeat_schedule(struct cluster *cluster, struct peer *peer);
-/* When the peer is suspected if it stays silent; TIME_NEVER if it is not silent, or suspected. */
+/* Returns when the node timeout expires for a silent peer; TIME_NEVER if the peer is not silent, or
+ * is already suspected of failure. */
 time_ms node_timeout_due_ms(const struct cluster *cluster, const struct peer *peer);
 
 /* --- state.c --- */

@@ -1,4 +1,5 @@
-/* The offsets that a primary names in its heartbeats, by which voters judge its replicas.
+/* The replication offsets that a primary sends in its heartbeats. Voters use them to tell whether
+ * the primary's replicas are up to date.
  *
  * A primary has a successor if a replica that could take over has acknowledged the primary's offset
  * of two seconds ago. Without a successor, the node timeout determines how long the primary may be
@@ -62,8 +63,8 @@ bool cluster_lacks_successor(const struct cluster *cluster)
 
 uint64_t successor_present_offset(const struct cluster *cluster)
 {
-    /* A process that has not served reports no offset, so that the voters keep what they know of
-     * the last process that has served. */
+    /* A primary that has not served since its start reports no replication offset, so that the
+     * voters keep the offset that it reported when it last served. */
     bool serves = cluster->shown.is_data_checked && !cluster->shown.is_data_lost;
     bool is_needed = cluster->options.has_aof || cluster_lacks_successor(cluster);
     return peer_is_owner(cluster->me) && serves && is_needed ? cluster->facts.offset : 0;

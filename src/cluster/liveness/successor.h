@@ -22,12 +22,14 @@ struct successor {
     uint64_t offset;
 };
 
-/* Call it at startup, and again after this node's role has changed. */
+/* Resets the tracking of whether a replica could take over from this node. Call it at startup, and
+ * after this node's role has changed. */
 void successor_init(struct cluster *cluster);
-/* Updates what heartbeats carry. True if this primary has gained or lost its successor. */
+/* Updates what this primary's heartbeats say about whether a replica could take over. Returns true
+ * if that answer has changed. */
 bool successor_review(struct cluster *cluster);
-/* Returns this primary's present offset if a replica must have reached it to take over after a
- * crash. Returns 0 where the offset of two seconds ago will do. */
+/* Returns this primary's current replication offset if a replica must have reached it to take over
+ * after a crash. Returns 0 if the replica only needs the primary's offset of two seconds ago. */
 uint64_t successor_present_offset(const struct cluster *cluster);
 
 #endif

@@ -58,7 +58,8 @@ static bool is_eligible(const struct cluster *cluster, const struct peer *replic
     if (replica == cluster->me) return election_is_eligible(cluster);
     if (!peer_is_connected(replica) || !peer_is_healthy(replica)) return false;
     if (replica->flags & NODE_NOFAILOVER) return false;
-    /* A Valkey replica that has never synced shows the offset 0. */
+    /* A Valkey replica counts as eligible only with an offset above 0, because one that has never
+     * synced reports 0. */
     return replica->is_eir ? (replica->eir_flags & EIR_ELIGIBLE) != 0 : replica->offset > 0;
 }
 
@@ -123,8 +124,9 @@ bool failover_awaits_sibling(const struct cluster *cluster, const struct peer *p
     time_ms granted_ms = promise_last_grant(primary, &named);
     if (granted_ms == 0 || cluster->now_ms >= granted_ms + cluster->options.node_timeout_ms)
         return false;
-    /* After a crash, the candidate does not wait even if the primary's last heartbeat named no
-     * offset that a successor must have: the voters then go by the primary's last offset. */
+    /* After the primary has crashed, a candidate does not wait for a replica with more data, even
+     * if the primary's last heartbeat named no minimum offset for a successor. The voters then use
+     * the primary's last offset instead. */
     bool has_crashed = primary->evidence.has_crashed || primary->failed_hard;
     if (named.successor == HEARTBEAT_NO_SUCCESSOR ? has_crashed : offset >= named.successor)
         return false;

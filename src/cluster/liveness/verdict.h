@@ -8,9 +8,11 @@
 struct failover_facts {
     bool has_crashed;
     bool is_silent; /* the primary has not answered for half a heartbeat timeout */
-    /* If both are false, failover_decide says whether this node shall suspect the primary. */
+    /* Whether the primary is already suspected, or marked FAIL. If it is neither, failover_decide
+     * says whether this node should start to suspect it. */
     bool is_suspected, is_failed;
-    time_ms now_ms, silence_due_ms, timeout_due_ms; /* when heartbeat and node timeout end */
+    /* The current time, and when the primary's heartbeat timeout and node timeout expire. */
+    time_ms now_ms, silence_due_ms, timeout_due_ms;
     /* The replication offsets in the primary's last heartbeat. */
     struct heartbeat_offsets named;
     uint64_t known_offset; /* the primary's offset, used if its last heartbeat had none */

@@ -14,7 +14,7 @@
 
 struct report_text {
     struct buffer text;
-    bool needs_operator; /* starting more nodes is not the remedy */
+    bool needs_operator; /* the cluster will not form just by starting more nodes */
 };
 
 static void print_address(struct report_text *report, const char *host, unsigned port)

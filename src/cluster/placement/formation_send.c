@@ -15,8 +15,8 @@
 
 #include "cluster/placement/rules.h"
 
-/* How many peers get the lists of nodes in one gossip round. In a cluster of six nodes, that is
- * every peer. */
+/* While a cluster forms, this many peers are sent this node's lists of nodes in one gossip round.
+ * In a cluster of six nodes, that is every peer. */
 #define FANOUT    5
 #define ROUND_MS  200
 #define SILENT_MS 3000
@@ -37,8 +37,8 @@ time_ms formation_silent_ms(const struct cluster *cluster)
     return scaled_ms(SILENT_MS, plan_size(&cluster->formation.agreement.shape));
 }
 
-/* An earlier release does not scale its formation timeouts, and expects the lists of nodes in every
- * message. */
+/* Whether the peer runs an earlier release, which does not scale the timeouts of cluster formation
+ * with the cluster's size, and expects the lists of nodes in every formation message. */
 static bool is_earlier_release(const struct peer *peer)
 {
     return (peer->eir_capabilities & EIR_CAN_RECOVERY) == 0;
@@ -78,8 +78,8 @@ static uint32_t list_heard(const struct cluster *cluster, struct formation_heard
     return count;
 }
 
-/* This node's formation message, without and with its lists. Each form is encoded when it is first
- * needed. */
+/* This node's message for forming a cluster, without and with its lists of nodes (the nodes that it
+ * hears, and the planned members). Each form is encoded when it is first needed. */
 struct payloads {
     struct buffer brief;
     struct buffer with_lists;
@@ -115,8 +115,9 @@ static void send_to(struct cluster *cluster, struct peer *peer, bool has_lists,
                     struct payloads *payloads)
 {
     ensure(cluster->formation.has_agreement);
-    /* A message that says "formed" and lists no members means that the sender has forgotten them. A
-     * founding member would then join as a latecomer, and leave its planned slots unserved. */
+    /* Once the cluster has formed, formation messages must include the member lists. A "formed"
+     * message without them means that the sender has forgotten the members. A founding member that
+     * got one would join as a latecomer, and leave its planned slots unserved. */
     ensure(has_lists || formation_is_open(cluster));
     has_lists |= is_earlier_release(peer);
     struct buffer *payload = has_lists ? &payloads->with_lists : &payloads->brief;
@@ -151,8 +152,9 @@ static const struct peer *find_first_member(const struct cluster *cluster)
     return set != NULL ? peers_find(cluster, &set->members[0].id) : NULL;
 }
 
-/* Sends formation messages. When a gossip round is due, the next FANOUT peers get the lists of
- * nodes. The others get a message without lists after a change, or when a repeat is due. */
+/* Sends the messages by which new nodes form a cluster. When gossip is due, the next FANOUT peers
+ * get a message with this node's lists of nodes. The other peers get one without lists, after a
+ * change or when a repeat is due. */
 static void send_round(struct cluster *cluster, bool is_change)
 {
     struct formation *formation = &cluster->formation;
@@ -162,7 +164,8 @@ static void send_round(struct cluster *cluster, bool is_change)
     bool is_round = is_change || cluster->now_ms - formation->said_ms >= scaled_ms(ROUND_MS, count);
     bool is_open = formation_is_open(cluster);
     const struct peer *first = find_first_member(cluster);
-    /* Each node starts its gossip at another peer, since all list the peers in a similar order. */
+    /* Derive the first peer to gossip to from this node's id. All nodes list their peers in a
+     * similar order, so they would otherwise all start at the same one. */
     if (formation->said_ms == 0) memcpy(&formation->list_turn, cluster->me->id.hex, 4);
     uint32_t place = count > 0 ? formation->list_turn % count : 0;
     struct payloads payloads;

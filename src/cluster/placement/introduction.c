@@ -15,7 +15,8 @@ bool introduction_shows_past(const struct cluster_message *message)
            !slot_set_is_empty(slot_map_set(message->slots));
 }
 
-/* The name and shape that a node was formed with outrank its options. */
+/* Describes this node to another. The cluster name and the numbers of shards and replicas that were
+ * agreed at formation take precedence over the node's options. */
 static void describe_me(const struct cluster *cluster, struct eir_introduction *me)
 {
     const struct formation *formation = &cluster->formation;
@@ -29,8 +30,9 @@ static void describe_me(const struct cluster *cluster, struct eir_introduction *
     bool is_whole = bytes_to_text(bytes_text(has_set ? shape->name : options->name), me->name,
                                   sizeof(me->name));
     ensure(is_whole);
-    /* A witness that has joined by its options has checked the cluster's name. So it does not
-     * report that name as unknown, even if it has no shape. */
+    /* A voter-only node that has joined through its own configuration has already checked the
+     * cluster's name. So it does not report that name as unknown, even if it has no declared number
+     * of shards. */
     bool has_compared = options->is_witness && formation->membership == MEMBERSHIP_JOINED;
     if (options->is_witness) me->flags |= INTRODUCTION_WITNESS;
     if (formation_is_open(cluster))

@@ -13,7 +13,7 @@ struct peer;
 struct introduction {
     uint32_t shards;
     uint32_t replicas_per_shard;
-    uint8_t flags; /* enum introduction_flag */
+    uint8_t flags; /* the sender's flags, as bits of enum introduction_flag */
     bool is_known;
     bool has_other_name;
 };
@@ -22,9 +22,11 @@ struct introduction {
  * to find its cluster or shard. `sender` is NULL when that node is unknown. */
 void introduction_send(struct cluster *cluster, struct link *link, const struct peer *sender,
                        const struct cluster_message *ping);
-/* Tells a node that is still forming, unasked, that this one has found a cluster. */
+/* Tells a peer that is still trying to form a cluster that this node has found one, without waiting
+ * for the peer to ask. */
 void introduction_announce(struct cluster *cluster, struct peer *peer);
-/* Handles EIR_INTRODUCTION. The sender need not be known. */
+/* Handles the bus message EIR_INTRODUCTION, in which a node describes itself. The sender may be
+ * unknown to this node. */
 void introduction_on_message(struct cluster *cluster, struct link *link,
                              const struct cluster_message *message);
 /* Whether the sender has been part of a cluster: its message's header shows slots, an epoch or a

@@ -4,8 +4,8 @@
 
 #include "cluster/gossip/rules.h"
 
-/* Whether this node is a witness that waits for its cluster: its formation is open, but it belongs
- * to no set of founding members. */
+/* Whether this node only waits for others to form its cluster, as a witness (a node without data)
+ * does: formation is not over, and the node is not among the founding members. */
 static inline bool formation_only_waits(const struct cluster *cluster)
 {
     return formation_is_open(cluster) && cluster->formation.agreement.shape.shards == 0;
@@ -15,7 +15,8 @@ static inline bool formation_only_waits(const struct cluster *cluster)
 
 /* Rebuilds the text that says why this node neither forms nor joins a cluster. */
 void formation_report_update(struct cluster *cluster);
-/* Logs the formation report once, when it has stayed the same for a moment. */
+/* Logs why this node neither forms nor joins a cluster. The text is logged once, when it has stayed
+ * the same for a moment. */
 void formation_report_log(struct cluster *cluster);
 
 /* --- spare.c --- */
@@ -29,8 +30,8 @@ bool spare_ask_round(struct cluster *cluster);
 void spare_watch_slots(struct cluster *cluster);
 /* Returns a primary that has too few replicas and that this spare should replicate, or NULL. */
 struct peer *spare_find_place(struct cluster *cluster);
-/* Asks primaries whether they import slots, where that would keep this spare from following
- * `primary`. Returns true while an answer is pending. */
+/* Pings the primaries whose slot imports would keep this spare from replicating `primary`, to learn
+ * whether they are importing. Returns true while an answer is pending. */
 bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary);
 /* Whether an operator is or may be filling the shard of `primary` with slots. A spare must not
  * follow that primary yet. */

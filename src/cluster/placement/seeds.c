@@ -17,8 +17,9 @@
 #define PAUSE_MAX_MS   2000
 /* How long a member probes the seeds after losing a node's address. It allows two attempts, in case
  * a DNS look-up fails. */
-#define SEARCH_MS     5000
-#define ANSWER_MS     1000 /* the time that a seed gets to answer again before it is silent */
+#define SEARCH_MS 5000
+/* A seed that accepts a connection, but does not answer within this time, counts as silent. */
+#define ANSWER_MS     1000
 #define CHECK_MS      2000 /* a check of a client port is given up after so long */
 #define UNRESOLVED_MS 60000
 
@@ -116,9 +117,10 @@ static bool is_found_elsewhere(const struct cluster *cluster, const struct seed_
 
 /* --- trying --- */
 
-/* A member needs its seeds when it has lost all peers, or most voters. It also tries them for a
- * while when it has found another node at a member's address: that node may have lost its files,
- * and would otherwise form a second cluster with others like it. */
+/* Whether this member should contact the addresses in cluster-seeds. It does when it has lost all
+ * peers, or most voters. It also does for a while after finding a different node at a member's
+ * address: that node may have lost its files, and would otherwise form a second cluster with others
+ * like it. */
 static bool member_needs_seeds(struct cluster *cluster)
 {
     struct seeds *seeds = &cluster->formation.seeds;

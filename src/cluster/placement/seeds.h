@@ -17,7 +17,7 @@ enum seed_state {
     SEED_REFUSES,
     SEED_NO_BUS,       /* only the seed's client port accepts connections; derived by seeds_state */
     SEED_SILENT,       /* the seed has accepted a connection and has not answered */
-    SEED_OTHER_SECRET, /* silent because the password or cluster secret was not proved */
+    SEED_OTHER_SECRET, /* no answer: authentication by password or cluster secret failed */
     /* In the remaining states, the seed has answered. */
     SEED_OTHER_NAME,
     SEED_REMOVED,
@@ -32,7 +32,9 @@ struct seed_probe {
     size_t seed_index;
     struct address address;
     enum seed_state state;
-    const char *unproved; /* SEED_OTHER_SECRET: names the password or the secret; static */
+    /* For SEED_OTHER_SECRET, a static text that says which credential failed: the password or the
+     * cluster secret. */
+    const char *unproved;
     time_ms created_ms;
     time_ms accepted_ms; /* when the seed first accepted a connection since its last answer, or 0 */
     bool is_guess;       /* the probe tries this node's own bus port at the seed, not the default */
@@ -49,12 +51,13 @@ struct seeds {
     size_t probe_count;
     time_ms due_ms; /* when the seeds are tried next */
     unsigned tries;
-    unsigned addressless_count; /* known nodes without an address, at the last look */
-    time_ms search_until_ms;    /* a member tries its seeds until then, even if it has peers */
+    unsigned addressless_count; /* how many known nodes had no address at the last check */
+    /* Until this time, a member keeps contacting its seed nodes even if it has peers. */
+    time_ms search_until_ms;
     /* The IP address of the last node that connected to the bus and was not admitted. */
     char unproved_ip[ADDRESS_IP_SIZE];
-    /* The name of the credential that the last node refused on the bus failed to prove; a static
-     * string. */
+    /* For the last node that was refused on the bus: the name of the credential with which it
+     * failed to authenticate. A static string. */
     const char *unproved;
     time_ms unproved_ms;
 };

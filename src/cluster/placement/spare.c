@@ -92,8 +92,9 @@ static unsigned missing_replicas(const struct cluster *cluster, const struct pee
     return has < wanted ? wanted - has : 0;
 }
 
-/* Vacancies are numbered: first those of the primary that lacks most replicas, ties by id. Spare
- * number n takes vacancy number n, and then all spares count again. */
+/* Returns the primary that the spare with number `place` should replicate. The vacancies for
+ * replicas are numbered: first those of the primary that lacks most replicas, with ties broken by
+ * node id. Spare n takes vacancy n, and then all spares compute the numbers again. */
 static struct peer *find_place(const struct cluster *cluster, unsigned place)
 {
     for (unsigned lack = cluster->options.replicas_per_shard; lack > 0; lack--) {

@@ -7,7 +7,8 @@
 
 #define BEGIN_PERCENT 10 /* how far above the mean a shard's memory starts the balancing */
 #define STOP_PERCENT  3
-#define EXCESS_MIN    ((uint64_t)256 << 10) /* a smaller imbalance of memory is only noise */
+/* A memory imbalance between shards below this many bytes is ignored as noise. */
+#define EXCESS_MIN ((uint64_t)256 << 10)
 /* Empty slots between two moving slots up to this far apart move too, to keep the range whole. */
 #define GAP_MAX       16
 #define HOT_PER_S_MIN 100 /* a slot with fewer requests per second is never called hot */
@@ -71,7 +72,8 @@ static uint64_t choose_slots(const struct census *census, const struct census_sh
 {
     uint64_t bytes = 0, smallest = most;
     unsigned smallest_slot = SLOT_COUNT, count = 0;
-    /* The slot last chosen to move, if only empty slots were passed since; otherwise 0. */
+    /* The slot that the scan last chose to move. It is reset to 0 when the scan skips a slot that
+     * has data or may not move. */
     unsigned last = 0;
     for (unsigned slot = SLOT_COUNT; slot-- > 0;) {
         bool is_free = may_move(census, source, slot);

@@ -5,12 +5,13 @@
 
 /* The planner's searches stop after this many comparisons of two members, which take about a fifth
  * of a millisecond. */
-#define WORK_MAX  40000
-#define ZONES_MAX 16 /* the most zones whose spares are counted to break ties */
+#define WORK_MAX 40000
+/* The planner breaks ties by the number of spare nodes in a zone, for at most this many zones. */
+#define ZONES_MAX 16
 
-/* The costs of having a member in a shard if it should be a spare, shares a zone with another
- * member, or shares a host. Each outweighs any sum of the next lower cost, in a shard of any
- * size. */
+/* The planner's penalties for a member of a shard, highest first: it should be a spare; it shares a
+ * zone with another member; it shares a host with one. Each penalty outweighs any sum of the next
+ * lower one, in a shard of any size. */
 #define COST_UNWANTED ((int64_t)1 << 40)
 #define COST_ZONE     ((int64_t)1 << 20)
 #define COST_HOST     1
@@ -61,8 +62,8 @@ static int compare_members(const void *a, const void *b)
     return member_compare(*(struct census_member *const *)a, *(struct census_member *const *)b);
 }
 
-/* If there are more members than the shape needs, those with the highest names must become the
- * spares, because a Kubernetes StatefulSet that shrinks removes those pods. */
+/* If there are more members than the wanted shards and replicas need, those with the highest names
+ * must become the spares, because a Kubernetes StatefulSet that shrinks removes those pods. */
 static void find_unwanted(struct census *census, size_t wanted)
 {
     struct census_member **named =

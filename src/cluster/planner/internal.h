@@ -13,18 +13,19 @@
 #include "base/memory.h"
 #include "cluster/planner/planner.h"
 
-#define ID_OF(member) ((member)->entry->identity.node.hex) /* for "%.40s" */
+#define ID_OF(member) ((member)->entry->identity.node.hex) /* the node id, to print with "%.40s"   \
+                                                            */
 
 struct census_shard;
 
 struct census_member {
     const struct metadata_member *entry;
     const struct planner_member *facts;
-    struct census_shard *shard; /* NULL for a witness */
+    struct census_shard *shard; /* the member's shard; NULL for a witness, which only votes */
     struct census_member *next; /* the next member of the same shard */
     bool is_kept;               /* the member can stay: it is neither lost nor draining */
-    /* The member should be a spare: enough members for the shape have names that sort before its
-     * name. */
+    /* The member should be a spare node: the members whose names sort before its name are enough
+     * for the wanted numbers of shards and replicas. */
     bool is_unwanted;
     unsigned zone_spares; /* for a spare: the number of spares in its zone */
 };
@@ -32,11 +33,11 @@ struct census_member {
 struct census_shard {
     const struct metadata_shard *entry;
     struct census_member *members; /* the head of a linked list of the shard's members */
-    struct census_member *primary; /* NULL: no primary serves and is up */
+    struct census_member *primary; /* the shard's primary; NULL unless it is up and serves */
     unsigned slots, pinned;
     uint64_t bytes;
     unsigned kept, up;
-    unsigned copies; /* members that are up and have the data */
+    unsigned copies; /* how many of the shard's members are up and have its data */
     unsigned quota;  /* the slots that the shard should own after scaling */
     bool is_busy;
     bool has_keys;
@@ -53,14 +54,14 @@ struct census {
     const struct planner_input *input;
     const struct metadata_shape *shape;
     struct plan *plan;
-    struct census_member *members; /* owned */
-    struct census_shard *shards;   /* owned */
+    struct census_member *members; /* owned; the planner's record of each cluster member */
+    struct census_shard *shards;   /* owned; the planner's summary of each shard */
     size_t member_count, shard_count;
-    struct census_member **spares; /* owned */
+    struct census_member **spares; /* owned; an array of the spare nodes that are up and empty */
     size_t spare_count;
     /* A primary with slots, whose cluster-pinned-databases a new shard must have; or NULL. */
     const struct census_member *reference;
-    unsigned size;  /* wanted members of a shard */
+    unsigned size;  /* the wanted number of nodes in each shard */
     unsigned least; /* members that a shard needs for a failover and for synchronous writes */
     bool has_marks;
     bool is_any_busy;
@@ -140,7 +141,8 @@ static inline bool steps_are_full(const struct census *census)
 {
     return census->plan->step_count == PLAN_STEPS_MAX;
 }
-/* Records in the plan what is missing to reach the shape. */
+/* Records in the plan what the cluster still lacks to reach its wanted number of shards and
+ * replicas. */
 void plan_wait(struct census *census, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void plan_note(struct census *census, const char *format, ...)
@@ -155,7 +157,8 @@ void plan_await_pinned_databases(struct census *census, const struct census_memb
 /* Whether the member could hold the shard's data. False while that is not known. */
 bool replica_fits(struct census *census, const struct census_member *member,
                   const struct census_shard *shard);
-/* Whether a planned failover to this replica is allowed, its memory aside. */
+/* Whether a planned failover to this replica is allowed. Does not check that the replica has enough
+ * memory. */
 bool replica_may_take_over(const struct census_member *replica);
 bool spare_can_join(const struct census_member *spare);
 /* Breaks a tie between two spares or replicas of equal cost: true if the planner should use
@@ -167,7 +170,8 @@ void replicas_add(struct census *census);
 void replicas_remove(struct census *census);
 
 /* --- slots.c --- */
-/* How many bytes every member of the shard can still take. Its loads must be known. */
+/* Returns how many more bytes of data fit on every member of the shard. The members' memory use
+ * must be known. */
 uint64_t shard_room(const struct census_shard *shard);
 bool slot_is_movable(const struct census *census, const struct census_shard *shard, unsigned slot);
 enum slots_progress { SLOTS_MOVE, SLOTS_ARE_BLOCKED, SLOTS_ARE_DONE };

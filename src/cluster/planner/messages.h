@@ -14,21 +14,23 @@
 enum report_flag {
     REPORT_IS_SYNCED = 1 << 0,
     REPORT_IS_BUSY = 1 << 1,
-    REPORT_HAS_KEYS = 1 << 2,      /* the member has keys although its shard has no slots */
-    REPORT_REBALANCES = 1 << 3,    /* cluster-rebalance */
-    REPORT_HAS_OPEN_SLOT = 1 << 4, /* by CLUSTER SETSLOT; REPORT_IS_BUSY is set too */
+    REPORT_HAS_KEYS = 1 << 2,   /* the member has keys although its shard has no slots */
+    REPORT_REBALANCES = 1 << 3, /* the member has cluster-rebalance enabled */
+    /* The member has a slot that CLUSTER SETSLOT marked as migrating or importing. REPORT_IS_BUSY
+     * is set too. */
+    REPORT_HAS_OPEN_SLOT = 1 << 4,
     REPORT_HAS_NEW_LIMIT = 1 << 5, /* maxmemory has changed since the last reported load */
-    REPORT_SAVES_IMPORTS = 1 << 6, /* imported slots are not in its snapshot yet */
+    REPORT_SAVES_IMPORTS = 1 << 6, /* the member has yet to save imported slots in a snapshot */
     /* The member's disk is failing. This flag is sent only to nodes with the capability
      * EIR_CAN_AGE. */
     REPORT_HAS_DISK_ALARM = 1 << 7,
 };
 
 struct member_state {
-    uint64_t revision;         /* the revision of the member's shard when the flags were set */
-    uint32_t release;          /* equal numbers for equal versions of the program */
-    struct shape_size options; /* cluster-shards and cluster-replicas-per-shard */
-    uint8_t flags;             /* enum report_flag; others are ignored */
+    uint64_t revision; /* the revision of the member's shard when it set its REPORT_* flags */
+    uint32_t release;  /* identifies the member's Eir version; equal versions give equal numbers */
+    struct shape_size options; /* the member's cluster-shards and cluster-replicas-per-shard */
+    uint8_t flags;             /* bits of enum report_flag; unknown bits are ignored */
 };
 
 /* A member's memory and request rates. The fields mean what they mean in struct cluster_load. */
@@ -52,7 +54,9 @@ NODISCARD enum err member_report_read(struct bytes body, struct member_report *r
 /* A step of the plan, sent to the node that carries it out. It applies only while that node's shard
  * and the target's shard are at the given revisions. */
 struct step_message {
-    enum step_action action; /* never the marking of a shard, which the leader proposes itself */
+    /* What the receiver is to do. It is never to mark a shard in the metadata: the leader proposes
+     * that itself. */
+    enum step_action action;
     uint64_t revision, target_revision;
     struct node_id target;
     struct slot_set slots;

@@ -1,4 +1,5 @@
-/* A plan: where the cluster stands in relation to its shape, and the steps that can begin now. */
+/* The planner's result: how the cluster compares with its shape (the wanted numbers of shards and
+ * replicas), and the steps towards that shape that can begin now. */
 #ifndef EIR_CLUSTER_PLANNER_PLAN_H
 #define EIR_CLUSTER_PLANNER_PLAN_H
 
@@ -10,15 +11,17 @@
 
 /* A plan has the first of these states that applies. */
 enum shape_state {
-    SHAPE_PAUSED,   /* by CLUSTER PAUSE-PLAN */
+    SHAPE_PAUSED,   /* an operator has paused the planner with CLUSTER PAUSE-PLAN */
     SHAPE_CHANGING, /* a step runs, or can begin */
     SHAPE_DEGRADED, /* a shard with slots has fewer working nodes than are wanted */
-    SHAPE_WAITING,  /* the shape is not reached, and something is missing: see `reason` */
+    /* The cluster does not have the wanted shards and replicas, and the planner waits for something
+     * that `reason` names. */
+    SHAPE_WAITING,
     SHAPE_OK,
 };
 
 enum step_action {
-    STEP_ADD_SHARD,      /* the spare `node` becomes the primary of a filling shard */
+    STEP_ADD_SHARD, /* the spare `node` becomes the primary of a new shard, yet to get its slots */
     STEP_REMOVE_SHARD,   /* the shard of the primary `node` is marked as leaving */
     STEP_UNMARK_SHARD,   /* the shard of the primary `node` is no longer filling or leaving */
     STEP_ADD_REPLICA,    /* `node` becomes a replica of `target` */
@@ -66,21 +69,27 @@ struct draining_node {
 
 struct plan {
     enum shape_state state;
-    char reason[PLAN_TEXT_MAX]; /* a clause in lower case: "needs 2 more nodes"; empty if OK */
+    /* The reason for the plan's state, as a lower-case clause such as "needs 2 more nodes". Empty
+     * if the state is OK. */
+    char reason[PLAN_TEXT_MAX];
     bool is_declared;
     /* The declared shape or, if none is declared, the shape that the cluster has or was formed
      * with. */
     struct shape_size wanted;
     unsigned shards; /* the number of shards that own slots */
     unsigned degraded_shards;
-    unsigned spares;        /* the number of spares that could be used now */
-    unsigned missing_nodes; /* how many more nodes the wanted shape needs */
+    unsigned spares; /* the number of spares that could be used now */
+    /* How many more nodes are needed for the wanted numbers of shards and replicas. */
+    unsigned missing_nodes;
     unsigned slots_to_move; /* slots that must move until all filling or leaving shards are done */
     bool is_rebalancing;    /* most members have cluster-rebalance yes */
-    bool needs_loads;       /* more could be planned with the members' current loads */
-    uint32_t pause_left_s;  /* while SHAPE_PAUSED; it may be PAUSE_FOR_EVER */
+    bool needs_loads; /* the planner needs fresh load reports from members to plan more steps */
+    /* Seconds until the planner resumes, or PAUSE_FOR_EVER. Valid only in the state
+     * SHAPE_PAUSED. */
+    uint32_t pause_left_s;
     struct slot_set pinned;
-    /* Slots that are too busy or too large for a move to help; `notes` says which. */
+    /* Slots that are so busy or so large that moving them would not balance the cluster; `notes`
+     * gives the reason. */
     struct slot_set hot;
     size_t step_count;
     struct plan_step steps[PLAN_STEPS_MAX];
@@ -88,13 +97,16 @@ struct plan {
     /* Remarks on the plan, each a clause in lower case. */
     char notes[PLAN_NOTES_MAX][PLAN_TEXT_MAX];
     size_t draining_count;
-    struct draining_node *draining; /* owned */
+    struct draining_node *draining; /* owned; the nodes that are being drained */
 };
 
-void plan_destroy(struct plan *plan); /* NULL is allowed */
+void plan_destroy(struct plan *plan); /* `plan` may be NULL */
 
-const char *shape_state_name(enum shape_state state);       /* "ok", "changing", ... */
-const char *step_action_name(enum step_action action);      /* "add-replica", "move-slots", ... */
-const char *step_reason_text(const struct plan_step *step); /* a clause in lower case */
+/* Returns the name of the planner's state, such as "ok" or "changing". */
+const char *shape_state_name(enum shape_state state);
+/* Returns the name of a plan step's action, such as "add-replica" or "move-slots". */
+const char *step_action_name(enum step_action action);
+/* Returns the reason for a planned step, as a clause in lower case. */
+const char *step_reason_text(const struct plan_step *step);
 
 #endif

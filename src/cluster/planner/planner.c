@@ -1,4 +1,5 @@
-/* The planner's rules in their order, and the state that results. */
+/* Applies the planner's rules in order, and derives the state that the plan reports for the
+ * cluster. */
 #include "cluster/planner/internal.h"
 
 #include <stdio.h>
@@ -58,7 +59,8 @@ static void explain_unwanted(struct census *census, const struct census_member *
     plan_wait(census, "no spare with a lower name can replace node %.40s", ID_OF(member));
 }
 
-/* Explains why a shard waits, if no rule of the planner has a step for it or has given a reason. */
+/* Records in the plan why a shard has to wait. This covers shards for which no rule of the planner
+ * has produced a step or a reason. */
 static void review_shard(struct census *census, const struct census_shard *shard)
 {
     const struct census_member *awaited = shard->awaited;
@@ -98,7 +100,7 @@ static void list_draining(struct census *census)
         if (!member->entry->is_draining) continue;
         bool is_empty = shard == NULL || (!shard_is_used(shard) && !shard->has_keys);
         /* A draining member that is down cannot leave its shard. It counts as replaced if the shard
-         * has a primary and enough copies without it. */
+         * has a primary and enough other nodes with its data. */
         bool is_replaced = !is_empty && !member_is_up(member) && shard->primary != NULL &&
                            shard->copies >= census->least;
         bool can_go = (is_empty || is_replaced) && !member->facts->is_voter;

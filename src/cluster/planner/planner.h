@@ -12,13 +12,16 @@
 
 enum planner_health {
     HEALTH_UP,
-    HEALTH_DOWN, /* silent or stopping. It may be back soon, so its shard waits for it */
-    HEALTH_LOST, /* down for so long that another node takes its place */
+    /* The node is silent or stopping. It may be back soon, so it is not replaced yet. */
+    HEALTH_DOWN,
+    HEALTH_LOST, /* the member has been down for so long that another node takes its place */
 };
 
 struct planner_member {
     enum planner_health health;
-    uint32_t zone, host; /* equal numbers for equal zones and hosts; zone 0: it has none */
+    /* Numbers that identify the member's zone and host. Zone 0 means that the member has no
+     * zone. */
+    uint32_t zone, host;
     bool is_voter;
     bool is_synced; /* a replica that has its primary's data, and follows its stream */
     /* The member is moving slots or failing over, or has yet to report that it is not. */
@@ -28,7 +31,7 @@ struct planner_member {
      * steps. */
     bool saves_imports;
     bool has_keys;
-    bool refuses_failover; /* cluster-replica-no-failover */
+    bool refuses_failover; /* the member has cluster-replica-no-failover set */
     bool has_disk_alarm;   /* the member's disk fails, so it would not stay a primary */
     bool has_load;         /* `load` is current, and for a primary so are the sizes of its slots */
     uint32_t pinned;       /* a hash of the member's cluster-pinned-databases; 0: it pins none */
@@ -37,7 +40,7 @@ struct planner_member {
 
 struct planner_input {
     const struct metadata *metadata;
-    const struct planner_member *members; /* in the same order as the metadata's members */
+    const struct planner_member *members; /* one entry for each member, in the metadata's order */
     /* The data sizes of all SLOT_COUNT slots, in SLOT_SIZE_UNIT; NULL if no member has reported its
      * load. */
     const uint32_t *slot_sizes;

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 struct host {
-    size_t first, end; /* the range of the host's members in `sorted` */
+    size_t first, end; /* the index range of this host's cluster members in the array `sorted` */
     unsigned primaries;
     bool is_reached;
 };
@@ -17,8 +17,8 @@ struct host {
 struct primary_search {
     struct census *census;
     const struct census_member **sorted; /* owned; the members of shards with slots, by host */
-    struct host *hosts;                  /* owned */
-    struct host **host_of;               /* owned; by the index of the member */
+    struct host *hosts;                  /* owned; an array of the hosts that the members run on */
+    struct host **host_of;               /* owned; each member's host, by member index */
     /* Owned; the hosts in the order in which the breadth-first search has reached them. */
     struct host **queue;
     size_t host_count, queue_first, queue_end;
@@ -118,7 +118,8 @@ static const struct census_member *find_successor(struct primary_search *search)
     return NULL;
 }
 
-/* Whether the cluster has its wanted shape, and no other rule of the planner has work to do. */
+/* Whether the cluster has its wanted numbers of shards and replicas, and the planner has no other
+ * work than spreading the primaries over hosts. */
 static bool is_healthy(const struct census *census)
 {
     const struct plan *plan = census->plan;

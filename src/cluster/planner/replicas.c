@@ -74,11 +74,13 @@ static struct census_member *find_worst(struct census *census, const struct cens
 }
 
 struct replica_choice {
-    struct census_member *member; /* the best choice so far, or NULL */
+    struct census_member *member; /* the best node so far to become a replica, or NULL */
     int64_t cost;
     /* A node was rejected as a replica because the shard's data would not fit in its memory. */
     bool has_misfit;
-    const struct census_member *differing; /* a node skipped for its cluster-pinned-databases */
+    /* A node that was rejected as a replica because its cluster-pinned-databases differs, or
+     * NULL. */
+    const struct census_member *differing;
 };
 
 static void consider(struct census *census, struct replica_choice *choice,
@@ -162,7 +164,8 @@ static bool add_replica(struct census *census, struct census_shard *shard)
     return true;
 }
 
-/* A leaving shard needs a replica only to get through its last moves safely. */
+/* Whether the shard needs another replica. A shard that is being removed needs only enough replicas
+ * to move its last slots away safely. */
 static bool lacks_replica(const struct census *census, const struct census_shard *shard)
 {
     if (!shard_is_used(shard) || !shard_is_free(shard)) return false;
@@ -241,8 +244,9 @@ static void remove_member(struct census *census, struct census_member *member,
                   ID_OF(member));
 }
 
-/* Removes a draining member for which no replacement can come now; a step that adds one would have
- * reserved the shard. The member may leave the shard degraded, but not without a replica. */
+/* Takes a draining member out of its shard without a replacement. None is available now, or the
+ * step that adds it would already have reserved the shard. The shard may end up with fewer replicas
+ * than wanted, but not with none. */
 static bool drain(struct census *census, struct census_shard *shard)
 {
     struct census_member *draining = shard->primary->entry->is_draining ? shard->primary : NULL;

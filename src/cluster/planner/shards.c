@@ -196,8 +196,8 @@ static bool pass_mark_on(struct census *census)
 }
 
 /* Finishes adding and removing shards. A new shard stays marked as being filled while any node is
- * busy, for example moving slots: a move may be on its way that the shard does not know of yet.
- * Without the mark, that move would count as an operator's, and change the wanted number of
+ * busy, because a slot move to the shard may have begun without its knowledge. A move to an
+ * unmarked shard would be taken for an operator's move, and would change the wanted number of
  * shards. */
 void shards_finish(struct census *census, enum slots_progress progress)
 {

@@ -1,10 +1,12 @@
-/* The slots of shards that are filling or leaving.
+/* Plans the slot moves into shards that are being added, and out of shards that are being removed.
  *
- * Each shard that stays has a quota, an equal part of the slots. Slots move only from above a quota
- * to below one, so none moves twice, and no more move than must. */
+ * Each shard that stays has a quota, an equal part of the slots. Slots move only from a shard above
+ * its quota to a shard below its quota. So no slot moves twice, and no more slots move than
+ * necessary. */
 #include "cluster/planner/internal.h"
 
-/* A tenth of the limit is left for the error of the estimates, and for writes meanwhile. */
+/* Returns how many more bytes fit on every running member of the shard. A tenth of each member's
+ * memory limit is kept free, for errors in the size estimates and for writes while slots move. */
 uint64_t shard_room(const struct census_shard *shard)
 {
     ensure(shard->has_loads && shard->primary != NULL);
@@ -198,8 +200,9 @@ static void give_leaving(struct census *census, struct round *round)
             plan_wait(census, "the leaving shard of node %.40s has pinned slots",
                       ID_OF(shard->primary));
         } else if (shard->bytes > room) {
-            /* The other shards need 10/9 of the bytes that do not fit, because the planner keeps a
-             * tenth of their memory free (shard_room). */
+            /* Compute how much more memory the other shards need to take the leaving shard's data.
+             * It is 10/9 of the bytes that do not fit, because the planner keeps a tenth of their
+             * memory free (shard_room). */
             uint64_t missing = (shard->bytes - room) / 9 * 10;
             plan_wait(census,
                       "the data of node %.40s would not fit: the other shards need %llu MB more "
@@ -212,7 +215,8 @@ static void give_leaving(struct census *census, struct round *round)
     }
 }
 
-/* Leaving shards go first, since where their slots end up decides what else must move. */
+/* Counts the slots to move. Shards that are being removed give up their slots first, since where
+ * those slots end up decides what else must move. */
 static unsigned count_moves(const struct census *census, const struct round *round,
                             bool *has_leaving)
 {

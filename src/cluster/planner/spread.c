@@ -29,8 +29,9 @@ static void use_spare(struct census *census, struct census_shard *shard,
         replica_add(census, best, shard, member->is_unwanted ? REASON_NAMES : REASON_SPREAD);
 }
 
-/* Begins a swap of replicas: this one moves to another shard, which later gives one back. Meanwhile
- * this shard is one short, so it must have another replica, or no slots yet. */
+/* Begins a swap of replicas: `replica` moves from `shard` to another shard, which later gives a
+ * replica back. Meanwhile `shard` is one replica short, so it must have another replica, or no
+ * slots yet. */
 static void exchange(struct census *census, struct census_shard *shard,
                      const struct census_member *replica, int64_t cost)
 {

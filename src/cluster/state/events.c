@@ -6,7 +6,7 @@ _Static_assert(EVENT_ID_SIZE == NODE_ID_SIZE, "an event holds a whole node id");
 void cluster_emit_event(struct cluster *cluster, const struct event *event)
 {
     struct cluster_effect *effect = effects_add(cluster, CLUSTER_EMIT);
-    effect->needs_save = false; /* the log shows a decision even if it could not be saved */
+    effect->needs_save = false; /* log the event even if nodes.conf cannot be saved */
     effect->event = event_copy(event);
 }
 

@@ -22,8 +22,8 @@ struct lease_grant {
     /* The responder thread writes `promised_until_ms` and `granted_ms`, which never decrease. */
     _Atomic time_ms promised_until_ms;
     _Atomic time_ms granted_ms;
-    /* The responder thread stores a heartbeat's time and offsets before the promise that rests on
-     * them. */
+    /* The thread that answers heartbeats stores a heartbeat's time and offsets first, and only then
+     * the lease promise that is based on them. */
     _Atomic time_ms asked_ms; /* when the newest heartbeat was sent, by its sender's clock */
     _Atomic uint64_t successor_offset, present_offset;
 };

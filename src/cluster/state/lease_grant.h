@@ -41,8 +41,9 @@ void lease_grant_revoke(struct lease_grant *grant);
 
 /* --- either side --- */
 
-struct lease_grant *lease_grant_share(struct lease_grant *grant); /* adds a reference */
-void lease_grant_destroy(struct lease_grant *grant);              /* NULL is allowed */
+/* Adds a reference to the lease grant, and returns the grant. */
+struct lease_grant *lease_grant_share(struct lease_grant *grant);
+void lease_grant_destroy(struct lease_grant *grant); /* drops a reference; `grant` may be NULL */
 
 /* --- the responder thread --- */
 

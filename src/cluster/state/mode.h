@@ -31,13 +31,15 @@ struct mode {
     bool (*needs_heartbeats)(const struct cluster *cluster, const struct peer *peer);
     void (*on_heartbeat)(struct cluster *cluster, struct peer *peer,
                          const struct heartbeat *answer);
-    /* Sets `lease.until_ms` and `lease.guarantee`, and asks for the grants that are missing. */
+    /* Recomputes this primary's lease (`lease.until_ms` and `lease.guarantee`), and asks the voters
+     * whose lease grants are missing. */
     void (*renew_lease)(struct cluster *cluster);
 
     /* Why this replica cannot take over now, however fit it is; NULL: it can try. */
     const char *(*election_obstacle)(const struct cluster *cluster, bool is_automatic);
     void (*stand)(struct cluster *cluster);
-    bool (*has_quorum)(const struct cluster *cluster); /* only in consensus mode */
+    /* Whether this node has a quorum of voters. Only consensus mode has this hook. */
+    bool (*has_quorum)(const struct cluster *cluster);
     /* This hook runs when this node is shutting down, and has no slots to hand over any more. */
     void (*on_handed_over)(struct cluster *cluster);
     /* Makes this node, a spare or a surplus replica, replicate `primary`. */
@@ -53,7 +55,7 @@ struct mode {
 struct group_terms {
     time_ms silence_ms;    /* the heartbeat timeout of all members */
     uint64_t tenure_token; /* names this primary's tenure in its heartbeats; 0: it has none */
-    bool may_be_removed;   /* this replica has restarted, and may no longer be a member */
+    bool may_be_removed;   /* this replica has restarted, and may have been removed meanwhile */
     bool may_be_promoted;  /* a commit may make this replica the primary at any moment */
 };
 

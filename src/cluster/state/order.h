@@ -10,7 +10,7 @@ enum cluster_order_type {
     ORDER_MEET,
     ORDER_FORGET,
     ORDER_REPLICATE, /* replicate node `id`; without an id, a replica becomes an empty primary */
-    ORDER_FAILOVER,  /* id: the replica that shall run a planned failover; none: this node */
+    ORDER_FAILOVER,  /* starts a planned failover to the replica `id`; without one, to this node */
     ORDER_ADD_SLOTS,
     ORDER_DEL_SLOTS,
     ORDER_FLUSH_SLOTS,
@@ -21,7 +21,8 @@ enum cluster_order_type {
     ORDER_SAVE_CONFIG,
     ORDER_SERVE_EMPTY, /* an owner that lost its data shall serve without it */
     ORDER_TAKE_SLOTS,  /* ends a migration: this node takes `slots` with an epoch above `epoch` */
-    ORDER_GRANT_SLOTS, /* a transfer with votes, at the source: node `id` may claim `slots` */
+    /* At the source of a slot transfer that needs votes: allows node `id` to claim `slots`. */
+    ORDER_GRANT_SLOTS,
     ORDER_CLAIM_SLOTS, /* at a transfer's target: `id` granted `slots` at config epoch `epoch` */
     ORDER_ABANDON,     /* ends consensus mode without a commit */
     ORDER_SCALE,       /* sets the cluster's shape to `shards` and `replicas` */
@@ -34,13 +35,16 @@ enum cluster_order_type {
     /* Applies the order's `change`, identified by `change_id`, to the shared settings. The change
      * was computed from the settings as they were at `revision` in the group `group_number`. */
     ORDER_SHARE,
-    /* This records `change` as this node's note: the digests of the shared settings in its files
-     * (consensus/shared_files.h). */
+    /* Records in the metadata which shared settings this node's own files contain. `change` holds
+     * their digests (consensus/shared_files.h). */
     ORDER_NOTE_FILES,
     ORDER_SET_IN_SYNC, /* the node itself asks to make `in_sync` its shard's in-sync set */
 
-    ORDER_ACKNOWLEDGE_LOSS, /* marks all shown losses of data as seen; it needs no quorum */
-    ORDER_RECOVER, /* this node serves the slots of primary `id`, and gives up absent nodes */
+    /* The operator acknowledges all reported losses of data. This order needs no quorum. */
+    ORDER_ACKNOWLEDGE_LOSS,
+    /* Makes this node serve the slots of the primary `id`, without waiting any longer for absent
+     * nodes. */
+    ORDER_RECOVER,
     ORDER_TYPE_COUNT
 };
 
@@ -59,21 +63,22 @@ struct cluster_order {
     unsigned slot;
     enum set_slot_kind set_slot;
     enum failover_kind failover;
-    uint64_t ticket;    /* identifies the order in CLUSTER_ANSWER; 0: nobody waits for that */
-    uint64_t offset;    /* CLAIM_SLOTS: where the imported keys end in this node's stream */
-    bool is_hard;       /* RESET HARD */
-    uint64_t epoch;     /* the config epoch, as for CLUSTER SET-CONFIG-EPOCH */
-    bool has_keys;      /* RESET, REPLICATE: the node holds keys */
+    uint64_t ticket; /* identifies the order in CLUSTER_ANSWER; 0: nobody waits for that */
+    uint64_t offset; /* for CLAIM_SLOTS: this node's replication offset after the imported keys */
+    bool is_hard;    /* CLUSTER RESET has the option HARD */
+    uint64_t epoch;  /* the config epoch, as for CLUSTER SET-CONFIG-EPOCH */
+    bool has_keys;   /* RESET, REPLICATE: the node holds keys */
     bool slot_has_keys; /* SETSLOT NODE, DELSLOTS: the slot holds keys */
-    bool is_replicated; /* SETSLOT that came through the primary's stream: a replica obeys */
-    unsigned shards;    /* SCALE: 1 to SHAPE_SHARDS_MAX */
-    int replicas;       /* SCALE: up to SHAPE_REPLICAS_MAX; -1: as before */
-    uint32_t pause_s;   /* PAUSE_PLAN: 0 ends a pause; it may be PAUSE_FOR_EVER */
+    bool is_replicated; /* this SETSLOT was replicated from the primary, so a replica obeys it */
+    unsigned shards;    /* CLUSTER SCALE: the wanted number of shards, 1 to SHAPE_SHARDS_MAX */
+    int replicas;       /* SCALE: the replicas per shard, up to SHAPE_REPLICAS_MAX; -1: unchanged */
+    /* For PAUSE_PLAN: how many seconds to pause the planner, or PAUSE_FOR_EVER. 0 ends a pause. */
+    uint32_t pause_s;
 
     struct bytes change; /* the payload of SHARE or NOTE_FILES; borrowed until the answer */
     uint64_t change_id;  /* identifies a change of the shared settings; random, and not 0 */
     uint64_t group_number, revision;
-    const struct processes *in_sync; /* borrowed for the call */
+    const struct processes *in_sync; /* the wanted in-sync set; borrowed during the call */
 };
 
 /* The answer to ORDER_SHARE if another change of the shared settings came first. It is not an

@@ -20,10 +20,12 @@ struct heartbeat_peer {
 /* A second process uses a peer's id while the first one may still be alive. */
 struct contest {
     uint64_t incarnation; /* identifies the second process that uses the peer's id */
-    uint64_t link;        /* the duplicate process's first link, or the last that it has opened */
-    struct address from;  /* the duplicate process's address, kept in case its link closes */
-    /* The sequence number of the PING that tests whether the first process with this node id is
-     * still alive. */
+    /* The bus link to the second process that uses the peer's id: the latest link that this process
+     * has opened, or else the first link on which it was heard. */
+    uint64_t link;
+    struct address from; /* the duplicate process's address, kept in case its link closes */
+    /* When two processes use one node id, a PING tests whether the first is still alive. This is
+     * that PING's sequence number. */
     uint32_t sequence;
     /* Two processes use this node id, and the first has proved to be alive, so the second is
      * refused. */

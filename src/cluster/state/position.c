@@ -142,9 +142,9 @@ void position_on_facts(struct cluster *cluster)
     positions->has_facts = !facts->is_loading;
     if (facts->link_is_up) positions->attachment = ATTACHMENT_SYNCED;
     if (facts->is_in_full_sync) positions->attachment = ATTACHMENT_NONE;
-    /* The primary's offset that this replica knows is no older than the replication link, because
-     * primary_check.c has waited for a new bus header. So reaching that offset means having caught
-     * up. */
+    /* This replica has caught up once it reaches the offset that its primary has announced on the
+     * bus. That announcement is no older than the replication link, because primary_check.c has
+     * waited for a new bus header. */
     const struct peer *primary = cluster->me->primary;
     if (primary != NULL && positions->attachment == ATTACHMENT_SYNCED)
         positions->has_caught_up |= facts->offset >= primary->offset;

@@ -19,7 +19,7 @@ enum attachment {
 
 /* The position that a node of this shard has reported. */
 struct position_report {
-    const struct peer *peer; /* borrowed */
+    const struct peer *peer; /* borrowed; the node that has reported its position */
     struct position position;
     /* The reporting node may start an election. When it reports to its own primary, the flag means
      * that it has not restarted. */
@@ -47,7 +47,8 @@ struct positions {
     bool has_caught_up;  /* this replica has at some time had all of its present primary's data */
     bool is_behind_stop; /* the primary was stopped before this replica had caught up */
     bool is_recent;      /* the voters count this replica's data as recent enough for a failover */
-    struct position_report *reports; /* owned */
+    /* Owned; the replication positions that the nodes of this shard have reported. */
+    struct position_report *reports;
     uint32_t report_count;
     /* The time at which this node, with writes paused, gave its slots to its present primary; else
      * 0. It then had all of the shard's data, like a replica whose link broke at that moment. */
@@ -60,20 +61,22 @@ struct positions {
 /* Compares two positions: positive if `a` has newer data than `b`, and 0 if they are equal. */
 int position_compare(const struct position *a, const struct position *b);
 struct position position_of_me(const struct cluster *cluster);
-/* Returns the position that the peer has reported or, without a report, the position that its
- * headers show. */
+/* Returns the replication position that the peer has reported. Without a report, returns the
+ * position that the headers of its bus messages show. */
 struct position position_of(const struct cluster *cluster, const struct peer *peer);
 
 /* Whether this node's data belong to the history of its shard. This function and the next seven are
  * in shown.c. */
 bool position_exists(const struct cluster *cluster);
-/* cluster-replica-no-failover is yes, or it is if-empty and this node has not synced. */
+/* Whether this node refuses to be promoted: cluster-replica-no-failover is yes, or it is if-empty
+ * and this node has not synced. */
 bool position_refuses_failover(const struct cluster *cluster);
 /* Whether this replica's data belong to the history of its present primary. */
 bool position_is_attached(const struct cluster *cluster);
 /* The replication offset for this node's message headers. */
 uint64_t position_offset_shown(const struct cluster *cluster);
-/* cluster-replica-priority, but among equal data a replica that could not write ranks last. */
+/* Returns this node's failover priority among replicas with equal data. That is
+ * cluster-replica-priority, or the worst priority if the node's AOF or disk is failing. */
 uint32_t position_priority(const struct cluster *cluster);
 /* Whether the peer's shard has slots and an in-sync set, so that only a process of the set may take
  * over. */
@@ -97,7 +100,7 @@ void position_report_put(struct cluster *cluster, struct peer *peer,
 void position_report_remove(struct cluster *cluster, const struct peer *peer);
 void position_reports_clear(struct cluster *cluster);
 
-/* Whether this replica has at some time had all that its present primary had. */
+/* Whether this replica has caught up with its present primary at least once. */
 bool position_has_caught_up(const struct cluster *cluster);
 void position_on_facts(struct cluster *cluster);
 

@@ -5,19 +5,21 @@
 #include "cluster/codec/message.h"
 
 enum recovery_reason {
-    RECOVERY_NONE,           /* the primary serves, or an ordinary election replaces it */
-    RECOVERY_NEEDS_QUORUM,   /* most voters are missing, and no wait times out without them */
-    RECOVERY_AWAITS_LOADING, /* `node` loads its files */
-    RECOVERY_AWAITS_NODE,    /* `node` is not heard, and may have newer data */
-    RECOVERY_DATA_LOST,      /* all nodes are heard or gone, and none has the data */
-    RECOVERY_NO_FAILOVER,    /* `node` has the best copy, and may not take over */
-    RECOVERY_PROMOTES,       /* `node` has the best copy, and is being promoted */
+    RECOVERY_NONE, /* the primary serves, or an ordinary election replaces it */
+    /* Most voters are missing. The shard's recovery waits for them, and none of its waits times out
+     * meanwhile. */
+    RECOVERY_NEEDS_QUORUM,
+    RECOVERY_AWAITS_LOADING, /* the shard waits until `node` has loaded its data files */
+    RECOVERY_AWAITS_NODE, /* the shard waits for `node`, which is silent and may have newer data */
+    RECOVERY_DATA_LOST, /* each node of the shard has answered or is gone, and none has its data */
+    RECOVERY_NO_FAILOVER, /* `node` has the shard's best data, but is not allowed to take over */
+    RECOVERY_PROMOTES,    /* `node` has the shard's best data, and is being promoted */
     RECOVERY_REASON_COUNT
 };
 
 struct recovery_wait {
     enum recovery_reason reason;
-    struct node_id node; /* none if the reason names no node */
+    struct node_id node; /* the node that `reason` is about; unset if it is about no node */
     time_ms until_ms;    /* when the shard stops waiting (monotonic), or TIME_NEVER */
 };
 

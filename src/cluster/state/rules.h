@@ -8,8 +8,9 @@
 /* --- effects.c: what leaves the core --- */
 
 struct cluster_effect *effects_add(struct cluster *cluster, enum cluster_effect_type type);
-/* Makes the state durable before anything that follows in this step: epochs asked for, votes,
- * config epochs, demotions, locks, ids. Change the state first, then call this, then send. */
+/* Saves nodes.conf before any later effect of this step. Use it for epochs of elections, votes,
+ * config epochs, demotions, locks and ids. Change the state first, then call this, then send
+ * messages. */
 void cluster_save_first(struct cluster *cluster);
 /* Saves nodes.conf when the step ends: for changes that no message depends on. */
 void cluster_save_later(struct cluster *cluster);
@@ -25,16 +26,17 @@ struct cluster_message *message_start(const struct cluster *cluster, enum messag
  * message and returns false. */
 bool send_to_peer(struct cluster *cluster, struct peer *peer, struct cluster_message *message);
 void send_on_link(struct cluster *cluster, struct link *link, struct cluster_message *message);
-/* Sends to every placed node with a link. The call takes the message, and the receivers share
- * it. */
+/* Sends the message to every connected peer that has finished its handshake. The call takes
+ * ownership of the message, and all the sends share one copy. */
 void send_to_all(struct cluster *cluster, struct cluster_message *message);
 /* Sends a MESSAGE_EIR with a copy of the payload, unless the peer is no Eir node. */
 bool send_eir(struct cluster *cluster, struct peer *peer, enum eir_type type, struct bytes payload);
 void send_eir_on_link(struct cluster *cluster, struct link *link, enum eir_type type,
                       struct bytes payload);
-/* Notes a change of roles, slots, state or addresses. The step ends with one CLUSTER_CHANGED. */
+/* Notes a change of roles, slots, state or addresses. The cluster core emits a single
+ * CLUSTER_CHANGED effect at the end of its current step. */
 void cluster_changed(struct cluster *cluster);
-/* TIME_NEVER cancels the deadline. */
+/* Sets the cluster core's deadline of this kind to `due_ms`; TIME_NEVER cancels it. */
 void cluster_deadline_set(struct cluster *cluster, enum deadline_kind kind, time_ms due_ms);
 void cluster_notice(struct cluster *cluster, enum notice_kind kind, struct peer *peer);
 
@@ -61,7 +63,7 @@ void peers_find_batch(const struct cluster *cluster, const struct gossip *entrie
 struct peer *peers_add(struct cluster *cluster, const struct node_id *id, uint16_t flags);
 void peers_remove(struct cluster *cluster, struct peer *peer);
 void peers_rename(struct cluster *cluster, struct peer *peer, const struct node_id *id);
-/* Frees the peers that the step has removed. */
+/* Frees the peers that were removed during the current step of the cluster core. */
 void peers_bury(struct cluster *cluster);
 void peers_fini(struct cluster *cluster);
 /* Sends the peer a PING before the step ends. */
@@ -73,7 +75,8 @@ struct peer_texts *peer_texts_for_write(struct peer *peer);
 /* The replica's primary, or the node itself. */
 struct peer *peer_shard_primary(struct peer *peer);
 bool peers_share_shard(const struct peer *a, const struct peer *b);
-struct peer *slot_owner(const struct cluster *cluster, unsigned slot); /* NULL: unassigned */
+/* Returns the slot's owner, or NULL if the slot is unassigned. */
+struct peer *slot_owner(const struct cluster *cluster, unsigned slot);
 /* Gives a slot to `owner`, or to nobody if that is NULL. The caller sees to epochs, to saving and
  * to notifying others. */
 void slot_bind(struct cluster *cluster, unsigned slot, struct peer *owner);
@@ -89,7 +92,7 @@ void peer_set_role(struct cluster *cluster, struct peer *peer, enum node_flag ro
 
 /* Returns the peer's slots. The set is borrowed until one of them changes hands. */
 const struct slot_set *peer_slots(const struct cluster *cluster, struct peer *peer);
-/* NULL if the peer has no slots. */
+/* Returns the peer's slot map, or NULL if the peer has no slots. */
 struct slot_map *peer_slot_map(const struct cluster *cluster, struct peer *peer);
 /* Returns the first slot after `slot` that has another owner, but at most `limit`. */
 unsigned slot_owner_run_end(const struct cluster *cluster, unsigned slot, unsigned limit);
@@ -118,8 +121,9 @@ void peer_set_replica_of_unknown(struct cluster *cluster, struct peer *peer);
 /* Sets a role from nodes.conf, also this node's own. */
 void role_restore(struct cluster *cluster, struct peer *peer, struct peer *primary);
 void moves_clear(struct cluster *cluster); /* no slot is migrating or importing any more */
-/* Makes this node follow `primary`: saved first, then CLUSTER_FOLLOW. Frees this node's slots if it
- * had any. Emits the event `why`, one of EVENT_FOLLOWS_*. */
+/* Makes this node a replica of `primary`. The new role is saved first, and then the effect
+ * CLUSTER_FOLLOW starts replication. Frees this node's slots if it had any. Emits the event `why`,
+ * one of EVENT_FOLLOWS_*. */
 void role_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
 /* Makes this node a primary: CLUSTER_LEAD. The caller has set epoch and slots before. */
 void role_lead(struct cluster *cluster);
@@ -157,11 +161,12 @@ uint64_t epochs_highest(const struct cluster *cluster);
 bool epochs_bump(struct cluster *cluster);
 /* Makes the current epoch, which was just raised, this node's config epoch. */
 void epochs_adopt(struct cluster *cluster);
-/* Whether a header claims slots although only commits may move them. Its config epoch must then be
- * ignored too: back in classic mode, this node would take an UPDATE with that epoch for old
- * news. */
+/* Whether a bus message's claim to slots is ignored, because in consensus mode only commits move
+ * slots. The message's config epoch must then be ignored too. Otherwise, back in classic mode, this
+ * node would discard an UPDATE message with that epoch as outdated. */
 bool epochs_is_claim_ignored(const struct cluster *cluster, const struct cluster_message *message);
-/* Raises the current epoch, and what is known of the sender's, to what its header shows. */
+/* Raises this node's current epoch, and its record of the sender's config epoch, to the values in a
+ * bus message's header. */
 void epochs_on_header(struct cluster *cluster, struct peer *sender,
                       const struct cluster_message *message);
 /* Whether a majority of the voters runs a version that can vote on slot transfers. */

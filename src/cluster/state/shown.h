@@ -10,11 +10,11 @@ struct shown {
     bool is_paused;    /* manual.c: writes are paused for a planned failover */
 
     /* The restart check (lineage.c) sets the following fields. */
-    bool is_data_checked; /* the loaded data were compared with the record in nodes.conf */
-    bool is_data_lost;    /* the data may lack writes: this primary does not serve */
-    bool is_mute;         /* this primary answers no PING, so that a Valkey replica takes over */
+    bool is_data_checked; /* the loaded data were compared with what nodes.conf says about them */
+    bool is_data_lost; /* this restarted primary may have lost writes, so it serves no requests */
+    bool is_mute;      /* this primary answers no PING, so that a Valkey replica takes over */
 
-    /* The formation (formation.c) sets the following fields. */
+    /* The following fields are set by formation.c, which forms a new cluster automatically. */
     bool is_formation_wanted; /* this node is to form a cluster, and serves nothing until then */
     bool is_formation_done; /* the cluster has formed, now or earlier, or no formation was wanted */
 };

@@ -14,7 +14,8 @@ enum cluster_mode {
 };
 
 enum cluster_guarantee {
-    GUARANTEE_LEASE, /* enough Eir voters: a stale primary stops before its successor starts */
+    /* Enough voters run Eir, so a replaced primary stops serving before its successor starts. */
+    GUARANTEE_LEASE,
     /* Valkey voters, which ignore leases, could elect a successor while the old primary still
      * serves. */
     GUARANTEE_CLASSIC,
@@ -23,10 +24,10 @@ enum cluster_guarantee {
 
 /* Why this node took the place of its primary. */
 enum takeover_reason {
-    TAKEOVER_CRASH,     /* the primary's host refused connections, or similar evidence */
-    TAKEOVER_SILENCE,   /* heartbeat timeout */
-    TAKEOVER_STOP,      /* graceful shutdown */
-    TAKEOVER_ORDER,     /* CLUSTER FAILOVER */
+    TAKEOVER_CRASH,   /* the primary evidently crashed; for example, its host refused connections */
+    TAKEOVER_SILENCE, /* heartbeat timeout */
+    TAKEOVER_STOP,    /* the primary shut down gracefully */
+    TAKEOVER_ORDER,   /* an operator sent CLUSTER FAILOVER */
     TAKEOVER_LOST_DATA, /* the primary came back without its data */
     TAKEOVER_REASON_COUNT
 };

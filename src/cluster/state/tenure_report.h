@@ -1,5 +1,6 @@
-/* What a node last knew of the process of a tenure. It tells a primary that has failed from one
- * that was stopped: group/tenure_watch.c keeps it, and election/recovery_rules.c judges it. */
+/* What a node last knew about the process of a shard's primary. This distinguishes a primary that
+ * has failed from one that was stopped on purpose. group/tenure_watch.c keeps this report, and
+ * election/recovery_rules.c evaluates it. */
 #ifndef EIR_CLUSTER_STATE_TENURE_REPORT_H
 #define EIR_CLUSTER_STATE_TENURE_REPORT_H
 
@@ -8,8 +9,8 @@
 /* The numbers of these states are on the wire and in nodes.conf. */
 enum tenure_state {
     TENURE_UNKNOWN,         /* the primary's process was not heard, or is of an earlier release */
-    TENURE_RUNS,            /* the node hears the primary's process */
-    TENURE_RAN_UNTIL_STOP,  /* the node heard the primary until the node itself was stopped */
+    TENURE_RUNS,            /* the reporting node still hears from the primary's process */
+    TENURE_RAN_UNTIL_STOP,  /* the reporting node heard the primary until its own shutdown */
     TENURE_RAN_UNTIL_CRASH, /* the node heard the primary until the node crashed or lost power */
     TENURE_STOPPED,         /* the primary has said that it stops */
     TENURE_FAILED,          /* the node saw the primary's process crash or fall silent */

@@ -9,14 +9,17 @@ enum transfer_role { TRANSFER_NONE, TRANSFER_SOURCE, TRANSFER_TARGET };
 
 enum transfer_phase {
     TRANSFER_IDLE,
-    TRANSFER_WAITING,    /* the source gives the target time to claim the slots */
+    TRANSFER_WAITING,    /* the slots' old owner waits for the new owner to claim them */
     TRANSFER_VOTING,     /* this node asks the voters for a config epoch */
-    TRANSFER_CONFIRMING, /* this node has the slots, and asks whether the voters have saved that */
-    TRANSFER_INQUIRING,  /* the other node has the slots; this node asks if that was confirmed */
+    TRANSFER_CONFIRMING, /* this node owns the moved slots, and asks if voters have saved that */
+    /* The other node of the slot move has the slots, and this node asks whether the move was
+     * confirmed. */
+    TRANSFER_INQUIRING,
 };
 
 struct transfer {
-    /* The role, partner, epoch and slots are saved in nodes.conf while the transfer is in doubt. */
+    /* While the outcome of a slot transfer is unknown, nodes.conf stores `role`, `partner`,
+     * `source_epoch` and `slots`. */
     enum transfer_role role;
     struct node_id partner;
     uint64_t source_epoch; /* the source's config epoch when it granted the slots */
@@ -28,8 +31,8 @@ struct transfer {
     /* This node needs a new config epoch: its epoch equals another primary's, or a higher ballot
      * has overtaken its slot transfer. */
     bool wants_epoch;
-    /* Until this time, the source of a slot transfer waits for the target to claim the slots, and
-     * any other node asks the voters for its first epoch. */
+    /* On the source of a slot transfer, the deadline for the target to claim the slots. On any
+     * other node, the deadline for getting a first config epoch from the voters. */
     time_ms until_ms;
     enum transfer_phase phase;
     uint32_t round; /* identifies the request to the voters; 0: none was sent in this phase */

@@ -115,7 +115,8 @@ static void session_update(struct engine *engine, struct session *session,
                            const struct acl_user *user)
 {
     session_set_user(session, user != NULL ? user : engine->acl.nobody);
-    /* A client that never authenticated is served only as long as a new connection would be. */
+    /* A client that never logged in stays authenticated only while its user needs no password, like
+     * a new connection. */
     if (!session->has_logged_in) session->is_authenticated = acl_user_is_open(session->user);
     if (user != NULL && acl_allows_subscriptions(user, session)) return;
     pubsub_drop_session(engine, session);

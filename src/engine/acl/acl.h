@@ -26,17 +26,21 @@ enum acl_reason {
 };
 
 struct acl_log {
-    struct list entries; /* newest first */
+    struct list entries; /* the entries of ACL LOG, newest first */
     size_t count;
     uint64_t next_id;
-    uint64_t denied[ACL_REASON_COUNT]; /* CONFIG RESETSTAT leaves them, as in Valkey */
+    /* The number of denials for each reason. As in Valkey, CONFIG RESETSTAT does not reset these
+     * counters. */
+    uint64_t denied[ACL_REASON_COUNT];
 };
 
 /* The engine's ACL state. Code in other directories may read this struct. */
 struct acl {
     struct acl_users users;
-    const struct acl_user *default_user; /* points into `users` */
-    struct acl_user *nobody; /* owned; for sessions of deleted users, until they are closed */
+    const struct acl_user *default_user; /* the user "default"; points into `users` */
+    /* Owned; the placeholder user that the sessions of a deleted user have until they are
+     * closed. */
+    struct acl_user *nobody;
     /* The XOR of the fingerprints of all users added or removed since the last save. It returns to
      * 0 when a change is reverted. */
     uint64_t unsaved;
@@ -86,7 +90,7 @@ struct acl_request {
     const struct command_entry *entry;
     const struct bytes *argv;
     uint32_t argc;
-    uint32_t db; /* the selected database */
+    uint32_t db; /* the database that the client has selected */
 };
 
 struct acl_verdict {

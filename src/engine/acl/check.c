@@ -33,7 +33,9 @@ static bool uses_selected_database(const struct acl_request *request)
 {
     const struct command_entry *entry = request->entry;
     const struct command *row = entry->command;
-    if (entry->flags & CMD_IS_EXEC) return request->argc > 1; /* EXEC's conditions read keys */
+    /* EXEC itself uses the database only if it has arguments: these are conditions, which read
+     * keys. */
+    if (entry->flags & CMD_IS_EXEC) return request->argc > 1;
     if (row->keys != NULL && !(key_spec_flags(row, row->keys) & KEY_IS_CHANNEL)) return true;
     return row->databases == DATABASES_SELECTED &&
            entry->acl & (ACL_KEYSPACE | ACL_READ | ACL_WRITE);

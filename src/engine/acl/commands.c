@@ -13,7 +13,7 @@ static const char *const absent[] = { "script|debug" };
 
 /* What a rule names: a category, a command, or one first argument of a command. */
 struct subject {
-    int category; /* -1: none */
+    int category; /* the ACL category that the rule names; -1: none */
     const struct command_entry *entry;
     bool is_argument;
 };
@@ -97,12 +97,15 @@ enum acl_fault acl_commands_apply(struct acl_commands *commands, const struct co
 
 /* --- compiling --------------------------------------------------------------------------- */
 
-/* What the later ACL rules have decided, while the rules are compiled from last to first. */
+/* ACL rules are compiled from last to first. This struct holds what the rules compiled so far,
+ * which override earlier ones, have decided. */
 struct later {
     struct command_set decided;
     struct command_set named; /* commands that a rule names, directly or by their parent */
     uint32_t categories;
-    struct acl_words others; /* rules such as select|0, and for commands that Eir lacks */
+    /* The names in rules for a first argument, such as select|0, and for commands that Eir
+     * lacks. */
+    struct acl_words others;
 };
 
 static struct command_set covered_by(const struct command_table *table,
@@ -160,7 +163,7 @@ void acl_commands_compile(struct acl_commands *commands, const struct command_ta
     commands->allowed = (struct command_set){ { 0 } };
     acl_words_fini(&commands->first_arguments);
 
-    size_t kept = old.size; /* the remaining rules are collected at the end of the text */
+    size_t kept = old.size; /* where the kept ACL rules begin; they collect at the buffer's end */
     for (size_t end = old.size; end > 0;) {
         size_t space = end - 1;
         while (old.data[space] != ' ') space--;

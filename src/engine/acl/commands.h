@@ -26,7 +26,7 @@ enum acl_fault {
 struct acl_commands {
     bool begins_with_all; /* the rules begin with +@all instead of -@all */
     struct buffer rules;  /* the rules after @all, in lower case, each preceded by a space */
-    /* The result of acl_commands_compile. */
+    /* The commands that the ACL rules allow, as computed by acl_commands_compile. */
     struct command_set allowed;
     /* Commands that are allowed only with a certain first argument, such as "select|0". */
     struct acl_words first_arguments;

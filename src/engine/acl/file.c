@@ -7,9 +7,11 @@
 #include "base/text.h"
 #include "engine/acl/users.h"
 
-#define INVALID_LINES_MAX 1000 /* after this many, the file is taken for no ACL file */
-#define SHOWN_MAX         128  /* bytes of a name or a rule that an error repeats */
-#define WORDS_MAX         (ACL_USER_BYTES_MAX / sizeof(struct bytes))
+/* After this many invalid lines, reading stops: the file is assumed not to be an ACL file. */
+#define INVALID_LINES_MAX 1000
+/* An error message quotes at most this many bytes of a name or rule. */
+#define SHOWN_MAX 128
+#define WORDS_MAX (ACL_USER_BYTES_MAX / sizeof(struct bytes))
 
 struct acl_reader {
     struct acl_users *users;
@@ -18,7 +20,7 @@ struct acl_reader {
     struct buffer *errors;
     size_t invalid;      /* the number of invalid lines so far */
     size_t number;       /* the current line's number */
-    struct bytes *words; /* owned; of the current line */
+    struct bytes *words; /* owned; the words of the current line */
     size_t count;
     size_t capacity;
 };

@@ -13,7 +13,7 @@
 static const struct {
     const char *name;    /* the reason as ACL LOG shows it */
     const char *error;   /* omits the key's name, which would end up in the client's logs */
-    const char *at_exec; /* the error if the command was still allowed when it was queued */
+    const char *at_exec; /* the error at EXEC if the command was still allowed when queued */
 } reasons[ACL_REASON_COUNT] = {
     [ACL_DENIED_DATABASE] = { "database", "No permissions to access database", "no permission" },
     [ACL_DENIED_COMMAND] = { "command", NULL,
@@ -38,9 +38,9 @@ struct acl_log_entry {
     struct acl_log_event event; /* the denial; its strings point into `text` */
     uint64_t id;
     uint64_t count;
-    time_ms created_ms; /* Unix time */
+    time_ms created_ms; /* when the entry was created, as Unix time */
     time_ms updated_ms;
-    struct buffer client; /* a line of CLIENT LIST */
+    struct buffer client; /* the denied client, described as in CLIENT LIST */
     char text[];
 };
 

@@ -27,8 +27,8 @@ static const char *const prefixes[] = {
 };
 /* clang-format on */
 
-/* A comma or a sign in a command's name would mean that two ACL rules have run together, and the
- * second must not be ignored. */
+/* Whether `text` has only the characters of a command name. A comma, `+` or `-` would mean that two
+ * ACL rules have run together, and the second rule must not be ignored with the first. */
 static bool is_command_name(struct bytes text)
 {
     for (size_t i = 0; i < text.size; i++) {

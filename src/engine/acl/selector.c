@@ -226,7 +226,7 @@ static void channels_print(const struct acl_selector *selector, enum acl_style s
 {
     if (selector->has_all_channels)
         buffer_append_text(into, " &*");
-    else if (style != ACL_AS_FIELD) /* a server that loads the rules may default to allchannels */
+    else if (style != ACL_AS_FIELD) /* the server that loads this text may default to allchannels */
         buffer_append_text(into, " resetchannels");
     for (uint32_t i = 0; i < selector->channels.count; i++)
         word_print("&", acl_word_at(&selector->channels, i), style, into);

@@ -20,12 +20,12 @@ struct acl_selector {
     bool has_all_channels;
     bool has_all_databases;
     uint32_t database_count;
-    uint32_t *databases; /* owned; ascending */
+    uint32_t *databases; /* owned; the numbers of the allowed databases, ascending */
     struct acl_words keys;
     struct acl_words channels;
 };
 
-/* The context in which rules are parsed. */
+/* The context in which ACL rules are parsed. */
 struct acl_terms {
     const struct command_table *table;
     /* The roles that a role= rule may name. They must outlive the user. */
@@ -55,9 +55,11 @@ size_t acl_selector_size(const struct acl_selector *selector);
 /* The parts of a selector, in the order in which they appear in a line of ACL LIST. */
 enum acl_part { ACL_PART_KEYS, ACL_PART_CHANNELS, ACL_PART_DATABASES, ACL_PART_COMMANDS };
 enum acl_style {
-    ACL_AS_FIELD,    /* as a field in the reply of ACL GETUSER */
-    ACL_AS_RULES,    /* as rules that can be parsed again */
-    ACL_AS_ENCLOSED, /* as rules between parentheses, where quotes have a meaning */
+    ACL_AS_FIELD, /* print a selector's rules as a field in the reply of ACL GETUSER */
+    ACL_AS_RULES, /* print a selector as ACL rules that can be parsed again */
+    /* Print a selector as ACL rules for use between parentheses, where quotes are special
+     * characters. */
+    ACL_AS_ENCLOSED,
 };
 /* Appends the rules of one part of a selector, each preceded by a space. */
 void acl_selector_print(const struct acl_selector *selector, enum acl_part part,

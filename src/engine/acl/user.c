@@ -76,7 +76,8 @@ static bool hash_read(struct bytes text, uint8_t digest[SHA256_SIZE])
     bool is_hex = true;
     for (size_t i = 0; i < text.size; i++) {
         unsigned c = (unsigned char)text.data[i];
-        is_hex &= (c - '0' < 10) | (c - 'a' < 6); /* digits of a hash defeat any branch predictor */
+        /* Check the digit without a branch, because the CPU cannot predict the digits of a hash. */
+        is_hex &= (c - '0' < 10) | (c - 'a' < 6);
         byte = byte << 4 | (((c & 15) + 9 * (c >> 6)) & 15);
         digest[i / 2] = (uint8_t)byte;
     }
@@ -115,7 +116,8 @@ bool acl_user_admits(const struct acl_user *user, struct bytes password)
 
 /* --- rules ------------------------------------------------------------------------------- */
 
-/* The array doubles whenever the count reaches a power of two; user_compile frees the excess. */
+/* Adds a selector to the user and returns it. The array of selectors doubles whenever their count
+ * reaches a power of two; user_compile frees the excess. */
 static struct acl_selector *selector_append(struct acl_user *user)
 {
     size_t count = user->selector_count++;

@@ -13,7 +13,8 @@
 #define ACL_USER_BYTES_MAX    (64 * MIB) /* the size limit for one user's ACL rules */
 
 struct acl_user {
-    struct acl_selector *selectors; /* owned; the first holds the top-level rules */
+    /* Owned; the user's ACL selectors. The first holds the rules that are not in parentheses. */
+    struct acl_selector *selectors;
     uint32_t selector_count;
     uint32_t granted_count;
     /* The user's own selectors, followed by those of its roles. Only the array is owned. */
@@ -21,7 +22,7 @@ struct acl_user {
     struct acl_words roles; /* the names of the roles that the user holds */
     bool is_role;
     bool is_on;
-    bool takes_any_password;    /* nopass */
+    bool takes_any_password;    /* the user has the ACL rule `nopass` */
     bool may_do_all;            /* the user's requests need no ACL check */
     struct acl_words passwords; /* the SHA-256 of each password */
     char name[];
@@ -64,7 +65,7 @@ static inline bool acl_user_holds(const struct acl_user *user, struct bytes role
  * applied. */
 struct acl_user *acl_user_create_default(const struct acl_user *before, struct bytes requirepass,
                                          const struct acl_terms *terms);
-void acl_user_destroy(struct acl_user *user); /* NULL is allowed */
+void acl_user_destroy(struct acl_user *user); /* does nothing if `user` is NULL */
 
 /* Checks a login. The time taken does not reveal why it fails. The user may be NULL. */
 bool acl_user_admits(const struct acl_user *user, struct bytes password);

@@ -6,8 +6,8 @@
 
 /* All zero is a valid empty table. */
 struct acl_users {
-    struct table *table; /* owned, with its users */
-    struct table *roles; /* owned, with its roles */
+    struct table *table; /* the table of ACL users; owned, as are the users in it */
+    struct table *roles; /* owned; the table of ACL roles, which owns them */
 };
 
 void acl_users_fini(struct acl_users *users);
@@ -26,7 +26,7 @@ struct acl_user *acl_roles_take(struct acl_users *users, struct bytes name);
 const struct acl_user **acl_roles_sorted(const struct acl_users *users);
 /* The sorted roles and then the sorted users, as in ACL LIST. */
 const struct acl_user **acl_users_listed(const struct acl_users *users);
-/* The first of these roles that a user holds; NULL if there is none. */
+/* Returns the first ACL role in `names` that is assigned to any user, or NULL. */
 const struct bytes *acl_roles_find_held(const struct acl_users *users, const struct bytes *names,
                                         size_t count);
 

@@ -8,7 +8,7 @@
 #include "base/buffer.h"
 
 struct acl_word {
-    uint32_t at; /* offset in `text` */
+    uint32_t at; /* where the word begins in its list's `text` buffer */
     uint32_t size;
     /* The number of leading bytes without a wildcard. */
     uint32_t literal;
@@ -21,7 +21,7 @@ struct acl_word {
 /* All zero is a valid empty list. */
 struct acl_words {
     struct buffer text;
-    struct acl_word *items; /* owned */
+    struct acl_word *items; /* owned; an entry for each word in `text` */
     /* An open-addressed hash index of `items`, with twice as many cells as `capacity`; owned, or
      * NULL. A used cell holds an item's position plus one. */
     uint32_t *index;
@@ -29,7 +29,8 @@ struct acl_words {
     uint32_t capacity;
 };
 
-#define ACL_WORD_PRESENT 1 /* the flag of a word in a list that needs no other flags */
+#define ACL_WORD_PRESENT 1 /* the flag for ACL word lists that record only that a word is present  \
+                            */
 
 static inline struct bytes acl_word_at(const struct acl_words *words, uint32_t index)
 {

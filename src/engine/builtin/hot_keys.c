@@ -28,12 +28,12 @@ struct hot_keys {
     struct hot_keys_options options;
     struct prng prng;
     time_ms end_ms;                /* when the current sampling window ends; 0: none has begun */
-    struct key_counter **counters; /* owned, with their items */
+    struct key_counter **counters; /* the counters of sampled keys; array and counters are owned */
     uint32_t count, capacity;
     struct number_map by_id;
     struct hot_key *report; /* the last sampling window's hot keys; owned, with their names */
     size_t report_count;
-    uint64_t samples; /* taken in the current sampling window */
+    uint64_t samples; /* the number of samples taken in the current sampling window */
     struct hot_keys_window last;
 };
 

@@ -4,7 +4,9 @@
 
 #include "engine/command.h"
 
-#define HOT_KEY_NAME_MAX KIB /* a longer name is cut, but still counted apart from others */
+/* A hot key's name is truncated to this size. The key is still counted separately from others with
+ * the same prefix. */
+#define HOT_KEY_NAME_MAX KIB
 
 struct hot_keys_options {
     uint32_t top_count; /* how many hot keys are reported; 0: sampling is off */
@@ -20,7 +22,7 @@ struct hot_key {
 
 struct hot_keys_window {
     uint64_t samples;
-    time_ms duration_ms; /* 0: no sampling window is complete yet */
+    time_ms duration_ms; /* the length of the sampling window; 0: none is complete yet */
 };
 
 /* Changing the options begins a new sampling window. The last complete window is still reported. */

@@ -33,7 +33,8 @@ void deferred_write_line(struct engine *engine, struct session *session, const c
  * output, is held back until all parts are answered. */
 void deferred_reply_withhold(struct engine *engine, struct session *session,
                              struct output_mark from);
-/* Forgets the session's deferred parts, if it has any. Their answers will be ignored. */
+/* Forgets the parts of the session's reply that still wait for an answer, if there are any. Those
+ * answers will be ignored. */
 void deferred_reply_drop(struct session *session);
 
 #endif

@@ -1,8 +1,9 @@
-/* Deferred parts: replies that the node supplies later, at any place of a transaction's reply.
+/* Deferred parts: replies that the node supplies later, at any place in a transaction's reply.
  *
- * The transaction runs to its end as always, and each deferred call leaves a gap. Its reply is then
- * moved out of the session's output until every gap is filled: a push that arrives meanwhile must
- * not land inside the array. A call outside a transaction is a reply that is one gap. */
+ * The transaction runs to its end as always, and each deferred command leaves a gap in the EXEC
+ * reply. That reply is moved out of the session's output until every gap is filled, so that a push
+ * message cannot land inside the array. Outside a transaction, a deferred command's whole reply is
+ * one gap. */
 #include "engine/wait/deferred.h"
 
 #include "base/number.h"
@@ -14,11 +15,12 @@ struct deferred_part {
     size_t at; /* the size of the session's output when the call ran */
     struct command_entry *entry;
     bool is_muted;
-    char *line; /* owned; NULL: not answered yet */
+    char *line; /* owned; the text of the deferred reply, or NULL until it is known */
 };
 
 struct deferred_reply {
-    struct deferred_part *parts; /* owned; in the order of the calls */
+    /* The deferred parts of the reply, in the order of their commands; owned. */
+    struct deferred_part *parts;
     size_t count, capacity;
     size_t answered_count; /* how many entries at the start of `parts` have their reply */
 

@@ -70,7 +70,8 @@ static enum wait_reason find_for_request(struct engine *engine, uint32_t db,
     if (reason != WAIT_NONE) return reason;
     if (!(entry->flags & (CHANGES | CMD_RUNS)) || entry->flags & CMD_PUBSUB) return WAIT_NONE;
     if (entry->flags & CMD_WRITE && wait_is_set(engine, WAIT_QUIESCE)) return WAIT_QUIESCE;
-    /* Scripts without keys are throttled too: they may be a pinned database's only writers. */
+    /* While a migration throttles writes to a pinned database's slot, scripts without keys are
+     * throttled too: they may be that database's only writers. */
     if (entry->flags & CMD_RUNS && keyspace_is_pinned(engine->keyspace, db) &&
         engine->migration_locks.slots[pinned_slot(db)] == SLOT_THROTTLED)
         return WAIT_SLOT_THROTTLE;

@@ -12,9 +12,12 @@
 
 enum slot_lock {
     SLOT_UNLOCKED,
-    /* Writers to the migrating slot are slowed down; it does no harm if a writer escapes that. */
+    /* Writes to the migrating slot are slowed down. This is best effort: a write that is not slowed
+     * down does no harm. */
     SLOT_THROTTLED,
-    SLOT_LOCKED, /* also stops requests that may write to undeclared keys: scripts, FLUSHALL */
+    /* Writes to the slot wait. So do requests that may write to undeclared keys, such as scripts
+     * and FLUSHALL. */
+    SLOT_LOCKED,
     SLOT_LOCK_KINDS,
 };
 
@@ -29,7 +32,7 @@ struct migration_locks {
     /* Locked keys go by the hash of the name alone, without the database, because MOVE, COPY and
      * transactions reach into other databases. */
     struct number_map keys;
-    uint8_t slots[SLOT_COUNT]; /* enum slot_lock */
+    uint8_t slots[SLOT_COUNT]; /* how each slot is locked: an enum slot_lock */
     /* The number of slots with each kind of lock. The entry for SLOT_UNLOCKED has no meaning. */
     uint32_t slot_counts[SLOT_LOCK_KINDS];
 };

@@ -39,23 +39,25 @@ enum wait_reason {
 /* A value of `stops` that makes every command wait, including those that have no flag. */
 #define STOPS_ALL UINT32_MAX
 
-/* What else is paused while a reason is set. Each level includes the one before it. */
+/* What a wait reason pauses besides clients' requests. Each level includes the one before it. */
 enum wait_pause {
     PAUSES_NOTHING,
-    PAUSES_DATA,   /* no key is expired, evicted, imported or deleted after a migration */
+    /* Pauses expiry, eviction, the import of keys, and the deletion of migrated keys. */
+    PAUSES_DATA,
     PAUSES_STREAM, /* the replication offset does not move, not even for a PING */
 };
 
 /* What happens to waiting requests at the deadline of their wait reason. */
 enum wait_timeout {
-    TIMEOUT_LIFTS,  /* the reason is lifted, and the requests run */
-    TIMEOUT_ADMITS, /* the requests run, but the reason stays set until its owner lifts it */
-    TIMEOUT_FAILS,  /* the requests get the row's error, until its owner lifts the reason */
+    TIMEOUT_LIFTS,  /* the wait reason is lifted at its deadline, and the waiting requests run */
+    TIMEOUT_ADMITS, /* waiting requests run, but the wait reason stays until its owner lifts it */
+    TIMEOUT_FAILS,  /* waiting requests get the wait reason's error until the reason is lifted */
 };
 
 struct wait_row {
-    const char *name;    /* in CLIENT LIST, INFO and /metrics; never changes once released */
-    const char *summary; /* one sentence for operators */
+    /* The wait reason's name in CLIENT LIST, INFO and /metrics. It never changes once released. */
+    const char *name;
+    const char *summary; /* explains the wait reason to operators, in one sentence */
     /* While the reason is set, commands with one of these flags leave the fast path and wait.
      * CMD_WRITE also covers scripts and transactions that may write. */
     uint32_t stops;

@@ -9,7 +9,7 @@ struct engine;
 struct session;
 
 struct wait_totals {
-    uint64_t clients;  /* waiting now */
+    uint64_t clients;  /* how many clients are waiting now */
     uint64_t requests; /* how many requests have begun to wait */
     time_ms waited_ms; /* the total wait of all requests, including those that still wait */
 };

@@ -9,8 +9,9 @@
 
 #define USES_DATA (CMD_READ | CMD_WRITE | CMD_RUNS)
 
-/* A request behind too many withheld replies is woken when a barrier passes. It is also checked at
- * this interval, because those replies may end as errors instead. */
+/* How often a request is rechecked while it waits because its client has too many withheld replies.
+ * An acknowledgement by the in-sync set wakes the request too, but those replies may end as errors
+ * instead. */
 #define RECHECK_MS 100
 
 void synchronous_session_begin(const struct engine *engine, struct session *session)
@@ -72,9 +73,9 @@ static bool request_may_read_any_slot(const struct call *call)
     return call->session->watch_count > 0;
 }
 
-/* Synchronous reads wait while their slot is handed over to another shard, which may accept writes
- * before this node hears of it. A barrier would not reveal the stale read, because this node's
- * replicas still acknowledge it. */
+/* Returns why a synchronous read must wait, or WAIT_NONE. It waits while its slot is handed over to
+ * another shard, which may accept writes before this node hears of it. The usual confirmation by
+ * this node's replicas would not reveal the stale read, because they would still give it. */
 static enum wait_reason find_slot_wait(const struct call *call, int32_t slot)
 {
     const struct engine *engine = call->engine;
@@ -85,8 +86,9 @@ static enum wait_reason find_slot_wait(const struct call *call, int32_t slot)
     return is_locked || request_may_read_any_slot(call) ? WAIT_SLOT_HANDOVER : WAIT_NONE;
 }
 
-/* Synchronous reads wait like writes while no barrier can be appended to the replication stream.
- * They also wait during WAIT_QUIESCE, so that the withheld replies can leave first. */
+/* Whether a synchronous request must wait. Even a read needs a barrier, a mark in the replication
+ * stream that in-sync replicas acknowledge, so it waits like a write while none can be appended.
+ * Reads also wait during WAIT_QUIESCE, so that the withheld replies can be sent first. */
 static bool must_wait(const struct call *call, struct refusal *refusal)
 {
     static const enum wait_reason reasons[] = { WAIT_QUIESCE, WAIT_SHUTDOWN, WAIT_FAILOVER };
@@ -126,7 +128,7 @@ void synchronous_admit(const struct call *call, struct refusal *refusal)
         refusal->until_ms = copies_until_ms;
     } else if (error != NULL) {
         bytes_to_text(bytes_text(error), refusal->text, sizeof(refusal->text));
-        refusal->slot = -1; /* not a redirect, so EXEC reports this error as EXECABORT */
+        refusal->slot = -1; /* the error is no redirect, so EXEC reports it as EXECABORT */
     } else if (may_wait && uncommitted_throttles(engine, call->session, SYNCHRONOUS_WITHHELD_MAX)) {
         refusal->wait = WAIT_BARRIER;
         refusal->until_ms = call->now_ms + RECHECK_MS;

@@ -17,12 +17,14 @@ struct refusal;
  * setting a TTL of a millisecond would fail among healthy nodes. */
 #define SYNCHRONOUS_EXPIRY_MIN_MS 100
 
-/* Notes that the call has set a key's expiry, in Unix time. If the key may be a lock, a synchronous
- * reply that is still withheld expires with the key (uncommitted.h). A key may be a lock when the
- * reply depends on what the key held, or the call is part of a script or a transaction. */
+/* Notes that the command has set a key's expiry, in Unix time. If the client may be using the key
+ * as a lock, a reply that still waits for synchronous replication expires with the key
+ * (uncommitted.h). Such a use is assumed when the reply depends on the key's old value, or the
+ * command is part of a script or a transaction. */
 void synchronous_note_expiry(const struct call *call, time_ms expiry_ms, bool is_conditional);
 
-/* cluster-sync-default: also changes the open sessions that have not sent CLIENT SYNC. */
+/* Applies cluster-sync-default to new sessions, and to open sessions that have not sent CLIENT
+ * SYNC. */
 void engine_set_synchronous_default(struct engine *engine, bool is_default);
 
 /* ---- for the engine ---- */

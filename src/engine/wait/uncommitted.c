@@ -26,9 +26,11 @@ struct uncommitted {
     struct number_map by_hash;
     struct list keys; /* the keys with uncommitted writes, oldest write first; owned */
 
-    uint64_t closed_barrier; /* the last barrier that was issued; new replies wait for the next */
+    /* The number of the last barrier (a point that the in-sync set must acknowledge) in the
+     * replication stream. New synchronous replies wait for the next barrier. */
+    uint64_t closed_barrier;
     uint64_t passed_barrier;
-    time_ms next_expiry_ms; /* no reply expires before this */
+    time_ms next_expiry_ms; /* no TTL set by a command with a withheld reply ends before this */
     bool wants_barrier;
     bool has_throttled;
 };
@@ -233,8 +235,9 @@ static bool is_uncommitted(const struct engine *engine, const struct uncommitted
            reply_depends_on(engine, reply, DEPENDS_ON_BARRIER);
 }
 
-/* Returns the number of the barrier that a synchronous reply waits for. A reply that the node
- * supplies in a later turn gets its barrier only then. */
+/* Returns the number of the barrier that a synchronous reply waits for: a point in the replication
+ * stream that the in-sync set must acknowledge. A reply that the node supplies in a later turn gets
+ * its barrier only then. */
 static uint64_t take_barrier(struct engine *engine, struct session *session, bool has_reply)
 {
     if (session->blocked.reason != BLOCK_HOST) session->needs_barrier = false;
@@ -282,8 +285,9 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
 bool session_depends_on(const struct engine *engine, const struct session *session,
                         enum dependency dependency)
 {
-    /* DEPENDS_ON_EXPIRED is not supported here: this function checks only the highest barrier of
-     * the session's replies, which cannot show whether any single reply has expired. */
+    /* DEPENDS_ON_EXPIRED is not supported here. This function checks only the latest point in the
+     * replication stream (barrier) that the session's withheld replies wait for, which cannot show
+     * whether any single reply has expired. */
     ensure(dependency != DEPENDS_ON_EXPIRED);
     const struct uncommitted_replies *replies = session->uncommitted;
     if (replies == NULL) return false;
@@ -301,7 +305,8 @@ time_ms session_uncommitted_since_ms(const struct engine *engine, const struct s
     return TIME_NEVER;
 }
 
-/* Corrects the offsets of the remaining replies, after earlier ones were replaced by errors. */
+/* Corrects the positions of the withheld replies in the session's output, after earlier replies
+ * were replaced by errors. */
 static void shift_replies(struct uncommitted_replies *replies, uint64_t old_end, uint64_t new_end)
 {
     replies->last_write = replies->last_barrier = 0;

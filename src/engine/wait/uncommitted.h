@@ -23,24 +23,31 @@ struct call;
 
 enum uncommitted_tracking { UNCOMMITTED_NOTHING, UNCOMMITTED_WRITES, UNCOMMITTED_READS_AND_WRITES };
 
-/* The barrier number of a reply whose barrier can no longer pass. */
+/* A special barrier number. It marks a withheld reply whose wait for the in-sync replicas can no
+ * longer succeed. */
 #define BARRIER_LOST UINT64_MAX
-/* A special barrier number that marks a withheld reply whose command set a TTL, once that TTL has
- * run out during the wait. */
+/* Marks a withheld reply whose command set a TTL that ran out while the reply waited. It replaces
+ * the number of the barrier (a mark in the replication stream) that the reply waits for. */
 #define BARRIER_EXPIRED (UINT64_MAX - 1)
 
-/* Why a reply is withheld: a write is not committed, a barrier is not acknowledged, or a TTL that
- * its command set ran out during the wait (BARRIER_EXPIRED). */
+/* Why a reply is withheld: a write is not committed, the in-sync set has not acknowledged the
+ * reply's barrier (a marker in the replication stream), or a TTL that the command set ran out
+ * during the wait (BARRIER_EXPIRED). */
 enum dependency { DEPENDS_ON_WRITE, DEPENDS_ON_BARRIER, DEPENDS_ON_EXPIRED };
 
-/* A reply that is withheld until a write is committed or a barrier passes, or `count` consecutive
- * such replies of one turn. */
+/* A reply that is withheld until a write is committed, or until the in-sync set acknowledges a
+ * barrier (a mark in the replication stream). One entry can stand for `count` consecutive replies
+ * of a turn. */
 struct uncommitted_reply {
     uint64_t from, to; /* where the reply begins and ends in the session's total output */
     uint64_t write;    /* the number of the last write that the reply depends on */
-    uint64_t barrier;  /* the barrier that the reply waits for; 0: none */
+    /* The barrier (a mark in the replication stream) that the in-sync set must acknowledge before
+     * the reply is sent; 0 if there is none. */
+    uint64_t barrier;
     time_ms since_ms;
-    time_ms expiry_ms; /* when a TTL that the command set runs out, on since_ms's clock; 0: none */
+    /* When a TTL that the command has set expires, on the same clock as `since_ms`; 0: it set
+     * none. */
+    time_ms expiry_ms;
     uint64_t turn;
     uint32_t count;
 };
@@ -53,19 +60,23 @@ static inline uint64_t session_output_end(const struct session *session)
 /* Sets how uncommitted writes are tracked. Replies that already wait for a commit keep waiting when
  * tracking is switched off. */
 void engine_track_uncommitted(struct engine *engine, enum uncommitted_tracking tracking);
-/* The number of the last write; with `of_whole_requests`, of the last whose request has
- * finished. */
+/* Returns the sequence number of the last write. With `of_whole_requests`, only writes whose
+ * request has finished count. */
 uint64_t engine_last_write(const struct engine *engine, bool of_whole_requests);
 void engine_commit_writes(struct engine *engine, uint64_t write);
 uint64_t engine_committed_write(const struct engine *engine);
 
-/* Whether a reply waits for a barrier that is not in the replication stream yet. */
+/* Whether a reply waits for a barrier that has not been appended yet. A barrier is a point in the
+ * replication stream that the in-sync set must acknowledge. */
 bool engine_wants_barrier(const struct engine *engine);
-/* Returns the number of the barrier to append to the stream. Later replies wait for the next. */
+/* Returns the number of the next barrier: a mark that the caller appends to the replication stream,
+ * for the in-sync replicas to acknowledge. Synchronous replies written after this call wait for the
+ * barrier after it. */
 uint64_t engine_close_barrier(struct engine *engine);
 void engine_pass_barriers(struct engine *engine, uint64_t barrier);
-/* Gives up all barriers that are not acknowledged or not sent yet. The replies that wait for them
- * are marked BARRIER_LOST. */
+/* Gives up all barriers that are not yet sent or not yet acknowledged. A barrier is a mark in the
+ * replication stream that the in-sync replicas must acknowledge. The replies that wait for these
+ * barriers are marked BARRIER_LOST. */
 void engine_lose_barriers(struct engine *engine);
 /* Marks a withheld reply as BARRIER_EXPIRED if a TTL that its command set has run out. Call it
  * before replies are committed. */
@@ -76,7 +87,7 @@ bool reply_depends_on(const struct engine *engine, const struct uncommitted_repl
 /* Whether any reply of the session still waits for `dependency`. */
 bool session_depends_on(const struct engine *engine, const struct session *session,
                         enum dependency dependency);
-/* The number of the session's replies that wait for a barrier. */
+/* Returns how many of the session's replies wait for the in-sync set's acknowledgement. */
 uint64_t session_count_unconfirmed(const struct engine *engine, const struct session *session);
 /* The session's first reply that is still uncommitted, or NULL. */
 const struct uncommitted_reply *session_first_uncommitted(const struct engine *engine,
@@ -92,7 +103,8 @@ void session_fail_uncommitted(struct engine *engine, struct session *session,
 
 struct uncommitted *uncommitted_create(void);
 void uncommitted_destroy(struct uncommitted *uncommitted);
-/* The engine reports calls and evictions only while OBSERVER_UNCOMMITTED is set. */
+/* These functions track commands and evictions until they are committed. The engine calls them only
+ * while OBSERVER_UNCOMMITTED is set. */
 void uncommitted_note_call(struct engine *engine, const struct call *call, struct session *caller);
 void uncommitted_note_evicted(struct engine *engine, struct bytes key);
 /* Called after every write command. Gives the write its sequence number if the tracking mode is

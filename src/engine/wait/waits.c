@@ -21,7 +21,8 @@ static void add_reason(struct waits *waits, const struct wait_row *row, uint32_t
                        time_ms until_ms)
 {
     waits->mask |= stops;
-    if (stops & CMD_WRITE) waits->mask |= CMD_MAY_REPLICATE; /* a script may write */
+    /* When writes must wait, so must scripts, because a script may write. */
+    if (stops & CMD_WRITE) waits->mask |= CMD_MAY_REPLICATE;
     if (row->timeout == TIMEOUT_LIFTS) waits->next_lift_ms = MIN(waits->next_lift_ms, until_ms);
     if (row->pauses == PAUSES_NOTHING) return;
     /* During a pause, reads leave the fast path too, because there they would delete expired

@@ -13,7 +13,8 @@ struct engine;
 /* Requests wait for this reason until it is lifted, or at most until the monotonic deadline
  * (TIME_NEVER: none). Setting it again replaces the deadline. */
 void wait_set(struct engine *engine, enum wait_reason reason, time_ms until_ms);
-/* Like wait_set, but `stops` replaces the command flags of the row, as for CLIENT PAUSE ALL. */
+/* Like wait_set, but `stops` gives the flags of the commands that must wait, in place of the wait
+ * reason's default flags. CLIENT PAUSE ALL needs this, for example. */
 void wait_set_for(struct engine *engine, enum wait_reason reason, time_ms until_ms, uint32_t stops);
 /* Lifts a wait reason and wakes the waiting requests. Does nothing if the reason is not set. */
 void wait_lift(struct engine *engine, enum wait_reason reason);
@@ -45,8 +46,8 @@ struct waits {
 
     /* The following fields are recomputed whenever a wait reason changes, so that no request or
      * turn walks the table. */
-    uint32_t mask;                  /* command flags that leave the fast path, or STOPS_ALL */
-    bool has_pause;                 /* a wait reason that forbids changes of the data is set */
+    uint32_t mask;  /* commands with any of these flags leave the fast path; STOPS_ALL: all do */
+    bool has_pause; /* a wait reason that forbids changes of the data is set */
     time_ms paused_until_ms;        /* until when wait reasons forbid changes of the data */
     time_ms stream_paused_until_ms; /* until when wait reasons pause the replication stream */
     time_ms next_lift_ms;           /* when the next wait reason is lifted by its timeout */

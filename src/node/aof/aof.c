@@ -122,7 +122,8 @@ static uint64_t written_writes(const struct node *node)
     return has_all || aof->state == AOF_OFF ? aof->recorded_writes : aof->status.written_writes;
 }
 
-/* Reports the AOF's progress. Call it at the end of a turn, when the batch has all writes. */
+/* Reports how far the AOF is written and synced. Call it at the end of a turn, when all of the
+ * turn's writes are recorded for the AOF. */
 static void report_progress(struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -158,8 +159,8 @@ void aof_before_clients(struct node *node)
 {
     struct aof *aof = node->aof;
     bool is_suspended = node->config->no_appendfsync_on_rewrite && snapshots_use_disk(node);
-    /* Ignore no-appendfsync-on-rewrite if barriers wait for this node's AOF syncs, because they
-     * must not wait for a whole rewrite. */
+    /* Ignore no-appendfsync-on-rewrite if synchronous replies wait for this node's AOF syncs,
+     * because they must not wait for a whole rewrite. */
     if (is_suspended && engine_permit(node->engine)->sync > SYNC_OFF)
         is_suspended = !commit_syncs_always(node);
     aof->policy = is_suspended ? CONFIG_FSYNC_NO : node->config->appendfsync;

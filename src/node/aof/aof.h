@@ -16,24 +16,26 @@
 
 enum rewrite_state {
     REWRITE_IDLE,
-    REWRITE_PREPARING, /* a job takes the lock and checks the free space */
+    REWRITE_PREPARING, /* a background job locks the AOF and checks the free disk space */
     REWRITE_READY,     /* the rewrite is prepared, and can begin at the end of a turn */
     REWRITE_WRITING,
     REWRITE_COMMITTING,
-    REWRITE_CLEANING, /* old files are removed, or those of a failed attempt */
+    REWRITE_CLEANING, /* the old AOF files, or those of a failed rewrite, are being removed */
 };
 
 struct aof_rewrite {
     enum rewrite_state state;
     bool is_asked_for;
-    bool is_probe; /* an unrequested rewrite, started only if it would free a full disk's space */
+    /* Nobody asked for this AOF rewrite; it goes ahead only if it would free space on a full
+     * disk. */
+    bool is_probe;
     bool is_cancelled;
     bool is_snapshot;
     uint64_t session_id; /* the client of BGREWRITEAOF, until it is answered; 0: none */
     time_ms started_ms;
     time_ms next_ms; /* no automatic rewrite starts before this */
     time_ms next_probe_ms;
-    time_ms last_duration_ms; /* -1: never */
+    time_ms last_duration_ms; /* how long the last AOF rewrite took; -1: there was none */
     enum err last_err;
     uint64_t size_after; /* the AOF's size when the last rewrite ended */
     uint64_t count;
@@ -45,16 +47,17 @@ struct aof_rewrite {
 };
 
 struct aof {
-    enum aof_state state; /* changed by aof_set_state only */
+    enum aof_state state; /* only aof_set_state may change this field */
     enum aof_move move;
     enum config_fsync policy; /* `appendfsync`, or `no` while syncs are suspended */
     bool has_finished;        /* the process is about to end */
-    bool was_read, was_torn;  /* at startup the AOF was loaded; its end was torn */
-    /* Writes may have to wait for the AOF, because it has reached AOF_ON or was enabled at
-     * startup. */
+    /* Whether the AOF was loaded at startup, and whether it then ended in an incomplete write. */
+    bool was_read, was_torn;
+    /* Whether client writes may have to wait for the AOF. True if the AOF has reached the state
+     * AOF_ON, or was enabled at startup. */
     bool is_relied_on;
-    struct aof_writer *writer; /* owned; used by the worker while a job runs */
-    struct aof_replay *replay; /* borrowed; set while the AOF's commands run, else NULL */
+    struct aof_writer *writer; /* owned; the AOF writer, used by the worker thread during a job */
+    struct aof_replay *replay; /* borrowed; the replay in progress while the AOF loads, or NULL */
     struct aof_recorder recorder;
     struct group_commit group_commit;
     struct inline_writes inline_writes;
@@ -66,16 +69,16 @@ struct aof {
     /* Jobs in progress. */
     unsigned jobs;
     unsigned sync_jobs;
-    bool is_syncing;      /* a background sync runs: only appends go to the writer */
+    bool is_syncing;      /* a background fsync is running, so the AOF writer may only append */
     struct list deferred; /* owned; jobs that wait for a background sync, counted in `jobs` */
     uint64_t out_bytes;
     time_ms out_oldest_ms; /* when the oldest record in any job was added; TIME_NEVER: none */
-    time_ms moved_ms;      /* when the first job was submitted, or progress was last seen */
+    time_ms moved_ms;      /* when the AOF writer got its first job, or was last seen to progress */
     uint64_t steps;        /* the AOF writer's progress counter at `moved_ms` */
-    uint64_t run;          /* counts stops of the writer; an older job's status is ignored */
+    uint64_t run; /* how often the AOF writer was stopped; results of earlier jobs are ignored */
 
-    struct aof_status status; /* as of the last finished job */
-    time_ms handed_ms;        /* when the last job was submitted */
+    struct aof_status status; /* the AOF writer's status after its last finished job */
+    time_ms handed_ms;        /* when the last AOF job was given to the worker thread */
     time_ms sync_began_ms;
     time_ms sync_took_ms;
     /* The count of snapshot saves when the AOF last recorded the time, as it does after each
@@ -86,9 +89,9 @@ struct aof {
 
     const char *failure; /* static; why writes are refused, or NULL */
     time_ms failure_since_ms;
-    bool takes_deletions; /* commands that remove whole keys are still accepted */
+    bool takes_deletions; /* despite the AOF failure, commands that delete whole keys may run */
     char misconf[128];
-    uint64_t waits; /* how often writes began to wait */
+    uint64_t waits; /* how often writes began to wait because the AOF had fallen behind */
     uint64_t inline_count;
 };
 
@@ -96,7 +99,8 @@ struct aof {
  * has its replication id and offset. On failure they log the error, and the server must not
  * start. */
 NODISCARD enum err aof_resume(struct node *node, struct aof_loaded *found); /* adopts `found` */
-/* Creates an AOF from the loaded data. Adopts the lock, or takes it if that is NULL. */
+/* Creates an AOF from the loaded data. Takes ownership of `lock`, the AOF's file lock, or acquires
+ * that lock itself if `lock` is NULL. */
 NODISCARD enum err aof_begin(struct node *node, struct file *lock);
 
 /* Before the clients of a turn: decides whether writes are refused or must wait. */
@@ -109,11 +113,12 @@ void aof_data_replaced(struct node *node);
 uint64_t aof_queued(const struct node *node);
 uint64_t aof_unwritten(const struct node *node);
 time_ms aof_oldest_age_ms(const struct node *node);
-/* How many times AOF_TIMEOUT_MS has passed since writes were first refused. */
+/* Returns for how long an AOF failure has made this node refuse writes, in whole multiples of
+ * AOF_TIMEOUT_MS. */
 unsigned aof_alarms(const struct node *node);
 
-/* Before a shutdown: checks whether the files were removed or replaced, and if so has them
- * rewritten. False: call again in a later turn. */
+/* Before a shutdown: checks whether the AOF's files were removed or replaced, and if so has them
+ * rewritten. Returns false if it must be called again in a later turn. */
 bool aof_check_files(struct node *node);
 enum aof_flushing { AOF_FLUSHED, AOF_FLUSHING, AOF_FLUSH_FAILED };
 /* Requests a sync of all records under any policy. Call it in each turn until it is done. */

@@ -17,9 +17,9 @@
  * zero: the next sync does not wait. */
 struct group_commit {
     uint64_t began_ns; /* when the last sync started */
-    uint64_t covered;  /* the last write that the last sync covers */
-    uint64_t answered; /* how many writes the last sync was the first to cover */
-    uint64_t goal;     /* the write that the next sync waits for; 0: none */
+    uint64_t covered;  /* the number of the last write that the latest AOF sync includes */
+    uint64_t answered; /* how many new writes the last sync of the AOF made durable */
+    uint64_t goal;     /* the number of the write that the next AOF sync waits for; 0: none */
     uint64_t until_ns;
     unsigned skips; /* how many of the next syncs start without waiting for more writes */
 };

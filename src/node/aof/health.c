@@ -39,8 +39,8 @@ bool aof_is_all_synced(const struct node *node)
 
 /* ---- failures ----------------------------------------------------------------------------- */
 
-/* Since when an operation has been pending. Successful appends do not show that a background sync
- * is making progress. */
+/* Returns since when the AOF has been waiting for the disk, or TIME_NEVER. A background sync counts
+ * from its start, because successful appends do not show that the sync is making progress. */
 static time_ms waits_since_ms(const struct aof *aof)
 {
     time_ms since_ms = aof->jobs > 0 ? aof->moved_ms : TIME_NEVER;
@@ -53,7 +53,7 @@ bool aof_is_stalled(const struct node *node)
     return since_ms != TIME_NEVER && node_waited_ms(node, since_ms) >= AOF_TIMEOUT_MS;
 }
 
-/* The text of strerror, for the errors where Valkey prints that. */
+/* Returns the message for an AOF error. Where Valkey prints strerror's text, so does Eir. */
 static const char *text_of(enum err err)
 {
     if (err == ERR_NO_SPACE) return "No space left on device";

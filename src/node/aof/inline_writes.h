@@ -1,8 +1,9 @@
-/* Inline writes: whether the disk has proved quick enough for the event loop to append by itself.
+/* Decides whether the disk has proved fast enough for the event loop to append to the AOF itself,
+ * without a worker thread.
  *
- * An append to the page cache takes a few microseconds, and a job's two wake-ups take several times
- * as long. But no client is served while the loop writes, so any doubt leaves that to the worker.
- */
+ * An append to the page cache takes a few microseconds, and the two thread wake-ups of a worker's
+ * job take several times as long. But no client is served while the loop writes, so in any doubt
+ * the worker appends. */
 #ifndef EIR_NODE_AOF_INLINE_WRITES_H
 #define EIR_NODE_AOF_INLINE_WRITES_H
 
@@ -10,9 +11,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* A zeroed struct means that the disk has not yet proved quick. */
+/* Tracks whether the disk is quick enough for the event loop to append to the AOF itself. A zeroed
+ * struct means that the disk has not yet proved quick. */
 struct inline_writes {
-    time_ms from_ms; /* inline writes pause until then, after a slow append */
+    /* After a slow append, the event loop leaves AOF writes to the worker thread until this
+     * time. */
+    time_ms from_ms;
     /* The event loop may append to the AOF itself until then, because an append by the worker
      * thread has shown that the disk is quick. */
     time_ms until_ms;

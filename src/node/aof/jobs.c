@@ -90,8 +90,8 @@ static struct aof_job *job_create(struct node *node, bool syncs, bool records_sy
 static void job_take_batch(struct node *node, struct aof_job *job)
 {
     struct aof *aof = node->aof;
-    /* The AOF records the time after each save, or the next start would consider the snapshot newer
-     * than the AOF. */
+    /* After each save of an RDB snapshot, write the time into the AOF. Otherwise the next start
+     * would consider the snapshot newer than the AOF. */
     job->flush.records_time = aof->saves_recorded != node->snapshots->saves;
     aof->saves_recorded = node->snapshots->saves;
     aof->handed_ms = node->clock.now_ms;
@@ -140,8 +140,8 @@ static void sync_run(struct node_job *job)
     sync->err = aof_sync_run(&sync->sync);
 }
 
-/* The job that tells the AOF writer the result of a background sync carries no new records, since
- * the jobs that have waited for that sync have older ones. */
+/* Passes the result of a background sync to the AOF writer, in a job without AOF records. New
+ * records would overtake the older ones in the jobs that have waited for the sync. */
 static void sync_done(struct node *node, struct node_job *work)
 {
     const struct sync_job *sync = CONTAINER_OF(work, struct sync_job, job);

@@ -5,14 +5,16 @@
 #include "node/aof/aof.h"
 #include "node/core/job.h"
 
-/* A job for the AOF writer. Each takes the current batch of records with it, and flushes. */
+/* A job for the AOF's writer thread. Every job also takes the AOF records collected so far, and
+ * flushes them. */
 struct aof_job {
     struct node_job work;
-    /* The job's own work, on the worker thread after the AOF's flush; may be NULL. */
+    /* The callback that does this job's specific work. It runs on the worker thread after the AOF
+     * is flushed, and may be NULL. */
     void (*act)(struct aof_job *job);
     /* Runs on the event loop when the job has returned the AOF writer's status; may be NULL. */
     void (*then)(struct node *node, struct aof_job *job);
-    struct aof_writer *writer; /* borrowed */
+    struct aof_writer *writer; /* borrowed; the AOF writer that the job works on */
     struct aof_batch *batch;   /* the records to write, owned until the job runs; may be NULL */
     struct aof_flush flush;
     uint64_t run;
@@ -30,14 +32,14 @@ struct aof_job {
     char dbfilename[256]; /* large enough for any file name */
     bool removes_history;
     uint64_t size;
-    struct aof_manifest manifest; /* owned */
+    struct aof_manifest manifest; /* owned; a copy of the AOF writer's manifest */
     enum err err;
     char why[AOF_REASON_SIZE];
 };
 
 void aof_set_state(struct node *node, enum aof_state state);
-/* Submits a job. It runs after this turn, and after a background sync if one is in progress; until
- * then the caller may fill in more fields. */
+/* Submits a job for the AOF writer, and returns it. The job runs after this turn, and after a
+ * background fsync if one is in progress; until then the caller may fill in more fields. */
 struct aof_job *aof_job_submit(struct node *node, bool syncs);
 /* Appends the batch of records to the AOF, without waiting for a background sync. No job may be in
  * progress. With `may_be_inline` the write may happen within this call; otherwise a job is
@@ -45,7 +47,7 @@ struct aof_job *aof_job_submit(struct node *node, bool syncs);
 void aof_append(struct node *node, bool begins_sync, bool records_sync, bool may_be_inline);
 /* Submits the deferred jobs, whether or not the background sync has ended. */
 void aof_jobs_release(struct node *node);
-/* Syncs what was recorded, and records nothing more. */
+/* Syncs the writes already recorded for the AOF, and stops recording new ones. */
 void aof_stop_recording(struct node *node);
 /* Submits a job that releases the directory's lock. */
 struct aof_job *aof_job_submit_close(struct node *node);
@@ -65,7 +67,8 @@ void aof_rewrite_turn(struct node *node);
 /* Starts the job that opens the AOF for CONFIG SET appendonly yes. The command is answered once the
  * AOF's lock is taken. */
 void aof_rewrite_switch_on(struct node *node);
-/* Writes the first base in the foreground. No job may be in progress. */
+/* Writes the AOF's first base file in the foreground. No background job of the AOF may be in
+ * progress. */
 NODISCARD enum err aof_rewrite_now(struct node *node);
 
 #endif

@@ -214,8 +214,9 @@ static bool may_be_of_shutdown(const struct aof_replay *replay,
            !data_epoch_is_known(&snapshot->epoch);
 }
 
-/* A torn write with a SELECT looks like what Valkey appends, and leaves the exact offset unknown.
- * But Valkey would also have rewritten nodes.conf. */
+/* Whether the AOF ends in a partial write by Eir, and not in records that Valkey has appended. A
+ * partial write with a SELECT looks like such records, and leaves the exact replication offset
+ * unknown. nodes.conf tells the cases apart, because Valkey would have rewritten it too. */
 static bool ends_in_own_torn_write(const struct aof_load *load, const struct node *node)
 {
     return load->replay.summary.offset_min > 0 && node->cluster != NULL &&
@@ -226,7 +227,8 @@ static enum aof_age find_age(const struct aof_load *load, struct node *node, int
                              const struct snapshot_lineage *snapshot)
 {
     struct aof_summary aof = load->replay.summary;
-    /* The offset may then be too large, which only favours the AOF. */
+    /* Treat the AOF's replication offset as known even after a torn write. The offset may be too
+     * large, but that only favours the AOF over the snapshot. */
     aof.lineage.is_known |= ends_in_own_torn_write(load, node);
     COVERAGE_MARK("torn-write-has-select", ends_in_own_torn_write(load, node));
     if (was_never_written(load, node)) return AOF_SNAPSHOT_DESCENDS;
@@ -280,9 +282,10 @@ static enum err load_aof_again(struct aof_load *load, struct node *node)
     return aof_replay_init(&load->replay, node, &load->manifest);
 }
 
-/* Valkey's AOF names no replication stream, and at shutdown Valkey saves some keys that it never
- * appended. So a newer snapshot counts as a later state of the AOF's data if it has every key of
- * the AOF unchanged. That test is impossible for an AOF that ends with an empty data set. */
+/* Compares a snapshot's data with those of Valkey's AOF. That AOF has no replication id to compare,
+ * and at shutdown Valkey saves some keys that it never appended. So a newer snapshot counts as a
+ * later state of the AOF's data if it has every key of the AOF unchanged. That test is impossible
+ * for an AOF that ends with an empty data set. */
 static void compare_data(struct aof_load *load, struct node *node)
 {
     struct buffer terms = { 0 };
@@ -315,9 +318,10 @@ enum err aof_load_choose(struct aof_load *load, struct node *node)
 
 /* ---- continuing with the chosen data ------------------------------------------------------ */
 
-/* Data without any position would lose to every replica, however old. So after a torn write they
- * keep the last known offset. They get a new replication id, because a partial sync from that
- * offset would repeat writes. */
+/* Returns the replication position of the data loaded from the AOF. After a torn write the data
+ * keep the last known offset, because without a position they would count as older than those of
+ * any replica. They get a new replication id, because a partial sync from that offset would repeat
+ * writes. */
 struct snapshot_lineage aof_load_lineage(const struct aof_load *load, const struct node *node)
 {
     const struct aof_summary *summary = &load->replay.summary;

@@ -6,14 +6,14 @@
 #include "node/aof/replay.h"
 
 struct aof_load {
-    struct file *lock; /* owned */
+    struct file *lock; /* owned; the lock file that keeps other servers from using the AOF */
     struct aof_manifest manifest;
     struct aof_replay replay;
     /* As far as is known yet, the node will start with the AOF's data and not the snapshot's. */
     bool has_data;
     enum aof_age age;
-    /* The AOF wins if the snapshot has other data, because Valkey wrote the AOF last and would load
-     * it. */
+    /* If the AOF and the snapshot have different data, the AOF is chosen, because Valkey wrote the
+     * AOF last and would load it. */
     bool is_preferred;
     /* The snapshot was loaded for comparison, but the AOF was chosen, and so is loaded a second
      * time. */
@@ -35,14 +35,14 @@ NODISCARD enum err aof_load_check(const struct aof_load *load, char *why);
 /* Call after the replay. True: the snapshot may be newer, and the keyspace was emptied to load
  * it. */
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node);
-/* Call after loading the snapshot. An error (logged) means that snapshot and AOF differ, and
- * neither is known to be right. If `overrules_snapshot` is set, the keyspace is empty and the
- * replay starts again. */
+/* Chooses between the data of the snapshot and of the AOF; call it after loading the snapshot. An
+ * error (logged) means that they differ, and neither is known to be right. If `overrules_snapshot`
+ * is set afterwards, the keyspace is empty and the AOF is replayed again. */
 NODISCARD enum err aof_load_choose(struct aof_load *load, struct node *node);
-/* The replication position of the AOF's data, if the node starts with those. */
+/* Returns the replication id and offset of the AOF's data, if the node starts from the AOF. */
 struct snapshot_lineage aof_load_lineage(const struct aof_load *load, const struct node *node);
-/* Call when the node has its data and their lineage. Only this step changes the data files. Errors
- * are logged. */
+/* Finishes loading the AOF. Call it when the node has its data and their replication history. No
+ * other step of loading changes the data files. Errors are logged. */
 NODISCARD enum err aof_load_finish(struct aof_load *load, struct node *node);
 void aof_load_fini(struct aof_load *load, struct node *node);
 

@@ -37,11 +37,11 @@ void aof_move_turn(struct node *node)
     struct aof *aof = node->aof;
     ensure(aof->move != AOF_STAYS);
     if (aof->move == AOF_MOVE_ASKED) {
-        /* The AOF's move is over: the shell has changed the directory between two turns. */
+        /* The change of the AOF's directory is complete: the shell made it between two turns. */
         aof->move = AOF_STAYS;
     } else if (aof_is_stalled(node)) {
-        /* Fail the change of directory. While it is pending, no other CONFIG SET is accepted, not
-         * even the one that disables the AOF. */
+        /* The AOF is stalled, so fail the pending change of its directory. That change would block
+         * every other CONFIG SET, even the one that disables the AOF. */
         aof->move = AOF_STAYS;
         options_applied(node, CONFIG_AREA_APPENDLOG);
     } else if (aof->move == AOF_MOVE_WAITS) {

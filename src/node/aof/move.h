@@ -8,7 +8,7 @@ struct node;
 
 enum aof_move {
     AOF_STAYS,
-    AOF_MOVE_WAITS,  /* waits for a rewrite to end */
+    AOF_MOVE_WAITS,  /* the AOF's move to a new directory waits for a rewrite to end */
     AOF_MOVE_CLOSES, /* the AOF in the old directory is being closed */
     AOF_MOVE_ASKED,  /* the shell was asked to change the directory */
 };

@@ -13,7 +13,7 @@
 #define FAILED_TEXT "ERR Error trying to load the AOF files, check server logs."
 
 struct aof_reload {
-    uint64_t session_id; /* of the client that waits; 0: none */
+    uint64_t session_id; /* the session that waits for the AOF to be reloaded; 0: none */
     time_ms asked_ms;
 };
 

@@ -17,7 +17,9 @@
 #define NAME_SHOWN_MAX  64
 #define ERROR_SHOWN_MAX 160
 #define SUMMARY_SIZE    640
-#define SLICE_NS        5000000 /* limits time too: a short command can be expensive */
+/* The time limit for one slice of AOF replay. A limit in bytes is not enough, since a short command
+ * can be expensive. */
+#define SLICE_NS 5000000
 
 struct aof_location aof_location_of(const struct node *node)
 {
@@ -247,9 +249,10 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     if (err || !rdb_load->is_done) return err;
     const struct snapshot_result *base = snapshot_reader_result(rdb_load->reader);
     aof_summary_set_time(&replay->summary, base->created_s);
-    /* The data epoch is taken from the base, because a power loss can take the increment's first
-     * note of it. Data without an epoch would rank below any others, and could not be recognized as
-     * coming from a cluster's source (node/repl/source.h). */
+    /* Take the data epoch from the AOF's base file, because a power loss can destroy its first
+     * annotation in the incremental file. Data without an epoch would rank below all other data,
+     * and could not be recognized as replicated from a server outside the cluster
+     * (node/repl/source.h). */
     replay->summary.lineage.epoch = base->lineage.epoch;
     replay->summary.lineage.is_of_redis = base->lineage.is_of_redis;
     replay->summary.pinned = base->pinned;
@@ -375,7 +378,8 @@ static void run_one(struct aof_replay *replay, struct node *node, const struct b
     buffer_append_text(refusal, ". Let the server that wrote the AOF rewrite it (BGREWRITEAOF).");
 }
 
-/* A long string takes over the block that it was read into. */
+/* Runs the command that was just read from the AOF. A long string value takes ownership of the read
+ * buffer instead of being copied. */
 static void run_record(struct aof_replay *replay, struct node *node)
 {
     struct aof_reader *reader = replay->reader;

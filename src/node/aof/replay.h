@@ -12,9 +12,9 @@ struct call;
 struct key;
 
 struct aof_replay {
-    /* The results of the replay. */
+    /* The following fields are the results of replaying the AOF. */
     bool has_redis_base;    /* the AOF's base is in an RDB version of Redis */
-    bool has_base_of_other; /* neither Valkey nor Eir wrote the base */
+    bool has_base_of_other; /* neither Valkey nor Eir wrote the AOF's base file */
     bool is_done;
     uint64_t size; /* the total size of all files, up to the end of their valid data */
     uint64_t base_size;
@@ -23,18 +23,18 @@ struct aof_replay {
     struct aof_summary summary;
     struct aof_tail tail;        /* the size, checksum and sync state of the last file */
     bool is_torn;                /* the last file must be truncated to tail.size */
-    struct aof_damage damage;    /* why the last file is torn */
+    struct aof_damage damage;    /* describes the incomplete write that ends the last AOF file */
     const struct aof_part *part; /* the file being replayed; after the replay, the last file */
 
-    struct aof_location location;        /* its names are owned */
-    const struct aof_manifest *manifest; /* borrowed */
-    struct session *session;             /* owned */
-    struct file *file;                   /* owned; NULL between two files */
+    struct aof_location location; /* the AOF's directory and file name; both strings are owned */
+    const struct aof_manifest *manifest; /* borrowed; lists the AOF files to replay */
+    struct session *session;             /* owned; the session that runs the AOF's commands */
+    struct file *file; /* owned; the AOF file being replayed; NULL between two files */
     uint64_t file_size;
     uint64_t size_before; /* total size of the files that are already loaded */
     time_ms file_began_ms;
     struct rdb_load rdb_load;
-    struct aof_reader *reader; /* owned */
+    struct aof_reader *reader; /* owned; reads the commands of the AOF file being loaded */
     struct buffer refusal;     /* why the first command failed; no later one is run */
     uint64_t refused_at;
     const char *refused_name; /* points to the failed command's name in the read buffer */
@@ -54,9 +54,9 @@ NODISCARD enum err aof_replay_slice(struct aof_replay *replay, struct node *node
  * runs (node->aof->replay). */
 void aof_replay_note_unsupported(struct aof_replay *replay, const char *type,
                                  const struct key *key);
-/* Notes the error of a replayed command. True: the AOF is going to be refused, so the error needs
- * no report of its own. `call` is the command of the file, also if the error is that of a command
- * in its script. */
+/* Notes the error of a command replayed from the AOF. Returns true if loading the AOF is going to
+ * fail, so that the error needs no report of its own. `call` is the command recorded in the file,
+ * even if the error came from a command inside its script. */
 bool aof_replay_take_error(struct aof_replay *replay, const struct call *call, enum failure failure,
                            struct bytes error);
 

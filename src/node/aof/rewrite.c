@@ -107,11 +107,12 @@ static void forget(struct node *node)
     job->removes_history = !node->config->aof_disable_auto_gc;
 }
 
-/* Removing gigabytes takes seconds and must not delay a sync, so it runs on a separate queue. */
+/* A job that removes obsolete AOF files. Removing gigabytes takes seconds and must not delay an
+ * fsync, so the job runs on a separate queue. */
 struct removal {
     struct node_job job;
-    const struct aof_writer *writer; /* used only for file names */
-    struct aof_manifest manifest;    /* owned */
+    const struct aof_writer *writer; /* used only to build the names of the files to remove */
+    struct aof_manifest manifest;    /* owned; names the AOF files to remove */
 };
 
 static void removal_run(struct node_job *job)
@@ -244,11 +245,12 @@ static void base_written(struct node *node, enum err err)
 
 /* ---- starting ----------------------------------------------------------------------------- */
 
-/* Starts a new increment: later records follow the new base. */
+/* Starts a new incremental AOF file, for the records that come after the rewrite's new base
+ * file. */
 static void split(struct node *node)
 {
     struct aof *aof = node->aof;
-    /* An AOF that cannot be written is replaced, not continued. */
+    /* After a write error, stop appending to the old AOF: the rewrite replaces it. */
     if (aof->status.err) aof_stop_recording(node);
     if (!node_is_replica(node)) backlog_forget_db(node->backlog);
     if (aof->recorder.batch != NULL)
@@ -295,8 +297,8 @@ static void act_open(struct aof_job *job)
     if (job->err) bytes_to_text(bytes_text(err_text(job->err)), job->why, sizeof(job->why));
 }
 
-/* Estimates the size of the new AOF base, or returns 0 if it certainly fits: written as commands,
- * numbers take up to about four times their size in memory. */
+/* Estimates the size of the new AOF base file, or returns 0 if it certainly fits into `room` bytes.
+ * At worst, for numbers written as commands, data take about four times their size in memory. */
 static uint64_t guess_size(struct node *node, uint64_t room)
 {
     if (room / 4 > memory_used() + 16 * MIB || !node_keyspace_is_consistent(node)) return 0;

@@ -1,5 +1,6 @@
-/* Admission of bus links: gathers the facts for admission_decide, and begins the rounds that it
- * needs. A node without any credential and outside protected mode keeps no state here. */
+/* Decides which bus links may take part in the cluster: gathers the facts for admission_decide, and
+ * starts the authentication that it requires. A node without any credential and outside protected
+ * mode keeps no state here. */
 #include "node/auth/admission.h"
 
 #include "base/memory.h"
@@ -29,13 +30,17 @@ struct admission {
 
 struct link_admission {
     struct key_round round;
-    struct node_id sender;  /* named by the last header; at first the node that is dialed */
+    /* The peer's node id, from its last bus header. Before any header, the id of the dialed
+     * node. */
+    struct node_id sender;
     struct address address; /* the address that the peer announced in its last bus header */
     bool has_header;
     bool shows_cluster;
     bool has_begun; /* authentication, or the check of the peer's address, has begun */
     bool is_checked;
-    connection_number checks; /* the accepted link whose peer this link verifies; else 0 */
+    /* If this link was opened to verify the peer of an inbound link, the number of that inbound
+     * link; otherwise 0. */
+    connection_number checks;
     time_ms created_ms;
     /* When this link, which is not admitted yet, ran out of ways to authenticate; 0: it has not. */
     time_ms held_ms;
@@ -118,9 +123,9 @@ void admission_receive(struct node *node, struct link *link, struct bytes messag
     record_key(node, link);
 }
 
-/* Release 0.3 does not prove requirepass on request, but it answers an authentication round that
- * this node begins. So a separate link, unknown to the cluster core, is opened to the address that
- * such a peer announces. */
+/* Checks that a peer of release 0.3 knows requirepass. Such a peer does not authenticate on
+ * request, but answers an authentication that this node begins. So this opens a separate link,
+ * unknown to the cluster core, to the address that the peer announces. */
 static void begin_check(struct node *node, const struct link *link)
 {
     struct admission *admission = admission_of(node);
@@ -362,8 +367,8 @@ const char *admission_unproved(const struct link *link)
 static enum protection protection_of(const struct node *node)
 {
     if (admission_of(node)->prover.credentials.count > 0) return PROTECTION_BY_CREDENTIAL;
-    /* Protected mode spares a new node's bus: it must be able to form a cluster, and has nothing to
-     * lose. */
+    /* Protected mode does not restrict the cluster bus of a new node. Such a node must be able to
+     * form a cluster, and has nothing to lose. */
     bool is_protected = node->config->protected_mode && !cluster_is_new(node->cluster);
     return is_protected ? PROTECTION_BY_HOST : PROTECTION_NONE;
 }

@@ -1,9 +1,9 @@
-/* Whom a node lets speak on a bus link.
+/* Decides whose messages a node accepts on a bus link.
  *
- * A node that can prove a credential must. The exceptions keep clusters whole that have members
- * without one: Valkey, earlier releases, and nodes that get their first password one by one. All of
- * them rest on a link that this node has opened itself, to an address that an operator or a member
- * has named, because anybody can send a header with any id. */
+ * A peer that can authenticate must do so. There are exceptions, so that clusters do not split if
+ * some members have no credential: Valkey, earlier releases, and nodes that get their first
+ * password one by one. Anybody can send a header with any node id. So each exception requires a
+ * link that this node has opened itself, to an address that an operator or a member has named. */
 #include "node/auth/admission_rule.h"
 
 static enum admission_verdict decide_on_known(const struct admission_facts *facts)

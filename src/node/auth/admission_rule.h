@@ -11,13 +11,15 @@ enum protection {
     PROTECTION_BY_CREDENTIAL, /* this node has a password or a cluster secret */
 };
 
-/* What the other end can prove, according to its header, which may lie. So claiming an older
- * program must gain nothing. */
+/* How a peer on the bus is able to authenticate, according to its message header. The header may
+ * lie, so a peer must gain nothing by claiming to run an older release. */
 enum prover {
     /* The peer cannot prove a credential. This applies to Valkey and to Eir 0.1 and 0.2; also to
      * Eir 0.3 if this node has neither requirepass nor a cluster secret. */
     PROVER_NONE,
-    PROVER_CALLED,  /* Eir 0.3 proves requirepass only on a link that this node has opened */
+    /* The peer runs Eir 0.3, which proves that it knows requirepass only on a link that this node
+     * has opened. */
+    PROVER_CALLED,
     PROVER_CURRENT, /* the peer proves its credential on every link */
 };
 
@@ -25,21 +27,24 @@ struct admission_facts {
     enum protection protection;
     enum prover prover;
     struct acquaintance peer;
-    bool has_key;    /* the peer has proved a credential earlier: member_keys.h */
+    /* This node shares a key with the peer, from an earlier authentication (member_keys.h). */
+    bool has_key;
     bool is_proved;  /* the peer has authenticated, on this link or one opened to verify it */
     bool is_proving; /* this node has begun an authentication, which has not ended */
     bool is_from_member_host; /* the link comes from a member's host, or from loopback */
     bool joins_its_cluster;   /* this node is in no cluster yet, and the peer is in one */
-    bool is_classic_for_good; /* the cluster is built by hand, or a member needs classic mode */
+    /* The cluster will stay in classic mode: it was built by hand, or a member needs that mode. */
+    bool is_classic_for_good;
 };
 
-/* Each verdict before ADMIT_END names a reason to admit. */
+/* The decision whether to admit a peer to the cluster bus. Each value before ADMIT_END is a reason
+ * to admit it. */
 enum admission_verdict {
     ADMIT_UNPROTECTED,
     ADMIT_PROVED,
     ADMIT_BY_HOST,
-    ADMIT_MEMBER,     /* a member that has never had to prove anything */
-    ADMIT_DOWNGRADED, /* an older program runs at a member's address, with its id */
+    ADMIT_MEMBER,     /* the peer is a cluster member that has never had to authenticate */
+    ADMIT_DOWNGRADED, /* the peer has a member's id and address, but runs an older program */
     ADMIT_INVITED,    /* an operator's MEET, or a seed, names the peer's address */
     ADMIT_AS_BY_VALKEY,
     ADMIT_END,

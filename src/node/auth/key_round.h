@@ -10,19 +10,22 @@
 
 struct link;
 
-/* This node's side of all rounds that prove a member key. */
+/* This node's state for all authentications in which it and another member prove that they share a
+ * key. */
 struct key_prover {
     struct member_credentials credentials;
-    struct authenticator authenticator; /* gets its keys anew for each message; keeps its nonces */
+    /* The authenticator is given its keys anew for each message, but keeps its nonces between
+     * messages. */
+    struct authenticator authenticator;
 };
 
 struct key_round {
     struct auth proof;
-    uint8_t attempt;          /* the index of the key that the link's opener is trying */
-    bool wants_another;       /* the opener must authenticate again: a credential has changed */
-    bool has_failed;          /* the last attempt has failed */
-    bool is_current;          /* the proved key is derived from a present credential */
-    uint8_t key[SHA256_SIZE]; /* the key that was proved */
+    uint8_t attempt;    /* the index of the key that the link's opener is trying */
+    bool wants_another; /* a credential has changed: the link's opener must authenticate again */
+    bool has_failed;    /* the last attempt to authenticate with a key has failed */
+    bool is_current; /* the key that authenticated the link comes from a credential still in use */
+    uint8_t key[SHA256_SIZE]; /* the key with which the link was authenticated */
 };
 
 /* Begins an authentication round if this node has opened the link, and otherwise asks the other end

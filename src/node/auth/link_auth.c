@@ -116,7 +116,8 @@ static struct authenticator *password_for(struct node *node, struct password_rou
 static bool receive_for_password(struct node *node, struct link *link, struct bytes message)
 {
     struct password_round *round = round_of(link->secret, auth_kind_of(message));
-    /* This node proves the password when it needs a login ticket, never because a peer asks. */
+    /* Ignore the message unless this node has started the password authentication. It starts that
+     * when it needs a ticket to log in at the peer, never because a peer asks. */
     if (round->proof.is_caller && round->proof.phase == AUTH_IDLE) return true;
     if (secret_blocks(node, link)) return false;
     struct buffer out = { 0 };

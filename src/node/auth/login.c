@@ -15,9 +15,9 @@
 #include "node/core/options.h"
 #include "node/core/state.h"
 
-/* After a start, the bus link comes up at about the same time as the connection that needs the
- * ticket. A link that takes longer than this counts as down, and the login is tried without a
- * ticket. */
+/* How long a login at another member waits for the bus link, which it needs to make a login ticket.
+ * After a start, both connections come up at about the same time. A link that takes longer counts
+ * as down, and the login is tried without a ticket. */
 #define LINK_TIMEOUT_MS 2000
 /* The pause between two attempts to prove a password that the peer does not share. */
 #define ROUND_PERIOD_MS 250
@@ -54,8 +54,9 @@ bool login_prepare(struct node *node, struct login *login, const struct node_id 
                    enum login_purpose purpose)
 {
     ensure(!login->has_ticket);
-    /* With primaryauth no login ticket is needed, unless users are shared: a shared user's password
-     * may change at any time, and primaryauth would then be wrong. */
+    /* With primaryauth this node logs in to another member by password, and needs no ticket. The
+     * exception is a cluster that shares its users: a password may then change at any time, and
+     * primaryauth would be wrong. */
     if (node->config->primaryauth.size > 0 && !cluster_shares(node->cluster, SHARED_USERS))
         return true;
     if (node->secret->authenticator.count == 0 && node->config->requirepass.size == 0) return true;

@@ -35,23 +35,27 @@ struct credentials {
 };
 struct credentials login_credentials(const struct node *node, const struct login *login);
 
-/* On the receiving node: which secret a member's login ticket proves. `host` is the node. */
+/* Checks the ticket with which another cluster member logs in at this node, and returns which
+ * secret the ticket proves. `host` is this node. */
 enum member_proof login_take_ticket(void *host, struct bytes ticket);
 
 /* A relay sends the primary the details of each client, signed with the key of its bus link to that
  * primary (auth_sign). Login tickets would not work here, because a connection pool opens hundreds
  * of connections at once, which arrive in any order. */
 
-/* Returns the authentication of the bus link to `peer`: by the secret, else by requirepass, else by
- * primaryauth. NULL while there is none; a round is started then, and `asked_ms` (0 at first)
- * spaces the rounds. */
+/* Returns the authentication state of the bus link to `peer`, preferring the cluster secret, then
+ * requirepass, then primaryauth. If there is none yet, starts an authentication round and returns
+ * NULL. `asked_ms`, which must be 0 at first, limits how often rounds start. */
 const struct auth *login_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms);
 
 enum login_proof {
     LOGIN_UNPROVED,
-    /* The signature is a member's, but anybody who reaches the bus can become a member. */
+    /* A cluster member has signed the login, but the bus is unprotected: anybody who reaches it can
+     * become a member. */
     LOGIN_ON_OPEN_BUS,
-    LOGIN_PROVED, /* a member that has proved the secret, a password or a certificate */
+    /* The signer is a member that has authenticated with the cluster secret, a password or a
+     * certificate. */
+    LOGIN_PROVED,
 };
 /* Finds the member that has signed `text`, in which a relaying node describes the client that it
  * passes on. `signer` is set unless the result is LOGIN_UNPROVED. */

@@ -13,7 +13,7 @@
 
 #define MAGIC         "EIRKEYS1"
 #define MAGIC_SIZE    (sizeof(MAGIC) - 1)
-#define FILE_SIZE_MAX (2 * MIB) /* 72 bytes for each of 16,000 nodes */
+#define FILE_SIZE_MAX (2 * MIB) /* the key file's limit; fits 72 bytes for each of 16,000 nodes */
 #define RETRY_MS      5000
 
 struct member_key {
@@ -152,8 +152,8 @@ static enum err member_keys_open(struct node *node, char *why)
 
 struct keys_saving {
     struct node_job job;
-    struct disk *disk; /* borrowed */
-    char *name;        /* owned */
+    struct disk *disk; /* borrowed; the disk on which the member keys are saved */
+    char *name;        /* owned; the name of the file to write */
     struct buffer content;
     enum err err;
 };

@@ -12,8 +12,8 @@
 
 struct node;
 
-/* A bus link can be authenticated against SECRETS_MAX keys. One of them is the member key stored
- * for the peer, and the others are derived from credentials. */
+/* The maximum number of credentials from which a node derives keys to authenticate a bus link. A
+ * link can try SECRETS_MAX keys, and one of those is the key stored for the peer. */
 #define CREDENTIALS_MAX (SECRETS_MAX - 1)
 
 /* The digests of a node's credentials, the strongest first. */
@@ -38,7 +38,8 @@ const uint8_t *member_key_find(const struct node *node, const struct node_id *pe
 /* Stores the key of a peer, which must be known. The file is saved in the background. */
 void member_key_put(struct node *node, const struct node_id *peer, const uint8_t key[SHA256_SIZE]);
 void member_key_remove(struct node *node, const struct node_id *peer);
-/* How many keys a file with this content has; -1 if it is invalid. */
+/* Returns the number of members' authentication keys in `file`, the content of a key file; -1 if it
+ * is invalid. */
 ptrdiff_t member_keys_count_in(struct bytes file);
 
 extern const struct service member_keys_service;

@@ -43,8 +43,8 @@ static const char *read_file(struct disk *disk, const char *name, struct authent
      * of its last two bytes is zero too. */
     *is_utf16 = !err && text_is_utf16(buffer_bytes(&text)) &&
                 (text.data[text.size - 1] == '\0' || text.data[text.size - 2] == '\0');
-    /* Refuse a UTF-16 file that yields two secrets: half of the line end would be the second, which
-     * anybody can guess. */
+    /* Refuse a UTF-16 file that parses as two secrets. The second secret would be the leftover byte
+     * of the two-byte line ending, which anybody can guess. */
     if (*is_utf16 && into->count > 1) why = "cluster-secret-file " TEXT_IS_UTF16;
     buffer_fini(&text);
     /* An empty file is an error and does not remove the secret, because a file that is being
@@ -120,8 +120,8 @@ struct authenticator *secret_password(struct node *node, enum auth_kind kind)
 
 struct secret_reading {
     struct node_job job;
-    struct disk *disk; /* borrowed */
-    char *name;        /* owned */
+    struct disk *disk; /* borrowed; the disk from which the secret's file is read */
+    char *name;        /* owned; the path in cluster-secret-file */
     uint64_t version;
     struct authenticator values;
     const char *why;
@@ -177,8 +177,8 @@ void secret_watch(struct node *node)
     node_submit_job(node, &reading->job);
 }
 
-/* CONFIG SET takes the new cluster secrets early, since it must be able to refuse them. If it then
- * fails for another reason, the old ones are read again. */
+/* Reads the old cluster secrets again when a CONFIG SET is rolled back. CONFIG SET loads new
+ * secrets early, so that it can refuse them, and may then fail for another reason. */
 static void restore_if_undone(struct node *node, enum config_stage stage, uint32_t areas)
 {
     if (stage == CONFIG_STAGE_UNDONE && areas & CONFIG_AREA_SECRET) (void)secret_configure(node);

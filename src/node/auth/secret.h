@@ -14,11 +14,13 @@
 
 struct secret {
     struct authenticator authenticator;
-    struct authenticator password; /* made from requirepass, as of its last use */
-    /* Proves primaryauth on bus links; holds the value that the option had at the last use. */
+    /* Proves requirepass on bus links; holds the value that the option had at the last use. */
+    struct authenticator password;
+    /* Proves to peers on the bus that this node knows primaryauth. It is made from the value that
+     * primaryauth had when it was last used. */
     struct authenticator primaryauth;
     uint64_t version;    /* counts changes of the cluster secret */
-    bool is_reading;     /* a job is reading the file */
+    bool is_reading;     /* a background job is reading cluster-secret-file */
     time_ms read_ms;     /* when cluster-secret-file may be read again */
     const char *trouble; /* the last logged error about cluster-secret-file; static */
     uint64_t file_name;  /* checksum of the path in cluster-secret-file */
@@ -61,7 +63,8 @@ bool secret_blocks(const struct node *node, const struct link *link);
 /* Starts an authentication round if one is due, and checks its deadline. Returns false if the link
  * must close. */
 bool secret_check_link(struct node *node, struct link *link);
-/* Takes an authentication message for the secret or a password. False if the link must close. */
+/* Handles a received message of an authentication by the cluster secret or a password. Returns
+ * false if the link must close. */
 bool secret_receive(struct node *node, struct link *link, struct bytes message);
 /* Sends the authentication messages in `out` on the link, and releases `out`. */
 void secret_send(struct node *node, struct link *link, struct buffer *out);
@@ -85,12 +88,14 @@ bool secret_is_other_sender(const struct link *link, const struct node_id *sende
 void secret_forget(struct link *link);
 size_t secret_count_unproved(const struct node *node);
 
-/* The link's authentication of this kind if it is valid for the current secrets, else NULL. */
+/* Returns the link's authentication state of `kind` if the link has authenticated with secrets that
+ * are still current; else NULL. */
 struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind kind);
 /* Whether an authentication round for the secret or requirepass is running or due on an outbound
  * link. Release 0.1 never answers one, so only peers with EIR_CAN_LOGIN count. */
 bool secret_is_proving(const struct node *node, const struct link *link);
-/* Starts to prove a password on an outbound link, whose peer must have EIR_CAN_LOGIN. */
+/* Starts to prove to the peer of an outbound bus link that this node knows a password. The peer
+ * must have the capability EIR_CAN_LOGIN. */
 void secret_prove_password(struct node *node, struct link *link, enum auth_kind kind);
 /* Starts to prove requirepass on the link, if that is set and no such proof is under way. */
 void secret_offer_password(struct node *node, struct link *link);

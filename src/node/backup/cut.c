@@ -1,11 +1,12 @@
-/* The hold of a backup's cut (cut.h): when it may begin, and whether it has lasted.
+/* The hold: a primary's short pause of writes that makes a backup consistent across shards (cut.h).
+ * This file decides when a hold may begin, and whether it stayed intact.
  *
  * A hold proves that nobody has written to this primary's slots since its snapshot. So no write may
  * run here, and no other node may have been able to take the slots over: this node has its lease,
  * and is not handing anything over. Both are checked at the hold and again at the release.
  *
- * A write whose reply is still deferred is in the snapshot. That does no harm, since its causes
- * were acknowledged before it was sent. */
+ * A write whose reply is still deferred is in the snapshot. That is safe, since the writes that it
+ * depends on were acknowledged before it was sent. */
 #include "node/backup/cut.h"
 
 #include "base/compatible.h"
@@ -21,7 +22,8 @@
 struct cut {
     connection_number holder; /* the backup's connection, for which writes wait; 0: none */
     time_ms until_ms;
-    /* The slots, the epoch and the count of changes at the time of the snapshot. */
+    /* This primary's slots, config epoch and count of key changes when the backup's snapshot
+     * began. */
     struct slot_set slots;
     uint64_t config_epoch;
     uint64_t dirty;
@@ -197,9 +199,9 @@ void backup_run_release(struct call *call)
         reply_error_format(call, "TRYAGAIN %s", why);
         return;
     }
-    /* The hold was checked by the turn's clock, which may have been read before this request
-     * arrived. So, like the reply to a write, this reply is sent only if the primary still has its
-     * lease. */
+    /* Like the reply to a write, send this reply only if the primary still has its lease. The check
+     * that the backup's write pause has lasted used the turn's clock, which may have been read
+     * before this request arrived. */
     call->session->write_turn = node->turn;
     reply_ok(call);
 }

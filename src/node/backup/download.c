@@ -1,8 +1,9 @@
-/* Downloads (download.h): a snapshot job that writes to a spool, from which its client pulls.
+/* Backup downloads (download.h). A snapshot job writes to a spool (a buffer that overflows to
+ * disk), from which the backup's client reads.
  *
- * Keys are encoded only as fast as the client reads. Those that writes force to be encoded early go
- * to disk, within the limits of a full sync. Unlike a replica, the client needs no later writes, so
- * nothing else grows while it is slow. */
+ * Keys are encoded only as fast as the client reads. Keys that must be encoded early, because a
+ * write is about to change them, go to disk, within the same limits as for a full sync. Unlike a
+ * replica, the client needs no later writes, so nothing else grows while it is slow. */
 #include "node/backup/download.h"
 
 #include "base/memory.h"
@@ -24,17 +25,18 @@
 struct download {
     struct snapshot_job snapshot;
     struct list_link link;
-    /* The client's connection; 0: the download was dropped, and its job is ending. */
+    /* The connection of the client that downloads the backup's snapshot. 0: the download was
+     * abandoned, and its snapshot job is ending. */
     connection_number connection;
     bool is_allowed;
     bool is_awaited; /* the client is blocked in BACKUP-READ */
     time_ms read_ms; /* when the client last sent a request or got an answer */
     struct buffer ready;
     size_t memory_reported;
-    uint64_t lag;     /* bytes left in the spool after the last batch */
-    uint64_t spilled; /* the bytes that the spool has written to disk, as last seen */
+    uint64_t lag;     /* encoded snapshot bytes that were still unread after the last batch */
+    uint64_t spilled; /* the snapshot bytes that were spooled to disk, as of the last check */
 
-    /* The remaining fields belong to the worker during a batch. */
+    /* The remaining fields belong to the worker thread while it handles a batch of the snapshot. */
     struct spool spool;
     bool is_asking;
     uint64_t at;
@@ -205,7 +207,8 @@ void backup_download_open(struct node *node, connection_number connection,
     snapshots_describe_streamed(node, &options);
     options.codec = CODEC_NONE; /* Valkey 9.1 could not load a compressed stream */
     options.has_checksum = true;
-    /* Keys that are being imported, or that wait to be dropped, are another primary's. */
+    /* Limit the snapshot to `slots`. Keys that are being imported, or that wait to be dropped,
+     * belong to another primary. */
     if (keyspace_is_clustered(node->keyspace)) options.slots = slots->bits;
     options.imports = BYTES_EMPTY;
     snapshot_job_begin(node, &download->snapshot, &target, &download->spool.sink, &options);

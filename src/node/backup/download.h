@@ -10,8 +10,8 @@ struct slot_set;
 bool backup_download_exists(const struct node *node);
 bool backup_download_uses_connection(const struct node *node, connection_number connection);
 bool backup_download_has_room(const struct node *node);
-/* Opens a snapshot of these slots, in place of the connection's earlier one. Nothing is encoded or
- * read before backup_download_allow. */
+/* Opens a snapshot of `slots` for the connection to download, replacing any snapshot that it had
+ * open. Nothing is encoded or read until backup_download_allow is called. */
 void backup_download_open(struct node *node, connection_number connection,
                           const struct slot_set *slots);
 /* backup_download_allow and backup_download_drop do nothing if the connection has no download. */

@@ -10,12 +10,13 @@
 struct link;
 
 struct bus {
-    struct cluster_facts facts;  /* as last reported to the core */
-    struct file *conf_lock;      /* owned */
-    struct number_map bus_links; /* struct link by the core's number */
+    struct cluster_facts facts;  /* this node's state, as last reported to the cluster core */
+    struct file *conf_lock;      /* owned; holds the lock for nodes.conf */
+    struct number_map bus_links; /* maps the cluster core's link numbers to struct link */
     link_number next_inbound;
-    struct number_list accepted; /* links not yet reported to the core */
-    /* The settings under which heartbeat links were admitted; a change revokes their lease grants
+    struct number_list accepted; /* accepted bus links not yet reported to the cluster core */
+    /* The secret, TLS and debug settings under which heartbeat links were admitted, packed into one
+     * number. When it changes, the lease grants of those links are revoked
      * (heartbeat_links_review_grants). */
     uint64_t lease_grant_terms;
     uint16_t saved_port; /* the bus port that nodes.conf had at startup, or 0 */

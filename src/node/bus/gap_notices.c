@@ -6,12 +6,15 @@
 #include "node/auth/admission.h"
 #include "node/core/state.h"
 
-/* Every publisher sends notices while any node is down, so each goes to only a few nodes. */
+/* The most nodes that are asked to forward a notice of a missed PUBLISH. The limit is low because
+ * every publishing node sends such notices while any node is down. */
 #define FORWARDERS_MAX 8
-/* Looking for missing links costs a walk over all links, so a busy publisher does it this often. */
+/* How often a node that publishes many Pub/Sub messages checks for missing bus links. Each check
+ * walks over all links. */
 #define REVIEW_MS 100
 
-/* An open connection is not enough: a peer that hangs accepts it, and never learns whose it was. */
+/* Whether a PUBLISH sent on this link reaches the peer. An open connection is not enough: a hung
+ * peer's kernel accepts it, but the peer never learns which node connected. */
 static bool reaches_peer(const struct node *node, const struct link *link)
 {
     return node_link_is_open_bus(link) && node_link_is_outbound(link) && link->has_spoken &&
@@ -53,7 +56,8 @@ static bool send_on(struct node *node, struct link *link, const struct gap_notic
     return true;
 }
 
-/* The links take turns, because a forwarder may be cut off from a receiver too. */
+/* Asks a few nodes to tell `receivers` that they have missed a PUBLISH. The nodes are chosen
+ * round-robin, because any of them may be cut off from a receiver too. */
 static bool send_to_forwarders(struct node *node, struct gap_notices *notices,
                                struct bytes receivers)
 {

@@ -6,13 +6,16 @@
 #include "cluster/codec/proxy_report.h"
 #include "node/core/service.h"
 
-/* A gap notice also covers what its process publishes for this long afterwards. */
+/* A gap notice tells a node that it has missed a PUBLISH. The notice also covers the messages that
+ * the same process publishes within this time afterwards. */
 #define GAP_NOTICE_MS 1000
 
 struct gap_notices {
-    uint64_t publication_count; /* how many of this node's PUBLISH messages are dealt with */
-    time_ms next_ms;            /* no notice is sent before this time */
-    uint32_t place;             /* the last link that has carried a notice, in the table of links */
+    /* How many of this node's PUBLISH messages need no further gap notice, the warning to nodes
+     * that may have missed them. */
+    uint64_t publication_count;
+    time_ms next_ms; /* the earliest time to send the next notice of a missed PUBLISH */
+    uint32_t place;  /* the last link that has carried a notice, in the table of links */
 };
 
 /* Whether a link may carry messages for the proxy: this node has opened it, to an admitted peer of
@@ -20,7 +23,8 @@ struct gap_notices {
 bool gap_notices_may_use(const struct node *node, const struct link *link);
 /* Call this in each turn, with the number of PUBLISH messages that this process has sent. */
 void gap_notices_send(struct node *node, struct gap_notices *notices, uint64_t publication_count);
-/* Forwards a notice to those of its receivers that this node has a link to. */
+/* Forwards a notice of missed PUBLISH messages to each of its addressees that this node has a link
+ * to. */
 void gap_notices_forward(struct node *node, const struct gap_notice *notice);
 
 #endif

@@ -43,14 +43,15 @@ struct health_watch {
     struct replica_acks acks;
     struct lack *lacks; /* owned; the primaries that lack a replica, in node order */
     size_t lack_count;
-    /* The group and version of the metadata from which `wants_replicas` was computed. */
+    /* These identify the version of the cluster metadata from which `wants_replicas` was
+     * computed. */
     uint64_t shape_group, shape_version;
-    unsigned admission; /* the flags for refusing requests, as last seen (admission_of) */
+    unsigned admission; /* last seen flags that make the node refuse requests (admission_of) */
     /* These inputs of the health verdict are kept between reviews; see struct health_facts. */
     time_ms timeout_ms, quorum_ms, assigned_ms;
     bool wants_replicas, lacks_quorum, was_ok, has_been_ok;
     bool has_logged_ok;
-    struct buffer logged; /* the outage that the log has last told of; empty: it is over */
+    struct buffer logged; /* the description of the last logged outage; empty once that is over */
 };
 
 /* ---- this node's report ---- */
@@ -112,7 +113,8 @@ static bool is_worth_telling(const struct node *node, const struct health_watch 
     /* A node at its memory limit refuses one write and takes the next, so such a problem is
      * reported only if it lasts. */
     if (!problem_kind_refuses(kind)) return has_lasted;
-    /* An obstacle to a failover is reported only if it lasts, so that reports delay no failover. */
+    /* Tell other nodes that a primary is not being replaced only if that problem lasts, so that
+     * sending health reports never delays a failover. */
     if (kind == PROBLEM_NOT_REPLACED) return has_lasted;
     /* A replica reports a long loading, which explains why it acknowledges nothing. */
     if (cluster_peer_slot_count(node->cluster, 0) == 0)
@@ -224,7 +226,7 @@ void health_watch_facts_init(const struct node *node, struct health_facts *facts
 /* ---- replicas ---- */
 
 struct link_views {
-    struct follower_view *items; /* owned */
+    struct follower_view *items; /* owned; the state of each attached replica */
     size_t count;
 };
 

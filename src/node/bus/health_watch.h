@@ -14,7 +14,7 @@ void health_watch_judge(struct node *node, struct health *health);
 /* Gathers the facts for a health verdict: the cluster core's (health_facts_init), and the health
  * reports that this node has. */
 void health_watch_facts_init(const struct node *node, struct health_facts *facts);
-/* Converts a time of the health verdict to Unix ms. */
+/* Converts a monotonic timestamp from the cluster's health verdict to Unix time in ms. */
 time_ms health_watch_wall_ms(const struct node *node, time_ms at_ms);
 
 /* Sends this node's health report on a new inbound bus link, once the received `message` shows that

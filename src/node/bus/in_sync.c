@@ -22,7 +22,7 @@
 
 struct in_sync {
     bool is_due;
-    bool is_refusing; /* synchronous commands fail for lack of copies, which has been logged */
+    bool is_refusing; /* synchronous commands fail for lack of in-sync nodes, and that was logged */
     uint64_t tenure;
     struct processes logged; /* the committed in-sync set as it was last logged */
     struct in_sync_policy policy;

@@ -29,8 +29,8 @@ static const struct copy_facts *find_replica(const struct in_sync_facts *facts,
     return found;
 }
 
-/* Collects the responsive processes of the in-sync set: the primary, and the connected replicas
- * that have delayed no barrier by `delay_ms` or more. */
+/* Collects the responsive processes of the in-sync set: the primary, and each connected replica
+ * that has not kept a synchronous reply waiting for its acknowledgement for `delay_ms` or more. */
 static void find_responsive(const struct in_sync_facts *facts, time_ms delay_ms,
                             struct processes *responsive)
 {
@@ -58,8 +58,9 @@ unsigned in_sync_count_present(const struct in_sync_facts *facts)
 
 /* ---- candidates ---- */
 
-/* Gives a candidate for the in-sync set a replication offset to acknowledge. The offset is past
- * every barrier that the set has acknowledged, and the next barrier takes the stream beyond it. */
+/* Gives a replica that may join the in-sync set a replication offset to acknowledge. The offset is
+ * past everything that the set has acknowledged. The next barrier (a request for acknowledgements
+ * in the replication stream) takes the stream beyond it. */
 static void ask(struct in_sync_candidate *candidate, bool joins, const struct in_sync_facts *facts,
                 struct in_sync_decision *decision)
 {
@@ -70,9 +71,9 @@ static void ask(struct in_sync_candidate *candidate, bool joins, const struct in
 }
 
 /* Updates the state of a replica that is a candidate for the in-sync set. Normally it may join only
- * if it acknowledges quickly. While the set has too few copies (`is_short`) a slow replica may join
- * too: no barrier passes then, so it delays nobody. Returns false if the replica is no candidate
- * any more. */
+ * if it acknowledges quickly. While the set has too few members (`is_short`), a slow replica may
+ * join too: no synchronous command completes then anyway, so it delays nobody. Returns false if the
+ * replica is no longer a candidate. */
 static bool advance(struct in_sync_candidate *candidate, const struct in_sync_facts *facts,
                     bool is_short, struct in_sync_decision *decision)
 {
@@ -149,10 +150,10 @@ void in_sync_decide(struct in_sync_policy *policy, const struct in_sync_facts *f
 
     add_caught_up(policy, facts, wanted);
     if (wanted->count >= facts->copies) return;
-    /* The wanted in-sync set is too small for any barrier to pass, so no replica is removed from
-     * the committed set. Replicas are still added, because a supervisor may start the missing nodes
-     * only when the present replicas are in the set. But a shard's first set must have
-     * cluster-sync-copies processes at once. */
+    /* The wanted in-sync set is too small to confirm any synchronous write, so no replica is
+     * removed from the committed set. Replicas are still added, because a supervisor may start the
+     * missing nodes only when the present replicas are in the set. But a shard's first set must
+     * have cluster-sync-copies processes at once. */
     *wanted = facts->committed;
     if (wanted->count > 0) add_caught_up(policy, facts, wanted);
 }

@@ -5,18 +5,21 @@
 #include "base/units.h"
 #include "cluster/consensus/processes.h"
 
-/* A replica that is online and has named its process. */
+/* What a primary knows of a replica that is online and has said which node, and which run of that
+ * node, it is. */
 struct copy_facts {
     struct process process;
-    int64_t offset;    /* the offset that the replica has acknowledged, as it counts for barriers */
-    time_ms delay_ms;  /* for how long the replica has left a barrier unacknowledged */
+    int64_t offset; /* the replica's acknowledged offset, as counted for synchronous writes */
+    /* For how long the replica has not acknowledged a barrier, an offset that synchronous replies
+     * wait for. */
+    time_ms delay_ms;
     bool may_be_added; /* the cluster core would let this replica join the in-sync set */
 };
 
 struct in_sync_facts {
     time_ms now_ms;
     time_ms silence_ms; /* the heartbeat timeout */
-    unsigned copies;    /* cluster-sync-copies; not 0 */
+    unsigned copies;    /* the value of the option cluster-sync-copies; never 0 */
     int64_t offset;     /* the end of the replication stream */
     struct process myself;
     struct processes committed;
@@ -27,8 +30,10 @@ struct in_sync_facts {
 /* A replica on its way into the in-sync set. */
 struct in_sync_candidate {
     struct process process;
-    bool is_joining; /* barriers wait for the replica; false: its lag is being measured */
-    int64_t offset;  /* what the replica has been asked to acknowledge */
+    /* True if synchronous writes already wait for this replica; false while its lag is only being
+     * measured. */
+    bool is_joining;
+    int64_t offset; /* the replication offset that the replica has been asked to acknowledge */
     time_ms asked_ms;
 };
 
@@ -40,17 +45,19 @@ struct in_sync_policy {
 };
 
 struct in_sync_decision {
-    /* Replicas that are joining the in-sync set. Barriers must wait for them from now on, even
-     * before the primary requests the new set, `wanted`. */
+    /* Replicas that are joining the in-sync set. Synchronous replies must wait for their
+     * acknowledgements from now on, even before the primary requests the new set, `wanted`. */
     struct processes joining;
-    struct processes wanted; /* equal to the committed set if there is nothing to request */
-    /* A new barrier is needed, to test the replicas that may join the in-sync set. */
+    struct processes wanted; /* the in-sync set to request; the committed set if nothing changes */
+    /* A new barrier (a mark in the replication stream that replicas acknowledge) is needed, to test
+     * the replicas that may join the in-sync set. */
     bool needs_barrier;
 };
 
 void in_sync_decide(struct in_sync_policy *policy, const struct in_sync_facts *facts,
                     struct in_sync_decision *decision);
-/* The members that synchronous commands can count on, the primary included. */
+/* Returns how many members of the in-sync set are available for synchronous commands, the primary
+ * included. */
 unsigned in_sync_count_present(const struct in_sync_facts *facts);
 
 #endif

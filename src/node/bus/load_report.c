@@ -17,7 +17,8 @@
 /* The share of the machine's memory that counts as available for data. The rest is for buffers and
  * fragmentation. */
 #define LIMIT_PERCENT 70
-/* The keys and sampled elements that are measured in one turn: about 0.2 ms. */
+/* How many keys and sampled elements have their memory measured in one turn. That takes about 0.2
+ * ms. */
 #define SLICE_EFFORT 4096
 /* After measuring all slots' memory, the node pauses 1 ms for every so many keys and elements
  * measured. Each takes about 50 ns, so measuring uses half a percent of a CPU core. */
@@ -35,8 +36,9 @@ struct slot_measure {
 };
 
 struct load_report {
-    time_ms answer_due_ms;      /* 0: the core waits for no answer */
-    struct slot_measure *slots; /* owned; SLOT_COUNT, or NULL before the first pass */
+    /* When the cluster core must get its load report; 0: it asked for none. */
+    time_ms answer_due_ms;
+    struct slot_measure *slots; /* owned; one entry per slot; NULL until measuring begins */
     bool is_known;              /* `slots` holds a usable measurement */
     bool is_measuring;
     bool measures_all; /* this pass measures all slots */
@@ -57,7 +59,7 @@ uint64_t load_used_bytes(const struct node *node)
 uint64_t load_limit_bytes(const struct node *node)
 {
     if (node->config->maxmemory_bytes > 0) return (uint64_t)node->config->maxmemory_bytes;
-    /* There is no limit if the size of the machine's memory is unknown. */
+    /* Without maxmemory, report no memory limit if the size of the machine's memory is unknown. */
     if (node->options.memory_total == 0) return INT64_MAX;
     return (uint64_t)node->options.memory_total / 100 * LIMIT_PERCENT;
 }
@@ -98,8 +100,8 @@ static void begin_pass(const struct node *node, struct load_report *report)
     report->used_bytes = load_used_bytes(node);
 }
 
-/* Measures the memory of one slot. Returns false if this turn's effort is used up before its
- * end. */
+/* Measures the memory of one slot. Returns false if this turn's work budget, `effort`, runs out
+ * before the slot is finished. */
 static bool measure_slot(const struct node *node, struct load_report *report, int64_t *effort)
 {
     struct slot_memory_walk *walk = &report->walk;

@@ -17,16 +17,17 @@
 #include <stdio.h>
 
 struct metadata_file {
-    struct save_reserve reserve; /* reserved disk space; empty while a job has it */
-    enum err last_err;           /* of the last save */
+    /* Disk space reserved for saving the metadata file; empty while a save job holds it. */
+    struct save_reserve reserve;
+    enum err last_err; /* the result of the last save of the metadata file */
 };
 
 struct metadata_job {
     struct node_job job;
-    struct disk *disk; /* borrowed */
-    char *name;        /* owned */
+    struct disk *disk; /* borrowed; the disk on which the metadata file is saved */
+    char *name;        /* owned; the name of the metadata file */
     struct buffer content;
-    struct save_reserve reserve; /* owned */
+    struct save_reserve reserve; /* owned; disk space reserved for saving the metadata file */
     metadata_saved on_saved;
     enum err err;
 };

@@ -14,8 +14,8 @@ typedef void (*metadata_saved)(struct node *node, bool has_failed);
 NODISCARD enum err metadata_file_read(struct node *node, struct buffer *into, char why[256]);
 /* Why the last save failed, or ERR_NONE. */
 enum err metadata_file_error(const struct node *node);
-/* Replaces the file in the background, and leaves `content` empty. Saves run in their order, and
- * each ends with one call of `on_saved`, in a later turn. */
+/* Replaces the metadata file with `content` in the background, and leaves `content` empty. Saves
+ * run in the order of the calls, and each ends with one call of `on_saved`, in a later turn. */
 void metadata_file_save(struct node *node, struct buffer *content, metadata_saved on_saved);
 
 extern const struct service metadata_file_service;

@@ -12,8 +12,8 @@ struct node;
 /* The state of a background save. */
 struct conf_writing {
     bool is_running; /* one of the save's two jobs has not returned yet */
-    bool is_stale;   /* a newer version is on disk: this one is discarded */
-    bool wants_more; /* the state has changed again since the job began */
+    bool is_stale;   /* a newer nodes.conf is already on disk, so this save is discarded */
+    bool wants_more; /* the cluster state has changed during this save, so another is needed */
     /* A marker file is needed, to tell the next start if a change of nodes.conf was never saved. */
     bool needs_marker;
     bool has_marker;   /* the file that marks an unfinished save may be on the disk */
@@ -22,15 +22,17 @@ struct conf_writing {
     struct save_reserve reserve; /* disk space reserved for saves in the foreground */
 };
 
-/* Saves and syncs nodes.conf before it returns. On failure it tells the core, returns false, and
- * ends the process if `cluster-config-save-behavior` says so, unless the node is a replica with
- * keys, or only lacks space, inodes or descriptors. */
+/* Saves and syncs nodes.conf before it returns. On failure it tells the cluster core, and returns
+ * false. A failure also ends the process if `cluster-config-save-behavior` says so, with two
+ * exceptions: the node is a replica with keys, or the save only lacked space, inodes or
+ * descriptors. */
 bool nodes_conf_save(struct node *node);
 /* Saves nodes.conf at once, for changes that no other node relies on: a failure is only retried. */
 void nodes_conf_flush(struct node *node);
-/* Saves nodes.conf in the background. A failure is reported to the core when the job returns. */
+/* Saves nodes.conf in a background job. If that fails, the cluster core is told when the job
+ * ends. */
 void nodes_conf_save_later(struct node *node);
-/* Why the last save failed, or ERR_NONE. */
+/* Returns why the last save of nodes.conf failed, or ERR_NONE. */
 enum err nodes_conf_error(const struct node *node);
 /* At shutdown: saves pending changes, and records that the node stopped cleanly. */
 void nodes_conf_finish(struct node *node, bool are_files_synced);
@@ -41,7 +43,8 @@ bool nodes_conf_tidy(struct node *node);
 /* Checks in a dry run whether the node may save nodes.conf, without which it cannot take part in a
  * cluster. */
 NODISCARD enum err nodes_conf_check(struct node *node, char *why);
-/* At startup: takes the bus port from the file's text, for node_saved_bus_port. */
+/* Reads this node's bus port from the text of nodes.conf at startup, so that node_saved_bus_port
+ * can return it. */
 void nodes_conf_note_port(struct node *node, struct bytes text);
 
 extern const struct service nodes_conf_service;

@@ -39,7 +39,8 @@ static void add_replica(void *context, const struct follower_view *view)
 {
     struct gathering *gathering = context;
     struct node_stats *stats = gathering->stats;
-    if (stats->client_count > 0) stats->client_count--; /* as in INFO, a replica is no client */
+    /* As in INFO, do not count a replica as a client. */
+    if (stats->client_count > 0) stats->client_count--;
     if (view->state != FOLLOWER_ONLINE || stats->replica_count == STATS_REPLICAS_MAX) return;
     struct replica_stats replica = own_stats_of_replica(gathering->node, view);
     if (!node_id_is_none(&replica.id)) stats->replicas[stats->replica_count++] = replica;

@@ -1,7 +1,8 @@
-/* Choosing a node's events for another's status page, and merging those of all nodes.
+/* Chooses which of a node's events are sent to another node's status page, and merges the events of
+ * all nodes.
  *
- * Every node has something to say about a failover, so in a large cluster the remarks would push
- * out the failover itself. Hence failovers, warnings and notices each have their own limits. */
+ * Every node emits events during a failover, and in a large cluster these would displace the event
+ * of the failover itself. So failovers, warnings and notices each have their own limits. */
 #include "node/bus/peer_events.h"
 
 #include "base/ensure.h"
@@ -29,8 +30,8 @@ void peer_events_write(const struct events *events, uint64_t known_id, struct bu
     for (size_t i = events_count(events); i-- > 0;) {
         const struct event_record *record = events_at(events, i);
         enum group group = group_of(record);
-        /* The latest failover event is always sent again, because the time of the first write after
-         * it is added later. */
+        /* Send the latest failover event even if the peer has it already: the time of the first
+         * write after the failover is added to the event later. */
         bool may_change = group == GROUP_FAILOVERS && sent[group] == 0;
         if (sent[group] == sent_max[group] || (record->id <= known_id && !may_change)) continue;
         sent[group]++;

@@ -12,12 +12,13 @@ struct events;
 
 struct peer_event {
     struct node_id reporter;
-    struct event_record *record; /* owned */
+    struct event_record *record; /* owned; the event that the node `reporter` has told of */
 };
 
 /* A zeroed struct is an empty list of events. */
 struct peer_events {
-    struct peer_event items[PEER_EVENTS_MAX + 1]; /* oldest first; one spare for insertion */
+    /* The peer's events, oldest first. The extra element gives space during an insertion. */
+    struct peer_event items[PEER_EVENTS_MAX + 1];
     size_t count;
 };
 

@@ -38,8 +38,9 @@
  * whose id no longer matches is reset. */
 struct row {
     struct node_id id;
-    time_ms asked_ms, answered_ms; /* times of the last question and answer; 0: never */
-    time_ms awaited_ms;            /* when the oldest unanswered request was sent; 0: none */
+    /* When the peer was last asked for its statistics, and when it last answered; 0: never. */
+    time_ms asked_ms, answered_ms;
+    time_ms awaited_ms; /* when the oldest unanswered request was sent; 0: none */
     uint64_t known_event_id;
     struct node_stats stats;
 };
@@ -52,7 +53,7 @@ struct peer_table {
     struct peer_events events;
 };
 
-/* The index of the node at the other end, or -1. */
+/* Returns the index of the peer at the other end of a bus link, or -1. */
 static ptrdiff_t find_peer(const struct node *node, const struct link *link)
 {
     struct node_id id;

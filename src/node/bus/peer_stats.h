@@ -10,7 +10,8 @@ struct node;
 struct peer_events;
 
 struct peer_stats {
-    const struct node_stats *stats; /* borrowed until the next turn; NULL: unknown */
+    /* The peer's statistics, borrowed until the next turn; NULL if they are unknown. */
+    const struct node_stats *stats;
     time_ms age_ms;
     bool is_silent; /* the node has left several requests for statistics unanswered */
 };

@@ -13,15 +13,18 @@
 struct pending_order {
     struct list_link link;
     uint64_t ticket;
-    uint64_t session_id;           /* 0: the client has its reply */
-    order_reply reply;             /* NULL: the reply is the answer's text */
-    struct cluster_answer *answer; /* borrowed; gets the outcome if a service waits for it */
+    uint64_t session_id; /* the client that awaits the command's reply; 0: it has been answered */
+    order_reply reply;   /* writes the client's reply; NULL: send the cluster core's answer text */
+    /* Where to store the order's outcome if a service waits for it; borrowed. */
+    struct cluster_answer *answer;
 };
 
 struct pending_orders {
-    struct list orders; /* owned; oldest first */
+    struct list orders; /* owned; the orders that await their outcome, oldest first */
     uint64_t last_ticket;
-    struct cluster_answer *answer; /* borrowed; for the order being given now, else NULL */
+    /* Borrowed; receives the answer to the operator's command that is being passed to the cluster
+     * core right now. NULL at other times. */
+    struct cluster_answer *answer;
 };
 
 static struct pending_orders *pending_of(const struct node *node)

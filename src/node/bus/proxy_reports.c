@@ -23,21 +23,25 @@
  * transit. */
 #define LATE_MS 1000
 
-/* Another node, and its last report. A node that was never heard counts as stopped. */
+/* Another node, and the last proxy report that it has sent. These reports reveal lost Pub/Sub
+ * messages. A node that was never heard counts as stopped. */
 struct reporter {
     struct list_link link;
     struct node_id id;
     struct proxy_report report;
-    /* The bus link on which the node last reported. It becomes 0 when the PUBLISH messages received
-     * on it are added to `elsewhere_count`, the total for other links. */
+    /* The bus link on which the peer's last proxy report arrived. It is reset to 0 when its count
+     * of PUBLISH messages is added to `elsewhere_count`, the total for other links. */
     connection_number connection;
-    /* How much of the node's present silence has been reported as a possible loss of Pub/Sub
-     * messages, or needs no report. */
+    /* A silent peer may mean lost Pub/Sub messages. This is the part of the peer's current silence
+     * that has already been reported as such a loss, or needs no report. */
     time_ms noted_ms;
-    /* When third nodes showed that the node runs, although it seems stopped or failed; 0: never. */
+    /* When this node learned through others that the peer is running, although it seems stopped or
+     * failed from here; 0: never. */
     time_ms seen_running_ms;
-    uint64_t notice_run; /* the process whose gap notice has yet to close subscribers; 0: none */
-    time_ms notice_ms;   /* when the node's last gap notice came */
+    /* Identifies the peer's process that has reported a PUBLISH which this node missed, while
+     * subscribers have yet to be disconnected for that; otherwise 0. */
+    uint64_t notice_run;
+    time_ms notice_ms; /* when the node's last gap notice came */
 };
 
 struct proxy_reports {
@@ -155,7 +159,9 @@ static struct reporter *find_or_add_reporter(struct node *node, const struct nod
     return reporter;
 }
 
-/* A process accounts for its own gap notice by its next report. Another process cannot. */
+/* Resolves a pending notice that a node has published messages while its bus link was down. If
+ * `run` is the process that the notice came from, its report shows whether messages were missed.
+ * Another process of that node cannot tell, so messages then count as missed. */
 static void settle_notice(struct node *node, struct reporter *reporter, uint64_t run)
 {
     if (reporter->notice_run != 0 && reporter->notice_run != run)
@@ -167,7 +173,9 @@ static void take_notice(struct node *node, const struct gap_notice *notice)
 {
     ptrdiff_t index = cluster_peer_find(node->cluster, &notice->publisher);
     struct reporter *reporter = find_or_add_reporter(node, &notice->publisher);
-    /* A process that has reported before is covered by its counts and by its silence. */
+    /* Ignore the notice of a missed PUBLISH if the publishing process has sent this node reports
+     * before, and is not marked FAIL. The message counts in its reports, or its silence, will
+     * reveal any lost message. */
     bool has_failed = index > 0 && cluster_peer_flags(node->cluster, (size_t)index) & NODE_FAIL;
     if (reporter->report.run == notice->run && !has_failed) return;
     settle_notice(node, reporter, notice->run);
@@ -176,8 +184,9 @@ static void take_notice(struct node *node, const struct gap_notice *notice)
     if (reporter->seen_running_ms == 0) reporter->seen_running_ms = node->clock.now_ms;
 }
 
-/* Whether a node other than `except` seems stopped or failed. If it has run all the same, only a
- * gap notice would tell, and a notice is lost with its link. */
+/* Whether a node other than `except` seems stopped or failed. Such a node may still have published
+ * messages. Only a gap notice, the bus message that warns of missed Pub/Sub messages, would reveal
+ * that, and a notice is lost when its link breaks. */
 static bool misses_another(const struct node *node, const struct reporter *except)
 {
     for (size_t index = 1; index < cluster_peer_count(node->cluster); index++) {
@@ -189,8 +198,8 @@ static bool misses_another(const struct node *node, const struct reporter *excep
     return false;
 }
 
-/* A peer's report of its PUBLISH count waits on its link until the cluster core knows the sender,
- * who does not repeat it. */
+/* Processes a peer's report of its PUBLISH count, once the cluster core knows which node is on this
+ * link. The report is kept until then, because the peer sends it only once. */
 static void take_pending_report(struct node *node, struct link *link)
 {
     struct proxy_report report = link->pending_report;
@@ -239,8 +248,9 @@ static time_ms silent_for_ms(const struct node *node, size_t index)
     return since_ms == 0 ? 0 : node_waited_ms(node, since_ms);
 }
 
-/* A node that seems stopped or failed may run behind a partition, and publish there. An earlier
- * release sends no gap notice, but the gossip of third nodes shows that it answers their PINGs. */
+/* Notes when gossip shows that a peer which seems stopped or failed still answers other nodes'
+ * PINGs. Such a peer may publish messages behind a partition, and if it runs an earlier release, it
+ * sends no notice that this node has missed them. */
 static void read_gossip(struct node *node, const struct gossip *entry)
 {
     if (entry->ping_sent_s != 0 || entry->flags & (NODE_PFAIL | NODE_FAIL)) return;
@@ -320,7 +330,8 @@ static void review_reporter(struct node *node, struct reporter *reporter)
     time_ms grace_ms = MAX(node->config->standalone.proxy_timeout_ms, LATE_MS);
     if (reporter->seen_running_ms != 0 &&
         node_waited_ms(node, reporter->seen_running_ms) >= grace_ms) {
-        /* Clients subscribe again at once, and may miss what the last gap notice still covers. */
+        /* Keep a recent notice of missed PUBLISH messages in force. Disconnected clients subscribe
+         * again at once, and may miss further messages that the same notice covers. */
         if (node_waited_ms(node, reporter->notice_ms) > GAP_NOTICE_MS) reporter->notice_run = 0;
         reporter->seen_running_ms = reporter->notice_run != 0 ? node->clock.now_ms : 0;
         note_gap(node, "a node is silent on the bus, and answers other nodes");

@@ -1,14 +1,16 @@
-/* When each replica of a primary last acknowledged, over all the links that it has had.
+/* Tracks when each replica last acknowledged the replication stream to this primary, across
+ * reconnects.
  *
- * Only the primary can tell: a replica may answer on the bus and keep a link open while it gets no
- * write. The list of replicas is that of the cluster, so one without any link is found too. */
+ * Only the primary can tell that a replica is stuck: it may answer on the bus and keep a link open
+ * while it gets no write. The replicas are taken from the cluster's list of nodes, so one that is
+ * not connected is tracked too. */
 #include "node/bus/replica_acks.h"
 
 #include "base/ensure.h"
 
-/* A former primary withdraws its report of replicas that do not acknowledge this long after its
- * demotion. Its successor may hear of the failover later, and must still find the report to inherit
- * it. */
+/* A primary reports which of its replicas do not acknowledge writes. After a demotion it keeps that
+ * report for this long, because its successor may hear of the failover later, and must still find
+ * the report to inherit it. */
 #define WITHDRAWAL_MS 1000
 
 static bool is_id(const struct node_id *id, const char *hex)
@@ -110,8 +112,9 @@ static void review_as_owner(struct replica_acks *acks, const struct ack_facts *f
     }
 }
 
-/* A primary's report of its silent replicas is dropped when its bus link closes, so a replica keeps
- * a copy while the primary is not heard. */
+/* On a replica: copies the primary's report of which replicas do not acknowledge. The original is
+ * dropped when the primary's bus link closes, so the copy serves while the primary is
+ * unreachable. */
 static void note_report_of_primary(struct replica_acks *acks, const struct health_facts *health)
 {
     if (health->nodes[0].primary < 0) return;

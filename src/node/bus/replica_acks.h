@@ -1,4 +1,5 @@
-/* Which replicas a primary reports because they acknowledge nothing: a pure decision. */
+/* Decides which replicas a primary reports as a health problem because they send no
+ * acknowledgements. This code is pure. */
 #ifndef EIR_NODE_BUS_REPLICA_ACKS_H
 #define EIR_NODE_BUS_REPLICA_ACKS_H
 
@@ -11,7 +12,7 @@
 
 struct replica_ack {
     struct node_id id;
-    size_t index;     /* the replica's index among the nodes, as last seen */
+    size_t index;     /* the replica's last known index in the list of cluster nodes */
     time_ms acked_ms; /* when the replica last acknowledged, or became this node's replica */
     /* The last time that the replica's health was anything but PROBLEM_NOT_REPLICATING; the warning
      * about that problem is delayed from then. */

@@ -1,6 +1,7 @@
-/* A save borrows disk space from the reserve, and the file that it replaces pays that space back.
- * Only a piece is lent at a time, because whatever has filled the disk may take it first. The last
- * thing to lend is the reserve's file itself: closing it frees an inode and a descriptor. */
+/* Disk space that is reserved for saving a file when the disk is full. A save frees a piece of the
+ * reserve, and the space of the replaced file refills it. Only one piece is freed at a time,
+ * because whatever has filled the disk may take it first. As a last resort the reserve's own file
+ * is closed, which frees an inode and a descriptor. */
 #include "node/bus/save_reserve.h"
 
 #include "base/units.h"

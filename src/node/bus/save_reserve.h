@@ -7,7 +7,9 @@
 
 /* Disk space that is reserved for saving one file. A zeroed struct has reserved nothing. */
 struct save_reserve {
-    struct file *file; /* owned; it has no name, so it ends with the process */
+    /* Owned; the file that holds the reserved space. It has no name, so it disappears when the
+     * process ends. */
+    struct file *file;
     uint64_t size;
 };
 

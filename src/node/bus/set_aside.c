@@ -18,11 +18,13 @@
 struct set_aside {
     bool is_wanted;
     bool is_given_up;
-    bool is_required; /* the data must be saved before this node acts on its removal */
+    /* This node must save its data before it acts on its own removal from the cluster. */
+    bool is_required;
     time_ms retry_ms;
     unsigned count;
-    /* The replication position of the data that were last set aside. A node that was both given up
-     * by its shard and removed from the cluster saves them only once. */
+    /* The replication position of the data that this node last saved to a separate file before
+     * discarding them. It keeps the same data from being saved twice when a node is both given up
+     * by its shard and removed from the cluster. */
     char saved_id[REPL_ID_SIZE];
     int64_t saved_offset;
 };

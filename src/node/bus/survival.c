@@ -28,7 +28,9 @@ enum domain { DOMAIN_HOST, DOMAIN_ZONE, DOMAIN_COUNT };
 struct shard_copies {
     unsigned count;
     const struct survival_node *first;
-    bool is_spread[DOMAIN_COUNT]; /* the copies are in more than one host or zone */
+    /* For hosts and for zones: whether the nodes that could serve the shard are in more than
+     * one. */
+    bool is_spread[DOMAIN_COUNT];
 };
 
 struct survival_judgement {
@@ -36,13 +38,18 @@ struct survival_judgement {
     struct survival *survival;
     /* Owned; for each primary, by its index, the running nodes that could serve its slots. */
     struct shard_copies *copies;
-    int spare_voters;                          /* voters that can vote, beyond a majority */
-    const struct survival_node *unsaved_voter; /* a reachable voter that cannot save, or NULL */
-    const struct survival_node *failing_copy;  /* a running copy with a disk error, or NULL */
+    int spare_voters; /* how many more voters can vote than a majority needs */
+    /* A reachable voter that cannot save its state to disk, or NULL. */
+    const struct survival_node *unsaved_voter;
+    /* A running node that holds a shard's data and has a disk error, or NULL. */
+    const struct survival_node *failing_copy;
     unsigned fewest_copies;
-    const struct survival_node *weakest; /* the first primary with the fewest copies, or NULL */
+    /* The first of the primaries whose data are held by the fewest nodes, or NULL. */
+    const struct survival_node *weakest;
     unsigned weakest_count;
-    bool is_unknown[DOMAIN_COUNT]; /* some running voter or copy has no known host, or zone */
+    /* For hosts and for zones: whether that location is unknown for some running node that votes or
+     * holds a shard's data. */
+    bool is_unknown[DOMAIN_COUNT];
 };
 
 __attribute__((format(printf, 2, 3))) static void say(struct survival_judgement *judgement,

@@ -6,12 +6,12 @@
 
 struct survival_node {
     struct event_node name; /* identifies the node; its host field is an IP address, or empty */
-    const char *zone;       /* empty: none */
+    const char *zone;       /* the node's zone; empty if it has none */
     bool is_voter;
     bool is_up;
     bool cannot_save;    /* the node cannot save its nodes.conf or metadata, and so cannot vote */
-    bool has_disk_error; /* its AOF or snapshots fail, so as a primary it would refuse writes */
-    bool has_no_failover_replica; /* one of its replicas has the flag nofailover */
+    bool has_disk_error; /* the node's AOF or snapshots fail; as primary it would refuse writes */
+    bool has_no_failover_replica; /* a replica of this node has the flag nofailover */
     /* The index of the primary with slots that this node is, or that it could replace; else -1. */
     ptrdiff_t owner;
 };
@@ -20,7 +20,7 @@ struct survival_facts {
     const struct survival_node *nodes;
     size_t count;
     unsigned replicas_min; /* min-replicas-to-write at this node, if that is in force */
-    unsigned sync_copies;  /* cluster-sync-copies, which counts the primary */
+    unsigned sync_copies;  /* the value of cluster-sync-copies; the primary counts as one copy */
     bool is_classic;
     bool advises_consensus; /* end the verdict's text with what consensus mode would change */
     bool is_down_for_slots; /* some slots have no owner, and full coverage is required */
@@ -31,7 +31,9 @@ struct survival {
     /* How many nodes the cluster can lose at once, whichever they are, so that failovers still
      * restore every slot. */
     unsigned losses;
-    char clause[EVENT_TEXT_MAX]; /* the sentence between "This cluster " and the full stop */
+    /* Which failures the cluster survives, as the words that complete the sentence "This cluster
+     * ...", without the full stop. */
+    char clause[EVENT_TEXT_MAX];
 };
 
 void survival_judge(const struct survival_facts *facts, struct survival *survival);

@@ -1,7 +1,8 @@
-/* The voters service: reads the facts of survival.c off the cluster view, and logs the verdict.
+/* The voters service: logs how many node failures the cluster can survive, as survival.c computes
+ * from the cluster view.
  *
- * A verdict is logged only when it has held for a while, or every restart and every step of a
- * formation would add lines that are out of date when they are read. */
+ * A result is logged only when it has held for a while. Otherwise every restart and every step of
+ * forming a cluster would add lines that are out of date when they are read. */
 #include "node/bus/voters.h"
 
 #include "base/memory.h"

@@ -12,8 +12,8 @@
 #include <stdio.h>
 
 struct acl_store {
-    uint64_t requirepass_sets; /* changes of requirepass applied to the default user */
-    bool is_open_to_all;       /* the warning about an open server was logged */
+    uint64_t requirepass_sets; /* counts the changes of requirepass applied to the default user */
+    bool is_open_to_all; /* anyone can connect without a password, and a warning has been logged */
 };
 
 static struct acl_store *users_of(const struct node *node)
@@ -22,7 +22,7 @@ static struct acl_store *users_of(const struct node *node)
 }
 
 #define ACL_FILE_MAX    (256 * MIB)
-#define RULES_SHOWN_MAX 20 /* in one line of the log */
+#define RULES_SHOWN_MAX 20 /* the most ignored ACL rules that one log line lists */
 
 static struct bytes requirepass_of(const struct node *node)
 {

@@ -22,12 +22,13 @@ struct client_peaks {
 
 struct client_memory {
     size_t of[2]; /* total bytes of ordinary clients [0] and of replicas [1] */
-    struct list buckets[CLIENT_BUCKET_COUNT]; /* links, by log2 of their memory */
+    /* The clients' links, grouped by log2 of the memory that each client uses. */
+    struct list buckets[CLIENT_BUCKET_COUNT];
     uint32_t place; /* the index in struct links of the link that the cron measured last */
-    bool is_exact;  /* a limit is set, and every client is measured after each turn */
+    bool is_exact;  /* client memory has a limit, so every client is measured after each turn */
     struct client_peaks recent[CLIENT_RECENT_COUNT];
     uint64_t evicted;
-    time_ms stalled_due_ms; /* stalled.c does not check clients again before this */
+    time_ms stalled_due_ms; /* the earliest time of the next check for stalled clients */
 };
 
 /* maxmemory-clients in bytes; 0: none. */

@@ -11,7 +11,7 @@ struct session;
 
 struct clients {
     uint32_t count;             /* connections of clients, replicas among them */
-    struct engine_input *batch; /* owned; the turn's input */
+    struct engine_input *batch; /* owned; what clients have sent in this turn */
     size_t batch_count;
     size_t batch_capacity;
     struct list ended; /* links whose input has ended and whose requests wait; oldest first */
@@ -21,7 +21,7 @@ struct clients {
  * with it comes from a node's relay or proxy, and changes to CONNECTION_RELAYED. */
 #define CLIENTS_RELAY_BYTE '\xfe'
 
-/* A client of primary-port or proxy-port, this node's or another's. */
+/* A client that has connected to primary-port or proxy-port, on this node or on another one. */
 struct primary_client {
     struct bytes greeting; /* bytes to send on the connection before any reply */
     struct bytes users;    /* the users that the certificate names, a zero behind each */

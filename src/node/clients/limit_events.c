@@ -19,7 +19,7 @@ struct limit_watch {
 
 struct limit_events {
     struct limit_watch rejected, evicted, refused, aof, descriptors;
-    time_ms aof_waits_since_ms; /* 0: no write waits for the AOF */
+    time_ms aof_waits_since_ms; /* since when writes have been waiting for the AOF; 0: none waits */
     uint64_t given_up;          /* connections closed or not opened for lack of descriptors */
     size_t descriptor_limit;
     enum err shortage; /* the kernel resource that connections have lacked since the last cron */
@@ -40,8 +40,8 @@ void limit_events_on_shortage(struct node *node, enum err cause)
     watches->shortage = cause;
 }
 
-/* Returns by how much the counter has grown since the last event, if the next event is due; else
- * 0. */
+/* Returns by how much `counter` has grown since an event last reported it, or 0 if it is too early
+ * for another event. */
 static int64_t take_growth(const struct node *node, struct limit_watch *watch, uint64_t counter)
 {
     /* Count from zero again if CONFIG RESETSTAT has reset the counter. */

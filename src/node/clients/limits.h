@@ -28,8 +28,8 @@ void limits_remove_client(struct node *node, struct session *session);
 /* Returns how many of the connections reserved for priority clients are still free. */
 int64_t limits_free_reserve(const struct node *node);
 
-/* For the shell's budget of descriptors: how many other nodes are known, and whether one of them
- * has shown that this connection of the bus is its own. */
+/* The shell budgets file descriptors with these two functions. The first counts the other known
+ * nodes. The second says whether a bus connection is known to belong to one of them. */
 size_t limits_peer_count(const struct node *node);
 bool limits_is_peer_link(const struct node *node, uint64_t connection);
 /* The shell has refused a client that the node never saw. */

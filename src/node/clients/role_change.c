@@ -1,8 +1,10 @@
-/* Closes the connections of clients when this node is promoted, demoted or given another primary,
- * and those of listeners when it may have been replaced without hearing of it.
+/* Closes client connections when this node is promoted, demoted or given another primary. Also
+ * closes subscribers and tracking clients when this primary has lost its lease, since it may have
+ * been replaced without hearing of it.
  *
- * Sentinel does so to each server that it reconfigures, and libraries rely on it: many look for the
- * primary again only when their connection ends, and a subscriber has no other way to notice. */
+ * Sentinel closes the clients of each server that it reconfigures, and libraries rely on that: many
+ * look for the primary again only when their connection ends, and a subscriber has no other way to
+ * notice. */
 #include "node/clients/role_change.h"
 
 #include "base/log.h"
@@ -26,7 +28,7 @@ struct role_change {
     /* The node's count of lost leases (lease_history.lapses), which tells this loss from the
      * next. */
     uint64_t lapse;
-    bool has_closed; /* subscribers were closed since the lease was lost */
+    bool has_closed; /* this primary has closed its subscribers since it lost its lease */
 };
 
 static struct role_change *state_of(const struct node *node)
@@ -117,10 +119,10 @@ static bool may_be_replaced(const struct node *node)
     return status.reads_need_lease;
 }
 
-/* Closes the subscribers of a primary that has long been without a lease. That time counts from
- * when this node sees the lapse, so a pause of the process is no part of it. In cluster client
- * mode, Pub/Sub goes on among the nodes that reach each other, so a client that subscribes again
- * may stay. In standalone client mode nobody can publish here. */
+/* Disconnects the subscribers of a primary that has long been without a lease. The time counts from
+ * when this node notices that the lease has expired, so it excludes a pause of the process. In
+ * cluster client mode, a client that subscribes again may stay, since Pub/Sub goes on among the
+ * nodes that reach each other. In standalone client mode nobody can publish on this node. */
 static void role_change_cron(struct node *node)
 {
     struct role_change *state = state_of(node);

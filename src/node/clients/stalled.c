@@ -18,9 +18,11 @@
 #include "script/scripts.h"
 #include <stdio.h>
 
-#define BOUND_MIN      ((size_t)64 * MIB)
-#define BOUND_PART     10    /* client buffers may take a tenth of maxmemory */
-#define STALLED_MS     10000 /* longer than a brief network outage or a client's pause */
+#define BOUND_MIN  ((size_t)64 * MIB)
+#define BOUND_PART 10 /* client buffers may take a tenth of maxmemory */
+/* A client counts as stalled after this long without progress. The time is longer than a brief
+ * network outage or a client's pause. */
+#define STALLED_MS     10000
 #define LOOK_PERIOD_MS 1000
 
 /* Returns the bound on the buffers of all clients, or 0 if there is no bound. */

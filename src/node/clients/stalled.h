@@ -16,7 +16,7 @@ void stalled_close_over_bound(struct node *node);
  * container. */
 void maxmemory_warn(const struct node *node, bool is_contained);
 
-/* Memory by use, for INFO and MEMORY STATS. */
+/* The node's memory, broken down by what it is used for. INFO and MEMORY STATS report it. */
 struct memory_shares {
     size_t overhead;    /* all memory that holds no keys and values */
     size_t uncounted;   /* memory that does not count toward maxmemory */

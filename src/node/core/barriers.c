@@ -1,5 +1,6 @@
-/* The queue of pending barriers, as a ring. Numbers and offsets never fall along it, so a barrier
- * that passes takes all older ones with it. */
+/* A ring buffer of pending barriers: points in the replication stream that the in-sync set must
+ * acknowledge. Their numbers and offsets never decrease, so completing a barrier completes all
+ * older ones. */
 #include "node/core/barriers.h"
 
 #include "base/ensure.h"

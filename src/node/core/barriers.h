@@ -1,5 +1,6 @@
-/* The barriers that are in the replication stream and have not passed yet, oldest first: a queue of
- * bounded size, for commit.c. */
+/* A bounded queue of the pending barriers, oldest first, for commit.c. A barrier is a marker in the
+ * replication stream that the whole in-sync set must acknowledge before synchronous replies are
+ * sent. */
 #ifndef EIR_NODE_CORE_BARRIERS_H
 #define EIR_NODE_CORE_BARRIERS_H
 
@@ -11,26 +12,32 @@
 
 struct barrier {
     uint64_t number; /* the engine's number for this barrier (engine/wait/uncommitted.h) */
-    int64_t offset;  /* what the in-sync copies must acknowledge */
-    time_ms sent_ms; /* TIME_NEVER: the turn that appended the barrier has not ended */
+    int64_t offset;  /* the replication offset that the in-sync set must acknowledge */
+    /* When this request for acknowledgement was sent to the replicas; TIME_NEVER until the end of
+     * the turn that appended it to the replication stream. */
+    time_ms sent_ms;
 };
 
 /* A zeroed struct is an empty queue of barriers. */
 struct barriers {
-    struct barrier *ring; /* owned; NULL until it is needed */
+    struct barrier *ring; /* owned; the queue's ring buffer; NULL until first used */
     size_t first, count;
 };
 
 void barriers_fini(struct barriers *barriers);
-/* Adds a barrier. If the queue is full, the new barrier replaces the last, whose replies then wait
- * a little longer. */
+/* Queues a barrier: a replication offset that the in-sync set must acknowledge before synchronous
+ * replies are sent. If the queue is full, the new barrier replaces the last, whose replies then
+ * wait a little longer. */
 void barriers_add(struct barriers *barriers, uint64_t number, int64_t offset);
-/* Records when the last barrier was sent. Call this in the next turn, because a long turn of this
- * node must not count as a delay of its replicas. */
+/* Records when the last barrier (a request to acknowledge an offset) was sent to the replicas. Call
+ * it in the turn after barriers_add, because a long turn of this node must not count as a delay of
+ * its replicas. */
 void barriers_mark_sent(struct barriers *barriers, time_ms now_ms);
-/* Removes the barriers up to the offset, and returns the number of the last of them; 0: none. */
+/* Removes the barriers (marks in the replication stream that replicas must acknowledge) up to
+ * `offset`. Returns the sequence number of the last one removed, or 0. */
 uint64_t barriers_take_until(struct barriers *barriers, int64_t offset);
-/* For how long the oldest barrier above this offset has been waiting; 0: there is none. */
+/* Returns how long the oldest barrier above `offset` has waited; 0: there is none. A barrier is a
+ * point in the replication stream that the in-sync set must acknowledge. */
 time_ms barriers_delay_ms(const struct barriers *barriers, int64_t offset, time_ms now_ms);
 
 #endif

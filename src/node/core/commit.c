@@ -35,24 +35,30 @@
 #define OFFSET_DISCARDED INT64_MAX
 
 struct commit {
-    /* These fields hold what the AOF has reported. */
+    /* The following fields hold the AOF's state and progress, as the AOF service last reported
+     * them. */
     enum aof_state aof_state;
     enum config_fsync policy;
-    time_ms failed_since_ms; /* TIME_NEVER: the AOF can write */
+    time_ms failed_since_ms; /* since when AOF writes fail; TIME_NEVER: they succeed */
     int64_t synced_offset;   /* the replication offset synced in the AOF; -1: none */
     /* The replication offset at the last unsynced AOF record that is not sent to replicas; -1:
      * there is no such record. */
     int64_t local_record_offset;
 
     uint64_t last_always_write; /* writes up to this one ran under `appendfsync always` */
-    uint64_t last_lost_write;   /* writes up to this one belonged to data that were replaced */
+    /* The number of the last write that was made before this node's data were replaced. */
+    uint64_t last_lost_write;
     bool is_sync_requested;
     bool are_slots_lost;
     bool is_flush_unsaved;
 
-    uint64_t tenure; /* the tenure in which the pending barriers were made; 0: none can pass */
+    /* The primary's tenure in which the pending barriers (markers that the in-sync set must
+     * acknowledge) were added to the replication stream. 0: no barrier can be confirmed. */
+    uint64_t tenure;
     bool is_barrier_requested;
-    uint64_t barrier_turn; /* the turn in which the last barrier was appended */
+    /* The last turn that appended a barrier to the replication stream. A barrier is a marker that
+     * the in-sync set must acknowledge. */
+    uint64_t barrier_turn;
     struct barriers barriers;
     struct processes joining;
 
@@ -151,7 +157,8 @@ void commit_request_copies(struct node *node)
 {
     if (primary_count_online(node->primary) > 0) commit_request_acks(node);
     if (has_syncing_aof(node->commit)) commit_request_sync(node);
-    /* Request a barrier, so that a replica that does not answer leaves the in-sync set. */
+    /* Request a barrier, a mark in the replication stream that all in-sync replicas must
+     * acknowledge. A replica that does not answer then leaves the in-sync set. */
     commit_request_barrier(node);
 }
 
@@ -161,7 +168,8 @@ struct replica_search {
     const struct node_id *id;
     int64_t offset;
     bool is_connected, has_acked;
-    /* Acknowledgements from replicas that do not send their node id, as before Valkey 9. */
+    /* How many replicas without a known node id have acknowledged the offset. Replicas before
+     * Valkey 9 do not send their id. */
     unsigned unnamed_acks;
 };
 
@@ -272,7 +280,8 @@ static int64_t offset_of_all(const struct node *node, const struct processes *pr
     return offset;
 }
 
-/* Returns the offset that the whole in-sync set has, so that barriers up to it pass; -1: none. */
+/* Returns the replication offset that the whole in-sync set has reached; -1: none. Synchronous
+ * replies that wait for no later offset may be sent. */
 static int64_t in_sync_offset(const struct node *node, const struct in_sync_view *view)
 {
     const struct commit *commit = node->commit;
@@ -321,8 +330,9 @@ void commit_request_barrier(struct node *node)
     if (node->commit->tenure != 0) node->commit->is_barrier_requested = true;
 }
 
-/* No barrier is appended while the replication stream is paused, because its offset must not
- * change. The replies go on waiting. */
+/* Whether to append a barrier to the replication stream: a marker that the in-sync set must
+ * acknowledge before synchronous replies are sent. None is appended while the stream is paused,
+ * because the stream's offset must not change then. Those replies go on waiting. */
 static bool is_barrier_due(const struct node *node)
 {
     bool is_wanted = node->commit->is_barrier_requested || engine_wants_barrier(node->engine);
@@ -342,8 +352,9 @@ static void append_barrier(struct node *node)
 
 static void pass_barriers(struct node *node)
 {
-    /* If a barrier was requested after commit_turn, schedule another turn at once, so that the
-     * barrier does not wait for the next input. */
+    /* Synchronous replies wait for a barrier: a point in the replication stream that replicas must
+     * acknowledge. If one was requested after commit_turn, schedule another turn at once, so that
+     * writing it does not wait for the next input. */
     if (is_barrier_due(node)) node->next_cron_ms = node->clock.now_ms;
     if (node->commit->barriers.count == 0) return;
     struct in_sync_view view;
@@ -668,8 +679,9 @@ static void fail_unconfirmed(struct node *node, struct session *session, enum de
     node->traffic.replies_unconfirmed += count - session_count_unconfirmed(node->engine, session);
 }
 
-/* Replaces replies whose barrier is overdue with UNCONFIRMED. A deposed primary does so at once: if
- * it closed the connection instead, many clients would send their commands again. */
+/* Replaces withheld replies with the error UNCONFIRMED if the in-sync set has not acknowledged them
+ * in time. A deposed primary does so at once: if it closed the connection instead, many clients
+ * would send their commands again. */
 static enum verdict judge_barrier(struct node *node, struct link *link)
 {
     struct session *session = link->session;
@@ -731,8 +743,8 @@ void commit_defer_uncommitted(struct node *node, struct link *link)
     if (!session_depends_on(node->engine, session, DEPENDS_ON_BARRIER)) return;
     if (HAS_PLANT(node, PLANT_READ_WITHOUT_BARRIER) && session->flags & SESSION_READONLY) return;
     defer(node, link, CONDITION_BARRIER);
-    /* A blocking command can time out when the tenure in which it began is over. The barrier for
-     * its reply can then never pass. */
+    /* A blocking command can time out after this node has ceased to be the primary. The replicas'
+     * acknowledgement (the barrier) that its reply waits for can then never come. */
     if (node->commit->tenure == 0 && engine_wants_barrier(node->engine))
         engine_lose_barriers(node->engine);
 }

@@ -30,7 +30,7 @@ struct session;
 /* How long a reply waits for the AOF. A disk that makes no progress for so long has failed. */
 #define AOF_TIMEOUT_MS 10000
 
-/* How long a synchronous reply waits for its barrier. */
+/* How long the reply to a synchronous command waits for the in-sync set's acknowledgements. */
 #define BARRIER_TIMEOUT_MS 10000
 
 #define WAITAOF_WITHOUT_AOF_TEXT                                                                   \
@@ -43,7 +43,7 @@ void commit_destroy(struct node *node); /* call this after all sessions are dest
 
 enum aof_state {
     AOF_OFF,
-    AOF_NEEDS_BASE, /* enabled, but the files on disk do not reproduce the data in memory */
+    AOF_NEEDS_BASE, /* the AOF is enabled, but its files do not reproduce the data in memory */
     AOF_ON,
 };
 
@@ -52,13 +52,13 @@ enum aof_state {
 struct aof_progress {
     int64_t synced_offset;  /* the replication offset up to which the AOF is synced; -1: none */
     uint64_t synced_write;  /* the last write that is on disk */
-    uint64_t written_write; /* the last write that the kernel has */
-    bool is_all_synced;     /* no record is queued or unsynced */
+    uint64_t written_write; /* the number of the last write in the AOF file, synced or not */
+    bool is_all_synced;     /* all AOF records are written and synced to disk */
 };
 
 void commit_on_aof_state(struct node *node, enum aof_state state);
-/* Call this before the clients of each turn. With `defers_replies`, replies to writes wait for the
- * AOF. */
+/* Tells commit tracking the AOF's fsync policy. Call it in each turn before clients are served.
+ * With `defers_replies`, replies to writes wait for the AOF. */
 void commit_on_aof_policy(struct node *node, enum config_fsync policy, bool defers_replies);
 /* Reports the AOF's progress at the end of each turn, when the AOF has taken all writes of the
  * turn. */
@@ -70,7 +70,8 @@ void commit_on_aof_local_record(struct node *node, int64_t offset);
 void commit_on_aof_failure(struct node *node, time_ms since_ms);
 /* The AOF has begun a sync that covers all records so far, or needs none. */
 void commit_on_aof_sync_started(struct node *node);
-/* The data set is replaced: writes that are not in the AOF yet will never be. */
+/* Tells commit tracking that the dataset is being replaced, so writes that have not reached the AOF
+ * yet never will. */
 void commit_on_data_replaced(struct node *node);
 /* A full sync replaces the data and their replication stream. Earlier writes of this node's clients
  * may be lost, and their offsets mean other writes now: WAIT counts no replica for them. */
@@ -90,8 +91,9 @@ void commit_request_acks(struct node *node);
 /* Asks the AOF to sync at once, under any appendfsync policy. */
 void commit_request_sync(struct node *node);
 bool commit_is_sync_requested(const struct node *node);
-/* Asks for what makes the writes so far safe: a sync of the AOF, acknowledgements and a barrier.
- * See commit_is_synced_by_policy, commit_find_lagging_successor and commit_is_in_sync. */
+/* Requests what makes all writes so far safe: a sync of the AOF, acknowledgements from the
+ * replicas, and a barrier in the replication stream for the in-sync set to acknowledge. For the
+ * results, see commit_is_synced_by_policy, commit_find_lagging_successor and commit_is_in_sync. */
 void commit_request_copies(struct node *node);
 
 /* ---- the marks ---- */
@@ -107,7 +109,8 @@ struct commit_goal {
 bool commit_is_reached(const struct node *node, const struct commit_goal *goal);
 /* Returns the replication offset up to which the AOF is synced, or -1 if there is none. */
 int64_t commit_synced_offset(const struct node *node);
-/* True if the offset is synced here, or this node has no AOF that it syncs. */
+/* True if this node's AOF is synced up to the replication offset `offset`, or if this node has no
+ * AOF that it syncs. */
 bool commit_is_synced_by_policy(const struct node *node, int64_t offset);
 /* True if no reply waits for the AOF because of this write or an earlier one. */
 bool commit_is_write_released(const struct node *node, uint64_t write);
@@ -115,15 +118,17 @@ bool commit_replica_has(const struct follower_view *replica, int64_t offset);
 
 /* ---- in a cluster: does a write survive a failover? ---- */
 
-/* A replica of this node that could be elected and lacks the offset; NULL: none. */
+/* Returns a replica of this node that could be elected although it has not reached `offset`, or
+ * NULL. */
 const struct node_id *commit_find_lagging_successor(const struct node *node, int64_t offset);
-/* How many replicas of another primary (an index of the cluster view; -1: none) must acknowledge
- * a write that this node sends there. */
+/* Returns how many replicas of another primary must acknowledge a write that this node sends to
+ * that primary. `primary` is its index in the cluster view, or -1 for none. */
 unsigned commit_remote_replica_count(const struct node *node, ptrdiff_t primary);
 
 enum commit_remote {
     REMOTE_CONFIRMED, /* as many replicas as WAIT asked for have acknowledged the write */
-    /* Fewer replicas than asked for have acknowledged, but no more are needed now. */
+    /* Fewer replicas have acknowledged the write than WAIT asked for, but the number that is needed
+     * has since fallen, and is reached. */
     REMOTE_SUFFICIENT,
     REMOTE_SHORT,
 };
@@ -134,26 +139,32 @@ enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primar
 
 /* ---- the in-sync set: barriers ---- */
 
-/* This node's tenure as a primary that may run synchronous commands; 0: none. When it changes, no
- * earlier barrier passes any more. */
+/* Reports this node's current tenure (period as primary) in which it may run synchronous commands;
+ * 0 means none. When the tenure changes, replies that still wait for the in-sync replicas can no
+ * longer be confirmed. */
 void commit_on_tenure(struct node *node, uint64_t tenure);
 /* Sets the replicas that are about to join the in-sync set. All barriers, including pending ones,
  * wait for these replicas even before their addition to the set is requested. */
 void commit_on_joining(struct node *node, const struct processes *joining);
-/* Appends a barrier in this turn or the next, even if no reply needs one. */
+/* Appends a barrier to the replication stream in this turn or the next, even if no reply waits for
+ * one. A barrier is a mark that all in-sync replicas must acknowledge. */
 void commit_request_barrier(struct node *node);
-/* The configuration or nodes.conf promises that what this node acknowledges is synced. */
+/* Whether the configuration or nodes.conf promises that every write this node acknowledges is
+ * synced to disk. */
 bool commit_syncs_always(const struct node *node);
 /* Finds a replica's node id and incarnation. False if the replica has not sent them. */
 bool commit_replica_process(const struct follower_view *replica, struct process *process);
-/* Returns how long a replica that has acknowledged only `offset` has delayed a barrier, or 0 if it
- * delays none. */
+/* Returns how long a replica that has acknowledged only `offset` has left a barrier unacknowledged,
+ * or 0 if there is no such barrier. A barrier is a marker in the replication stream for which
+ * synchronous replies wait. */
 time_ms commit_barrier_delay_ms(const struct node *node, int64_t offset);
 /* True if the in-sync set is large enough and has the offset, or if cluster-sync-copies is 0. */
 bool commit_is_in_sync(const struct node *node, int64_t offset);
-/* Whether this turn has a barrier. Its replies count as deferred only when the turn ends. */
+/* Whether this turn adds a barrier, a mark in the replication stream that the in-sync replicas must
+ * acknowledge. The replies that wait for it count as deferred only when the turn ends. */
 bool commit_has_new_barrier(const struct node *node);
-uint64_t commit_unconfirmed_count(const struct node *node); /* replies that wait for a barrier */
+/* Returns the number of synchronous replies that wait for the in-sync replicas to acknowledge. */
+uint64_t commit_unconfirmed_count(const struct node *node);
 
 /* ---- blocked commands; each kind is answered in the order of arrival ---- */
 
@@ -173,8 +184,8 @@ void commit_turn(struct node *node);
 
 /* ---- deferred replies: written to a client's output, and not to be sent yet ---- */
 
-/* Defers the link's replies that depend on a barrier, or on a write which the AOF does not have
- * yet, if any. */
+/* Defers those of the client's replies that must wait for an acknowledgement from the in-sync
+ * replicas (a barrier), or for a write to reach the AOF. */
 void commit_defer_uncommitted(struct node *node, struct link *link);
 /* Until commit_on_flush_saved, defers the replies of all clients that ran a command in this
  * turn. */

@@ -10,7 +10,7 @@ struct snapshot_result;
 
 struct data {
     struct hash_key hash_key;
-    bool is_behind_expiry;   /* the last cycle left keys that are due */
+    bool is_behind_expiry;   /* the last expiry cycle did not delete all expired keys */
     time_ms own_keys_due_ms; /* next expiry cycle for a writable replica's own keys */
     /* Freed slab memory still waits to be collected, because it was too much for one turn. */
     bool has_returned_memory;
@@ -20,7 +20,7 @@ struct data {
     uint64_t loaded_keys;  /* keys loaded by the last snapshot load */
     uint64_t expired_keys; /* expired keys that the last load skipped */
     bool has_reported_idempotency;
-    bool has_losses;       /* RESTORE has dropped data, which is not logged yet */
+    bool has_losses;       /* RESTORE has dropped data, and that has not been logged yet */
     time_ms log_losses_ms; /* when to log that RESTORE has dropped data */
 };
 

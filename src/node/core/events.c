@@ -15,8 +15,8 @@ struct kind {
 };
 
 struct events {
-    struct event_record *records[EVENTS_KEPT]; /* owned; oldest first */
-    uint16_t kind_of[EVENTS_KEPT];             /* for each record an index into `kinds` */
+    struct event_record *records[EVENTS_KEPT]; /* owned; the kept events, oldest first */
+    uint16_t kind_of[EVENTS_KEPT]; /* the kind of each kept event, as an index into `kinds` */
     /* How many records are kept of each kind of event. An entry with count 0 is free. */
     struct kind kinds[EVENTS_KEPT];
     size_t count;

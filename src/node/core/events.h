@@ -6,8 +6,8 @@
 
 struct node;
 
-/* Beyond this number of records, the kind with the most records loses its oldest: a flood displaces
- * only itself. */
+/* The most event records that a node keeps. Beyond that, the kind of event with the most records
+ * loses its oldest, so a flood of one kind does not displace the others. */
 #define EVENTS_KEPT 512
 
 struct events *events_create(void);

@@ -1,12 +1,12 @@
-/* The records of the file of events (events_codec.h). What is read goes to terminals and browsers
- * as it is, so a text is checked like one from outside. */
+/* Encodes and decodes the records of the events file (events_codec.h). Text from that file goes
+ * unchanged to terminals and browsers, so it is checked as untrusted input. */
 #include "node/core/events_codec.h"
 
 #include "base/crc32c.h"
 #include "cluster/codec/cursor.h"
 
 #define FRAME_SIZE 6
-#define NUMBER_MAX ((uint64_t)1 << 53) /* JSON readers lose digits above it */
+#define NUMBER_MAX ((uint64_t)1 << 53) /* JSON parsers lose precision above this number */
 
 static void put_text(struct buffer *into, const char *text)
 {

@@ -13,8 +13,10 @@
 #include "base/buffer.h"
 #include "base/event_record.h"
 
-#define EVENTS_HEADER     BYTES("EIREVENT\0\1")
-#define EVENTS_RECORD_MAX 6400 /* bytes: 6 + 57 + 6 texts of 2 + 1024, and some room */
+#define EVENTS_HEADER BYTES("EIREVENT\0\1")
+/* The size limit of an event's record, in bytes: a header of 6, fixed fields of 57, six texts of 2
+ * + 1024 each, and some to spare. */
+#define EVENTS_RECORD_MAX 6400
 
 void events_codec_write(const struct event_record *record, struct buffer *into);
 /* Takes one record from the front of `rest`; memory_free() frees it. Returns NULL and leaves `rest`

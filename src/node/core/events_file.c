@@ -33,8 +33,8 @@ struct events_file {
 
 struct save_job {
     struct node_job job;
-    struct disk *disk; /* borrowed */
-    char *name;        /* owned */
+    struct disk *disk; /* borrowed; the disk on which the events file is saved */
+    char *name;        /* owned; the name of the events file */
     struct buffer content;
     bool is_rewrite;
     uint64_t offset; /* where in the file an append writes */

@@ -9,7 +9,8 @@ struct node;
 
 /* Adds the records of a file, up to the first damaged one. True: there was no damage. */
 bool events_file_read(struct events *events, struct bytes content, size_t *count);
-/* The process is about to exit: hands what is not saved yet to the thread. */
+/* Hands the events that are not saved yet to the thread that writes the events file. Call it when
+ * the process is about to exit. */
 void events_file_finish(struct node *node);
 
 extern const struct service events_file_service;

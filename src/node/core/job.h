@@ -16,12 +16,12 @@ struct node;
 enum node_queue {
     QUEUE_CONF,     /* jobs that save nodes.conf */
     QUEUE_METADATA, /* the metadata file of consensus mode */
-    QUEUE_AOF,      /* the AOF and its manifest */
-    QUEUE_AOF_SYNC, /* the AOF's background syncs, while QUEUE_AOF goes on appending */
-    QUEUE_CLEANUP,  /* removing files, which takes long for large ones */
-    QUEUE_SNAPSHOT, /* snapshot files and AOF base files */
-    QUEUE_STREAM,   /* snapshots for other nodes */
-    QUEUE_EVENTS,   /* the file of events */
+    QUEUE_AOF,      /* jobs that work on the AOF and its manifest */
+    QUEUE_AOF_SYNC, /* background fsyncs of the AOF, so that QUEUE_AOF can go on appending */
+    QUEUE_CLEANUP,  /* jobs that remove files, which is slow for large ones */
+    QUEUE_SNAPSHOT, /* the worker queue for snapshot files and AOF base files */
+    QUEUE_STREAM,   /* jobs for snapshots that are sent to other nodes */
+    QUEUE_EVENTS,   /* writing the file that keeps the node's events */
     /* The remaining queues are for jobs of the shell itself. */
     QUEUE_CLIENT_HANDSHAKES,
     QUEUE_PEER_HANDSHAKES,
@@ -33,11 +33,12 @@ struct node_job {
     enum node_queue queue;
     /* Runs on the queue's thread. It must touch nothing that the event loop uses meanwhile. */
     void (*run)(struct node_job *job);
-    /* Runs on the event loop in a later turn, before the clients' input. May be NULL. */
+    /* Called on the event loop after the job has run: in a later turn, before the clients' input.
+     * This callback may be NULL. */
     void (*done)(struct node *node, struct node_job *job);
-    /* Always called once, on the loop's thread and before node_destroy: after `done`, or without it
-     * when the process exits. A graceful shutdown runs all jobs first; a killed process does
-     * not. */
+    /* Frees the job. It is always called once, on the event loop's thread and before node_destroy:
+     * after `done`, or without `done` when the process exits. A graceful shutdown runs all jobs
+     * first; a killed process does not. */
     void (*destroy)(struct node_job *job);
 
     struct list_link link; /* for the shell's queue of jobs */

@@ -26,7 +26,7 @@ struct stop {
     bool is_finished;            /* nodes.conf is final, and the process exits after this turn */
     bool hand_over_done;         /* the planned failover is over, or not needed */
     time_ms hand_over_by_ms;
-    time_ms script_by_ms; /* a long script may run until then */
+    time_ms script_by_ms; /* until when the shutdown lets a long script run */
     int64_t offset;       /* the replication offset of the last write, which replicas must reach */
     time_ms by_ms;        /* the deadline of the wait for replicas */
     bool is_waiting;      /* the wait for replicas has been logged */

@@ -19,24 +19,25 @@ struct relayed;
 
 /* One connection. */
 struct link {
-    connection_number number; /* 0: the place is free */
+    connection_number number; /* the connection's number; 0: this table entry is unused */
     uint32_t uses;            /* how often this entry of the table of links has been used */
     enum connection_kind kind;
     bool is_closing;      /* NODE_CLOSE or NODE_CLOSE_FLUSHED was issued */
     bool wants_send;      /* the link is listed in links.sends */
     bool is_held;         /* reading from the link is suspended (NODE_HOLD) */
-    uint8_t deferred_for; /* CLIENT: a bit for each condition that its replies wait for */
+    uint8_t deferred_for; /* for a client link: a bit for each condition that its replies await */
     /* For a client link: the client came through a primary-port, of this node or another. */
     bool wants_primary;
     time_ms created_wall_ms;
-    bool is_up;      /* BUS, PRIMARY: a connection that we made is established */
+    bool is_up;      /* for an outbound link to a bus peer or to the primary: it is established */
     bool is_secured; /* the TLS handshake has finished */
     struct endpoint_names names;
 
-    struct session *session;   /* the session of a CLIENT link; owned by the engine */
-    struct follower *follower; /* CLIENT that sent REPLCONF or PSYNC; owned by node->primary */
+    struct session *session; /* the session of a CLIENT link; owned by the engine */
+    /* The replica state of a client that has sent REPLCONF or PSYNC; owned by node->primary. */
+    struct follower *follower;
 
-    uint64_t idle_bytes; /* CLIENT: its traffic at the last check for idleness */
+    uint64_t idle_bytes; /* a client's total traffic at the last check for idleness */
     /* CLIENT: since when its output exceeds the soft limit; 0: it does not. */
     time_ms over_soft_since_ms;
 
@@ -46,43 +47,53 @@ struct link {
     bool is_gone; /* the shell has closed the connection */
 
     /* These fields track a client's memory: see client_memory.c. */
-    struct list_link memory_link; /* in a list of clients of similar size, if evictable */
+    /* Links a client that may be evicted into a list of clients that use a similar amount of
+     * memory. */
+    struct list_link memory_link;
     size_t memory_counted;
     uint8_t memory_bucket;
     bool memory_is_replica;
-    time_ms peak_until_ms; /* session->output_peak is kept until then */
+    time_ms peak_until_ms; /* the time until which session->output_peak is kept */
 
     /* These fields track a client's progress: see clients/stalled.c. */
     uint64_t moved_bytes; /* the client's transferred bytes at the last check */
     time_ms stalled_since_ms;
 
-    struct output output;   /* the bytes to send, for a link without a session */
-    struct buffer input;    /* BUS: a partial message. CLIENT: its certificate's user names */
+    struct output output; /* the bytes to send, for a link without a session */
+    /* On a bus link, a partly received message. On a client link, the user names in the client's
+     * TLS certificate. */
+    struct buffer input;
     bool is_for_heartbeats; /* BUS: the peer serves this link on its responder thread */
     link_number bus_link;   /* BUS: the cluster core's number for this link */
     bool speaks_eir;        /* BUS: a message has shown that the peer runs Eir */
-    bool has_spoken;        /* BUS: the peer has sent its capabilities. CLIENT: bytes came */
-    bool takes_logins;      /* BUS: the peer has EIR_CAN_LOGIN */
-    bool takes_keys;        /* BUS: the peer has EIR_CAN_RECOVERY, and so proves member keys */
+    /* On a bus link: the peer has sent its capabilities. On a client link: the client has sent any
+     * bytes. */
+    bool has_spoken;
+    bool takes_logins; /* bus links: the peer supports logins between members (EIR_CAN_LOGIN) */
+    /* BUS: the peer has the capability EIR_CAN_RECOVERY, so it can authenticate with the key that
+     * two members share. */
+    bool takes_keys;
     /* BUS: the peer has the capability EIR_CAN_AGE, so it accepts additional fields in light
      * messages. */
     bool takes_additions;
-    bool is_admitted; /* BUS: the cluster core may hear the peer (auth/admission.h) */
+    bool is_admitted; /* BUS: the peer's messages may reach the cluster core (auth/admission.h) */
     /* BUS: the peer has proved a member key, which is stored once the peer is a known node. */
     bool has_unrecorded_key;
     bool takes_health;          /* BUS: this node sends its health reports on this link */
     bool is_of_member;          /* BUS: the peer was seen to be a member (bus/proxy_reports.c) */
     uint64_t publication_count; /* BUS: PUBLISH messages sent or received on this link */
-    uint64_t report_digest;     /* BUS: of the last proxy report sent on this link; 0: none */
-    struct link_secret *secret; /* BUS: owned; NULL until authentication needs it */
-    uint64_t repl_link;         /* PRIMARY: the replica core's number for this link */
+    uint64_t report_digest; /* BUS: digest of the last proxy report sent on this link; 0: none */
+    struct link_secret *secret; /* BUS: owned; the link's authentication state; NULL until needed */
+    uint64_t repl_link;         /* for a link to the primary: its number in the replica core */
     /* A relayed client's state. The client's link (RELAYED) owns it, and its hop to the primary
      * (RELAY) borrows it. */
     struct relayed *relayed;
-    struct relayed *watched; /* CLIENT: its state if another member relays or forwards it */
-    time_ms received_ms;     /* CLIENT: when its last bytes came */
-    struct proxy_hop *hop;   /* HOP: the proxy's state for this connection */
-    uint32_t next_free;      /* of an unused entry: the next in the free list */
+    /* For a CLIENT link that comes through another member's relay or proxy: the state of that
+     * relayed connection. */
+    struct relayed *watched;
+    time_ms received_ms;   /* for a client's link: when bytes were last received */
+    struct proxy_hop *hop; /* for a connection from the proxy to a member: the proxy's state */
+    uint32_t next_free;    /* while this link is unused: the next entry in the free list */
 
     /* BUS: the state of admitting the peer to the bus; owned; NULL where there is nothing to
      * decide. */
@@ -98,7 +109,7 @@ struct links {
     struct link **items; /* owned; the table of links, including its free entries */
     uint32_t count;
     uint32_t first_free;
-    uint32_t bus_count;       /* of bus links, inbound and outbound */
+    uint32_t bus_count;       /* the number of bus links, inbound and outbound */
     uint32_t relay_count;     /* links of the kinds RELAYED, RELAY and HOP */
     uint32_t sentinel_count;  /* the number of clients of sentinel-port */
     struct number_list sends; /* connections with something to send this turn */
@@ -113,14 +124,15 @@ struct traffic {
     uint64_t net_repl_out; /* the part of net_out that was sent to replicas */
     uint64_t net_slots_in; /* bytes received for slot migrations */
     uint64_t net_slots_out;
-    uint64_t reads;               /* completed reads */
-    uint64_t writes;              /* completed writes */
+    uint64_t reads;               /* completed socket reads, for total_reads_processed in INFO */
+    uint64_t writes;              /* completed writes to sockets */
     uint64_t stream_errors;       /* commands from a primary or an AOF that have failed */
     uint64_t unsupported_skipped; /* skipped writes of data types that Eir lacks */
     uint64_t connections_received;
     uint64_t connections_rejected;
-    uint64_t clients_over_output;   /* clients closed for exceeding client-output-buffer-limit */
-    uint64_t bus_links_over_output; /* closed for cluster-link-sendbuf-limit */
+    uint64_t clients_over_output; /* clients closed for exceeding client-output-buffer-limit */
+    /* Counts the bus links closed for exceeding cluster-link-sendbuf-limit. */
+    uint64_t bus_links_over_output;
     uint64_t bus_links_accepted, bus_links_connected;
     /* Connections that this node has relayed and the primary has accepted. */
     uint64_t relay_connections;
@@ -130,10 +142,10 @@ struct traffic {
     uint64_t relay_to_primary; /* bytes relayed to the primary */
     uint64_t relay_to_clients;
     uint64_t proxy_requests; /* requests that the proxy has forwarded */
-    uint64_t proxy_retries;  /* parts of requests that came back without having run */
+    uint64_t proxy_retries;  /* request parts that came back to the proxy without having run */
     uint64_t proxy_timeouts; /* requests that have found no primary in time */
     uint64_t proxy_hops_opened;
-    uint64_t proxy_hop_failures;  /* failed attempts to open a hop */
+    uint64_t proxy_hop_failures;  /* the proxy's failed attempts to connect to a member */
     uint64_t proxy_clients_lost;  /* closed, because the outcome of a write was unknown */
     uint64_t proxy_feed_gaps;     /* subscribers closed, because they may have missed messages */
     uint64_t clients_stalled;     /* clients closed for making no progress (clients/stalled.c) */
@@ -160,8 +172,9 @@ static inline bool connection_kind_is_relay(enum connection_kind kind)
 void node_links_init(struct node *node);
 void node_links_fini(struct node *node);
 struct link *node_link_create(struct node *node, enum connection_kind kind);
-/* Creates a link and issues NODE_CONNECT. Only a hop chooses TLS here; for the other kinds of
- * connection the shell follows the configuration. */
+/* Creates a link and issues NODE_CONNECT. `is_tls_hop` selects TLS only for a hop, a connection
+ * that forwards a client's requests to another node. For other connections the shell follows the
+ * configuration. */
 struct link *node_link_connect(struct node *node, enum connection_kind kind, const char *host,
                                uint16_t port, bool is_tls_hop);
 struct link *node_link_find(const struct node *node, connection_number number);

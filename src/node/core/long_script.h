@@ -10,14 +10,17 @@ struct node;
 #define SCRIPT_DESCRIPTION_SIZE 400
 
 struct long_script {
-    uint64_t logged_slow;        /* the number of the last long script that was logged as slow */
-    uint64_t logged_stop;        /* the number of the last script logged as delaying a shutdown */
-    struct slot_set *lost_slots; /* owned; their keys are still to be dropped; NULL: none */
+    uint64_t logged_slow; /* the number of the last long script that was logged as slow */
+    uint64_t logged_stop; /* the number of the last script logged as delaying a shutdown */
+    /* Owned; the slots that this shard lost while a script ran, whose keys are still to be deleted.
+     * NULL if there are none. */
+    struct slot_set *lost_slots;
 
     /* These fields are set while a script's KILL FORCE waits for a replica to take over. */
     bool hands_over;
     time_ms hand_over_by_ms;
-    /* The script's description for the reply to KILL FORCE, which may be due after its end. */
+    /* A description of the script, kept because the reply to KILL FORCE may be sent after the
+     * script has ended. */
     char description[SCRIPT_DESCRIPTION_SIZE];
 };
 

@@ -20,8 +20,8 @@ void permit_refresh(struct node *node);
 void permit_refresh_cluster(struct node *node);
 /* After a process pause or a promotion: writes briefly wait for a lease instead of failing. */
 void permit_await_lease(struct node *node);
-/* Why this cluster node answers CLUSTERDOWN for a reason of its own, the lack of a lease included;
- * NULL: it has none. Borrowed until the next step of the cluster core. */
+/* Returns why this node answers CLUSTERDOWN, if the cause is in the node itself, such as a missing
+ * lease. Otherwise returns NULL. The text is borrowed until the next step of the cluster core. */
 const char *permit_why_not_serving(const struct node *node);
 /* These set and lift a wait reason that pauses the replication stream, and tell the services. */
 void permit_pause(struct node *node, enum wait_reason reason, time_ms until_ms);

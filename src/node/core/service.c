@@ -1,4 +1,4 @@
-/* Services: their state, and the calls of their rows' functions. */
+/* Keeps the state of the node's services, and calls the callbacks in each struct service. */
 #include "node/core/service.h"
 
 #include "base/memory.h"

@@ -23,23 +23,25 @@ struct snapshot_result;
 
 /* The phases of a turn, in their order. node_turn shows what happens between them. */
 enum phase {
-    PHASE_START,          /* before any input */
-    PHASE_TIMERS,         /* all input but the clients' has been handled */
-    PHASE_CRON,           /* only every 100 ms, or every 350 ms while no client speaks */
-    PHASE_APPLY,          /* a replica applies the stream of its primary */
+    PHASE_START,  /* the start of a turn, before any input is handled */
+    PHASE_TIMERS, /* the phase after all input except client requests has been handled */
+    PHASE_CRON,   /* periodic work: runs every 100 ms, or every 350 ms while clients are idle */
+    PHASE_APPLY,  /* a replica applies the stream of its primary */
     PHASE_BEFORE_CLIENTS, /* the last moment to change what clients may do in this turn */
-    PHASE_CLIENTS,        /* the clients' requests run */
+    PHASE_CLIENTS,        /* the phase that executes the clients' requests */
     PHASE_KEYSPACE,       /* background work on keys; skipped while a script is suspended */
-    PHASE_AFTER_CLIENTS,  /* all writes are in the replication stream. The usual choice */
-    PHASE_REPLIES,        /* what may be sent is decided; nothing changes the data any more */
+    /* The usual phase for a service. All writes of the turn are in the replication stream by
+     * now. */
+    PHASE_AFTER_CLIENTS,
+    PHASE_REPLIES, /* decides which replies may be sent; the data no longer change in this turn */
     PHASE_COUNT
 };
 
 /* How far a CONFIG SET has come. */
 enum config_stage {
     CONFIG_STAGE_APPLY,  /* node->config has other values: new ones, or the old ones again */
-    CONFIG_STAGE_UNDONE, /* the change has failed, and the old values have been applied */
-    CONFIG_STAGE_FINAL,  /* the command is over, and node->config stays as it is */
+    CONFIG_STAGE_UNDONE, /* CONFIG SET has failed, and the old values have been applied again */
+    CONFIG_STAGE_FINAL,  /* CONFIG SET has finished, and node->config keeps its current values */
 };
 
 /* The callbacks for the connections of one kind. `received` and `closed` are required, unless
@@ -54,7 +56,8 @@ struct connection_handler {
     /* Handles NODE_SECURED, with the user names of the peer's certificate. */
     void (*secured)(struct node *node, struct link *link, struct bytes names);
     void (*received)(struct node *node, struct link *link, struct bytes bytes);
-    /* Handles NODE_ENDED, which only clients get. */
+    /* Handles NODE_ENDED: the other end sends no more, but may still read. Only client connections
+     * get this input. */
     void (*ended)(struct node *node, struct link *link);
     /* The connection is gone: the service releases the link, now or later. */
     void (*closed)(struct node *node, struct link *link, enum close_cause cause);
@@ -81,8 +84,8 @@ struct service {
     enum err (*open)(struct node *node, char *why);
     /* Runs once, in the turn in which the data have been loaded, before any client is served. */
     service_step begin;
-    /* `destroy` runs also after a failed `open`. The clients are gone, and no effects can be
-     * added. */
+    /* Frees the service's state; it also runs after a failed `open`. By then the clients are gone,
+     * and no effects can be added. */
     service_step destroy;
     /* Called at each stage of a CONFIG SET. `areas` is a mask of enum config_area: what changed. */
     void (*configure)(struct node *node, enum config_stage stage, uint32_t areas);
@@ -149,7 +152,7 @@ struct service {
  * so that a service without such a function costs nothing. */
 struct services {
     const struct service *rows[SERVICES_MAX + 1];
-    void *states[SERVICES_MAX]; /* owned; NULL where the row's size is 0 */
+    void *states[SERVICES_MAX]; /* owned; each service's state; NULL if it declares a size of 0 */
     const struct connection_handler *connections[CONNECTION_KIND_COUNT];
     const struct service *appender; /* the service with `append_records`, or NULL */
     service_step steps[PHASE_COUNT][SERVICES_MAX + 1];
@@ -171,12 +174,13 @@ void services_run_phase(struct node *node, enum phase phase);
 
 /* Each services_NAME function calls the function NAME of every service that has one. */
 void services_create(struct node *node);
-NODISCARD enum err services_open(struct node *node, char *why); /* stops at the first error */
+/* Calls `open` of each service, and stops at the first error. */
+NODISCARD enum err services_open(struct node *node, char *why);
 void services_begin(struct node *node);
 void services_destroy(struct node *node);
 void services_configure(struct node *node, enum config_stage stage, uint32_t areas);
 time_ms services_deadline(const struct node *node); /* the earliest deadline of any service */
-bool services_are_busy(const struct node *node);    /* true if any service is */
+bool services_are_busy(const struct node *node);    /* true if any service is busy */
 void services_take_records(struct node *node);
 void services_take_publication(struct node *node, const struct publication *publication);
 void services_role_changed(struct node *node);
@@ -189,6 +193,7 @@ void services_add_stats(const struct node *node, struct node_stats *stats);
 void services_write_aux(const struct node *node, struct snapshot_options *options,
                         bool is_streamed);
 void services_read_aux(struct node *node, const struct snapshot_result *result, bool is_full_sync);
-bool services_await_snapshot_file(const struct node *node); /* true if any service does */
+/* Whether any service is waiting for a snapshot file. */
+bool services_await_snapshot_file(const struct node *node);
 
 #endif

@@ -24,16 +24,20 @@ typedef uint64_t connection_number;
 #define CONNECTION_PLACE_MASK ((1u << CONNECTION_PLACE_BITS) - 1)
 
 enum connection_kind {
-    CONNECTION_CLIENT,   /* accepted on a client port; replicas of ours are clients too */
-    CONNECTION_BUS,      /* accepted on the bus port, or made to a peer's */
-    CONNECTION_PRIMARY,  /* made to our primary's client port */
-    CONNECTION_SOURCE,   /* made to the server that the cluster replicates, for a cut-over */
-    CONNECTION_TARGET,   /* made to the client port of a server that keys move to */
-    CONNECTION_RELAYED,  /* a client for the primary, not served here (yet): node/relay/ */
-    CONNECTION_RELAY,    /* made to the primary's client port, for a RELAYED client */
-    CONNECTION_SENTINEL, /* accepted on sentinel-port */
-    CONNECTION_PROXIED,  /* accepted on proxy-port; to the node it is a client from then on */
-    CONNECTION_HOP,      /* made to a member's client port, for the proxy: node/proxy/ */
+    CONNECTION_CLIENT,  /* accepted on a client port; replicas of ours are clients too */
+    CONNECTION_BUS,     /* a connection accepted on the bus port, or made to a peer's bus port */
+    CONNECTION_PRIMARY, /* made by this replica to its primary's client port */
+    /* A connection to the outside server that the cluster replicates, made when the cluster takes
+     * over from that server (CLUSTER CUTOVER). */
+    CONNECTION_SOURCE,
+    CONNECTION_TARGET, /* a connection to the client port of a server that keys migrate to */
+    /* A client to be relayed to the primary (node/relay/). This node does not serve it, or not
+     * yet. */
+    CONNECTION_RELAYED,
+    CONNECTION_RELAY,    /* made to the primary's client port, to relay one client's traffic */
+    CONNECTION_SENTINEL, /* a client connection accepted on sentinel-port */
+    CONNECTION_PROXIED,  /* accepted on proxy-port, and then treated as a client connection */
+    CONNECTION_HOP,      /* the proxy's connection to a member's client port: node/proxy/ */
     CONNECTION_KIND_COUNT
 };
 
@@ -50,30 +54,36 @@ struct endpoint_names {
     uint16_t local_port;
     bool is_unix; /* a Unix socket; remote_ip and local_ip are then unset */
     bool is_tls;
-    bool has_certificate; /* the peer has shown a valid one; known from NODE_SECURED on */
-    int fd;               /* only printed (CLIENT LIST) */
+    bool has_certificate; /* the peer has a valid TLS certificate; known from NODE_SECURED on */
+    int fd;               /* the socket's file descriptor; used only for display in CLIENT LIST */
 };
 
 struct node_clock {
-    time_ms now_ms;  /* CLOCK_BOOTTIME: counts suspended time */
-    time_ms wall_ms; /* Unix time */
+    time_ms now_ms;  /* monotonic time that also runs during a suspend (CLOCK_BOOTTIME) */
+    time_ms wall_ms; /* the wall clock, as Unix time */
     time_us rest_us; /* the microseconds that wall_ms leaves out */
 };
 
 enum node_input_type {
-    NODE_RECEIVED,      /* bytes of a connection; borrowed for this call */
-    NODE_CONNECTED,     /* a connection made by NODE_CONNECT is up, with its addresses in `names`.
-                         * On the bus, what is written waits for the TLS handshake */
-    NODE_SECURED,       /* an accepted connection, or a bus link, has finished its TLS handshake;
-                         * bytes: the users that its certificate names, a zero behind each */
-    NODE_ENDED,         /* a client sends no more, and may still read; the node closes it */
-    NODE_CLOSED,        /* the connection is gone, or never came up; `cause` says why */
-    NODE_RESOLVED,      /* `addresses` answer the lookup `token`; has_failed: no DNS answer */
-    NODE_SIGNAL,        /* the process has got a signal; `count` is an enum node_signal */
-    NODE_GAP,           /* the process was stopped or the machine slept: count is milliseconds */
+    NODE_RECEIVED, /* bytes of a connection; borrowed for this call */
+    /* A connection requested by NODE_CONNECT is established, and `names` has its addresses. Output
+     * on a bus link waits until the TLS handshake is done. */
+    NODE_CONNECTED,
+    /* An accepted connection, or a bus link, has finished its TLS handshake. `bytes` holds the user
+     * names in the peer's certificate, each zero-terminated. */
+    NODE_SECURED,
+    /* A client has half-closed its connection: it sends no more, but may still read. Closing the
+     * connection is left to the node. */
+    NODE_ENDED,
+    NODE_CLOSED,   /* the connection is gone, or never came up; `cause` says why */
+    NODE_RESOLVED, /* DNS lookup `token` has found `addresses`; has_failed: DNS gave no answer */
+    NODE_SIGNAL,   /* the process has got a signal; `count` is an enum node_signal */
+    NODE_GAP,      /* the process was stopped, or the machine slept, for `count` milliseconds */
     NODE_LISTENER_LOST, /* a listening socket of the server was closed from outside */
-    NODE_APPLIED, /* answer to NODE_APPLY; count: 0 done, else the enum config_area that failed */
-    NODE_RAN,     /* a job of NODE_RUN has finished; the node adopts `work` */
+    /* The shell has handled a configuration change (NODE_APPLY). `count` is 0 on success, else the
+     * enum config_area that failed. */
+    NODE_APPLIED,
+    NODE_RAN, /* a job of NODE_RUN has finished; the node adopts `work` */
 };
 
 struct node_input {
@@ -95,8 +105,11 @@ enum node_effect_type {
     NODE_CLOSE,         /* close the connection at once; no NODE_CLOSED follows */
     NODE_CLOSE_FLUSHED, /* close when the output is sent, or fails to be; NODE_CLOSED follows */
     NODE_END_OUTPUT,    /* once all output is sent, the peer is told that no more will come */
-    NODE_CLOSE_AT_EXIT, /* before NODE_EXIT: only the end of the process closes this connection */
-    /* Probe this hop often, to notice soon if its relay has closed it during a partition. */
+    /* Sent before NODE_EXIT: leave this connection open, so that only the end of the process closes
+     * it. */
+    NODE_CLOSE_AT_EXIT,
+    /* Probe this connection from a relaying node often, to notice soon if that node has closed it
+     * during a network partition. */
     NODE_WATCH_PATH,
     NODE_HOLD, /* do not read from the connection until NODE_UNHOLD */
     NODE_UNHOLD,
@@ -115,8 +128,9 @@ enum node_effect_type {
      * says what has changed, as a mask of enum config_area. */
     NODE_APPLY,
     NODE_STALL, /* sleep for count milliseconds (DEBUG SLEEP), before node_before_send */
-    NODE_EXIT,  /* count: the exit code, or NODE_RESTARTS: the program is to be run again.
-                   Everything that must be saved is saved */
+    /* Ends the process; everything that must be saved is already saved. `count` is the exit code,
+     * or NODE_RESTARTS if the program is to be run again. */
+    NODE_EXIT,
 };
 
 #define NODE_RESTARTS 1000
@@ -126,9 +140,11 @@ struct node_effect {
     enum node_effect_type type;
     connection_number connection;
     enum connection_kind kind;
-    char host[256]; /* CONNECT: address or name; RESOLVE: name */
+    char host[256]; /* the address or name for NODE_CONNECT, or the name for NODE_RESOLVE */
     uint16_t port;
-    bool is_tls; /* NODE_CONNECT of a hop uses TLS; the options decide for other kinds */
+    /* NODE_CONNECT: use TLS for a connection that forwards a client's requests (a hop). For other
+     * kinds of connection, the options decide. */
+    bool is_tls;
     uint32_t token;
     int count;
     void *garbage;
@@ -140,7 +156,7 @@ struct node_effect {
 };
 
 struct node_effects {
-    struct node_effect *items; /* owned */
+    struct node_effect *items; /* owned; the effects that the shell is to perform, in order */
     size_t count;
     size_t capacity;
 };
@@ -154,12 +170,13 @@ struct node_measures {
     size_t resident_bytes;
     time_us cpu_user_us, cpu_system_us;
     time_us cpu_user_children_us, cpu_system_children_us;
-    time_us cpu_user_main_us, cpu_system_main_us; /* of the thread that runs the node */
+    time_us cpu_user_main_us, cpu_system_main_us; /* the CPU time of the main thread alone */
 };
 
-#define NODE_IO_THREADS_MAX 16 /* the main thread included, as io-threads counts */
+#define NODE_IO_THREADS_MAX 16 /* the most I/O threads that Eir uses, counting the main thread */
 
-/* What the shell says of its I/O threads. The node prints it, and resets the counters. */
+/* Statistics of the I/O threads. The shell fills them in; the node prints them, and resets the
+ * counters. */
 struct node_io_stats {
     bool is_active; /* some connection is on an I/O thread */
     uint64_t reads, writes;
@@ -169,7 +186,7 @@ struct node_io_stats {
 
 /* A table of additional commands, which the code that creates a node passes to it. */
 struct node_rows {
-    const struct command *rows; /* closed by a row without a name */
+    const struct command *rows; /* the commands; an entry without a name ends the array */
     /* Creates the command rows that replace `rows` when cluster mode is off; the node frees them.
      * If this pointer is NULL, `rows` is used in both modes. */
     struct command *(*create_alone)(void);
@@ -181,22 +198,23 @@ struct node_rows {
 
 struct node_options {
     struct config *config; /* the node takes ownership of the configuration */
-    struct disk *disk;     /* borrowed; outlives the node */
+    struct disk *disk;     /* borrowed; the file system that the node uses, which outlives it */
     /* Command tables that the caller adds to the node's own (see admin/admin.h). An entry without
      * rows ends the array. NULL: none. */
     const struct node_rows *rows;
-    uint64_t seed;             /* entropy of this start */
-    uint64_t (*entropy)(void); /* bits that nobody can guess: ACL GENPASS; may be NULL */
+    uint64_t seed;             /* the seed for the node's random numbers in this run */
+    uint64_t (*entropy)(void); /* returns unpredictable bits, as for ACL GENPASS; may be NULL */
     /* Returns nanoseconds since an arbitrary start. Used only to measure durations and to end
      * turns. */
     uint64_t (*ticks)(void);
     /* Measures the process's resident memory and CPU time. NULL: all figures are zero. */
     void (*measure)(struct node_measures *measures);
-    struct node_io_stats *io_stats; /* borrowed; NULL: all zero */
+    struct node_io_stats *io_stats; /* borrowed; the I/O threads' statistics; NULL: all zero */
     /* Returns the used memory to record in a snapshot or a load report. If this is NULL, the used
      * memory of the whole process is recorded. */
     size_t (*snapshot_memory)(void);
-    /* Requests this limit of open files, and returns the limit in force. NULL: unlimited. */
+    /* Tries to raise the limit of open files to `wanted`, and returns the limit in force. If this
+     * callback is NULL, there is no limit. */
     size_t (*raise_files)(size_t wanted);
     /* Sleeps, for the delays that tests configure. NULL: returns at once. */
     void (*wait_us)(time_us duration_us);
@@ -205,19 +223,19 @@ struct node_options {
     /* Called periodically while a long turn makes progress, for a watchdog. May be NULL. */
     void (*on_progress)(void *shell);
     void *shell;
-    const char *system;                      /* the OS, for display: "Linux 6.1.0 x86_64" */
-    const char *loop;                        /* name of the loop's back end; printed */
-    const char *manager;                     /* the service manager; printed */
-    uint64_t boot_id;                        /* changes when the machine boots; 0: unknown */
-    long process_id;                         /* only for display, as in INFO */
-    const struct certificates *certificates; /* borrowed, for INFO; NULL: there are none */
+    const char *system;  /* the OS, for display: "Linux 6.1.0 x86_64" */
+    const char *loop;    /* the name of the event loop's back end, for display */
+    const char *manager; /* the service manager, such as systemd; only for display */
+    uint64_t boot_id;    /* identifies the current boot of the machine; 0: unknown */
+    long process_id;     /* the pid; only for display, as in INFO */
+    const struct certificates *certificates; /* TLS certificates, for INFO; borrowed; NULL: none */
     const char *executable;
-    const char *config_path; /* absolute, or empty */
+    const char *config_path; /* the configuration file's absolute path, or empty */
     size_t memory_total;     /* bytes of memory of the machine, or its container's limit */
-    bool is_contained;       /* `memory_total` is less than the machine has */
+    bool is_contained;       /* `memory_total` is a container's limit, below the machine's memory */
     bool saves_events;       /* events go to a file; simulated nodes keep them in memory only */
 
-    bool TEST_FIELD(plants_kept_id); /* a restarted primary keeps its replication id */
+    bool TEST_FIELD(plants_kept_id); /* test bug: a restarted primary keeps its replication id */
     /* A deliberate bug for tests: a backup's cut is accepted after its pause of writes expired. */
     bool TEST_FIELD(plants_expired_hold);
     unsigned TEST_FIELD(cluster_plant); /* a deliberate bug for tests: enum cluster_plant */

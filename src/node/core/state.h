@@ -33,8 +33,8 @@ struct node {
     struct node_clock clock;
     struct node_effects *effects; /* the current turn's effects; NULL between turns */
     uint64_t turn;                /* the number of the current turn */
-    struct node_options options;  /* as given to node_create */
-    struct config *config;        /* owned */
+    struct node_options options;  /* the options that were given to node_create */
+    struct config *config;        /* owned; the node's current configuration */
     struct prng prng;
     char run_id[40];
     uint64_t run_stamp;      /* a digest of `run_id`; never 0 */
@@ -47,18 +47,20 @@ struct node {
     /* These fields help to decide whether the node reports itself ready (readiness.c). */
     time_ms healthy_ms; /* when the cluster was last healthy; 0: never */
     time_ms quorum_ms;  /* when this node last had a quorum (bus/voters.c); 0: never */
-    /* The last time that a connected peer had yet to answer on the bus. */
+    /* When this node was last waiting for an answer from a connected peer on the bus. */
     time_ms answer_awaited_ms;
-    char why_not_synced[256]; /* why the node is not ready, if that text quotes a sync error */
+    /* Storage for the text "the sync with the primary failed: ...", which says why a replica is not
+     * ready. */
+    char why_not_synced[256];
 
-    /* The node owns these cores. */
+    /* The main components of the node, which owns them. */
     struct engine *engine;
     struct scripts *scripts;
     struct keyspace *keyspace; /* the databases that the node serves */
     struct backlog *backlog;
     struct primary *primary;
     struct replica *replica;
-    struct cluster *cluster; /* NULL: stand-alone */
+    struct cluster *cluster; /* the cluster core; NULL on a stand-alone node */
 
     /* Every request touches these fields. */
     struct links links;
@@ -72,7 +74,7 @@ struct node {
     struct aof_reload *aof_reload;
     struct bus *bus;
     struct client_memory *client_memory;
-    struct commit *commit;             /* owned */
+    struct commit *commit;             /* owned; the state of commit tracking */
     struct config_change *change;      /* a CONFIG SET that waits to be applied: options.h */
     struct conf_writing *conf_writing; /* the state of saving nodes.conf (nodes_conf.h) */
     struct data *data;
@@ -106,10 +108,12 @@ struct node {
     time_ms client_heard_ms; /* when a client other than a replica last sent data */
     bool has_begun;          /* the data is loaded and the services have begun */
     enum load_stage load_stage;
-    time_ms load_resumes_ms; /* loading waits until then (snapshot/test_delays.c) */
+    time_ms load_resumes_ms; /* until when a test delay pauses loading (snapshot/test_delays.c) */
     bool is_stopping;
     struct stop stop;
-    bool has_lineage;       /* the data has a replication position: loaded, synced, or as primary */
+    /* The data have a replication position, because the node has loaded one, has synced, or has
+     * been a primary. */
+    bool has_lineage;
     bool has_data_files;    /* a snapshot or a nodes.conf existed at startup */
     bool has_had_libraries; /* function libraries have been in use (repl/compat.c) */
     bool permit_is_stale;

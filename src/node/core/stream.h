@@ -19,7 +19,7 @@ void propagate_all(struct node *node);
  * itself. */
 typedef void (*record_appender)(struct node *node, const struct propagation *element);
 void propagate_to_backlog(struct node *node, bool spares_replicas, record_appender append);
-/* Appends one element to the backlog. */
+/* Appends one of the engine's propagation records to the replication backlog. */
 void propagate_element(struct node *node, const struct propagation *element);
 
 #endif

@@ -7,14 +7,14 @@
 
 /* In normal operation all debug switches are zero. */
 struct debug_switches {
-    bool skips_expire_cycle; /* SET-ACTIVE-EXPIRE 0 */
+    bool skips_expire_cycle; /* set by DEBUG SET-ACTIVE-EXPIRE 0 */
     bool pauses_cron;
     bool skips_checksums; /* checksums of snapshots and RESTORE payloads are not verified */
     bool counts_output_as_list;
     bool scripts_may_debug;
     bool skips_random_ping;
     bool skips_reconnection;
-    bool drops_messages; /* bus messages of dropped_type; -2 means all */
+    bool drops_messages; /* drop bus messages of the type `dropped_type`, or all if that is -2 */
     bool closes_on_drop;
     bool prevents_slot_pause; /* DEBUG SLOTMIGRATION: an export never pauses its writes */
     bool prevents_slot_failover;
@@ -23,8 +23,8 @@ struct debug_switches {
     bool TEST_FIELD(slot_iterators_miss);
     int64_t dropped_type;
     time_ms removal_timeout_ms; /* the time after which a dead member is removed; 0: default */
-    time_ms peak_kept_ms;       /* how long a client's output peak is kept; 0: default */
-    size_t list_plain_min;      /* list elements of this size get their own node; 0: off */
+    time_ms peak_kept_ms;  /* how long a client's peak output size is remembered; 0: the default */
+    size_t list_plain_min; /* list elements of this size get their own node; 0: off */
 };
 
 #endif

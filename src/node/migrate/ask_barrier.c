@@ -1,4 +1,5 @@
-/* Raising and lowering the ASK barrier: see ask_barrier.h. */
+/* The ASK barrier delays ASK redirects until the replicas have the write that causes them
+ * (ask_barrier.h). */
 #include "node/migrate/ask_barrier.h"
 
 #include "cluster/view.h"
@@ -21,8 +22,9 @@ void ask_barrier_raise(struct node *node)
     wait_set(node->engine, WAIT_ASK_BARRIER, TIME_NEVER);
 }
 
-/* A replica that does not acknowledge has either failed, or is partitioned and about to be elected.
- * A lease that is renewed after the timeout rules out the second case. */
+/* Whether ASK redirects may stop waiting for a replica's acknowledgement. A silent replica has
+ * either failed, or is partitioned and about to be elected. If this primary's lease is renewed
+ * after the wait has timed out, the second case is ruled out. */
 static bool may_give_up(struct node *node, struct ask_barrier *barrier)
 {
     struct cluster_status status;

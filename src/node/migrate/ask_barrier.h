@@ -10,18 +10,21 @@
 #include "base/units.h"
 #include "node/core/commit.h"
 
-/* How long the source waits for its own replicas; also the longest WAIT for the target's. */
+/* How long the source of a key migration waits for its own replicas to acknowledge. It is also the
+ * longest timeout of the WAIT for the target's replicas. */
 #define REPLICA_ACK_TIMEOUT_MS 1000
 
 struct node;
 
-/* The state of the wait for replicas before ASK redirects. All zero means that nothing waits. */
+/* The state of a primary that delays ASK redirects until its replicas have the write that causes
+ * them. All zero means that nothing waits. */
 struct ask_barrier {
     bool is_up;
     bool has_offset;
     struct commit_goal goal;
     time_ms raised_ms;
-    /* The end of the lease, as it stood when the wait for replicas timed out. */
+    /* The expiry time that this primary's lease had when its wait for the replicas'
+     * acknowledgements timed out. */
     time_ms lease_until_ms;
 };
 

@@ -1,5 +1,6 @@
-/* Open slots after a full sync: parses the text of aux_write.c, and gives the cluster core the
- * SETSLOT orders that the stream would have carried. */
+/* Restores the MIGRATING and IMPORTING states of slots after a full sync. Parses the text that
+ * aux_write.c writes, and gives the cluster core the SETSLOT commands that the replication stream
+ * would have carried. */
 #include "node/migrate/aux_read.h"
 
 #include "cluster/view.h"

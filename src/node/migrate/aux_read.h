@@ -1,4 +1,4 @@
-/* Open slots after a full sync: a replica opens the same slots as its primary. */
+/* After a full sync, a replica marks the same slots as migrating or importing as its primary. */
 #ifndef EIR_NODE_MIGRATE_AUX_READ_H
 #define EIR_NODE_MIGRATE_AUX_READ_H
 

@@ -8,11 +8,13 @@
 
 struct node;
 
-/* These return auxiliary fields for snapshot_options, borrowed until the next call. */
+/* These functions return the RDB auxiliary fields that describe slot imports and slot states, for
+ * snapshot_options. The bytes are borrowed until the next call. */
 struct bytes slot_aux_of_imports(const struct node *node);
 struct bytes slot_aux_of_states(const struct node *node);
 
-/* Restores the imports of a snapshot_result whose keys the node has just loaded. */
+/* Restores the slot imports recorded in a snapshot whose keys the node has just loaded. `imports`
+ * comes from the snapshot_result. */
 void slot_aux_take_imports(struct node *node, struct bytes imports);
 /* Keeps the importing and migrating states of slots that came with a full sync.
  * slot_aux_apply_states applies them at the end of the turn, since the cluster core cannot be

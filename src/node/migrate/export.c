@@ -35,8 +35,9 @@
 #define SLICE_BYTES (256 * KIB)
 /* How many exports may read a snapshot at once; each takes a slice of every turn. */
 #define COPYING_MAX 4
-/* The most bytes that may be sent and not yet applied when the pause begins: a millisecond of the
- * target's work. */
+/* How many bytes the target of a slot export may be behind, on top of the configured limit, when
+ * the source pauses writes. This allows for bytes that are sent and not yet applied: a millisecond
+ * of work for the target. */
 #define UNAPPLIED_MAX (64 * KIB)
 /* If a migration's target makes no progress for this long, the changes queued for it become subject
  * to the client-output-buffer-limit of replicas. */
@@ -44,11 +45,13 @@
 
 struct slot_export {
     connection_number connection;
-    struct session *listed; /* owned; stands for the connection in CLIENT LIST and CLIENT KILL */
-    bool is_eir;            /* the target is an Eir node */
-    bool was_primary;       /* the target was a primary when the job began */
-    bool is_requested;      /* the target has sent REQUEST-FAILOVER */
-    uint64_t applied_size;  /* the bytes that the target has applied, as far as is known */
+    /* Owned. The session that represents the migration's connection in CLIENT LIST and CLIENT
+     * KILL. */
+    struct session *listed;
+    bool is_eir;           /* the target is an Eir node */
+    bool was_primary;      /* the target was a primary when the job began */
+    bool is_requested;     /* the target has sent REQUEST-FAILOVER */
+    uint64_t applied_size; /* bytes of this export that the target is known to have applied */
     uint64_t libraries_digest;
     struct login login;
     struct buffer given_auth; /* the AUTH command, if MIGRATESLOTS named a login */
@@ -473,7 +476,8 @@ void slot_exports_turn(struct node *node)
         bool may_copy = job->state == EXPORT_QUEUED && copying++ < COPYING_MAX;
         if (!slot_job_is_decided(job) && link != NULL) advance(node, job, link, may_copy);
         if (!slot_job_is_decided(job)) continue;
-        /* Clients get MOVED at once; the job ends as a success when its keys are deleted. */
+        /* Unlock the slots, so that clients get MOVED at once. A successful migration ends only
+         * when the exported keys are deleted from this node. */
         lock_slots(node, job, SLOT_UNLOCKED);
         if (job->end == END_SUCCESS && node->migrations->has_orphans &&
             node->conf_writing->is_running)

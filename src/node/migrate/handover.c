@@ -23,14 +23,15 @@
  * asking for the grant. The difference is a margin for the claim to arrive. */
 #define GRANT_KEPT_MS 2000
 #define GRANT_USED_MS 1500
-/* How far a source's epoch may exceed those known here, so that epochs cannot be exhausted. */
+/* How far the epoch from a migration's source may exceed this node's current epoch. A higher one is
+ * capped, so that a source cannot use up all epochs. */
 #define EPOCHS_AHEAD_MAX 1000
 
 struct grant {
     struct list_link link;
     struct node_id job_name, target, shard;
-    unsigned slot;                   /* any slot of the job: they move together */
-    time_ms until_ms, until_wall_ms; /* the end of the pause */
+    unsigned slot; /* one of the migration's slots; it stands for all, as they move together */
+    time_ms until_ms, until_wall_ms; /* when the write pause for the slot handover ends */
 };
 
 static uint64_t current_epoch(const struct node *node)

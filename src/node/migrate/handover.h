@@ -16,9 +16,10 @@ void slot_handover_check_group(const struct node *node, struct slot_job *job);
 /* ---- the target ---- */
 
 bool slot_handover_may_request(const struct node *node, const struct slot_job *job);
-/* Call when the source has granted the slots. `epoch` is its config epoch if the job is voted on,
- * else the highest epoch that it knows (0: not sent). The imported keys end at `offset` of this
- * node's stream. Decides the job, or moves it to IMPORT_CLAIMING. */
+/* Call on a slot migration's target when the source has granted it the slots. `epoch` is the
+ * source's config epoch if the migration is voted on, else the highest epoch that the source knows
+ * (0: not sent). The imported keys end at `offset` of this node's replication stream. Sets the
+ * migration's outcome, or moves it to IMPORT_CLAIMING. */
 void slot_handover_take(struct node *node, struct slot_job *job, uint64_t epoch, uint64_t offset);
 
 /* ---- the source ---- */

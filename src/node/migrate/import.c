@@ -39,9 +39,9 @@
 
 struct slot_import {
     connection_number connection;
-    struct session *applier;   /* owned */
+    struct session *applier;   /* owned; the session that runs the commands from the source */
     struct buffer received;    /* raw bytes from the source, possibly compressed */
-    struct unpacker *unpacker; /* owned */
+    struct unpacker *unpacker; /* owned; decompresses the received bytes */
     struct buffer commands;    /* the received commands, decompressed */
     /* A long command runs from this buffer, so that its value can be stored without a copy. */
     struct buffer alone;
@@ -138,9 +138,9 @@ static void check_aof(const struct node *node, struct slot_job *job)
 static bool copies_are_ready(struct node *node, struct slot_job *job)
 {
     struct slot_import *import = job->import;
-    /* nodes.conf will assign the slots to this node at once, so the imported keys must survive a
-     * power cut. An AOF that still waits for its base, whether the first or a replacement, has none
-     * of these keys. */
+    /* Wait until the imported keys would survive a power cut, because nodes.conf will assign the
+     * slots to this node at once. An AOF that still waits for its base file, whether the first or a
+     * replacement, has none of these keys. */
     if (node->aof->state == AOF_NEEDS_BASE) return false;
     if (!commit_is_synced_by_policy(node, import->offset)) return false;
     const struct node_id *late = commit_find_lagging_successor(node, import->offset);
@@ -461,9 +461,9 @@ static void connected_turn(struct node *node, struct slot_job *job)
     slot_job_move(node, job, IMPORT_CLEANING);
 }
 
-/* Ends a job without a connection, such as one that a promoted replica or a restarted node finds.
- * The old primary or process may have taken the slots just before it ended, so slots that this node
- * owns are kept. */
+/* Ends a slot import that has no connection to its source, such as one that a promoted replica or a
+ * restarted node finds. The former primary or process may have taken over the slots just before it
+ * ended, so the keys of slots that this node owns are kept. */
 static void conclude(struct node *node, struct slot_job *job)
 {
     if (slot_ranges_owner(node, &job->ranges) == 0) slot_job_decide(job, END_SUCCESS, "%s", "");

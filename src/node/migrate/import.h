@@ -7,8 +7,8 @@
 struct link;
 struct session;
 
-/* Call when ESTABLISH was accepted and its session is blocked. All further input of that connection
- * belongs to the job. Adopts the ranges. */
+/* Starts a slot import job. Call it when SYNCSLOTS ESTABLISH was accepted and its session is
+ * blocked. All further input of that connection goes to the job. Takes ownership of the ranges. */
 struct slot_job *slot_import_start(struct node *node, struct session *session,
                                    const struct node_id *name, const struct node_id *source,
                                    struct slot_ranges *ranges);

@@ -233,7 +233,8 @@ void slot_job_decide(struct slot_job *job, enum slot_job_end end, const char *fo
     va_start(arguments, format);
     vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
-    /* The text may quote the other node, and must stay on one line in the log or in an error. */
+    /* Replace unprintable characters in the migration's message. It may quote the other node, and
+     * must stay on one line in the log or in an error. */
     for (char *at = text; *at != '\0'; at++)
         if (*at < ' ' || *at > '~') *at = '?';
     job->end = end;

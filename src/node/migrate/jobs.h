@@ -24,7 +24,7 @@ enum slot_job_state {
     EXPORT_GRANTED,
     IMPORT_ESTABLISHED,
     IMPORT_COPYING,
-    IMPORT_COPIED, /* the target's replicas catch up */
+    IMPORT_COPIED, /* the target has the slots' snapshot, and waits for its replicas */
     IMPORT_STREAMING,
     /* The source has paused; the target's replicas catch up with the last changes. */
     IMPORT_COMPLETE,
@@ -38,7 +38,7 @@ enum slot_job_state {
 enum slot_job_end {
     END_SUCCESS,
     END_CANCELLED,
-    END_REFUSED, /* refused by the other node */
+    END_REFUSED, /* the other node has refused the slot migration */
     END_CONNECTION,
     END_TIMEOUT,
     END_FLUSHED,
@@ -54,11 +54,12 @@ struct job_range {
 
 /* Ranges of slots, in the order in which they were named. A zeroed struct is empty. */
 struct slot_ranges {
-    struct job_range *items; /* owned */
+    struct job_range *items; /* owned; an array of `count` slot ranges */
     uint32_t count;
 };
 void slot_ranges_add(struct slot_ranges *ranges, unsigned first, unsigned last);
-void slot_ranges_print(const struct slot_ranges *ranges, struct buffer *into); /* "0-5 9-9" */
+/* Appends the slot ranges in the form "0-5 9-9". */
+void slot_ranges_print(const struct slot_ranges *ranges, struct buffer *into);
 #define SLOT_RANGES_EACH(ranges, slot)                                                             \
     for (uint32_t range_ = 0; range_ < (ranges)->count; range_++)                                  \
         for (unsigned slot = (ranges)->items[range_].first; slot <= (ranges)->items[range_].last;  \
@@ -68,31 +69,37 @@ struct slot_job {
     struct list_link link;
     struct list_link running_link;
     struct node_id name;
-    struct node_id source, target; /* zero on a replica, which only follows the job */
+    /* The nodes that the slots move from and to. Both are zero on a replica, which only follows its
+     * primary's migration. */
+    struct node_id source, target;
     bool is_export;
     bool is_planned; /* the planner ordered the migration, so the target evicts no keys for it */
-    bool is_voted;   /* the slots change owner by cluster/election/transfer.c, not Valkey's rule */
+    /* The slots change owner by a vote (cluster/election/transfer.c), and not in the way that
+     * Valkey does it. */
+    bool is_voted;
     uint64_t group_number; /* the consensus group that decides the migration; 0: none so far */
     struct slot_ranges ranges;
-    struct slot_set *slots;     /* owned; the ranges as a set, while the job runs */
+    struct slot_set *slots;     /* owned; the slots of `ranges` as a set, while the job runs */
     struct database_set pinned; /* the source's pinned databases in these slots */
     enum slot_job_state state;
     enum slot_job_end end;
-    char *message; /* owned; NULL until the outcome is decided */
+    char *message; /* owned; the text that explains the job's outcome; NULL until that is decided */
     time_ms created_wall_ms, changed_wall_ms, heard_wall_ms;
     time_ms changed_ms, heard_ms;
     uint64_t keys_total, keys_copied; /* the progress of an export's snapshot */
     size_t waiting_bytes;             /* bytes that wait to be sent (export) or applied (import) */
-    struct slot_stream *listener;     /* borrowed; gets the writes to the slots, unless NULL */
+    struct slot_stream *listener; /* borrowed; receives writes to the migrating slots, or NULL */
     union {
-        struct slot_export *export; /* owned by export.c */
-        struct slot_import *import; /* owned by import.c; NULL: no connection */
+        struct slot_export *export; /* the state of a slot export; owned by export.c */
+        /* The state of a slot import, owned by import.c; NULL if there is no connection to the
+         * source. */
+        struct slot_import *import;
     };
 };
 
 struct slot_jobs {
-    struct list all;              /* newest first */
-    struct list exports, imports; /* running jobs */
+    struct list all;              /* running and ended slot migrations, newest first */
+    struct list exports, imports; /* the slot migrations that are still running */
     size_t ended_count;           /* how many of the listed migrations have ended */
     uint64_t ends[2][END_COUNT];  /* counts of ended jobs, by is_export and outcome */
 };
@@ -123,8 +130,8 @@ struct slot_job *slot_job_create(struct node *node, enum slot_job_state state,
                                  struct slot_ranges *ranges);
 void slot_job_move(const struct node *node, struct slot_job *job, enum slot_job_state next);
 void slot_job_heard(const struct node *node, struct slot_job *job);
-/* Decides the outcome; the first decision stands. It may be called from anywhere: the job cleans up
- * in its own turn, and then calls slot_job_end. */
+/* Sets the outcome of a slot migration job; only the first call counts. It is safe to call from
+ * anywhere, because the job cleans up later in its own turn, and then calls slot_job_end. */
 void slot_job_decide(struct slot_job *job, enum slot_job_end end, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 static inline bool slot_job_is_decided(const struct slot_job *job)
@@ -135,7 +142,8 @@ void slot_job_end(struct node *node, struct slot_job *job);
 /* The index of the node that owns all of these slots; -1: no single node does. */
 ptrdiff_t slot_ranges_owner(const struct node *node, const struct slot_ranges *ranges);
 
-const char *slot_job_state_text(const struct slot_job *job); /* Valkey's names */
+/* Returns the name that Valkey uses for the state of this slot migration job. */
+const char *slot_job_state_text(const struct slot_job *job);
 const char *slot_job_end_text(enum slot_job_end end);
 
 /* ---- messages between source and target ---- */

@@ -44,24 +44,25 @@ struct migrate_route {
 
 struct key_migration {
     struct list_link link;
-    struct migrate_route *route; /* owned */
+    struct migrate_route *route; /* owned; the connection to the target server */
     uint64_t session_id;
     uint32_t db;
     int64_t target_db;
     bool copies;
     bool may_retry;   /* the connection was cached, and has not answered yet */
-    bool is_over;     /* no further reply is expected */
-    bool wait_is_due; /* the reply to WAIT follows those for the keys */
-    /* The node that receives the keys, and then a WAIT for its replicas to have them. */
+    bool is_over;     /* MIGRATE expects no further reply from the target */
+    bool wait_is_due; /* the target still owes a reply to WAIT, after its replies for the keys */
+    /* The node that receives the migrated keys. It is then sent WAIT, to confirm that its replicas
+     * have them. */
     struct node_id target;
     unsigned replicas;          /* the number of replicas that WAIT asks the target for */
     uint32_t setup_replies_due; /* outstanding replies to AUTH and SELECT */
     /* The RESTORE requests, held back until the target has answered AUTH and SELECT. */
     struct output restores;
     struct buffer login; /* the AUTH request, or empty */
-    struct buffer sent;  /* a copy of the RESTOREs sent, while may_retry */
+    struct buffer sent;  /* a copy of the RESTORE requests sent, kept while a retry is possible */
     struct buffer names; /* the key names, concatenated */
-    struct bytes *keys;  /* owned; the entries point into `names` */
+    struct bytes *keys;  /* owned; the names of the keys to migrate, pointing into `names` */
     uint32_t key_count;
     uint32_t answer_count;
     struct bytes *removal; /* owned; the argv of a DEL of the keys that reached the target */
@@ -481,10 +482,10 @@ static void finish(struct node *node, struct key_migration *migration)
         ask_barrier_raise(node);
     }
     lock_keys(node, migration, false);
-    /* ASK redirects wait until the replicas have deleted the moved keys, and so does MIGRATE's
-     * reply. Otherwise the next MIGRATE would block the redirects again before any client had got
-     * one. The reply also needs the lease: a tool takes OK to mean that the keys have left the
-     * shard, which is untrue once a successor with its own copies serves. */
+    /* Delay MIGRATE's reply until the replicas have deleted the moved keys. ASK redirects wait for
+     * that too, and after an earlier reply the next MIGRATE would block them again before any
+     * client had got one. The reply also needs a valid lease: a tool takes OK to mean that the keys
+     * have left the shard, which is untrue if a replica that still has them was promoted. */
     if (session != NULL && answer[0] == '+' && node->migrations->ask_barrier.is_up)
         commit_confirm(node, session, REPLICA_ACK_TIMEOUT_MS, true);
     else if (session != NULL)

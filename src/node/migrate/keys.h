@@ -21,7 +21,8 @@ struct key_migration_plan {
     time_ms timeout_ms; /* the longest time without progress; the total time is not limited */
     bool copies;
     bool replaces;
-    uint32_t auth_first, auth_count; /* arguments: a password, or a user and a password */
+    /* The index and number of MIGRATE's login arguments: a password, or a user and a password. */
+    uint32_t auth_first, auth_count;
     uint32_t key_first, key_count;
 };
 
@@ -33,7 +34,7 @@ struct key_migrations {
 
 void key_migrations_init(struct key_migrations *key_migrations);
 void key_migrations_fini(struct key_migrations *key_migrations);
-/* Answers the call, or blocks its session until the target has replied. */
+/* Starts a MIGRATE. Either replies at once, or blocks the client until the target has replied. */
 void key_migrations_start(struct call *call, const struct key_migration_plan *plan);
 void key_migrations_received(struct node *node, struct link *link);
 /* Finishes migrations that are complete or timed out, and closes unused connections. */

@@ -16,8 +16,8 @@
 
 #define MESSAGE_ARGC 5
 
-/* With shared functions, the metadata say which libraries exist. A source that is behind them would
- * bring back a library that was deleted. */
+/* Whether function libraries are shared through the cluster's metadata. If so, a slot migration
+ * does not carry them: a source with outdated metadata would bring back a deleted library. */
 static bool are_shared(const struct node *node)
 {
     return cluster_shares(node->cluster, SHARED_FUNCTIONS);

@@ -10,8 +10,8 @@ struct session;
 /* Queues all libraries at the source, unless they are unchanged since the last call. `sent_digest`
  * holds their digest, and starts as 0. */
 void slot_libraries_send(struct node *node, struct slot_stream *stream, uint64_t *sent_digest);
-/* Target: loads and replicates the library in a SYNCSLOTS message, if it has none of that name.
- * False: the message holds no library. */
+/* On a migration's target: loads and replicates the function library in a SYNCSLOTS message, unless
+ * the node has a library of that name. Returns false if the message holds no library. */
 bool slot_libraries_take(struct node *node, const struct slot_job *job, struct session *source,
                          const struct session *applier, const struct request *message);
 

@@ -16,10 +16,12 @@ struct migrations {
     struct slot_jobs jobs;
     struct planned_export *planned; /* owned; the planner's export that waits to start, or NULL */
     struct quiesce quiesce;
-    struct list grants;                  /* permissions to take slots, given to targets */
-    struct buffer import_aux, state_aux; /* a snapshot's fields on imports and open slots */
-    struct buffer synced_states;         /* the open slots that a full sync has named */
-    struct slot_set undecided_slots;     /* the slots whose change of owner is undecided */
+    struct list grants; /* permissions to take slots, given to targets */
+    /* The auxiliary RDB fields that describe running slot imports, and the slots in migrating or
+     * importing state. */
+    struct buffer import_aux, state_aux;
+    struct buffer synced_states;     /* slots' MIGRATING and IMPORTING states from a full sync */
+    struct slot_set undecided_slots; /* the slots whose change of owner is undecided */
     bool has_undecided;
     struct slot_set orphans; /* slots of other shards that may have left keys here */
     bool has_orphans;

@@ -11,7 +11,8 @@
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 
-/* Limits the wait for deferred replies: a failed disk may be the reason for the failover. */
+/* How long a planned failover waits for held-back replies to be sent. The wait is limited because
+ * they may be waiting for a failed disk, which may be the reason for the failover. */
 #define REPLIES_AWAITED_MS 1000
 
 static time_ms waited_ms(const struct node *node)
@@ -28,8 +29,8 @@ bool quiesce_has_unfinished_writes(const struct node *node)
     return has_replies && waited_ms(node) < REPLIES_AWAITED_MS;
 }
 
-/* Unfinished writes delay a shutdown by at most half of shutdown-timeout. The other half is for the
- * replicas. */
+/* Whether the shutdown must still wait for unfinished writes. They get at most half of
+ * shutdown-timeout; the other half is for the replicas to catch up. */
 bool quiesce_delays_stop(const struct node *node)
 {
     return node->is_stopping && !wait_is_set(node->engine, WAIT_SHUTDOWN) &&

@@ -9,7 +9,8 @@
 struct node;
 
 struct quiesce {
-    time_ms since_ms; /* 0: not quiescing */
+    /* Since when new writes are held back for a planned failover or a shutdown; 0: they are not. */
+    time_ms since_ms;
 };
 
 /* True while a MIGRATE is in progress, or replies to writes are deferred. */

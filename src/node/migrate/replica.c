@@ -1,5 +1,6 @@
-/* Imports as a replica follows them. A replica deletes no keys itself: the stream does that before
- * FINISH. A job that is still open when the node becomes a primary is ended by import.c. */
+/* A replica's side of the slot imports of its primary. The replica deletes no keys by itself: the
+ * replication stream has the deletions before SYNCSLOTS FINISH. If an import is still open when the
+ * replica is promoted, import.c ends it. */
 #include "node/migrate/replica.h"
 
 #include "keyspace/hidden.h"

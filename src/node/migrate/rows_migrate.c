@@ -5,7 +5,7 @@
 
 #define KEY_ARGUMENT     3
 #define OPTIONS_FIRST    6
-#define TIMEOUT_USUAL_MS 1000 /* used if the argument is not positive */
+#define TIMEOUT_USUAL_MS 1000 /* MIGRATE's timeout if its timeout argument is not positive */
 #define MOVED_KEY        (KEY_RW | KEY_ACCESS | KEY_DELETE)
 
 static const char syntax_error[] = "ERR syntax error";
@@ -55,7 +55,9 @@ static bool migrate_keys(const struct bytes *argv, uint32_t argc, struct key_pla
 static void migrate(struct call *call)
 {
     struct key_migration_plan plan;
-    call_propagate_nothing(call); /* replicas get a DEL later, of the keys that reach the target */
+    /* Do not replicate MIGRATE itself. The replicas later get a DEL for the keys that have reached
+     * the target. */
+    call_propagate_nothing(call);
     const char *error = read_options(call->argv, call->argc, call, &plan);
     if (error != NULL) {
         reply_error(call, error);

@@ -11,17 +11,19 @@
 /* This struct must not move after its init. Sizes are those before compression. */
 struct slot_stream {
     struct snapshot_iterator_encoder encoder;
-    struct snapshot_iterator *iterator; /* owned; NULL unless the snapshot is being read */
-    struct entry_commands *cursor;      /* owned; the position in a large value */
+    /* Owned; the iterator over the snapshot of the migrating slots. NULL unless that snapshot is
+     * being read. */
+    struct snapshot_iterator *iterator;
+    struct entry_commands *cursor; /* owned; how far the current large value has been encoded */
     struct buffer scratch;
     /* The output that is sent first: the snapshot, and messages that may overtake `changes`. */
     struct output front;
     struct output changes; /* writes since the snapshot began; sent when the snapshot is complete */
     int64_t front_db, changes_db; /* the database last selected in each queue; -1: none */
-    struct sink *packer;          /* owned; NULL: not compressed */
-    struct sink sink;             /* appends what is sent to the output `to` */
-    struct output *to;            /* the connection's output; borrowed during slot_stream_send */
-    uint64_t changes_size;        /* bytes of all changes so far */
+    struct sink *packer;   /* owned; the stream's compressor, or NULL if it is sent uncompressed */
+    struct sink sink;      /* a sink that appends the stream's bytes to the output `to` */
+    struct output *to;     /* the connection's output; borrowed during slot_stream_send */
+    uint64_t changes_size; /* total bytes of the writes queued for the migration's target so far */
     uint64_t sent_size;
 };
 
@@ -36,7 +38,7 @@ void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes com
 /* Queues a message of the migration protocol behind all queued writes. If those writes still wait
  * for the snapshot to end, the message goes ahead of them. */
 void slot_stream_add_message(struct slot_stream *stream, struct bytes command);
-/* Moves up to `bytes` to the connection's output. */
+/* Moves up to `bytes` bytes of the slot migration's queued stream to the output `to`. */
 void slot_stream_send(struct slot_stream *stream, struct output *to, size_t bytes);
 
 static inline size_t slot_stream_waiting(const struct slot_stream *stream)

@@ -21,7 +21,9 @@
 
 #define WAIT_FIRST_MS 4
 #define DOUBLINGS_MAX 8
-#define JUDGED_AFTER  32 /* the length of the writers' waits is reviewed after so many waits */
+/* Clients that write to migrating slots are slowed by short waits. The length of a wait is reviewed
+ * after the time of this many waits. */
+#define JUDGED_AFTER  32
 #define JUDGED_MAX_MS 500
 #define STOPPED_MS    1000
 

@@ -5,7 +5,7 @@
 
 #include "base/units.h"
 
-/* Byte counts of one export; the first two are totals since its start. */
+/* Byte counts of one outgoing slot migration. `written` and `taken` are totals since its start. */
 struct throttle_facts {
     uint64_t written; /* bytes that clients have written to the exported slots */
     uint64_t taken;   /* bytes that the target has got, including the snapshot */
@@ -17,10 +17,10 @@ struct throttle_facts {
 struct slot_throttle {
     struct throttle_facts seen;
     uint64_t debt;       /* bytes that clients have written beyond the allowed rate */
-    time_ms progress_ms; /* when the target last took bytes, or had them all */
+    time_ms progress_ms; /* when the migration's target last took bytes, or had caught up */
     time_ms until_ms;    /* until when writers wait; 0: they do not wait */
-    unsigned doublings;  /* how often the longest wait of writers has been doubled */
-    time_ms judged_ms;   /* when the length of the writers' waits was last reviewed */
+    unsigned doublings;  /* how many times the maximum delay of writing clients has been doubled */
+    time_ms judged_ms; /* when the throttle last reviewed how long it makes writing clients wait */
     /* The bytes written beyond the allowed rate, as of the last review of the writers' waits. */
     uint64_t judged_debt;
 };

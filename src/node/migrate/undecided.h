@@ -5,7 +5,8 @@
 struct node;
 struct permit;
 
-/* Adjusts the permit's slot verdicts; call it whenever they are derived from the cluster view. */
+/* Makes requests wait for slots whose change of owner is undecided. Call it whenever the permit's
+ * state for each slot is derived from the cluster view. */
 void undecided_slots_apply(struct node *node, struct permit *permit);
 
 #endif

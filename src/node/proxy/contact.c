@@ -1,9 +1,11 @@
-/* Contact with each member: since when it has been silent, and the verdict (relay/verdict.h).
+/* Tracks since when each cluster member has been silent towards the proxy, and what follows from
+ * that (relay/verdict.h).
  *
- * A request may block, so a quiet hop proves nothing. Silence begins with a question that a member
- * answers at once: a new hop, a subscription link's HOP_SYNC, or a PING of the bus. It ends with
- * any byte on any hop. While something is awaited from a quiet member, and while it is silent, a
- * probe asks again: a hop without a client, which is closed once it has opened.
+ * A request may block, so a quiet hop (the proxy's connection to a member) proves nothing. Silence
+ * counts from a message that a member should answer at once: the opening of a hop, a subscription
+ * link's HOP_SYNC, or a bus PING. It ends with any byte on any hop. While the proxy awaits
+ * something from a quiet member, and while a member is silent, the proxy probes it: it opens a hop
+ * without a client, and closes it again.
  *
  * Safety does not rest on any of this. A member runs a request only under its lease. */
 #include "node/proxy/internal.h"
@@ -128,8 +130,8 @@ static void follow_bus(struct node *node, struct proxy_peer *peer, size_t index,
     }
     peer->is_silent_on_bus = is_silent;
     if (is_silent && peer->heard_ms <= since_ms) proxy_peer_note_question(peer, since_ms);
-    /* If the member has sent bytes on a hop since it fell silent on the bus, it counts as silent
-     * only from now. The next byte on a hop ends the silence. */
+    /* If the member has sent bytes to the proxy since it fell silent on the bus, it counts as
+     * silent only from now. Its next byte on a proxy connection ends the silence. */
     if (is_silent) proxy_peer_note_question(peer, node->clock.now_ms);
 }
 
@@ -155,9 +157,10 @@ static void drop_stale_hops(struct node *node, struct proxy_peer *peer)
     {
         time_ms since_ms = MAX(hop->active_ms, peer->emptied_ms);
         bool is_idle = list_is_empty(&hop->sent);
-        /* A hop that was opened before the bus reported the member's incarnation is assigned that
-         * incarnation now. The exception is a quiet hop on which a client's cache depends, since it
-         * may lead to an earlier process of the member. */
+        /* A proxy connection (hop) may have been opened before the bus reported which process the
+         * member runs (its incarnation). Assume that it leads to the present process. Do not assume
+         * that for a quiet hop on which a client's cache depends, since it may lead to an earlier
+         * process. */
         bool is_doubted =
             hop->guards_cache && node_waited_ms(node, hop->active_ms) >= PROBE_AFTER_MS;
         if (hop->incarnation == 0 && !is_doubted) hop->incarnation = peer->incarnation;
@@ -202,12 +205,13 @@ static bool is_away(const struct proxy_peer *peer, const struct metadata *metada
 {
     if (peer->why_not != NULL || peer->is_silent_on_bus) return true;
     const struct metadata_shard *shard = metadata_shard_of(metadata, &peer->id);
-    ensure(shard != NULL); /* why_not_used has found it */
+    ensure(shard != NULL); /* why_not_used has already checked that the peer has a shard */
     return peer->incarnation != 0 && shard->primary.incarnation != peer->incarnation;
 }
 
-/* Notes whether requests for a primary begin to fail, here or at another proxy. Another may have
- * noticed the outage a little earlier, so this node waits less than the whole timeout. */
+/* Notes whether a primary has been unavailable for so long that requests for it begin to fail, here
+ * or at another proxy. Another proxy may have noticed the outage a little earlier, so this node
+ * waits less than the whole proxy-timeout. */
 static void follow_outage(struct node *node, struct proxy_peer *peer,
                           const struct metadata *metadata)
 {

@@ -1,6 +1,6 @@
-/* Tracks which members may have had events for subscribers in slots that have changed owner (struct
- * slot_doubt). subscriptions.c resolves each such doubt: it confirms by HOP_SYNC that no event was
- * missed, or closes the subscribers. */
+/* When a slot changes owner, the proxy's subscribers may miss its keyspace events. This file tracks
+ * which members may have had such events (struct slot_doubt). subscriptions.c then confirms by
+ * HOP_SYNC that no event was missed, or closes the subscribers. */
 #include "node/proxy/internal.h"
 
 #include "base/memory.h"
@@ -40,8 +40,9 @@ static void doubt_owners(struct node *node, struct proxy_peer *const *peers)
     }
 }
 
-/* Records for every member that it may have had the slots of each changed shard, and their keyspace
- * events. That is possible in the versions of the metadata that this node has missed. */
+/* Records that any member may have owned the slots of each changed shard, and published their
+ * keyspace events. This node cannot rule that out, because it has missed versions of the
+ * metadata. */
 static void doubt_all(struct node *node, struct proxy_peer *const *peers)
 {
     struct proxy *proxy = node->proxy;

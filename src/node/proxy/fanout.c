@@ -1,8 +1,10 @@
-/* Requests that go to several members, and the shards that a client's WAIT is about.
+/* Proxied requests that go to several members, and tracking of the shards that a client has written
+ * to, for WAIT.
  *
- * WAIT cannot rely on the hop that carried a write, which may have closed. It waits for the
- * present offset of the shard's present primary, and tells it the tenure of the write. If a crash
- * has ended that tenure, the write may be lost and no replica counts. */
+ * WAIT cannot rely on the connection that carried a write to its primary, which may have closed. So
+ * it waits for the present offset of the shard's present primary, and tells that primary in which
+ * tenure the write ran. If a crash has ended that tenure, the write may be lost, and WAIT counts no
+ * replica. */
 #include "node/proxy/internal.h"
 
 #include "cluster/view.h"
@@ -10,11 +12,13 @@
 
 /* Where and when a client has written in one shard, which the proxy remembers for WAIT. */
 struct written_shard {
-    /* The tenure in which the client first wrote; version 0: the loss of its writes was
-     * reported. */
+    /* The primary's tenure (its period as primary) in which the client first wrote to the shard.
+     * Its version is 0 once the loss of those writes has been reported to the client. */
     struct shard_tenure tenure;
-    int32_t first_slot, last_slot; /* all written slots are in this range */
-    /* The client has had a reply to WAIT since the tenure in which it wrote ended. */
+    /* The range that contains all slots of this shard that the client has written to. */
+    int32_t first_slot, last_slot;
+    /* The primary that took the client's writes has ended its tenure, and the client has had a
+     * reply to WAIT since. */
     bool is_judged;
 };
 
@@ -143,8 +147,9 @@ static bool has_slots(const struct proxy *proxy, const struct node_id *shard)
     return false;
 }
 
-/* Whether a shard that has lost all slots has passed on the writes of the tenure `written`. It has
- * passed on the keys as its last primary had them, so `written` must be its last tenure. */
+/* Whether the writes of the tenure `written` (one process's time as primary) moved to other shards
+ * when their shard lost all its slots. The keys moved as the shard's last primary had them, so
+ * `written` must be the shard's last tenure. */
 static bool was_passed_on(const struct proxy *proxy, const struct shard_tenure *written)
 {
     for (size_t i = 1; i <= MIN(proxy->emptied_count, (size_t)EMPTIED_MAX); i++) {
@@ -254,7 +259,8 @@ struct proxy_request *fanout_create(struct node *node, struct proxy_client *clie
     if (reach == REACH_PRIMARIES) add_primaries(proxy, size);
     if (reach == REACH_WRITTEN) add_written(node, client, size);
     if (reach >= REACH_MEMBERS) add_members(proxy, reach, size);
-    /* A request needs at least one part. A part with neither slot nor member fails at once. */
+    /* If there is no node to forward the request to, add one sub-request anyway, because a request
+     * needs at least one. A sub-request with neither a slot nor a member fails at once. */
     if (draft_part_count(draft) == 0) {
         int32_t slot = reach >= REACH_MEMBERS ? PART_NO_SLOT : proxy_any_slot(proxy);
         draft_add_part(draft, (struct draft_part){ .size = size, .slot = slot });

@@ -14,14 +14,15 @@
 
 /* When the node stops, a request that has no primary delays the stop for this long. */
 #define LEAVING_WAIT_MS 500
-/* A read is sent again until its client has lost this many hops. */
+/* The proxy retries a read until this many of its connections to nodes have been lost for that
+ * client. */
 #define LOSSES_MAX 3
-/* A blocked request whose hop was closed to free a connection is sent again after about this
- * long. */
+/* When the proxy, short of connections, closes one that carries a blocked request, it sends that
+ * request again after about this long. */
 #define EVICTED_PAUSE_MS 500
-/* A blocked request's hop is ended to free a connection only after being idle for this long. Any
- * sooner, the request may not have begun to block, and the hop would close without a frame that
- * gives the request back. */
+/* When short of connections, the proxy may end one on which a request blocks, but only after it has
+ * been idle for this long. Any sooner, the request may not have begun to block, and the primary
+ * would close the connection without saying that the request has not run. */
 #define EVICTABLE_MS       100
 #define BROADCAST_RETRY_MS 1000
 
@@ -145,8 +146,9 @@ static void write_part(struct node *node, struct proxy_hop *hop, const struct re
     proxy_hop_send(node, hop, part->text);
 }
 
-/* When hops are scarce, clients take turns, and each opens all that it needs. If they competed,
- * every client would get a few hops, and all would time out. */
+/* Returns whether the proxy may open connections to members for this client now; if not, queues the
+ * client. When connections are scarce, clients take turns, and each opens all that it needs. If
+ * they competed, every client would get a few, and all would time out. */
 static bool takes_turn(struct node *node, struct proxy_client *client)
 {
     struct proxy *proxy = node->proxy;
@@ -196,9 +198,9 @@ static struct proxy_hop *find_hop(struct node *node, struct proxy_client *client
         found->user = &client_hops;
         return found;
     }
-    /* When hops are scarce, clients take turns to open them. Requests for all members are exempt,
-     * because CLIENT LIST must still work. INFO is not exempt, because every client that connects
-     * sends it. */
+    /* When the proxy is short of connections to members (hops), clients take turns to open them.
+     * Requests for all members are exempt, because CLIENT LIST must still work. INFO is not exempt,
+     * because every client that connects sends it. */
     if (why == NULL && part->request->reach != REACH_MEMBERS && !takes_turn(node, client)) {
         note_why(client, BYTES("the node of proxy-port is short of connections: raise maxclients, "
                                "or add nodes"));
@@ -231,9 +233,9 @@ static time_ms timeout_of(const struct node *node, const struct pipeline *pipeli
     return MIN(proxy_timeout_ms(node), is_brief ? VERDICT_LATE_MS : TIME_NEVER);
 }
 
-/* Whether a request for several members waits for a hop, rather than leave this member out. The
- * client may be queued to open hops, or the member's signing key may still be on its way over the
- * bus. */
+/* Whether a request for several members should wait for a connection to this member, rather than
+ * leave the member out. It waits while the client is queued to open connections, or while the
+ * member's signing key has yet to arrive over the bus. */
 static bool awaits_hop(struct node *node, const struct proxy_client *client,
                        struct proxy_peer *peer, const struct request_part *part)
 {
@@ -251,7 +253,8 @@ static bool has_waited_to_leave(const struct node *node, const struct proxy_clie
            node->clock.now_ms - pipeline->stalled_ms >= LEAVING_WAIT_MS;
 }
 
-/* Whether it is time to stop retrying the parts that members have returned without running them. */
+/* Whether it is time to stop retrying the client's forwarded requests that members have sent back
+ * without running them. */
 static bool is_overdue(const struct node *node, const struct proxy_client *client)
 {
     const struct pipeline *pipeline = &client->pipeline;
@@ -388,7 +391,8 @@ static void hop_opened(struct node *node, struct proxy_hop *hop)
     forward_make_due(node, hop->client);
 }
 
-/* All keys must be watched where the transaction will run. */
+/* Records on which connection to a primary the client's WATCH ran. All keys must be watched where
+ * the transaction will run, so a WATCH on a second connection makes EXEC fail. */
 static void note_watch(struct node *node, struct proxy_hop *hop, const struct request_part *part)
 {
     struct proxy_client *client = hop->client;
@@ -581,9 +585,9 @@ static void spare_later_writes(struct node *node, struct proxy_client *client)
         replies_tell_doubt(node, client, LIST_FIRST(&pipeline->doubted, struct request_part, link));
 }
 
-/* Half-closes the client's hops that have been blocked for `blocked_ms`, and returns whether there
- * were any. The member then answers what it can at once, and stops blocking. So an element is
- * either popped and passed on to the client, or stays in its key. */
+/* Half-closes the client's connections to members that have been blocked for `blocked_ms`, and
+ * returns whether there were any. Each member then answers what it can at once, and stops blocking.
+ * So a blocking pop either passes its element on to the client, or leaves it in its key. */
 static bool end_blocking(struct node *node, struct proxy_client *client, time_ms blocked_ms)
 {
     bool has_ended = false;
@@ -597,8 +601,8 @@ static bool end_blocking(struct node *node, struct proxy_client *client, time_ms
     return has_ended;
 }
 
-/* Ends the hops of up to `count` blocked clients. The clients are chosen round-robin, so that every
- * queue on which they block is served. */
+/* Ends the proxy's connections to members for up to `count` clients that are blocked on keys. The
+ * clients are chosen round-robin, so that every queue on which they block is served. */
 void forward_evict_blocked(struct node *node, unsigned count)
 {
     struct list *clients = &node->proxy->clients;

@@ -1,8 +1,8 @@
-/* Gaps in the messages of subscribers: whom they concern, and closing those subscribers.
+/* Finds the proxy's subscribers that may have missed Pub/Sub messages, and closes them.
  *
- * A subscriber of a stand-alone server learns of a gap by losing its connection, and so it does
- * here. A gap is on a member's subscription link (subscriptions.c) or on the bus
- * (node/bus/proxy_reports.h). */
+ * A subscriber of a stand-alone server learns of such a gap by losing its connection, and the proxy
+ * behaves the same way. Messages can be lost on the subscription link to a member (subscriptions.c)
+ * or on the bus (node/bus/proxy_reports.h). */
 #include "node/proxy/internal.h"
 
 #include "base/digest.h"

@@ -1,9 +1,9 @@
-/* A connection to a member's client port: introduces a client as the relay does, and cuts what
- * comes back into whole replies.
+/* A hop: the proxy's connection to a member's client port. It tells the member who the client is,
+ * with the handshake of primary-port's relay, and splits the member's output into whole replies.
  *
- * A hop is always read. Holding it would deadlock a client that writes its whole pipeline before it
- * reads. Only whole replies are passed on, so that a read can be repeated after any loss, and a
- * Pub/Sub message never lands inside a reply. */
+ * The proxy never stops reading a hop, since that would deadlock a client that writes its whole
+ * pipeline before it reads. Only whole replies are passed on, so that a read can be repeated
+ * whenever a connection is lost, and a Pub/Sub message never lands inside a reply. */
 #include "node/proxy/internal.h"
 
 #include "base/log.h"
@@ -14,13 +14,15 @@
 
 #define RETRY_MS       10
 #define WARN_PERIOD_MS 10000
-/* How long a hop is kept for reuse ("parked") after its client has left. This helps applications
- * that open a new connection for each request. */
+/* How long the proxy keeps a connection to a member for reuse ("parked") after the client that used
+ * it has left. This helps applications that open a new connection for each request. */
 #define PARKED_MS 1000
-/* How many hops kept for reuse are searched, at most, for one that suits a client's host. */
+/* How many of its idle connections to primaries the proxy examines, at most, to find one that it
+ * can reuse for a client's host. */
 #define PARKED_LOOKS 64
-/* While hops are being opened, another may start only if 1/RESERVE_PART of maxclients stays free
- * for them. This reserve is smaller than the share that proxy.c keeps free by closing idle hops. */
+/* While the proxy is opening connections to primaries (hops), it begins another only if
+ * 1/RESERVE_PART of maxclients stays free for those being opened. This reserve is smaller than the
+ * share that proxy.c keeps free by closing idle hops. */
 #define RESERVE_PART 10
 
 static const char why_no_key[] = "the nodes have not proved the same cluster-secret, requirepass "
@@ -56,8 +58,9 @@ static struct address address_of(const struct node *node, const struct cluster_p
     return address;
 }
 
-/* Whether maxclients lets another client begin to open hops. The last free connections are reserved
- * for clients that have begun already, and a hop to this node takes two connections. */
+/* Whether maxclients lets the proxy begin to open hops (connections to members) for another client.
+ * The last free connections are reserved for clients whose hops are already being opened. A hop to
+ * this node itself takes two connections. */
 bool proxy_hops_have_room(const struct node *node)
 {
     bool is_alone = list_is_empty(&node->proxy->opening);
@@ -236,9 +239,10 @@ static void parked_ended(struct node *node, struct proxy_hop *hop, enum hop_end 
 
 static const struct hop_user parked_hops = { parked_opened, parked_take, NULL, parked_ended };
 
-/* Keeps the hop of a client that has left for the next client, whose HOP_STATE replaces the
- * session's state at the member. A member of an earlier release would keep the former client's port
- * and last write, so its hop is closed. */
+/* When a client leaves, keeps its connection to a member for reuse by the next client, whose
+ * HOP_STATE message replaces the session's state at the member. A member of an earlier release
+ * would keep the former client's port and last write, so a connection to such a member is
+ * closed. */
 void proxy_hop_park(struct node *node, struct proxy_hop *hop)
 {
     bool is_clean = hop->phase == HOP_OPEN && list_is_empty(&hop->sent) && !hop->is_watching &&
@@ -256,8 +260,8 @@ void proxy_hop_park(struct node *node, struct proxy_hop *hop)
     list_prepend(&hop->peer->parked, &hop->in_client);
 }
 
-/* Whether two client connections are equal in all the properties that a member checks when it
- * admits a hop. */
+/* Whether two clients of the proxy have the same addresses and TLS properties. A member checks
+ * these when the proxy connects to it on a client's behalf. */
 static bool is_admitted_alike(const struct endpoint_names *a, const struct endpoint_names *b)
 {
     return strcmp(a->remote_ip, b->remote_ip) == 0 && strcmp(a->local_ip, b->local_ip) == 0 &&
@@ -312,7 +316,8 @@ void proxy_hop_tell(struct node *node, struct proxy_hop *hop, const struct hop_m
     buffer_fini(&bytes);
 }
 
-/* Returns false if the hop was destroyed. */
+/* Handles one reply on a connection from the proxy to a primary. Returns false if that has
+ * destroyed the connection. */
 static bool take_reply(struct node *node, struct proxy_hop *hop, struct bytes reply)
 {
     struct hop_frame frame;

@@ -151,8 +151,9 @@ static enum offer add_whole(const struct intake *intake, int32_t slot, uint32_t 
     return add(intake, proxy_request_create(draft), flags, MERGE_NONE);
 }
 
-/* Clients send a script once, and its digest from then on, whatever the key. So this node keeps the
- * source, for members that lack it. Returns false if this node has no source for a digest. */
+/* Caches a script's source, so that the proxy can supply it to members that lack it: clients send
+ * the source once, and then only its digest, for keys on any member. Returns false if the request
+ * names a digest whose source this node lacks. */
 static bool note_script(struct node *node, const struct command_entry *entry,
                         const struct bytes *argv)
 {
@@ -390,8 +391,8 @@ static bool has_word(const struct call *call, const char *word)
     return false;
 }
 
-/* Whether the primary of the client's pinned database is lost. To this client the whole server is
- * then away, and its requests would get LOADING. */
+/* Whether the client's database is pinned to one slot, and that slot's primary is lost. To this
+ * client the whole server is then unavailable, and its requests would get LOADING. */
 static bool is_database_lost(const struct intake *intake)
 {
     const struct node *node = intake->node;
@@ -411,8 +412,9 @@ static enum offer run_info(const struct intake *intake, bool needs_all)
     return run_here(intake, OFFER_UNCHECKED);
 }
 
-/* This node answers INFO, with the keys of all shards. Clients use INFO as a check of readiness, so
- * it leaves out a shard that does not answer, unless the request names the keyspace. */
+/* Answers INFO on proxy-port, with the key counts of all shards. Clients use INFO as a readiness
+ * check, so a shard that does not answer is left out, unless the request names the keyspace
+ * section. */
 static enum offer info(const struct intake *intake)
 {
     const struct call *call = intake->call;
@@ -430,8 +432,9 @@ static enum offer info(const struct intake *intake)
  * message goes over the bus and needs no data. */
 static enum offer publish(const struct intake *intake)
 {
-    /* Nobody knows yet that this process runs, so nobody would notice a lost message. The wait ends
-     * soon after a quorum, or when the client is closed after proxy-timeout. */
+    /* PUBLISH waits until the other nodes know that this process runs, because before that none
+     * would notice a lost message. The wait ends soon after this node has a quorum, or when the
+     * client is closed after proxy-timeout. */
     if (!intake->node->proxy->may_publish) {
         intake->client->awaited_flags = FORWARD_ALONE;
         session_await_proxy(intake->node->engine, intake->client->session);

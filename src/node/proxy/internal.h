@@ -51,15 +51,17 @@ bool proxy_hops_have_room(const struct node *node);
 /* Begins to open a hop. Returns NULL, with a reason in `why`, if no attempt can be made now. */
 struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
                                    struct proxy_client *client, const char **why);
-/* Keeps a hop whose client leaves for the next client from the same host, or destroys it. */
+/* Called when a client leaves. Keeps `hop`, the proxy's connection to a member, for the next client
+ * from the same host, or else destroys it. */
 void proxy_hop_park(struct node *node, struct proxy_hop *hop);
-/* Gives the client a hop to this member that was kept for reuse after its last client left. Returns
- * NULL if no such hop fits. */
+/* Gives the client an idle hop (a connection from the proxy) to the member `peer`. Hops are kept
+ * for reuse after their last client has left. Returns NULL if none of them fits. */
 struct proxy_hop *proxy_hop_take_over(struct proxy_peer *peer, struct proxy_client *client);
 void proxy_hops_close_parked(struct node *node, struct proxy_peer *peer);
-/* Destroys the hop without telling its hop_user. */
+/* Destroys a hop (the proxy's connection to a member) without calling its hop_user callbacks. */
 void proxy_hop_destroy(struct node *node, struct proxy_hop *hop);
-/* Tells the hop's hop_user that the hop has ended, and destroys the hop. */
+/* Destroys a proxy's connection to a member, and tells its `hop_user` that the connection has
+ * ended. */
 void proxy_hop_drop(struct node *node, struct proxy_hop *hop, const char *why);
 void proxy_hop_send(struct node *node, struct proxy_hop *hop, struct bytes bytes);
 void proxy_hop_tell(struct node *node, struct proxy_hop *hop, const struct hop_message *message);
@@ -67,8 +69,8 @@ void proxy_hops_drop_overdue(struct node *node);
 /* Looks at up to `look_count` open hops in turn, and closes the first that has been idle for
  * `idle_ms`. Returns true if it closed a hop. */
 bool proxy_hops_close_idle(struct node *node, size_t look_count, time_ms idle_ms);
-/* Whether a warning may be logged. True at most once in ten seconds: a failure repeats for each
- * client. */
+/* Whether the proxy may log a warning now. True at most once in ten seconds, because the same
+ * failure repeats for each client. */
 bool proxy_may_warn(struct node *node);
 
 /* ---- contact.c ---- */
@@ -80,13 +82,14 @@ void contact_send_pings(struct node *node);
 void contact_drop_hops(struct node *node, struct proxy_peer *peer, const char *why);
 /* Returns how long a member from which something is awaited may be quiet before it is probed. */
 time_ms contact_quiet_ms(const struct node *node);
-/* Notes that a request for the member has not run. A NULL `peer` stands for a slot without an
- * owner. */
+/* Notes that a request which the proxy routed to the member `peer` has not run. A NULL `peer`
+ * stands for a slot without an owner. */
 void contact_note_refusal(struct node *node, struct proxy_peer *peer);
 /* Whether the member has been silent or has refused for proxy-timeout, so that no request waits for
  * it any more. A NULL `peer` stands for a slot without an owner. */
 bool contact_is_lost(const struct node *node, const struct proxy_peer *peer);
-/* Returns why no client or subscription link may try to open a hop to the member, or NULL. */
+/* Returns why the proxy may not try to connect to this member now, whether for a client or for
+ * subscriptions. Returns NULL if it may. */
 const char *contact_why_no_hop(const struct proxy_peer *peer);
 /* Whether this node reaches no majority of the voters, on any port. */
 bool contact_is_cut_off(const struct proxy *proxy);
@@ -94,18 +97,19 @@ bool contact_is_cut_off(const struct proxy *proxy);
 /* ---- doubts.c ---- */
 
 uint64_t doubts_metadata_version(const struct node *node);
-/* Notes the slots that have changed hands. Call it before `peers` and the cluster's slot map
- * replace the proxy's. */
+/* Notes the slots whose owner has changed. Call it before the proxy replaces its list of peers with
+ * `peers`, and its slot map with the cluster's. */
 void doubts_note_changes(struct node *node, struct proxy_peer *const *peers, bool has_new_owners);
 
 /* ---- peers.c ---- */
 
-/* Updates the members and the slot map from the cluster view, which may drop hops. */
+/* Updates the proxy's list of members and its slot map from the cluster's state. This may close
+ * connections from the proxy to members. */
 void proxy_peers_refresh(struct node *node);
 void proxy_peers_fini(struct proxy *proxy);
 /* Whether the member owns the slot, or any slot if `slot` is -1. */
 bool proxy_peer_owns(const struct proxy *proxy, const struct proxy_peer *peer, int32_t slot);
-/* The member that a part is for, or NULL. */
+/* Returns the cluster member to which this part of a request must be sent, or NULL. */
 struct proxy_peer *proxy_peer_of(const struct proxy *proxy, const struct request_part *part);
 /* A slot whose owner is likely to answer. */
 int32_t proxy_any_slot(const struct proxy *proxy);
@@ -133,21 +137,23 @@ void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
 void replies_expect(struct proxy_client *client, const struct proxy_request *request);
 void replies_release(struct node *node, struct proxy_client *client, struct proxy_request *request);
 void replies_count_kept(struct node *node, struct proxy_client *client, int64_t change);
-/* The next three functions answer a part, and may destroy the part's request. An empty reply leaves
- * the part's member out. */
+/* The next three functions answer the part of a request that is meant for one node, and may destroy
+ * the whole request. An empty `reply` leaves that node out of the merged reply. */
 void replies_answer(struct node *node, struct proxy_client *client, struct request_part *part,
                     struct bytes reply);
 void replies_fail(struct node *node, struct proxy_client *client, struct request_part *part);
 void replies_tell_doubt(struct node *node, struct proxy_client *client, struct request_part *part);
-/* Closes a client that has waited for a primary in vain, and whose library expects no error. */
+/* Closes a client whose wait for a primary has timed out. Used in place of an error reply that the
+ * client's library would not expect. */
 void replies_give_up(struct node *node, struct proxy_client *client);
-/* Passes a FRAME_STALE or FRAME_ALL_STALE on to the client, as an invalidation. */
+/* Sends the client a CLIENT TRACKING invalidation for a member's FRAME_STALE or FRAME_ALL_STALE. */
 void replies_invalidate(struct node *node, struct proxy_client *client,
                         const struct hop_frame *frame);
 
 /* ---- tracking.c ---- */
 
-/* Turns tracking on for an open hop, if its client tracks. Call it before sending a request. */
+/* Turns CLIENT TRACKING on for an open connection from the proxy to a member, if the connection's
+ * client uses tracking. Call it before sending a request. */
 void proxy_tracking_begin(struct node *node, struct proxy_hop *hop);
 void proxy_tracking_change(struct node *node, struct proxy_client *client,
                            const struct tracking_mode *mode);
@@ -161,12 +167,12 @@ void forward_make_due(struct node *node, struct proxy_client *client);
 /* Sends the client's requests that may be sent now. Then closes the session if it must end, or
  * unblocks it if its pipeline has room again. */
 void forward_settle(struct node *node, struct proxy_client *client);
-/* Takes `client`, the first of the clients that wait to open hops, out of their queue. Allows it to
- * open hops, and then runs forward_settle for it. */
+/* Lets `client` open its connections to cluster members; it must be first in the queue of clients
+ * that wait to do so. Removes it from the queue, and sends its requests by forward_settle. */
 void forward_give_turn(struct node *node, struct proxy_client *client);
 /* Closes the client once its outstanding replies are sent, and runs no more of its requests. */
 void forward_send_away(struct node *node, struct proxy_client *client);
-/* Gives each client that tracks in broadcast mode a hop to every primary. */
+/* Gives each proxy client that uses CLIENT TRACKING BCAST a connection to every primary. */
 void forward_cover_broadcasts(struct node *node);
 /* Ends up to `count` hops whose requests block. The requests are sent again after a pause. */
 void forward_evict_blocked(struct node *node, unsigned count);

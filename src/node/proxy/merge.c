@@ -1,7 +1,8 @@
-/* Merging replies. They are cut and joined as bytes, so the protocol's version rarely matters.
+/* Merges the replies of several members into one. They are cut and joined as bytes, so the RESP
+ * version rarely matters.
  *
- * Each function returns false if a reply has another shape than its command gives. What was written
- * until then is taken back. */
+ * Each function returns false if a reply lacks the structure expected for its command. The output
+ * written until then is discarded. */
 #include "node/proxy/merge.h"
 
 #include "base/ensure.h"
@@ -155,10 +156,11 @@ static struct bytes choose_key(struct replies replies, uint64_t random)
 
 /* ---- plans --------------------------------------------------------------------------------- */
 
-/* The reply of one part, while the commands of a plan are merged one after the other. */
+/* Reads the reply to one part of a request that was split by slot. The replies of all parts are
+ * merged one command at a time. */
 struct merge_reader {
     struct bytes rest;
-    struct bytes piece;    /* the part's reply to the command at hand */
+    struct bytes piece;    /* this part's reply to the command that is being merged */
     const uint32_t *taken; /* identifies the command whose reply was last read from this part */
 };
 

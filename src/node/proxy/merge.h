@@ -1,4 +1,5 @@
-/* Makes one reply of the replies to a request's parts. It is pure. */
+/* Merges the replies to a request that the proxy has sent in several parts into one reply for the
+ * client. The code is pure. */
 #ifndef EIR_NODE_PROXY_MERGE_H
 #define EIR_NODE_PROXY_MERGE_H
 

@@ -4,7 +4,8 @@
 
 #include "base/buffer.h"
 
-/* Appends one line for each database, without the section's title. */
+/* Adds up the INFO keyspace sections in `texts`. Appends one line for each database, without the
+ * section's title. */
 void merge_info(const struct bytes *texts, size_t count, struct buffer *into);
 
 #endif

@@ -18,22 +18,27 @@
 #define PIPELINE_SIZE_MAX  MIB
 
 struct pipeline {
-    struct list requests; /* owned; oldest first */
-    struct list unsent;   /* the parts still to send, in order; invalid while `must_resend` */
-    struct list doubted;  /* parts that may have run. Nothing is sent while there are any */
+    struct list requests; /* owned; the client's pending requests, oldest first */
+    struct list unsent;   /* the requests' unsent parts, in order; invalid while `must_resend` */
+    /* The request parts that may or may not have run. Nothing more is sent while this list is not
+     * empty. */
+    struct list doubted;
     uint32_t part_count;
-    uint32_t sent_count; /* the number of parts that are sent and not answered */
-    size_t size;         /* of all requests in the pipeline, in bytes */
+    uint32_t sent_count; /* how many request parts were sent to members and await a reply */
+    size_t size;         /* the total size of all requests in the pipeline, in bytes */
     uint64_t generation; /* the generation of the slot map that routed the outstanding parts */
-    const void *member;  /* the member with all outstanding parts; NULL: several have some */
+    /* The cluster member to which all unanswered sub-requests were sent. NULL if they went to
+     * several members. */
+    const void *member;
     bool must_resend;
     unsigned attempts; /* the number of retries since a request was last answered */
     time_ms resend_ms;
-    time_ms stalled_ms; /* since when a part has waited for a member; 0: none does */
+    time_ms stalled_ms; /* since when a request has waited for a member; 0: none waits */
 };
 
 void pipeline_init(struct pipeline *pipeline);
-/* Destroys the requests. No part may be in another list any more. */
+/* Destroys the pipeline's requests. The caller must first remove their parts from all other
+ * lists. */
 void pipeline_fini(struct pipeline *pipeline);
 
 static inline struct proxy_request *pipeline_first(const struct pipeline *pipeline)
@@ -46,7 +51,7 @@ static inline bool pipeline_is_broken(const struct pipeline *pipeline)
     return !list_is_empty(&pipeline->doubted);
 }
 
-/* Whether a request with these flags may be added now. */
+/* Whether the client's pipeline in the proxy can take a request with these flags now. */
 bool pipeline_has_room(const struct pipeline *pipeline, uint32_t flags);
 void pipeline_add(struct pipeline *pipeline, struct proxy_request *request);
 /* Replaces the pipeline's only request, which must have no outstanding part. Returns the old
@@ -77,14 +82,16 @@ void pipeline_on_answer(struct pipeline *pipeline, struct request_part *part);
 /* Records that a request's part may have run, but will get no answer. */
 void pipeline_on_doubt(struct pipeline *pipeline, struct request_part *part);
 
-/* Starts timing the wait for a member, unless it is timed already. Call it when a request's part
- * waits for a hop to open, or for a member whose answer is optional. */
+/* Starts timing the wait for a member, unless it is timed already. Call it when a part of a request
+ * waits for the connection to a member to open, or for a member whose answer is optional. */
 void pipeline_note_stall(struct pipeline *pipeline, time_ms now_ms);
-/* Restarts the wait for a member, as when a request comes back after blocking at its primary. */
+/* Resets the timer of the pipeline's wait for a member, for example when a request comes back after
+ * blocking at its primary. */
 void pipeline_note_progress(struct pipeline *pipeline);
 /* True if the oldest request will never be answered. */
 bool pipeline_is_stuck(const struct pipeline *pipeline);
-/* True if a write behind the oldest request has a reply, or is about to get one. */
+/* True if a write that comes after the pipeline's oldest request has a reply, or is about to get
+ * one. */
 bool pipeline_has_later_write(const struct pipeline *pipeline);
 
 #endif

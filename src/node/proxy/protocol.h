@@ -1,10 +1,11 @@
-/* What two nodes say on a hop or a subscription link, beside a client's requests and their replies.
+/* The control protocol between a proxy and a member. It runs on hops (connections that carry
+ * forwarded requests and their replies) and on the proxy's subscription links.
  *
- * After the relay's introduction (relay/protocol.h) the connection is a session at the member, and
- * speaks RESP. The proxy sends *messages*: requests whose first word is no command. They get no
- * reply, and neither do the commands of a transaction, so each forwarded request has one answer.
- * The member sends *frames*: pushes, in RESP2 too. No command or script can produce a push on such
- * a session, so a client's data are never mistaken for one. */
+ * After the handshake of relay/protocol.h, the connection is a session at the member, and speaks
+ * RESP. The proxy sends *messages*: requests whose first word is no command. They get no reply, and
+ * neither do the commands of a transaction, so each forwarded request has one answer. The member
+ * sends *frames*: RESP pushes, in RESP2 too. No command or script can produce a push on such a
+ * session, so a client's data are never mistaken for a frame. */
 #ifndef EIR_NODE_PROXY_PROTOCOL_H
 #define EIR_NODE_PROXY_PROTOCOL_H
 
@@ -12,12 +13,12 @@
 #include "engine/pubsub/pubsub.h"
 
 enum hop_message_type {
-    /* Gives the member the state of the client's session. A member that stopped running the hop's
-     * requests, after refusing one, then runs them again. */
+    /* Gives the member the state of the client's session. After refusing a request, a member runs
+     * no further requests from that proxy connection until it gets this message. */
     HOP_STATE,
     HOP_MULTI, /* the following commands are queued */
     HOP_UNWATCH,
-    HOP_SCRIPT, /* `text` is the source of a script that the member lacked */
+    HOP_SCRIPT, /* supplies a script that the receiving node lacked; `text` is its source code */
     /* The proxy cannot supply a missing script for the next request, so the member replies
      * NOSCRIPT. */
     HOP_NO_SOURCE,
@@ -26,14 +27,17 @@ enum hop_message_type {
     /* Sets the hop's CLIENT TRACKING mode to `number` (bits of enum track_flag). For BCAST, each
      * such message adds the key prefix in `text`. */
     HOP_TRACK,
-    HOP_CACHING, /* passes the client's CLIENT CACHING on to the member */
-    /* Answers FRAME_PING. It counts as soon as it arrives, even if it is queued behind a blocked
-     * request. */
+    HOP_CACHING, /* passes a client's CLIENT CACHING from the proxy to the serving node */
+    /* The proxy's answer to FRAME_PING. The member takes it as a sign of life as soon as it
+     * arrives, even if it is queued behind a blocked request. */
     HOP_PONG,
     HOP_CONFIRM,     /* asks for an OK, which shows that earlier messages have arrived */
     HOP_FIND_SCRIPT, /* asks for the script whose digest is `text`; may get an error */
-    /* The remaining messages make the connection a subscription link. */
-    HOP_SUBSCRIBE, /* subscribes to `text` of `kind`, for `number` clients */
+    /* A proxy's connection that sends one of the message types below becomes a subscription link,
+     * which carries Pub/Sub messages. */
+    /* Subscribes to the channel or pattern `text` on behalf of `number` clients. `kind` is the kind
+     * of subscription. */
+    HOP_SUBSCRIBE,
     HOP_UNSUBSCRIBE,
     HOP_SYNC, /* asks the member to echo `number` in a FRAME_SYNCED */
     HOP_MESSAGE_TYPE_COUNT
@@ -45,8 +49,9 @@ enum track_flag {
     TRACK_OPT_IN = 4,
     TRACK_OPT_OUT = 8,
     TRACK_NO_LOOP = 16,
-    /* Tracking starts late on this hop, so invalidations may have been missed. The member
-     * invalidates the client's whole cache with FRAME_ALL_STALE. */
+    /* CLIENT TRACKING starts late on this connection from the proxy, so the client may have missed
+     * invalidations. The receiving node invalidates the client's whole cache with
+     * FRAME_ALL_STALE. */
     TRACK_LATE = 32,
 };
 
@@ -54,25 +59,29 @@ enum hop_sync { HOP_SYNC_DEFAULT, HOP_SYNC_ON, HOP_SYNC_OFF };
 
 /* The state of a client's session, as the proxy passes it to a member. It holds no password. */
 struct hop_state {
-    struct bytes user; /* borrowed */
+    struct bytes user; /* borrowed; the name of the client's ACL user */
     bool is_user_open; /* the user needs no password on the proxy's node */
     bool answers_ping; /* the proxy answers FRAME_PING; since release 0.5 */
     uint32_t db;
-    bool is_pinned; /* the database is pinned at the proxy */
+    bool is_pinned; /* the proxy's node has `db` in its cluster-pinned-databases */
     bool is_resp3;
     bool is_no_touch;
     enum hop_sync sync;
-    /* The metadata version that the member must have, because the metadata hold the shared
-     * settings. */
+    /* The metadata version that a member needs before it runs the forwarded requests, because the
+     * metadata hold the settings that all nodes share. */
     uint64_t version;
     /* The next fields apply to a single request, which is the client's only outstanding one. */
     bool has_slot; /* the keyless request runs only where `slot` is served */
     uint16_t slot;
-    uint64_t digest; /* not 0: the member must serve exactly the slots of this digest */
-    uint64_t tenure; /* for WAIT: the shard's tenure in which the awaited writes ran; otherwise 0 */
+    /* A digest of a set of slots. Unless it is 0, the request runs only if the member serves
+     * exactly those slots. */
+    uint64_t digest;
+    /* For WAIT, identifies the tenure (one process's time as the shard's primary) in which the
+     * awaited writes ran; otherwise 0. */
+    uint64_t tenure;
     time_ms waited_ms;
-    /* If not 0, the proxy reuses this hop for another client from now on. That client has this
-     * port, and the same IP address as the previous client. */
+    /* If not 0, the port of a new client for which the proxy reuses this connection from now on.
+     * The new client has the same IP address as the previous one. */
     uint16_t client_port;
 };
 
@@ -80,7 +89,7 @@ struct hop_message {
     enum hop_message_type type;
     struct hop_state state;
     enum pubsub_kind kind;
-    struct bytes text; /* borrowed */
+    struct bytes text; /* borrowed; a script, digest, prefix or channel, depending on `type` */
     uint64_t number;
 };
 
@@ -90,8 +99,9 @@ bool hop_message_is(const struct bytes *argv);
 /* Returns false if the message is malformed. */
 bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_message *message);
 
-/* The first three frame types stand in place of a reply: the request has not run, and no later
- * request runs until the next HOP_STATE. */
+/* The types of the control frames that a member sends to a proxy. The first three replace a reply:
+ * the request has not run, and no later request runs until the proxy sends the session's state
+ * again (HOP_STATE). */
 enum frame_type {
     /* The request has not run; in the first of consecutive such frames, `text` says why. */
     FRAME_NOT_RUN,
@@ -99,7 +109,8 @@ enum frame_type {
      * `request` is not empty, the proxy retries with that instead of the original. */
     FRAME_UNBLOCKED,
     FRAME_NO_SCRIPT, /* `text` is the digest of the script that the request needs */
-    /* The hop closes: no unanswered request has run or will run, and no message was lost. */
+    /* The member is closing its connection from the proxy. No unanswered request has run or will
+     * run, and no message was lost. */
     FRAME_CLOSING,
     /* Answers the proxy's HOP_SYNC message. `text` echoes the number in that message, and `request`
      * holds the member's version of the metadata. */
@@ -108,7 +119,9 @@ enum frame_type {
      * arrive between any two replies. */
     FRAME_STALE,
     FRAME_ALL_STALE,
-    FRAME_PING, /* before the reply to a blocked request: does the proxy still read this hop? */
+    /* Sent before the reply to a blocked request, to check that the proxy still reads this
+     * connection. */
+    FRAME_PING,
     FRAME_TYPE_COUNT
 };
 
@@ -119,7 +132,7 @@ enum frame_type {
 
 struct hop_frame {
     enum frame_type type;
-    struct bytes text, request; /* borrowed */
+    struct bytes text, request; /* borrowed; their meaning depends on the frame's `type` */
 };
 
 static inline bool frame_is(struct bytes reply)
@@ -135,7 +148,7 @@ bool frame_read(struct bytes reply, struct hop_frame *frame);
 /* A message that a subscription link brings. All of it is borrowed. */
 struct published_message {
     enum pubsub_kind kind;
-    struct bytes subscribed; /* the channel or pattern */
+    struct bytes subscribed; /* the subscribed channel or pattern that the message matched */
     struct bytes channel, payload;
 };
 bool published_message_read(struct bytes reply, struct published_message *message);

@@ -1,5 +1,5 @@
-/* The proxy service: accepts the clients of proxy-port and the hops of other nodes, gives the
- * clients their turns, and keeps the connections within maxclients. */
+/* The proxy service: accepts the clients of proxy-port and the connections from other nodes'
+ * proxies (hops), schedules the clients, and keeps the connections within maxclients. */
 #include "node/proxy/proxy.h"
 
 #include "base/error_text.h"
@@ -11,12 +11,14 @@
 #include "node/proxy/internal.h"
 
 #define HOP_IDLE_MS 60000
-/* The limit on new hops per turn. Thousands of connects in one turn would starve the bus, and
- * overflow the members' listen backlogs. */
+/* The most connections that the proxy opens to cluster members in one turn. Thousands of connects
+ * in one turn would starve the bus, and overflow the members' listen backlogs. */
 #define OPENINGS_PER_TURN 64
-/* The cron looks at this fraction of the hops, so at each hop about every ten seconds. */
+/* Each run of the cron checks one in this many of the proxy's connections to members, so each is
+ * checked about every ten seconds. */
 #define HOP_LOOK_PART 100
-/* Idle hops are closed while less than this part of maxclients is free. */
+/* Idle connections between proxies and members are closed while less than 1/HEADROOM_PART of
+ * maxclients is free. */
 #define HEADROOM_PART  8
 #define SHORTAGE_LOOKS 32
 /* How often the proxy rechecks the members while one of them is late in answering. Requests for
@@ -116,8 +118,9 @@ static const char *why_in_doubt(const struct node *node)
     return group.has_quorum ? NULL : why_cut_off;
 }
 
-/* Lets PUBLISH run once this process has a quorum, and all nodes have answered it or have had the
- * time to. They then notice if it crashes. Loading is no obstacle: messages need only the bus. */
+/* Allows PUBLISH on proxy-port once this node has a quorum, and all nodes have answered it since
+ * its start or have had the time to. From then on, those nodes would notice if this node crashed.
+ * PUBLISH is allowed even during loading, because messages need only the bus. */
 static void review_publishing(struct node *node)
 {
     struct group_view group;
@@ -153,8 +156,9 @@ static void review_quorum(struct node *node)
     if (!node->is_stopping) set_closed(node, why);
 }
 
-/* Closes a new client. A client that was accepted just before the port closed gets no `error`:
- * every library reconnects then, whereas a Celery worker exits if its first command gets one. */
+/* Closes a new client, after sending `error` unless that is NULL. A client that was accepted just
+ * before proxy-port closed gets no error: every library reconnects after a plain close, whereas a
+ * Celery worker exits if its first command gets an error. */
 static void refuse_client(struct node *node, struct session *session, const char *error)
 {
     if (error != NULL) resp_error(&session->writer, error);
@@ -170,8 +174,8 @@ static void proxy_accepted(struct node *node, struct link *link)
     struct session *session = link->session;
     if (session->close != SESSION_STAYS) return;
     if (!proxy->may_publish && node->cluster != NULL) review_publishing(node);
-    /* Keep a quarter of maxclients free: if clients took all connections, no hop could be opened
-     * for them. */
+    /* Keep a quarter of maxclients free: if clients took all connections, the proxy could open none
+     * to forward their requests. */
     if ((int64_t)proxy->client_count >= node->config->maxclients - node->config->maxclients / 4)
         refuse_client(node, session, error_proxy_full);
     else if (proxy->why_closed != NULL)
@@ -220,10 +224,12 @@ static void settle_clients(struct node *node)
         forward_settle(node, LIST_FIRST(&proxy->due, struct proxy_client, in_due));
 }
 
-/* Closes hops while the node is near maxclients. A hop from another node's proxy is gone only in
- * the turn after it is closed, so this function counts those closes itself. Blocked clients, such
- * as queue workers, may be waiting for a client that needs a connection. So if no idle hop is
- * found, blocked clients take turns to give up their hops, and poll instead. */
+/* Closes hops (connections between a proxy and a member) while the node is near maxclients. A hop
+ * from another node's proxy is gone only in the turn after it is closed, so this function counts
+ * those closes itself.
+ *
+ * Blocked clients, such as queue workers, may be waiting for a client that needs a connection. So
+ * if no idle hop is found, blocked clients take turns to give up their hops, and poll instead. */
 static void make_room(struct node *node)
 {
     const struct proxy *proxy = node->proxy;
@@ -259,7 +265,8 @@ static void proxy_before_clients(struct node *node)
     while ((session = relay_take_hop(node, &trust)) != NULL)
         if (session->close == SESSION_STAYS) served_adopt(node, session, trust);
     if (node->is_stopping) set_closed(node, "this node is stopping");
-    /* The port opens in the turn in which CLUSTER INFO shows a quorum, not at the next cron. */
+    /* Check the quorum now, so that proxy-port opens in the turn in which CLUSTER INFO shows a
+     * quorum, and not at the next cron. */
     if (proxy->why_closed != NULL && has_port(node)) review_quorum(node);
     settle_clients(node);
 }

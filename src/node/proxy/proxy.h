@@ -9,11 +9,11 @@
 struct proxy_view {
     size_t client_count;
     size_t waiting_count; /* clients with a request that has no primary */
-    size_t opening_count; /* hops that are still being opened, while their clients wait */
-    size_t hop_count;     /* hops that this node has opened, subscription links included */
-    size_t parked_count;  /* opened hops that wait for the next client */
+    size_t opening_count; /* connections to nodes that are being opened, while clients wait */
+    size_t hop_count;     /* this proxy's connections to members, subscription links included */
+    size_t parked_count;  /* idle connections to members, kept for the next client */
     size_t probe_count;   /* hops opened to test whether a silent member answers */
-    size_t served_count;  /* hops that this node serves */
+    size_t served_count;  /* connections from proxies whose requests this node runs */
 };
 struct proxy_view proxy_look(const struct node *node);
 
@@ -25,7 +25,8 @@ bool proxy_is_open(const struct node *node);
  * to it. Returns true while replies are still on their way through this node. */
 bool proxy_prepare_stop(struct node *node);
 
-extern const struct service proxy_service;     /* handles connections accepted on proxy-port */
-extern const struct service proxy_hop_service; /* for CONNECTION_HOP */
+extern const struct service proxy_service; /* handles connections accepted on proxy-port */
+/* Handles the connections over which the proxy forwards requests (CONNECTION_HOP). */
+extern const struct service proxy_hop_service;
 
 #endif

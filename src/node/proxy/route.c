@@ -6,9 +6,10 @@
 #define CACHE       .kind = ROUTE_KEYS, QUEUED, .is_cache = true
 #define SPLIT(step) CACHE, .key_step = (step)
 
-/* The commands to split are listed by name and not found by the command tip multi_shard, which
- * MSETEX has despite its NX and XX. Only a few write commands are allowed in a split transaction,
- * so that a job queue fails at once in a database whose transactions are split. */
+/* The commands that the proxy splits across shards are listed by name. The command tip multi_shard
+ * is no guide, because MSETEX has it despite its NX and XX. Only a few write commands are allowed
+ * in a transaction that is split. So a job queue, which needs atomic transactions, fails at once in
+ * a database whose transactions are split. */
 /* clang-format off */
 static const struct {
     const char *name;

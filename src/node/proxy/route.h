@@ -1,5 +1,5 @@
-/* Where a command of proxy-port runs. Commands with keys follow from their rows; the others are
- * named in one table. */
+/* Routing: which node runs a command sent to proxy-port. For commands with keys this follows from
+ * the command table; the others are listed in one routing table. */
 #ifndef EIR_NODE_PROXY_ROUTE_H
 #define EIR_NODE_PROXY_ROUTE_H
 
@@ -10,26 +10,32 @@ enum route_kind {
     /* Commands that this node answers: */
     ROUTE_CONNECTION, /* answered here, even while this node loads or runs a script */
     ROUTE_HERE,
-    ROUTE_PING,    /* answered here, unless the primary of a pinned database is away */
-    ROUTE_PUBLISH, /* answered here, even while this node runs a script */
+    ROUTE_PING,    /* PING: this node answers, unless a pinned database's primary is unavailable */
+    ROUTE_PUBLISH, /* PUBLISH: this node answers it, even while it runs a script */
     ROUTE_TRACKING,
-    ROUTE_SUBSCRIBE, /* answered here, once the subscription links have the subscription */
+    /* A subscribing command. It is answered here, once the proxy has subscribed on its links to the
+     * members. */
+    ROUTE_SUBSCRIBE,
     ROUTE_USERS,     /* changes users; allowed only if the cluster shares them */
-    ROUTE_FUNCTIONS, /* changes functions; allowed only if the cluster shares them */
-    ROUTE_OPTIONS,   /* changes options; allowed only if the cluster shares them */
+    ROUTE_FUNCTIONS, /* the command changes Lua functions, so the cluster must share functions */
+    ROUTE_OPTIONS,   /* the command changes options; allowed only if they are shared cluster-wide */
     ROUTE_REFUSED,
     ROUTE_NO_CLUSTER, /* the command gets the error of a stand-alone server */
-    ROUTE_SLOT_MAP,   /* gets a stand-alone server's error, unless proxy-announce is set */
-    ROUTE_INFO,       /* the keyspace section comes from all primaries */
+    /* CLUSTER SLOTS and similar commands. They get the error of a stand-alone server, unless
+     * proxy-announce is set. */
+    ROUTE_SLOT_MAP,
+    ROUTE_INFO, /* the keyspace section comes from all primaries */
     /* Commands that are forwarded: */
-    ROUTE_KEYS, /* to the owner of the keys' slot; without keys, to any primary */
+    /* The command is forwarded to the owner of its keys' slot or, if it has no keys, to any
+     * primary. */
+    ROUTE_KEYS,
     ROUTE_WATCH,
     ROUTE_EXEC,
     ROUTE_WAIT,
     ROUTE_MEMBERS,
     /* If the client's database is pinned, the routes below lead to the owner of that database's
      * slot instead. */
-    ROUTE_SCAN,     /* to the owner of the cursor's slot */
+    ROUTE_SCAN,     /* the command goes to the owner of the slot that its SCAN cursor is in */
     ROUTE_DATABASE, /* the command goes to all primaries */
     /* The command goes to all primaries, if each database concerned is pinned or in
      * proxy-split-databases. */
@@ -37,7 +43,7 @@ enum route_kind {
 };
 
 struct command_route {
-    uint8_t kind;     /* enum route_kind */
+    uint8_t kind;     /* how the proxy routes the command: an enum route_kind */
     uint8_t merge;    /* enum merge: how to combine the replies of several members or slots */
     uint8_t key_step; /* the words per key when the command is split; 0: it is never split */
     bool is_queued;   /* the command may stand in a transaction */

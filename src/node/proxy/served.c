@@ -1,9 +1,10 @@
-/* A member's side of hops and subscription links.
+/* The receiving end of the connections that a proxy opens to a member: hops, which forward a
+ * client's requests, and subscription links.
  *
- * A hop is an ordinary session, and its usual request takes the fast path. It differs where a
- * client would be redirected, or told to try again: then it gets a frame that says that the request
- * has not run. That is decided before the request runs, and never from its reply, because a script
- * can write and then return MOVED. */
+ * A hop is an ordinary session, and its usual request takes the fast path. But where a client would
+ * be redirected or told to try again, the proxy gets a frame saying that the request has not run.
+ * That is decided before the request runs, and never from its reply, because a script can write and
+ * then return MOVED. */
 #include "node/proxy/internal.h"
 
 #include "base/memory.h"
@@ -23,18 +24,19 @@
 #include "repl/backlog.h"
 #include "script/scripts.h"
 
-/* A hop that has run nothing yet does not count as idle for this long: its first request is on its
- * way. */
+/* A connection from a proxy that has run no request yet does not count as idle during this time,
+ * because its first request is on its way. */
 #define FIRST_REQUEST_MS 1000
 
 struct served {
     struct list_link link;
     struct session *session;
     enum hop_trust trust;
-    /* Why this node refuses the hop's requests until the proxy sends the session's state again
-     * (HOP_STATE). The first refusal carries this text. NULL: requests run. */
+    /* Why this node refuses the requests on a proxy's connection until the proxy sends the
+     * session's state again (HOP_STATE). The first refusal carries this text. NULL: requests
+     * run. */
     const char *why_not;
-    bool has_had_state; /* a HOP_STATE was accepted */
+    bool has_had_state; /* this node has accepted a session state (HOP_STATE) from the proxy */
     /* Marks a request whose script neither this node nor the proxy has (HOP_NO_SOURCE), by the
      * output position of its reply. The position still identifies the request if it waits and is
      * tried again. */
@@ -167,8 +169,8 @@ static void take_state(struct node *node, struct served *served, const struct ho
     set_flag(session, SESSION_INTERCEPTED, false);
 }
 
-/* Whether this node trusts the hop's proxy to have checked its client's permissions. The hop may
- * then do things that no ACL check on this node covers. */
+/* Whether this node trusts the proxy on this connection to have checked its client's permissions.
+ * The proxy may then do things that no ACL check on this node covers. */
 static bool is_trusted(const struct node *node, const struct served *served)
 {
     const struct acl_user *anybody = engine_acl(node->engine)->default_user;
@@ -205,8 +207,8 @@ static bool take_tracking(struct node *node, struct served *served,
     return true;
 }
 
-/* HOP_CONFIRM and HOP_FIND_SCRIPT have a reply. They need no data, so they are answered in any
- * state. */
+/* Answers a proxy's HOP_CONFIRM or HOP_FIND_SCRIPT message. Neither needs the keyspace, so they are
+ * answered whatever state this node is in. */
 static void answer_question(struct node *node, struct served *served,
                             const struct hop_message *message)
 {
@@ -327,9 +329,9 @@ static const char *why_not_run(const struct call *call, const struct served *ser
     const struct interception *intercept = &call->session->intercept;
     if (served->why_not != NULL) return served->why_not;
     if (permit->not_admitting != NULL) return permit->not_admitting;
-    /* A primary without a lease does not publish: it may have been replaced, and then no subscriber
-     * listens to it. A script that may write is also refused in advance. It would get CLUSTERDOWN
-     * only when it has begun, too late to be sent again. */
+    /* A primary without a lease refuses to publish: it may have been replaced, and then no
+     * subscriber listens to it. It also refuses a script that may write, before the script starts.
+     * Otherwise the script would get CLUSTERDOWN midway, when the proxy can no longer retry it. */
     uint32_t flags = call->entry != NULL ? call->entry->flags : 0;
     if (flags & CMD_IS_EXEC) flags = call->session->queue_flags_any;
     if (flags & CMD_MAY_REPLICATE && flags & (CMD_PUBSUB | CMD_RUNS)) {
@@ -555,8 +557,9 @@ void served_close_all(struct node *node)
     }
 }
 
-/* Ends the forwarded WAITs when this node becomes a replica, or they would stay until their
- * timeout. The engine itself sends back the requests that wait for keys. */
+/* Ends the WAIT commands that proxies have forwarded here when this node becomes a replica, or they
+ * would block until their timeout. The engine itself returns requests that are blocked on keys to
+ * their proxies. */
 void served_on_role_changed(struct node *node)
 {
     if (list_is_empty(&node->proxy->served) || !node_is_replica(node)) return;

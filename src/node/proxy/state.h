@@ -27,7 +27,9 @@ struct shard_tenure {
 
 /* A period in which a member has refused every request that the proxy forwarded to it. */
 struct refusals {
-    time_ms first_ms, last_ms; /* the times of the first and last refusal; first_ms 0: none */
+    /* When the member first and last refused a forwarded request. `first_ms` is 0 if it has refused
+     * none. */
+    time_ms first_ms, last_ms;
 };
 
 /* Slots that have changed owner, and for which a member may have published keyspace events. The
@@ -38,7 +40,7 @@ struct slot_doubt {
     /* The sequence number of the request (HOP_SYNC) whose answer on the subscription link shows
      * that no keyspace event was missed; 0: not sent yet. */
     uint64_t sync;
-    bool is_only_losing; /* the member has only lost these slots, and gained none */
+    bool is_only_losing; /* in this change of owners the member lost slots, and gained none */
 };
 
 /* The connection to a member on which this node subscribes for all its clients. */
@@ -51,8 +53,8 @@ struct subscription_link {
     uint64_t version;
     time_ms asked_ms; /* since when the link has owed an answer; 0: it owes none */
     time_ms retry_ms;
-    /* When the member shut down cleanly; 0: never. For proxy-timeout after that, it is taken to
-     * have no keyspace events. */
+    /* When the member shut down cleanly; 0: never. For the length of proxy-timeout after that, the
+     * proxy assumes that it misses no keyspace events of that member. */
     time_ms stopped_ms;
 };
 
@@ -61,7 +63,7 @@ struct proxy_peer {
     struct node_id id;
     uint64_t number;
     struct list hops;
-    struct list parked; /* hops whose clients have left, the newest first */
+    struct list parked; /* idle connections to this node, kept for reuse; the newest first */
     bool is_myself, is_witness, is_voter, is_failed;
     bool lacks_additions; /* the node runs Eir before 0.5, and lacks newer proxy features */
     const char *why_not;  /* why nothing is sent to the node now; static. NULL: no reason */
@@ -72,27 +74,31 @@ struct proxy_peer {
     time_ms asked_ms;
 
     enum verdict verdict;
-    time_ms silent_ms; /* since when the node has owed an answer; 0: it owes none */
-    time_ms heard_ms;  /* when a byte last arrived on any hop to the node */
+    /* Since when the proxy has been waiting for an answer from this node; 0: it is not waiting. */
+    time_ms silent_ms;
+    time_ms heard_ms; /* when the proxy last got a byte on any connection to the node */
     time_ms looked_ms, probed_ms;
     bool accepts, is_silent_on_bus, wants_ping;
-    time_ms away_ms;         /* since when this primary cannot serve, across its restarts; or 0 */
-    bool has_outage;         /* requests for this primary fail, or are about to */
-    bool is_outage_new;      /* the subscribers of its pinned databases have yet to be closed */
+    time_ms away_ms; /* since when this primary cannot serve, across its restarts; or 0 */
+    bool has_outage; /* requests for this primary fail, or are about to */
+    /* An outage of this primary has just begun, and the subscribed clients in its pinned databases
+     * have yet to be disconnected. */
+    bool is_outage_new;
     struct proxy_hop *probe; /* a hop that only tests whether the node answers; or NULL */
     struct refusals refusals;
 
     unsigned slot_count, first_slot;
-    uint64_t digest;            /* of the node's slots */
+    uint64_t digest;            /* a hash of the set of slots that the node owns */
     struct shard_tenure tenure; /* the last tenure in which the node had slots */
     time_ms emptied_ms;         /* when the node lost its last slot */
-    /* The version of the node's last tenure that began by a planned failover, once the clients'
-     * earlier writes have been assigned to that tenure for WAIT. It keeps that from being done
-     * twice. */
+    /* Identifies the node's last period as primary (tenure) that began by a planned failover. For
+     * WAIT, the clients' earlier writes are reassigned to that tenure. This version is set
+     * afterwards, so that they are reassigned only once. */
     uint64_t planned_version;
     bool is_asked; /* the node gets a part of the WAIT that is being built */
 
-    /* While attempts to open a hop fail, all clients together make one attempt at a time. */
+    /* While the proxy's attempts to connect to this node fail, it makes one attempt at a time for
+     * all its clients. */
     time_ms retry_ms; /* when to try again to open a hop to the node; 0: the last try succeeded */
     char failure[PROXY_WHY_SIZE];
 
@@ -102,20 +108,20 @@ struct proxy_peer {
 };
 
 enum hop_end {
-    HOP_NOT_RUN, /* the requests that the hop has not answered have not run */
+    HOP_NOT_RUN, /* the unanswered requests on this connection are known not to have run */
     HOP_IN_DOUBT,
 };
 
-/* The callbacks for one use of a hop: serving a client, being a subscription link or a probe, or
- * waiting idle for the next client. */
+/* The callbacks for one use of a proxy's connection to a member (a hop): serving a client, carrying
+ * subscriptions, probing the member, or waiting idle for the next client. */
 struct hop_user {
     void (*opened)(struct node *node, struct proxy_hop *hop);
-    /* Takes one whole RESP value, borrowed. Returns false if that is unexpected, which ends the
-     * hop. */
+    /* Called with each complete RESP value that the proxy receives on this connection; `reply` is
+     * borrowed. Returns false if the value is unexpected, which ends the connection. */
     bool (*take)(struct node *node, struct proxy_hop *hop, struct bytes reply);
     /* Called when the buffer of an incomplete reply has changed its size. May be NULL. */
     void (*buffered)(struct node *node, struct proxy_hop *hop);
-    /* Called when the hop ends. The hop is destroyed afterwards. */
+    /* Called when a hop (the proxy's connection to a node) ends, before the hop is destroyed. */
     void (*ended)(struct node *node, struct proxy_hop *hop, enum hop_end end, const char *why);
 };
 
@@ -123,31 +129,42 @@ enum hop_phase { HOP_CONNECTING, HOP_INTRODUCED, HOP_OPEN };
 
 struct proxy_hop {
     const struct hop_user *user;
-    struct link *link; /* owned; its number names the hop */
+    struct link *link; /* owned; the connection to the member, whose number identifies this hop */
     struct proxy_peer *peer;
     enum hop_phase phase;
     struct list_link in_peer;
-    struct list_link in_proxy; /* in the proxy's list of hops being opened, or of open hops */
-    uint64_t incarnation;      /* the incarnation of the member's process; 0: unknown */
-    time_ms active_ms;         /* when the hop was created, or last sent or received */
+    /* Links this connection to a member into one of the proxy's two lists: connections being
+     * opened, or open ones. */
+    struct list_link in_proxy;
+    uint64_t incarnation; /* the incarnation of the member's process; 0: unknown */
+    time_ms active_ms;    /* when this connection was created, or last sent or received bytes */
     struct resp_progress progress;
 
-    struct proxy_client *client; /* NULL for a subscription link, a probe or a parked hop */
-    struct list_link in_client;  /* in the client's `hops`, or in the member's `parked` */
-    /* Owned. While the hop is kept for reuse, the addresses of its last client; otherwise NULL. */
+    /* The client whose requests this connection forwards. NULL if the connection carries
+     * subscriptions, only tests whether the member answers, or is kept idle for reuse. */
+    struct proxy_client *client;
+    /* This connection's entry in its client's list `hops`, or, while it is kept for reuse, in the
+     * member's list `parked`. */
+    struct list_link in_client;
+    /* Owned. While this connection to a member is idle and kept for reuse, the addresses of its
+     * last client; otherwise NULL. */
     struct endpoint_names *parked_for;
-    struct list sent; /* parts without an answer, in order */
-    /* The version of the client's state that the member has. 0: HOP_STATE must be sent. */
+    struct list sent; /* the request parts sent on this connection and unanswered, in order */
+    /* The version of the client's session state that the node at the other end has. 0: the state
+     * must be sent (HOP_STATE). */
     uint64_t state_version;
-    struct shard_tenure tenure; /* the member's tenure when the requests were sent */
-    size_t buffered_size;       /* bytes of a partial reply, counted for the client */
+    /* The tenure (period as primary) that the receiving node was in when the requests were sent. */
+    struct shard_tenure tenure;
+    size_t buffered_size; /* bytes of a partial reply, counted for the client */
     bool is_watching;
     /* The proxy has closed the hop's sending side, so the member ends any blocking command. */
     bool is_ending;
-    bool is_taken_over; /* the hop serves a new client, and the member is not told yet */
+    /* This connection was reused for a new client, and the member at its other end has not been
+     * told yet. */
+    bool is_taken_over;
     bool is_tracking;
     /* The client may have cached keys (CLIENT TRACKING) whose invalidations arrive only on this
-     * hop. */
+     * connection between the proxy and a member. */
     bool guards_cache;
     /* Writes to the slots `first_noted` to `last_noted` are already recorded for a later WAIT. */
     bool is_write_noted;
@@ -168,12 +185,15 @@ struct proxy_client {
     struct list hops;
     /* The FORWARD_* flags of the request that waits because the client's pipeline is full. */
     uint32_t awaited_flags;
-    uint64_t state_version; /* rises when the session may have changed */
+    /* A counter that rises whenever the state of the client's session may have changed, so that the
+     * proxy sends that state to the members again. */
+    uint64_t state_version;
     /* The `state_version` at which the user was last found to be known on every member. */
     uint64_t checked_version;
     unsigned loss_count; /* hops lost with unanswered requests since the client's last reply */
     bool has_changed_settings;
-    bool is_tracking;  /* the client tracks keys, as far as its hops know */
+    /* The client has CLIENT TRACKING on, as far as the proxy's connections to the members know. */
+    bool is_tracking;
     bool is_sent_away; /* the client is closed after it has been sent the replies that are due */
     /* The client has half-closed its connection after waiting long for a reply. Its requests no
      * longer wait for a hop to open. */
@@ -187,7 +207,8 @@ struct proxy_client {
     char why[PROXY_WHY_SIZE]; /* why a request of the client last failed to run */
     time_ms subscribing_ms;   /* since when the client waits to subscribe; 0: it does not */
 
-    connection_number watch_hop; /* the hop that has run the client's WATCH; 0: none */
+    /* The connection to a member on which the client's WATCH ran; 0: none. */
+    connection_number watch_hop;
     int32_t watch_slot;
 
     /* The shards that the client has written to, for WAIT; an array of struct written_shard. */
@@ -196,11 +217,11 @@ struct proxy_client {
      * different count later means that the written keys may be on another shard now. */
     uint64_t written_moves;
     enum wait_outcome wait_outcome;    /* what WAIT has answered since the client's last write */
-    int64_t wait_local, wait_replicas; /* what the last WAIT has asked for */
+    int64_t wait_local, wait_replicas; /* numlocal and numreplicas of the last WAIT or WAITAOF */
 };
 
 struct proxy_subscriptions {
-    struct table *names; /* of struct subscribed_name; owned */
+    struct table *names; /* owned; subscribed channels and patterns (struct subscribed_name) */
     struct table_rules rules;
     struct list order;
     size_t count;
@@ -225,25 +246,25 @@ struct proxy {
     struct request_draft draft;
     char own_ip[46]; /* the address that a client has last connected to */
 
-    struct proxy_peer **peers; /* owned; in the order of the cluster view */
+    struct proxy_peer **peers; /* owned; the members, in the cluster core's order of nodes */
     size_t peer_count;
     uint64_t last_peer_number;
     /* Each slot's owner, as an index into `peers`, or -1. Owned; NULL until the first client. */
     int16_t *owners;
     bool is_map_stale;
-    uint64_t metadata_version; /* the version when the slot map was last refreshed */
+    uint64_t metadata_version; /* the metadata's version when the slot map was last refreshed */
     bool has_late_member;
     time_ms reviewed_ms;
     struct refusals unowned;      /* the refusals of requests for slots without an owner */
     uint64_t generation;          /* rises when a slot gets another owner */
-    uint64_t move_count;          /* rises when a slot goes to another shard */
+    uint64_t move_count;          /* a counter that rises when a slot moves to another shard */
     struct shard_tenure *emptied; /* owned; the last EMPTIED_MAX shards that lost all slots */
     size_t emptied_count;
 
-    struct list opening; /* hops, oldest first */
+    struct list opening; /* the connections to nodes that are being opened, oldest first */
     struct list open;
     size_t hop_count;
-    struct list queue; /* clients that wait for their turn to open hops */
+    struct list queue; /* clients waiting for the proxy to open their connections to members */
     int openings_left; /* the hops that may still be opened in this turn of the loop */
     struct proxy_subscriptions subscriptions;
     struct list broadcasts; /* clients that track in broadcast mode */
@@ -255,8 +276,8 @@ struct proxy {
     time_ms first_quorum_ms; /* when this process first reached a majority of the voters; or 0 */
     bool may_publish;   /* the other nodes know that this process runs, so PUBLISH need not wait */
     time_ms doubted_ms; /* since when this node has not known the cluster's state; 0: it does */
-    bool had_others;    /* this node has known another node */
-    const char *why_closed; /* why clients must go elsewhere; static. NULL: they are served */
+    bool had_others;    /* this node has at some time known another node of the cluster */
+    const char *why_closed; /* static; why proxy-port is closed, or NULL if it is open */
     time_ms warned_ms;
     enum proxy_plant TEST_FIELD(plant);
 };

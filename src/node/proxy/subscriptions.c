@@ -28,11 +28,12 @@ struct subscribed_name {
     time_ms kept_until_ms;
     int32_t slot;    /* the slot whose owner has all messages of this subscription; -1: none */
     uint64_t source; /* the number of the member that sent this subscription's last message */
-    /* The number of the HOP_SYNC that was requested when this name's messages last began to come
-     * from a different member. It serves to detect late messages from an earlier sender. */
+    /* The number of the HOP_SYNC request (a round trip to a member) made when this subscription's
+     * messages last began to come from a different member. It serves to detect late messages from
+     * the previous member. */
     uint64_t source_number;
     size_t key_size;
-    char key[]; /* the enum pubsub_kind, then the name */
+    char key[]; /* the lookup key: the enum pubsub_kind, then the channel or pattern */
 };
 
 static struct bytes key_of(const void *entry)
@@ -183,10 +184,10 @@ static void take_message(struct node *node, struct proxy_peer *peer,
                        message->payload);
 }
 
-/* Handles a member's first confirmation of the subscriptions on a new subscription link. Clients
- * that subscribed earlier may have missed the member's keyspace events. Up to its metadata version
- * `version`, the member may even have had slots that this node has yet to hear of. A member of
- * release 0.4 sends no version. */
+/* Handles a member's first confirmation of the proxy's subscriptions on a new link. Clients that
+ * subscribed earlier may have missed that member's keyspace events. `version` is the member's
+ * metadata version; release 0.4 sends none. Up to that version, the member may even have owned
+ * slots without this node knowing it yet. */
 static void note_first_sync(struct node *node, struct proxy_peer *peer, struct bytes version)
 {
     if (!number_parse_unsigned(version, &peer->subscription.version))

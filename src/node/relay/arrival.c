@@ -78,11 +78,11 @@ static bool is_proved(struct node *node, struct relayed *relayed,
         login_check_signature(node, introduction->kind, introduction->signed_text,
                               introduction->signature, &relayed->member);
     if (proof != LOGIN_ON_OPEN_BUS) return proof == LOGIN_PROVED;
-    /* The signature proves nothing here, because anybody who reaches the bus can become a member.
-     * But a TLS certificate on the hop is proof enough. */
+    /* The relay's signature proves nothing on an unprotected bus, where anybody who reaches it can
+     * become a member. But a TLS certificate on the relay's connection is proof enough. */
     if (link->names.has_certificate) return true;
-    /* An unauthenticated relay is accepted only if it gains no right that an anonymous client
-     * lacks. */
+    /* Accept a client from an unauthenticated relaying node only if the client gains no right that
+     * it would lack on an anonymous direct connection. */
     return acl_user_is_open(engine_acl(node->engine)->default_user) &&
            !introduction->names.has_certificate;
 }

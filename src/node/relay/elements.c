@@ -31,9 +31,9 @@
 #define PROMPT_MS 20
 #define WAKING_MS 100
 
-/* Returns when the relay or proxy of this client last showed that it is alive. Of its bus messages
- * only a PONG shows that. Any other may have waited in a buffer, or come from a new process that
- * this node still takes for the old one. */
+/* Returns when the node that relays or proxies this client last showed that it is alive. Among that
+ * node's bus messages, only a PONG counts. Any other may have waited in a buffer, or come from a
+ * new process that this node still takes for the old one. */
 static time_ms heard_ms(const struct node *node, const struct link *link)
 {
     if (link->session->intercept.answers_ping) return link->received_ms;
@@ -71,14 +71,16 @@ enum taker relay_find_taker(void *host, const struct session *session)
          * have restarted, and the cron may not have closed the client yet. */
         bool is_orphan =
             !session->intercept.answers_ping && arrival_why_orphaned(node, relayed) != NULL;
-        /* The answer to a ping is used a turn after it was read. It counts whatever its age, or a
-         * primary with slow turns would ping again and again. */
+        /* A ping's answer, which shows that the blocked client is alive, is used one turn after it
+         * was read. It counts however long that took; otherwise a primary with slow turns would
+         * ping again and again. */
         bool is_fresh = relayed->ping.end_turn == node->turn ||
                         node->clock.now_ms - heard_ms(node, link) < FRESH_MS;
         if (!is_orphan && is_fresh) return TAKER_PRESENT;
-        /* The engine is in the middle of a turn, so the ping to this client's node is left to the
-         * next turn. The ping counts as late at once if another client of that node is absent, so
-         * that other clients wait only once for a dead node, however many clients it had. */
+        /* Schedule a ping to the node that relays this blocked client. It is sent in the next turn,
+         * because the engine is in the middle of this one. If another client of that node already
+         * counts as absent, the ping counts as late at once. So a dead node delays the other
+         * blocked clients only once, however many clients it had. */
         time_ms due_ms = node->clock.now_ms + (is_orphan ? WAKING_MS : 0);
         relayed->ping = (struct client_ping){
             .due_ms = due_ms,

@@ -107,8 +107,8 @@ static void introduce(struct node *node, struct relayed *relayed, struct bytes c
     relayed_move(node, relayed, RELAYED_INTRODUCED);
 }
 
-/* Starts relaying once the primary has accepted the hop. `replies` are bytes for the client that
- * arrived together with that answer. */
+/* Starts relaying once the primary has accepted the relay's connection. `replies` are bytes for the
+ * client that arrived together with the acceptance. */
 static void begin_passing(struct node *node, struct relayed *relayed, struct bytes replies)
 {
     struct link *hop = relayed->hop;
@@ -139,9 +139,9 @@ static void take_answer(struct node *node, struct relayed *relayed)
     }
 }
 
-/* Handles the primary's answer to a probe, which asks whether it still serves a hop. Only
- * RELAY_CLOSED ends the relayed connection. After any other answer the question is repeated
- * later. */
+/* Handles the primary's answer to a probe, which asks whether the primary still serves a relayed
+ * connection. Only the answer RELAY_CLOSED ends that connection. After any other answer the probe
+ * is repeated later. */
 static void probe_received(struct node *node, struct relayed *relayed, struct bytes bytes)
 {
     struct link *probe = relayed->probe;

@@ -25,20 +25,22 @@ enum relayed_state {
     /* The states of a connection to primary-port: */
     RELAYED_SILENT,     /* the client's use of TLS and its certificate are not known yet */
     RELAYED_WAITING,    /* the client waits for a primary, or for the next attempt to reach it */
-    RELAYED_CONNECTING, /* the hop awaits its connection, then the challenge */
-    RELAYED_INTRODUCED, /* the hop awaits the primary's answer */
-    RELAYED_OPEN,       /* bytes pass both ways */
+    RELAYED_CONNECTING, /* the relay connects to the primary, and awaits its challenge */
+    RELAYED_INTRODUCED, /* the relay has described the client to the primary, and awaits a reply */
+    RELAYED_OPEN,       /* bytes are relayed both ways between the client and the primary */
     RELAYED_DRAINING,   /* only replies pass, until the primary closes */
     /* The states of a connection from another node's relay: */
     RELAYED_ARRIVING, /* the relay's hello is awaited */
     /* This node has sent a challenge, and awaits the relay's answer, which describes the client. */
     RELAYED_CHALLENGED,
     RELAYED_ADMITTED, /* the client waits until this node serves */
-    /* The client is served here, and is closed when the node that relays it is gone. */
+    /* This node serves the relayed client, and closes the connection when the relaying node is
+     * gone. */
     RELAYED_WATCHED,
     /* The states that both a client of primary-port and a connection from another node's relay can
      * have: */
-    /* Now a client of this node. The engine still borrows the input that the relay had buffered. */
+    /* This node now serves the connection as its own client. The engine still borrows the input
+     * that the relay had buffered. */
     RELAYED_SERVED,
     RELAYED_CLOSING, /* the remaining connection closes once its output is sent */
     RELAYED_STATE_COUNT
@@ -48,7 +50,7 @@ enum relayed_state {
  * before it gets a popped element (elements.c). */
 struct client_ping {
     time_ms due_ms;
-    time_ms prompt_until_ms; /* a later answer calls for a second ping */
+    time_ms prompt_until_ms; /* if the ping is answered after this, a second one is sent */
     uint64_t end_turn;       /* the node's turn in which the ping ended; 0 until then */
     bool is_sent, is_second;
     /* The client's relay or proxy has not answered the ping in time, so other blocked clients are
@@ -64,40 +66,43 @@ struct relayed {
     struct list_link in_asked;
     /* The latest check that this blocked client is alive. It runs while `in_asked` is linked. */
     struct client_ping ping;
-    struct link *client; /* borrowed; NULL: gone */
+    struct link *client; /* borrowed; the client's connection, or NULL once the client is gone */
     struct link *hop;    /* the connection to the primary, or NULL; borrowed */
     /* An extra connection that asks the primary whether it still serves this client's stalled hop;
      * borrowed. NULL unless the relay has stopped reading from one side because the other is slow
      * (the list `held`). */
     struct link *probe;
-    connection_number served; /* the client's connection, once it is served here */
-    struct node_id primary;   /* where the hop leads */
+    connection_number served; /* the client's connection, once this node serves the client itself */
+    struct node_id primary;   /* the primary to which this client is relayed */
     /* The challenge from the primary's handshake, which also identifies this hop to the primary. */
     char challenge[RELAY_CHALLENGE_SIZE];
     struct node_id member;        /* the other node that relays this client, if any */
     uint64_t member_incarnation;  /* the relaying process's incarnation; 0: not known yet */
     struct node_id member_run_id; /* the relaying process's run id, in standalone client mode */
-    enum hop_trust trust;         /* ADMITTED: what the relaying node has proved */
+    /* In the state RELAYED_ADMITTED: which credential the relaying node has proved that it
+     * knows. */
+    enum hop_trust trust;
 
     struct buffer early; /* what the client has sent before it had a primary */
     struct buffer users; /* the user names in the client's certificate, each NUL-terminated */
-    enum config_tls_user user_field; /* the certificate's field that `users` are from */
-    bool has_ended;                  /* the client sends no more */
+    /* The field of the client's TLS certificate from which the names in `users` were taken. */
+    enum config_tls_user user_field;
+    bool has_ended; /* the client sends no more */
     /* In the state RELAYED_ADMITTED: the relaying node has connected by neither loopback nor a Unix
      * socket. */
     bool has_remote_hop;
 
-    /* When the current wait began. In RELAYED_DRAINING: when the primary last sent bytes, or was
-     * kept from sending because the hop was not being read. */
+    /* When the relayed client's current wait began. In RELAYED_DRAINING: when the primary last sent
+     * bytes, or could not because this node was not reading from it. */
     time_ms since_ms;
-    /* When the size of the client's unsent output last changed; once the client has gone, that of
-     * the hop's output. */
+    /* When the size of the client's unsent output last changed. Once the client has gone, this
+     * tracks the unsent output to the primary instead. */
     time_ms progress_ms;
-    size_t unsent; /* the bytes that were queued at the last check */
+    size_t unsent; /* the size of the unsent output at the last check for a stalled connection */
     time_ms probed_ms;
     time_ms retry_ms;
     unsigned attempts;
-    char why[128]; /* why the last attempt failed; empty: none has */
+    char why[128]; /* why the last attempt to reach the primary failed; empty: no failure */
 };
 
 struct silence {
@@ -108,7 +113,9 @@ struct silence {
 struct relay {
     struct list states[RELAYED_STATE_COUNT];
     size_t counts[RELAYED_STATE_COUNT];
-    struct list held; /* clients with one side not read, because the other side is slow */
+    /* Relayed connections on which reading from one end is suspended, because the other end is slow
+     * to take the data. */
+    struct list held;
     size_t probe_count;
     /* Blocked clients that may pop an element only once their relay or proxy answers a ping. */
     struct list asked;
@@ -118,10 +125,13 @@ struct relay {
     struct node_id run_id;  /* the run id of the primary's process; none: not heard yet */
     /* Since when this node has had a reason not to send clients to the primary; 0: it has none. */
     time_ms doubted_ms;
-    time_ms asked_ms; /* when the key that signs hops was last requested; limits the request rate */
+    /* When the relay last asked for the key with which it signs its connections to the primary. It
+     * limits the rate of these requests. */
+    time_ms asked_ms;
     time_ms warned_ms;
     struct silence silence;
-    struct auth own_key; /* for hops from this node to itself; made when first needed */
+    /* The key that signs this node's relay connections to itself. It is made when first needed. */
+    struct auth own_key;
 };
 
 /* ---- connection.c ---- */
@@ -129,7 +139,8 @@ struct relay {
 struct relayed *relayed_create(struct node *node, struct link *client, enum relayed_state state);
 void relayed_destroy(struct node *node, struct relayed *relayed);
 void relayed_move(struct node *node, struct relayed *relayed, enum relayed_state state);
-/* Queues bytes for one side, and stops reading the other while too many are queued. */
+/* Queues bytes for one side of a relayed connection, the client or the primary. Stops reading from
+ * the other side while too many are queued. */
 void relayed_pass(struct node *node, struct relayed *relayed, struct link *to, struct bytes bytes);
 /* Keeps bytes of a client that has no primary yet, and stops reading when too many are kept. */
 void relayed_keep(struct node *node, struct relayed *relayed, struct bytes bytes);
@@ -140,11 +151,13 @@ bool relayed_any_drained(const struct node *node);
 void relayed_resume_drained(struct node *node);
 void relayed_drop_hop(struct node *node, struct relayed *relayed);
 void relayed_drop_probe(struct node *node, struct relayed *relayed);
-/* Closes both sides at once, and destroys `relayed`. */
+/* Closes the connections to the client and to the primary immediately, and destroys `relayed`. */
 void relayed_abort(struct node *node, struct relayed *relayed);
-/* Closes both sides, each when its output is sent. It may destroy `relayed`. */
+/* Closes the connections to the client and to the primary, each once its output is sent. May
+ * destroy `relayed`. */
 void relayed_close(struct node *node, struct relayed *relayed);
-/* Sends the client an error, such as "ERR " and a reason, and closes both sides. */
+/* Sends a relayed client an error made of `code`, such as "ERR ", and `reason`. Then closes the
+ * connections to the client and to the primary. */
 void relayed_refuse(struct node *node, struct relayed *relayed, const char *code,
                     struct bytes reason);
 /* Handles the loss of `link`, one side of a relayed connection. The other side is sent its queued
@@ -174,7 +187,8 @@ static inline void silence_end(struct relay *relay)
 void hop_open(struct node *node, struct relayed *relayed, const struct cluster_peer_view *primary);
 /* Ends an attempt to open a hop that the primary has not accepted yet, and schedules a retry. */
 void hop_try_later(struct node *node, struct relayed *relayed, struct bytes why);
-/* Asks the primary whether it still serves the hop, and aborts `relayed` if it does not. */
+/* Asks the primary whether it still serves the connection that carries the client `relayed`, and
+ * aborts that client if it does not. */
 void hop_probe(struct node *node, struct relayed *relayed, const struct cluster_peer_view *primary);
 
 /* ---- arrival.c ---- */

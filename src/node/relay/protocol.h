@@ -23,13 +23,13 @@
 #include "cluster/codec/auth.h"
 #include "node/core/shell.h"
 
-/* The relay's greeting is a line, so that a server without a relay answers it at once, with an
- * error. */
+/* The greeting that a relay sends to the primary. It is a complete line, so that a server without
+ * relay support answers it at once, with an error. */
 #define RELAY_HELLO                                                                                \
     BYTES("\xfe"                                                                                   \
           "EIR-RELAY-1\r\n")
-/* The greeting with which the proxy of a sharded cluster opens a hop, in place of a relay's
- * RELAY_HELLO (node/proxy/protocol.h). */
+/* The first bytes that the proxy of a sharded cluster sends on a connection to a member
+ * (node/proxy/protocol.h). A relay sends RELAY_HELLO instead. */
 #define PROXY_HELLO                                                                                \
     BYTES("\xfe"                                                                                   \
           "EIR-PROXY-1\r\n")
@@ -42,18 +42,20 @@
 #define RELAY_ANSWER_MAX 512
 /* This prefix marks a temporary error: a retry may succeed. */
 #define RELAY_AGAIN "TRYAGAIN "
-/* The prefix with which a relay asks whether the primary still serves a hop. A relay's
- * introduction, which opens a hop, never has this prefix. */
+/* The prefix with which a relaying node asks whether the primary still serves a relayed connection.
+ * The message that opens such a connection never has this prefix. */
 #define RELAY_QUESTION BYTES("?")
 #define RELAY_OPEN     BYTES("+OPEN\r\n")
 #define RELAY_CLOSED   BYTES("+CLOSED\r\n")
 
 struct relay_introduction {
     char challenge[RELAY_CHALLENGE_SIZE];
-    enum auth_kind kind;             /* the kind of key with which the relay signs this message */
-    struct endpoint_names names;     /* the client's addresses at the relay; without `fd` */
-    enum config_tls_user user_field; /* the certificate's field that names the users */
-    struct bytes users;              /* borrowed; user names, each ended by a zero byte */
+    enum auth_kind kind; /* the kind of key with which the relay signs this message */
+    /* The addresses of the client's connection to the relaying node. Its `fd` is not used. */
+    struct endpoint_names names;
+    /* The field of the client's TLS certificate from which the user names were taken. */
+    enum config_tls_user user_field;
+    struct bytes users; /* borrowed; user names from the client's certificate, each zero-ended */
     /* The signed bytes and their signature. introduction_read points both into its input. */
     struct bytes signed_text;
     const uint8_t *signature;
@@ -67,24 +69,25 @@ void introduction_write(const struct relay_introduction *introduction, const str
  * a relay sends nothing more until it has the answer. */
 enum relay_read introduction_read(struct bytes input, struct relay_introduction *introduction);
 
-/* Prints the challenge that a primary sends to a relay: the number of their connection at the
- * primary. */
+/* Prints the authentication challenge that a primary sends to a relay. It is the primary's number
+ * for the relay's connection. */
 void relay_challenge_print(connection_number number, char text[RELAY_CHALLENGE_SIZE + 1]);
 enum relay_read relay_question_read(struct bytes input, connection_number *number);
 
 struct relay_answer {
     bool is_error;
-    struct bytes text; /* printable ASCII; borrowed */
+    struct bytes text; /* borrowed; the answer's text, in printable ASCII */
     size_t size;       /* the bytes that the answer's whole line takes in the input */
 };
 enum relay_read relay_answer_read(struct bytes input, struct relay_answer *answer);
 
 enum handshake_step {
     HANDSHAKE_INCOMPLETE,
-    HANDSHAKE_CHALLENGED, /* `text` is the challenge: call relay_introduce */
-    HANDSHAKE_ACCEPTED,   /* the input begins with RELAY_ACCEPTED, and replies may follow */
-    HANDSHAKE_TRY_AGAIN,  /* a temporary error; `text` has it without its TRYAGAIN prefix */
-    HANDSHAKE_REFUSED,    /* `text` is the error */
+    /* The primary has sent a challenge, which is in `text`. Answer it with relay_introduce. */
+    HANDSHAKE_CHALLENGED,
+    HANDSHAKE_ACCEPTED,  /* the input begins with RELAY_ACCEPTED, and replies may follow */
+    HANDSHAKE_TRY_AGAIN, /* a temporary error; `text` has it without its TRYAGAIN prefix */
+    HANDSHAKE_REFUSED,   /* the primary has refused the connection; `text` is its error */
     HANDSHAKE_UNEXPECTED,
 };
 /* Decides what the primary's answer means to a relay or a proxy that is opening a hop. */

@@ -301,8 +301,8 @@ static void follow_primary(struct node *node, const struct shard_primary *primar
 
 /* ---- the service --------------------------------------------------------------------------- */
 
-/* Only waiting and admitted clients need polling. The other states end by an input, or by a timeout
- * that the cron notices. */
+/* Whether any relayed client needs polling: one in RELAYED_WAITING or RELAYED_ADMITTED. The other
+ * states end by an input, or by a timeout that the cron notices. */
 static bool has_unplaced(const struct relay *relay)
 {
     return relay->counts[RELAYED_WAITING] + relay->counts[RELAYED_ADMITTED] > 0;

@@ -1,5 +1,6 @@
-/* primary-port: on every node it leads to the primary. That node serves the connection; any other
- * relays it, over a connection of its own (the hop) to the primary's client port. */
+/* The relay: a connection to any node's primary-port reaches the primary. The primary serves such a
+ * connection itself. Any other node passes it on, over a separate connection (the hop) to the
+ * primary's client port. */
 #ifndef EIR_NODE_RELAY_RELAY_H
 #define EIR_NODE_RELAY_RELAY_H
 
@@ -17,13 +18,15 @@ struct relay_view {
 };
 struct relay_view relay_look(const struct node *node);
 
-/* Which credential the node at the other end of a hop has proved. This matters for a proxy, which
- * introduces its clients to the primary as the relay does, but has authenticated them itself. */
+/* Which credential a node has proved when it forwards a client's connection to this one. This
+ * matters for a proxy: it describes its clients to the primary as the relay does, but has
+ * authenticated them itself. */
 enum hop_trust { TRUST_NONE, TRUST_REQUIREPASS, TRUST_SECRET };
 /* Returns the key with which this node signs the message that introduces a client to `peer`, as
  * login_find_key does. `peer` may also be this node. */
 const struct auth *relay_find_key(struct node *node, const struct node_id *peer, time_ms *asked_ms);
-/* Answers the challenge with the signed introduction, and clears the hop's input. */
+/* Answers the primary's challenge on the connection `hop` with a signed message that introduces the
+ * client. Clears that connection's input. */
 void relay_introduce(struct node *node, struct link *hop, struct bytes challenge,
                      struct relay_introduction *introduction, const struct auth *key);
 /* Returns the session of the next hop from a proxy that has finished its handshake, or NULL. The
@@ -38,7 +41,7 @@ enum taker relay_find_taker(void *host, const struct session *session);
  * shutdown. */
 bool relay_delays_stop(const struct node *node);
 
-extern const struct service relay_service;     /* for CONNECTION_RELAYED */
+extern const struct service relay_service;     /* handles the clients that this node relays */
 extern const struct service relay_hop_service; /* handles the relay's connections to the primary */
 
 #endif

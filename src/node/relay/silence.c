@@ -1,10 +1,12 @@
-/* Since when the primary has been silent to this node's relay, and the verdict on that.
+/* Tracks how long the primary has not answered this node's relay, and judges whether it is gone.
  *
- * Silence begins when a client has to wait, and ends with any byte on an open hop. All waiting
- * clients share it, so none has to find out anew that the primary is gone.
+ * The silence begins when a client has to wait, and ends with any byte on an open connection to the
+ * primary. All waiting clients share one timer, so none has to find out anew that the primary is
+ * gone.
  *
- * Unlike the proxy, the relay keeps its open hops whatever the verdict. The primary cannot ping
- * such a hop, and would give jobs to one whose reset it has missed. TCP's timeouts end them. */
+ * Unlike the proxy, the relay keeps its open connections to a silent primary, until TCP's timeouts
+ * end them. The primary cannot ping such a connection. If it missed the connection's reset, it
+ * would hand queued jobs to a blocked client that is gone. */
 #include "node/relay/internal.h"
 
 #include "node/relay/verdict.h"
@@ -14,9 +16,9 @@ void silence_review(struct node *node, bool is_awaited)
     struct silence *silence = &node->relay->silence;
     time_ms now_ms = node->clock.now_ms;
     if (is_awaited && silence->since_ms == 0) silence->since_ms = now_ms;
-    /* When no client waits, stop timing the primary's silence, unless the primary was just judged
-     * to be gone. A client that left early, as a load balancer's check does, is no evidence against
-     * the primary, and an older verdict may no longer hold. */
+    /* When no client waits for the primary, stop timing its silence, unless it was just judged to
+     * be gone. A client that left early, as a load balancer's check does, does not show that the
+     * primary has failed. And a primary that was judged gone longer ago may be back. */
     bool is_shown = silence->gone_ms != 0 && now_ms - silence->gone_ms <= VERDICT_LATE_MS;
     if (!is_awaited && !is_shown) silence_end(node->relay);
 }

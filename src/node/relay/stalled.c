@@ -27,14 +27,15 @@ static void probe_if_due(struct node *node, struct relayed *relayed)
     if (waited_ms >= RELAY_WAIT_MS) relayed_drop_probe(node, relayed);
     if (waited_ms < STALLED_MS || relay->probe_count == PROBES_MAX) return;
     ptrdiff_t index = cluster_peer_find(node->cluster, &relayed->primary);
-    /* Do not probe a primary that is no member any more: the hop to it is about to end. */
+    /* Do not probe a primary that has left the cluster: the relay's connection to it is about to
+     * close. */
     if (index < 0) return;
     struct cluster_peer_view primary;
     cluster_peer_view(node->cluster, (size_t)index, &primary);
     relayed->probed_ms = node->clock.now_ms;
     hop_probe(node, relayed, &primary);
-    /* Move this client to the end of the list, so that clients that were held back by the limit on
-     * probes come first next time. */
+    /* Only a limited number of clients may probe their primary at once. Move this client to the end
+     * of the list, so that those that had to wait come first next time. */
     list_remove(&relayed->in_held);
     list_append(&relay->held, &relayed->in_held);
 }

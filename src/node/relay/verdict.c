@@ -1,8 +1,8 @@
 /* Decides from a member's silence whether it is late, silent or gone. */
 #include "node/relay/verdict.h"
 
-/* A silent member gets at least this long, however short proxy-timeout is: TCP repeats a lost SYN
- * only after a second. */
+/* The minimum time before a silent member counts as gone, however short proxy-timeout is. It is
+ * needed because TCP resends a lost SYN only after a second. */
 #define UNREACHED_MIN_MS 2000
 
 enum verdict verdict_decide(const struct verdict_facts *facts)

@@ -2,8 +2,8 @@
  * is pure.
  *
  * One verdict holds for all clients, so that no request has to find out anew that a member is gone.
- * Giving up a hop leaves it unknown whether its writes have run. So a member that may only be busy
- * keeps its hops. */
+ * Closing a connection to the member leaves it unknown whether the writes sent on it have run. So
+ * connections to a member that may only be busy stay open. */
 #ifndef EIR_NODE_RELAY_VERDICT_H
 #define EIR_NODE_RELAY_VERDICT_H
 
@@ -13,9 +13,12 @@
  * has the consequences of the levels before it. */
 enum verdict {
     VERDICT_ANSWERS,
-    VERDICT_LATE,   /* the member's answer is overdue, so requests that go to all members skip it */
-    VERDICT_SILENT, /* no hop is opened to the member; a request without a hop fails at once */
-    VERDICT_GONE,   /* the proxy gives up its open hops; a relay refuses waiting clients */
+    VERDICT_LATE, /* the member's answer is overdue, so requests that go to all members skip it */
+    /* No new connection to the member is opened, and a request that needs one fails at once. */
+    VERDICT_SILENT,
+    /* The member counts as gone: the proxy gives up its connections to it, and a relay refuses the
+     * clients that wait for it. */
+    VERDICT_GONE,
 };
 
 /* A member counts as late after this long without an answer. A healthy member answers much sooner,
@@ -27,7 +30,9 @@ enum verdict {
 #define VERDICT_BUSY_MS 30000
 
 struct verdict_facts {
-    time_ms silent_ms; /* how long the member has owed an answer, and no hop has brought a byte */
+    /* How long the member has owed an answer, without sending a byte on any connection that
+     * forwards requests to it. */
+    time_ms silent_ms;
     /* How long the member may be silent: proxy-timeout for a proxy, a constant for a relay. */
     time_ms timeout_ms;
     bool accepts;   /* the member's host has accepted the last connection */

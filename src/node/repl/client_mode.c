@@ -24,8 +24,8 @@ const char *client_mode_check_replica(struct node *node, const struct follower *
     /* The client mode is not checked for a replica that is not a member of the cluster. */
     if (node->cluster == NULL || view.node_id[0] == '\0') return NULL;
     bool hides = view.standalone_databases > 0;
-    /* With several shards, refuse a replica in standalone client mode: it could take over, and
-     * would then serve nothing. */
+    /* In a cluster of several shards, refuse a replica that has cluster-client-mode standalone: it
+     * could take over, and would then serve nothing. */
     if (hides && is_one_of_several_shards(node))
         return "NOMASTERLINK Can't SYNC: cluster-client-mode standalone allows one shard, and this "
                "cluster has several";

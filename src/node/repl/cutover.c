@@ -21,16 +21,20 @@
 #include <stdio.h>
 
 #define FENCE_REPLICAS "1000000"
-#define INPUT_MAX      (256 * KIB) /* INFO has a line for each replica */
-#define NO_OFFSET      (-1)
+/* The size limit for the source server's replies. It is large because INFO has a line for each
+ * replica. */
+#define INPUT_MAX (256 * KIB)
+#define NO_OFFSET (-1)
 
 struct cutover {
     enum cutover_state state;
     struct source source;
-    connection_number connection; /* 0: none */
+    connection_number connection; /* the client connection to the source server; 0: none */
     time_ms timeout_ms, until_ms;
     unsigned ok_count; /* the +OK replies still expected before the reply to INFO */
-    int64_t offset;    /* the source's offset in this step */
+    /* The replication offset that the source, the server outside the cluster, has reported for this
+     * step of the cut-over. */
+    int64_t offset;
     char id[REPL_ID_SIZE];
     /* The cut-over has, or may have, made the source refuse writes by setting
      * min-replicas-to-write. */
@@ -112,7 +116,9 @@ static void take_reply(struct node *node, const struct source_reply *reply)
         char why[192];
         (void)snprintf(why, sizeof(why), "the source answered: %.*s",
                        (int)MIN(reply->text.size, (size_t)150), reply->text.data);
-        /* If the source has refused CONFIG SET, min-replicas-to-write does not stop its writes. */
+        /* The external server being replicated is made to refuse writes by CONFIG SET
+         * min-replicas-to-write. If that is the command that it rejected, record that this
+         * protection is not in place. */
         if (cutover->ok_count == 2) cutover->is_fenced = false;
         fail(node, why);
     } else {
@@ -173,7 +179,8 @@ static void fence(struct node *node, struct cutover *cutover)
     cutover->until_ms = node->clock.now_ms + cutover->timeout_ms;
 }
 
-/* Returns why a failover could still lose writes of the source, or NULL. */
+/* Returns why a failover could still lose writes that came from the outside server that the cluster
+ * replicates. Returns NULL if no such write can be lost. */
 static const char *find_missing(struct node *node, const struct cutover *cutover)
 {
     const struct lineage *lineage = backlog_lineage(node->backlog);
@@ -277,7 +284,8 @@ static const struct connection_handler source_connections = {
     .closed = cutover_closed,
 };
 
-/* The timeouts need no deadline of their own: the cron brings a turn soon enough. */
+/* The cut-over service asks for no wake-up for its timeouts, because the cron runs the event loop
+ * often enough. */
 const struct service cutover_service = {
     .name = "cutover",
     .size = sizeof(struct cutover),

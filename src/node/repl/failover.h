@@ -10,8 +10,8 @@ struct node;
 
 enum failover_state {
     FAILOVER_NONE,
-    FAILOVER_BEGINNING, /* requested in this turn */
-    FAILOVER_WAITING,   /* writes wait until a replica has everything */
+    FAILOVER_BEGINNING, /* FAILOVER was requested in this turn */
+    FAILOVER_WAITING,   /* new writes wait until a replica has caught up with this primary */
     FAILOVER_ASKING,    /* the chosen replica was, or is about to be, asked to become primary */
 };
 
@@ -20,9 +20,9 @@ struct failover {
     bool is_forced;
     char host[256]; /* the host of the replica that is to take over; empty: any replica */
     uint16_t port;
-    int64_t offset; /* the offset that the replica must reach */
+    int64_t offset; /* the replication offset that a replica must reach to take over */
     time_ms until_ms;
-    char refusal[128]; /* ASKING: why the replica refused; empty: it has not */
+    char refusal[128]; /* in FAILOVER_ASKING, why the replica refused to take over; or empty */
     /* The replica that the cluster has yet to ask to take over. FAILOVER in standalone client mode
      * uses only this field. */
     struct node_id member;

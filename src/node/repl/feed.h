@@ -28,8 +28,8 @@ void feed_flush(struct node *node);
 void feed_turn(struct node *node);
 void feed_timer(struct node *node);
 void feed_closed(struct node *node, struct link *link);
-/* The data is replaced outside the stream, so the replicas need a full sync. Call it after
- * aof_data_replaced. */
+/* Forces the replicas into a full sync, because this node's data are replaced in a way that the
+ * replication stream does not carry. Call it after aof_data_replaced. */
 void feed_data_replaced(struct node *node);
 
 #endif

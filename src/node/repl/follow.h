@@ -18,26 +18,35 @@ struct follow {
     connection_number primary_link;
     struct node_id primary_id; /* in a cluster: the node that the link must reach */
     bool is_unchecked;         /* the link is up, and idle until the bus confirms primary_id */
-    struct login login;        /* the login at the primary; the link idles until it is prepared */
-    bool has_more_stream;      /* commands of the primary wait for the next turn */
-    struct keyspace *incoming; /* owned: a full sync that is being loaded */
-    struct snapshot_reader *incoming_reader; /* owned */
-    bool incoming_waits; /* `incoming` is complete, but a script or CLIENT PAUSE delays the swap */
+    /* This replica's login at its primary. The replication link stays idle until the login is
+     * prepared. */
+    struct login login;
+    bool has_more_stream;                    /* commands of the primary wait for the next turn */
+    struct keyspace *incoming;               /* owned: a full sync that is being loaded */
+    struct snapshot_reader *incoming_reader; /* owned; parses the snapshot of a full sync */
+    /* A full sync is completely loaded into `incoming`, but a script or CLIENT PAUSE keeps it from
+     * replacing the node's data yet. */
+    bool incoming_waits;
     bool incoming_failed;
     time_ms incoming_since_ms;
     time_ms last_sync_ms;  /* how long the last successful full sync took; 0: there was none */
     bool has_pending_aux;  /* a service has yet to act on the auxiliary fields of the full sync */
     bool has_been_primary; /* this process has accepted writes as a cluster primary */
-    time_ms log_error_ms;  /* stream_errors.c: earliest time of the next log line */
-    time_ms log_skip_ms;   /* earliest time of the next log line about skipped writes */
-    /* The databases that are pinned on one shard and ordinary on another (pinned.c). */
+    /* The earliest time at which stream_errors.c may log another failure of a replayed command. */
+    time_ms log_error_ms;
+    time_ms log_skip_ms; /* earliest time of the next log line about skipped writes */
+    /* The databases on which the shards disagree: one shard pins all the database's keys to a
+     * single slot, and another does not (pinned.c). */
     struct database_set disputed_by_shards;
     /* The earliest time to log again that a replica was refused because its pinned databases differ
      * (pinned.c). */
     time_ms log_misfit_ms;
     bool has_panicked;
-    bool syncs_always; /* commit_syncs_always, as of the last turn */
-    bool has_own_id; /* this node forked its replication id at startup, and was no replica since */
+    /* Whether this node must fsync writes before it acknowledges them (commit_syncs_always), as of
+     * the last turn. */
+    bool syncs_always;
+    /* Whether this node took a new replication id at startup, and has not been a replica since. */
+    bool has_own_id;
 
     /* State for keeping JSON documents from replicas that cannot hold them (json.c). */
     bool may_have_unfit_replica;
@@ -45,30 +54,36 @@ struct follow {
      * support. */
     uint64_t documents_reviewed;
     uint64_t unportable_writes_reviewed;
-    time_ms log_json_ms; /* earliest time to log the next replica refused because of JSON */
+    /* The earliest time to log again that a replica was refused because it lacks JSON support. */
+    time_ms log_json_ms;
 
     /* The state of replicating from a server outside the cluster (source.h). */
-    struct source source; /* the cluster's source */
-    bool is_from_source;  /* this node is the primary, and replicates from the source */
-    bool keeps_own_data;  /* this node would replicate the source, but has data from elsewhere */
-    /* The lowest `restart_ms` for the data epoch of this node's writes after it has stopped
-     * replicating a source. */
+    struct source source; /* the outside server that the cluster replicates */
+    bool is_from_source;  /* this node is a primary that replicates a server outside the cluster */
+    /* This node would replicate from the cluster's source (an outside server), but does not,
+     * because it has data from elsewhere. */
+    bool keeps_own_data;
+    /* A lower bound for `restart_ms` in this node's data epoch (base/data_epoch.h). It applies to
+     * the node's own writes after it has stopped replicating a server outside the cluster. */
     uint64_t restart_ms_min;
-    /* Handles REPLICAOF while is_from_source is set; implemented in node/share/. */
+    /* Handles REPLICAOF while this node replicates a server outside the cluster (is_from_source).
+     * It is implemented in node/share/. */
     void (*change_source)(struct call *call);
 };
 
 void follow_options(const struct node *node, struct replica_options *options);
 /* Adopts the replication position that was recorded with the data loaded at startup. */
 void follow_take_lineage(struct node *node, const struct snapshot_lineage *lineage);
-/* The role that the files give a node which is still loading. */
+/* Whether a node that is still loading its data will start as a replica, according to nodes.conf or
+ * the option replicaof. */
 bool follow_starts_as_replica(const struct node *node);
 void follow_start(struct node *node, const char *host, uint16_t port);
 /* Follows a primary in a cluster, where it is identified by its node id as well as its address. */
 void follow_node(struct node *node, const struct node_id *id, const struct address *address);
 /* Whether the node has keys or function libraries. */
 bool follow_has_data(const struct node *node);
-/* Whether the node has data that did not come from the cluster's source. */
+/* Whether the node has data that did not come from the outside server that the cluster replicates
+ * (CLUSTER SOURCE). */
 bool follow_has_own_data(const struct node *node);
 /* The connection that waits for the cluster core to confirm which node it reaches; 0: none. */
 uint64_t follow_unchecked_connection(const struct node *node);

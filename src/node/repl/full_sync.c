@@ -18,7 +18,9 @@ struct sync {
     struct list_link link;
     uint64_t job;
     struct repl_snapshot wanted;
-    struct file *file; /* owned; stays readable when a later save takes its name */
+    /* Owned. The snapshot file for the full sync; it stays readable when a later save takes its
+     * name. */
+    struct file *file;
     uint64_t at;
 };
 

@@ -26,7 +26,8 @@ bool syncs_are_busy(const struct node *node);
 
 /* Steps the primary core with this event and the current time. */
 void sync_step_primary(struct node *node, struct primary_event event);
-/* Streams one point-in-time snapshot of the current data to all these jobs. */
+/* Starts the diskless full syncs whose job numbers are in `jobs`. They share one point-in-time
+ * snapshot of the current data. */
 void sync_stream_begin(struct node *node, const struct snapshot_options *options,
                        const uint64_t *jobs, size_t count);
 /* Stops the diskless full sync with this job number, if there is one. */

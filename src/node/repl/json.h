@@ -15,8 +15,8 @@ bool json_has_unfit_replica(const struct node *node);
 /* The engine's callback that says whether a JSON write is refused, because a replica cannot hold
  * documents. */
 bool json_is_refused(const struct call *call);
-/* Checks a replica at PSYNC. False: the replica cannot hold this node's documents, and the call is
- * answered. */
+/* Checks at PSYNC whether a replica can hold this node's JSON documents. If not, replies to the
+ * PSYNC and returns false. */
 bool json_admit_replica(struct call *call, struct follower *follower);
 /* Disconnects the replicas that cannot hold JSON documents, if this node has got documents despite
  * having such replicas. Call it before the replication stream is sent. */

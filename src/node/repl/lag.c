@@ -21,7 +21,8 @@ struct lag_sample {
 };
 
 struct replication_lag {
-    struct lag_sample samples[LAG_SAMPLES]; /* offsets and times both increase */
+    /* Samples of the replication offset, in rising order of both offset and time. */
+    struct lag_sample samples[LAG_SAMPLES];
     size_t count;
     /* The highest offset that a replica has acknowledged, or that came from a primary. */
     int64_t confirmed;

@@ -7,7 +7,7 @@
 struct node;
 
 struct replication_lag_view {
-    time_ms age_ms; /* of the oldest byte that no replica has acknowledged; 0: none */
+    time_ms age_ms; /* the age of the oldest byte that no replica has acknowledged, or 0 */
     int64_t bytes;  /* the bytes that no replica has acknowledged */
 };
 

@@ -16,7 +16,8 @@
 #include "repl/refusal.h"
 #include "repl/replica.h"
 
-#define REFUSAL_LOG_PERIOD_MS 60000 /* a refused replica asks again every second */
+/* The shortest time between log lines about a refused replica, which retries every second. */
+#define REFUSAL_LOG_PERIOD_MS 60000
 
 /* Returns the databases whose pinning differs between this node and a replica. There are none if
  * this node's keyspace is not divided into slots: it then never deletes keys by slot, and tells no

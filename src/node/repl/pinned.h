@@ -9,8 +9,8 @@ struct follower;
 struct node;
 struct replica_options;
 
-/* Checks a replica at PSYNC. False: the replica cannot keep this node's keys, and the call is
- * answered. */
+/* Checks a replica's pinned databases at PSYNC. If the replica could not keep this node's keys,
+ * replies with an error and returns false. */
 bool pinned_admit_replica(struct call *call, struct follower *follower);
 /* Recomputes which databases are closed to writes because nodes disagree on pinning them, and
  * disconnects replicas that disagree on a database with keys. Call it before the replication stream

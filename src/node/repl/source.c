@@ -1,4 +1,5 @@
-/* Following the cluster's source, as the metadata and this node's role require. */
+/* Starts and stops replication from the cluster's source (a server outside the cluster), as the
+ * metadata and this node's role require. */
 #include "node/repl/source.h"
 
 #include "base/error_text.h"
@@ -59,8 +60,9 @@ void source_review(struct node *node)
     if (!config_hides_cluster(node->config)) return;
     struct source source = find_source(node);
     bool has_changed = !source_equal(&source, &follow->source);
-    /* Once the source is removed, new writes need a later epoch than the data copied from it, so
-     * that they outrank those copies and are not taken for them. */
+    /* When the cluster stops replicating from an outside server, new writes need a later data epoch
+     * than the data copied from that server. They then rank as newer, and are not mistaken for the
+     * copied data. */
     if (has_changed && source.port == 0) follow->restart_ms_min = follow->source.mark_ms + 1;
     follow->source = source;
 

@@ -12,8 +12,9 @@
 
 struct node;
 
-/* Starts or stops following the source. Call it after each step of the cluster core, so that no
- * write can come between a promotion and this call. */
+/* Starts or stops replicating from the cluster's source, a server outside the cluster. Call it
+ * after each step of the cluster core, so that no write can come between a promotion and this
+ * call. */
 void source_review(struct node *node);
 
 #endif

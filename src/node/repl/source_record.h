@@ -1,5 +1,6 @@
-/* The record of a cluster's source. The metadata store it as "PORT MARK HOST", where MARK is a
- * number that identifies the data replicated from that source. */
+/* The record that names the outside server which a cluster replicates (its source). The metadata
+ * store it as "PORT MARK HOST", where MARK is a number that identifies the data replicated from
+ * that server. */
 #ifndef EIR_NODE_REPL_SOURCE_RECORD_H
 #define EIR_NODE_REPL_SOURCE_RECORD_H
 
@@ -7,15 +8,16 @@
 
 struct source {
     char host[256];
-    uint16_t port; /* 0: there is no source */
-    /* Marks the data that were replicated from the source: they, and no other data, have this value
-     * as `restart_ms` of their data epoch. */
+    uint16_t port; /* the port of the server that the cluster replicates; 0: there is none */
+    /* Identifies the data that were replicated from the source, a server outside the cluster. Only
+     * those data have this value as `restart_ms` of their data epoch. */
     uint64_t mark_ms;
 };
 
 #define SOURCE_OWN_DATA "this node has data that did not come from the source"
 
-/* The parsers return false, and leave no source, if the input is invalid or empty. */
+/* The next two functions parse the description of the outside server that the cluster replicates.
+ * If the input is invalid or empty, they return false and leave `source` unset. */
 bool source_parse_address(struct bytes host, struct bytes port, struct source *source);
 bool source_parse(struct bytes text, struct source *source);
 void source_print(const struct source *source, struct buffer *into);

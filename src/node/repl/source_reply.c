@@ -1,4 +1,5 @@
-/* Reads the three kinds of reply that a cut-over expects. Nothing is allocated. */
+/* Parses the three kinds of reply that an outside server sends while the cluster takes over from it
+ * (the cut-over). Nothing is allocated. */
 #include "node/repl/source_reply.h"
 
 #include "base/number.h"

@@ -17,7 +17,8 @@
 #include "script/scripts.h"
 
 #define LOG_PERIOD_MS 1000
-/* Between log lines about skipped writes, which may go on for days. */
+/* The minimum time between log lines about replicated writes that were skipped. Such skipping may
+ * go on for days. */
 #define SKIP_LOG_PERIOD_MS 60000
 #define NAME_SHOWN_MAX     64
 #define TEXT_SHOWN_MAX     160

@@ -13,7 +13,8 @@ struct node;
 void stream_errors_note(const struct call *call, struct bytes error);
 /* Writes of the AOF were skipped, so a replica must not continue from the AOF's offset. */
 void stream_errors_note_incomplete_load(struct node *node);
-/* The engine's callback for call_note_unsupported. */
+/* Records that a replayed command writes a key of a type that Eir lacks. The engine calls this from
+ * call_note_unsupported. */
 void stream_errors_note_unsupported(const struct call *call, const char *type,
                                     const struct key *key);
 

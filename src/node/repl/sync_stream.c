@@ -22,9 +22,9 @@
 #define PENDING_USUAL (64 * MIB)
 
 struct receiver {
-    uint64_t job; /* 0: finished or disconnected */
+    uint64_t job; /* the id of this replica's full sync; 0: finished or disconnected */
     struct buffer ready;
-    size_t handed; /* bytes of `ready` passed to the connection */
+    size_t handed; /* how many bytes of `ready` were passed to the replica's connection */
     bool has_next;
     uint64_t lag; /* encoded bytes that the replica had yet to read after the last batch */
 
@@ -39,9 +39,10 @@ struct receiver {
 struct sync_stream {
     struct snapshot_job snapshot;
     struct list_link link;
-    struct spool spool; /* owned by the thread during a batch */
-    uint64_t spilled;   /* the bytes that the spool has written to disk, as last seen */
-    int64_t offset;     /* of the replication stream when the snapshot started */
+    /* Buffers the snapshot for replicas. Owned by the worker thread while it handles a batch. */
+    struct spool spool;
+    uint64_t spilled; /* the bytes that the spool has written to disk, as last seen */
+    int64_t offset;   /* the replication offset at which the snapshot started */
     bool cannot_spill;
     size_t memory_reported;
     size_t count;
@@ -118,9 +119,9 @@ static void stream_returned(struct node *node, struct snapshot_job *snapshot)
 
 /* ---- in any turn ---- */
 
-/* Writes accumulate until the sync ends, and if they exceed the replicas' output limit, the sync
- * fails. So the sync is urgent when the used share of that budget is larger than the finished share
- * of the keys. */
+/* Whether a full sync must hurry. New writes accumulate until it ends, and it fails if they exceed
+ * the replicas' output limit. So it is urgent when the writes have used a larger fraction of their
+ * budget than the fraction of keys that is done. */
 static bool stream_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
     const struct config_output_limit *limit =

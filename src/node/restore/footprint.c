@@ -1,8 +1,8 @@
-/* Whether a backup fits.
+/* Decides whether a backup fits into this node's memory.
  *
- * The rule must accept every backup of a node with the same options, also of a full node. So it
- * counts only what the backup decides: not the backlog or the clients, which may have taken less
- * when the keys were written. */
+ * Every backup of a node with the same options must be accepted, even if that node's memory was
+ * full. So only memory that depends on the backup counts. The replication backlog and the clients
+ * do not, since they may have used less memory when the keys were written. */
 #include "node/restore/footprint.h"
 
 void footprint_add(struct footprint *footprint, uint64_t bytes, bool is_volatile)

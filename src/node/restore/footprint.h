@@ -14,8 +14,8 @@ struct footprint {
 enum footprint_eviction { EVICTS_NO_KEY, EVICTS_VOLATILE_KEYS, EVICTS_ANY_KEY };
 
 struct footprint_room {
-    uint64_t limit_bytes; /* maxmemory; 0: none */
-    uint64_t base_bytes;  /* the node's memory at its start */
+    uint64_t limit_bytes; /* the node's maxmemory; 0: no limit */
+    uint64_t base_bytes;  /* the node's memory use at startup */
     /* The node's memory use before the restore, including the keys that the backup will replace. */
     uint64_t used_bytes;
     enum footprint_eviction eviction;

@@ -1,4 +1,5 @@
-/* Loading the parts of a backup, or only measuring them. */
+/* Loads the snapshots (parts) of a backup, or in a dry run only measures the memory that they
+ * need. */
 #include "node/restore/part.h"
 
 #include "base/ensure.h"
@@ -22,27 +23,27 @@
 #define TABLE_BYTES_PER_KEY 10
 
 struct restore_parts {
-    struct node *node; /* borrowed */
+    struct node *node; /* borrowed; the node that the backup is restored to */
     bool is_dry_run;
     /* A scratch keyspace; owned. In a dry run it holds the key that is being measured. Otherwise,
      * for each slot that was moving during the backup, it holds the names of the keys that the
      * slot's owner had. */
     struct keyspace *scratch;
     struct footprint footprint;
-    uint8_t first_keys[SLOT_COUNT]; /* each slot's keys, counted up to TABLE_FIRST_KEYS */
+    uint8_t first_keys[SLOT_COUNT]; /* each slot's number of keys, capped at TABLE_FIRST_KEYS */
     size_t count;                   /* the number of backup files that are being read */
-    struct restore_part *items[RESTORE_PARTS_MAX]; /* owned */
+    struct restore_part *items[RESTORE_PARTS_MAX]; /* owned; the state of each backup file read */
 };
 
 struct restore_part {
-    struct restore_parts *parts; /* borrowed */
+    struct restore_parts *parts; /* borrowed; all parts of the restore, including this one */
     size_t index;
-    struct snapshot_reader *reader; /* owned */
+    struct snapshot_reader *reader; /* owned; parses this snapshot of the backup */
     struct slot_set slots, open;
     bool is_whole;
-    struct call *call; /* borrowed while bytes are fed */
+    struct call *call; /* borrowed; the command whose snapshot bytes are being loaded, or NULL */
     struct buffer payload;
-    bool has_finished_value; /* a value was completed in the bytes being fed */
+    bool has_finished_value; /* the current piece of the snapshot has completed a key's value */
     bool has_refused_json;
     size_t unfinished_bytes;
 };
@@ -121,8 +122,9 @@ static void drop_key(struct keyspace *keyspace, uint32_t db, const struct entry 
     ensure(existed);
 }
 
-/* If the owner's copy of a key in an open slot has been evicted, the importer's older copy must
- * not take its place. */
+/* Whether to skip a key that the backup has twice, because its slot was migrating. The slot owner's
+ * version wins over the importing node's older one, even if it has been evicted since it was
+ * restored. */
 static bool is_outdated(struct restore_part *part, uint32_t db, struct bytes name)
 {
     unsigned slot = snapshot_reader_slot(part->reader, name);

@@ -1,4 +1,4 @@
-/* The parts of a backup, RDB files, on their way into the keyspace. Their keys are replicated as
+/* Loads the parts of a backup, which are RDB files, into the keyspace. Their keys are replicated as
  * ordinary writes. */
 #ifndef EIR_NODE_RESTORE_PART_H
 #define EIR_NODE_RESTORE_PART_H
@@ -15,11 +15,13 @@ struct restore_parts;
 
 /* In a dry run each key is built as this node would keep it, measured, and dropped. */
 struct restore_parts *restore_parts_create(struct node *node, bool is_dry_run);
-void restore_parts_destroy(struct restore_parts *parts); /* NULL is allowed */
-/* Returns the part, borrowed; NULL unless that part has begun and not ended. */
+void restore_parts_destroy(struct restore_parts *parts); /* does nothing if `parts` is NULL */
+/* Returns the state of the backup file with this index, borrowed. Returns NULL unless reading that
+ * file has begun and not ended. */
 struct restore_part *restore_parts_find(const struct restore_parts *parts, size_t index);
 bool restore_parts_have_ended(const struct restore_parts *parts);
-/* Returns the footprint of all keys read so far, including those evicted since. */
+/* Returns the memory needed by all keys that were read from the backup so far, including those
+ * evicted since. */
 const struct footprint *restore_parts_footprint(const struct restore_parts *parts);
 
 /* Only keys of `slots` and `open` are loaded; functions and auxiliary fields are not. An open slot
@@ -32,12 +34,14 @@ const struct footprint *restore_parts_footprint(const struct restore_parts *part
  * has all slots. */
 void restore_part_begin(struct restore_parts *parts, size_t index, const struct slot_set *slots,
                         const struct slot_set *open, bool is_whole);
-/* restore_part_feed and restore_part_end answer the call, and return false after an error. */
+/* Loads the next bytes of one of a backup's RDB files. Like restore_part_end, it replies to `call`,
+ * and returns false after an error. */
 bool restore_part_feed(struct restore_part *part, struct call *call, struct bytes bytes);
-/* Finishes loading a part, and destroys the part on success. The reply is the number of keys that
- * were loaded, and of those that had expired. */
+/* Finishes loading one snapshot of a backup, and destroys `part` on success. Replies with the
+ * number of keys that were loaded, and the number that had expired. */
 bool restore_part_end(struct restore_part *part, struct call *call);
-/* The memory of the part's buffers and unfinished value, which does not count for maxmemory. */
+/* Returns the memory that loading this backup file uses for buffers and for a partly read value.
+ * That memory does not count towards maxmemory. */
 size_t restore_part_unfinished_bytes(const struct restore_part *part);
 
 #endif

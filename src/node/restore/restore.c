@@ -50,7 +50,9 @@ struct dry_run {
     /* The backup files whose memory needs are being measured. Owned; NULL after LOADBACKUP FITS. */
     struct restore_parts *parts;
     uint64_t used_bytes; /* the node's used memory when the dry run began */
-    size_t held_bytes;   /* the dry run's own memory, besides unfinished values */
+    /* The memory that the restore's dry run itself uses, not counting values that are only partly
+     * read. */
+    size_t held_bytes;
     bool has_fit;
 };
 
@@ -58,17 +60,20 @@ struct node_restore {
     struct dry_run dry_run;
 
     uint64_t closer_id; /* the session that sent the last LOADBACKUP CLOSE */
-    /* Owned; NULL unless the session `closer_id` still runs the restore. */
+    /* Owned; the state for loading the backup's snapshots. NULL unless the session `closer_id`
+     * still runs the restore. */
     struct restore_parts *parts;
     struct slot_set slots;      /* this node's slots when LOADBACKUP CLOSE began the restore */
-    struct restore_mark before; /* the restore mark before the last LOADBACKUP CLOSE */
+    struct restore_mark before; /* the shard's restore state before the last LOADBACKUP CLOSE */
     bool has_loaded;            /* A file of the backup has begun to load since LOADBACKUP CLOSE. */
     bool has_fit; /* the restoring client's dry run found that the backup fits in memory */
     bool evicts;
 
-    struct restore_mark placed; /* the last restore mark whose replication offset is known */
-    /* A replica or AOF that has reached this replication offset has the restore mark in
-     * `placed`. */
+    /* The last restore mark (the record of a restore's progress) whose replication offset is
+     * known. */
+    struct restore_mark placed;
+    /* The replication offset of `placed`, the marker of a restore's progress. A replica or AOF that
+     * has reached this offset contains that marker. */
     int64_t offset;
 };
 
@@ -82,8 +87,8 @@ static const struct restore_mark *mark_of(const struct node *node)
     return &engine_permit(node->engine)->restore_mark;
 }
 
-/* A dry run keeps no key, so no live key is evicted for the memory that one of its steps has
- * taken. */
+/* Keeps the memory taken by a step of a restore's dry run from causing evictions. A dry run keeps
+ * no key, so no live key may be evicted for it. */
 static void hold_growth(struct dry_run *dry_run, size_t before_bytes)
 {
     size_t after_bytes = memory_lasting() + dry_run->held_bytes;
@@ -319,7 +324,8 @@ static bool run_flush(struct call *call, struct node_restore *restore)
     return true;
 }
 
-/* Eviction is opt-in: eir-cli 0.3 would not report evicted keys. */
+/* Allows the restore to evict keys. The tool must ask for that, because eir-cli 0.3 would not
+ * report evicted keys. */
 static bool run_evict(struct call *call, struct node_restore *restore)
 {
     restore->evicts = true;
@@ -531,8 +537,9 @@ const char *restore_waits_for(const struct node *node)
     return search.is_found ? "replica" : "none";
 }
 
-/* Notes the stream offset of a new restore mark, and has the mark copied and synced. Replicas do
- * this too: under `appendfsync no` they would never report the mark as synced. */
+/* Notes the replication offset of a new restore mark (the record of a restore's progress), and has
+ * the mark replicated and synced to disk. Replicas do this too, since under `appendfsync no` they
+ * would otherwise never report the mark as synced. */
 static void place_mark(struct node *node)
 {
     struct node_restore *restore = restore_of(node);
@@ -542,8 +549,8 @@ static void place_mark(struct node *node)
     if (!node->has_begun) return;
     if (restore_mark_is_closed(mark) != restore_mark_is_closed(&restore->placed)) {
         node_emit(node, restore_mark_is_closed(mark) ? EVENT_RESTORE_CLOSED : EVENT_RESTORE_OPENED);
-        /* Without an AOF, the restore mark in the snapshot file decides whether a restarted node is
-         * closed to clients, so the file is renewed. */
+        /* Save the snapshot again. It records the stage of the restore, and without an AOF that
+         * record decides whether a restarted node is closed to clients. */
         snapshots_renew(node);
     }
     restore->placed = *mark;

@@ -7,8 +7,9 @@
 
 struct node;
 
-/* Returns which copy of the data has not got the restore mark yet, and so may also lack keys that
- * were restored before the mark: "aof" (this node's), "replica", or "none". */
+/* Returns what a restore still waits for: "aof" (this node's), "replica", or "none". That AOF or
+ * replica lacks the restore mark, which records the restore's progress, and so may also lack keys
+ * restored before the mark. */
 const char *restore_waits_for(const struct node *node);
 /* Whether a restore or a dry run uses this session. Its connection has no idle timeout: the tool
  * may wait long for a download or another shard. */

@@ -13,9 +13,11 @@
  * description of a node in a reply about 700. */
 #define SENTINEL_INPUT_MAX (64 * KIB) /* bytes of requests that have not run */
 /* Bytes of unread replies; the last reply may exceed this limit. */
-#define SENTINEL_OUTPUT_MAX        (256 * KIB)
-#define SENTINEL_SUBSCRIPTIONS_MAX 64  /* Valkey's Sentinel has about 45 channels */
-#define SENTINEL_TEXT_MAX          128 /* bytes in a channel, pattern or client name */
+#define SENTINEL_OUTPUT_MAX (256 * KIB)
+/* A client's limit of subscriptions. It is enough for all of the about 45 channels of Valkey's
+ * Sentinel. */
+#define SENTINEL_SUBSCRIPTIONS_MAX 64
+#define SENTINEL_TEXT_MAX          128 /* longest channel, pattern or client name, in bytes */
 
 struct node_measures;
 
@@ -27,14 +29,15 @@ struct sentinel_counters {
     uint64_t commands;
     uint64_t wrong_passwords;
     uint64_t unanswered; /* requests for the primary while this node could name none */
-    uint64_t failovers;  /* accepted SENTINEL FAILOVER commands */
+    uint64_t failovers;  /* how many SENTINEL FAILOVER commands were accepted */
 };
 
-/* What all clients share. Texts are borrowed, and the service renews them before each use. */
+/* The state that all clients of sentinel-port share. Its strings are borrowed, and the Sentinel
+ * service sets them again before each use. */
 struct sentinel {
     struct monitor monitor;
     const char *name;
-    struct bytes password; /* empty: none */
+    struct bytes password; /* the value of sentinel-password; empty if it is not set */
     time_ms now_ms;
     time_ms failover_until_ms; /* the deadline of a SENTINEL FAILOVER under way; 0: none */
     uint64_t failover_epoch;   /* the primary's config epoch at SENTINEL FAILOVER */
@@ -44,7 +47,8 @@ struct sentinel {
     unsigned client_count;
     uint16_t port;
     time_ms started_ms;
-    void (*measure)(struct node_measures *measures); /* may be NULL */
+    /* Gets the process's memory and CPU use. This callback may be NULL. */
+    void (*measure)(struct node_measures *measures);
 };
 
 struct sentinel_subscription;
@@ -57,31 +61,32 @@ struct sentinel_client {
     struct request_parser parser;
     bool is_authenticated;
     bool has_given_password;
-    uint8_t password_digest[SHA256_SIZE]; /* of the password that the client has given */
+    uint8_t password_digest[SHA256_SIZE]; /* the SHA-256 of the password that the client gave */
     char name[SENTINEL_TEXT_MAX + 1];
-    struct sentinel_subscription *subscriptions; /* owned */
+    struct sentinel_subscription *subscriptions; /* owned; an array of `subscription_count` items */
     unsigned subscription_count;
     bool has_subscribed_in_doubt;
-    struct node_id successor; /* the replica to promote, with CLIENT_WANTS_FAILOVER */
+    struct node_id successor; /* the replica to promote; valid in the state CLIENT_WANTS_FAILOVER */
 };
 
 /* Why sentinel_client_run has returned. */
 enum client_state {
-    CLIENT_IDLE, /* every whole request is answered */
+    CLIENT_IDLE, /* all of the client's complete requests have been answered */
     /* The client waits until a primary can be named, or until sentinel_wait_ends_ms. */
     CLIENT_WAITS,
-    /* The caller orders a failover, calls sentinel_failover_reply, and runs the client again. */
+    /* The client has sent SENTINEL FAILOVER. The caller must start the failover, call
+     * sentinel_failover_reply, and run the client again. */
     CLIENT_WANTS_FAILOVER,
     CLIENT_CLOSES,     /* the connection closes once its output is sent */
     CLIENT_IS_DROPPED, /* close the client at once */
 };
 
-/* `output` is borrowed for the client's life. */
+/* Initializes a client of the Sentinel port. `output` is borrowed as long as the client exists. */
 void sentinel_client_init(struct sentinel *sentinel, struct sentinel_client *client,
                           const struct sentinel_reader *reader, struct output *output);
 void sentinel_client_fini(struct sentinel_client *client);
-/* Keeps the bytes for sentinel_client_run. Returns false if they are too many, and the client must
- * be closed. */
+/* Buffers a client's input for sentinel_client_run. Returns false if there is too much input; the
+ * client must then be closed. */
 bool sentinel_client_feed(struct sentinel *sentinel, struct sentinel_client *client,
                           struct bytes bytes);
 enum client_state sentinel_client_run(struct sentinel *sentinel, struct sentinel_client *client);

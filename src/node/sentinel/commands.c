@@ -12,7 +12,8 @@ static bool has_our_name(const struct sentinel_call *call)
     return bytes_equal(call->argv[2], bytes_text(call->sentinel->name));
 }
 
-/* Returns false, after replying with an error, if the request names another primary. */
+/* Checks that the master name in the request equals sentinel-name. If not, replies with an error
+ * and returns false. */
 static bool check_name(struct sentinel_call *call)
 {
     if (has_our_name(call)) return true;
@@ -20,7 +21,8 @@ static bool check_name(struct sentinel_call *call)
     return false;
 }
 
-/* Returns the primary for a client's question, or NULL, which is counted as unanswered. */
+/* Returns the primary to name to a Sentinel client. If there is none, returns NULL and counts the
+ * request as unanswered. */
 static const struct sentinel_node *ask_primary(struct sentinel_call *call)
 {
     const struct sentinel_node *primary = monitor_primary(&call->sentinel->monitor);
@@ -78,8 +80,8 @@ static void run_primaries(struct sentinel_call *call)
     records_write_primary(&context, call->writer);
 }
 
-/* Lists the members with this role. A node that is out of touch refuses, because it would show
- * every other node as down, or none at all. */
+/* Lists the members with this role. If this node is out of touch with the cluster, it replies with
+ * an error, because it would show all other nodes as down, or show none at all. */
 static void list_members(struct sentinel_call *call, enum sentinel_role role)
 {
     struct record_context context = sentinel_context(call->sentinel, call->client);
@@ -201,7 +203,8 @@ void sentinel_refuse_change(struct sentinel_call *call)
                              "its cluster. Manage the node through its client port");
 }
 
-/* Lists the subcommands that do something here. */
+/* Replies to HELP with the subcommands that the Sentinel port supports, omitting those that it
+ * always refuses. */
 void sentinel_run_help(struct sentinel_call *call)
 {
     struct output_mark mark = resp_begin(call->writer);

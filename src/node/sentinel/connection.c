@@ -19,7 +19,8 @@ static void run_ping(struct sentinel_call *call)
     }
 }
 
-/* The only user is `default`. Returns false after replying with an error. */
+/* Authenticates a client of the Sentinel port, where the only user is `default`. On failure,
+ * replies with an error and returns false. */
 static bool log_in(struct sentinel_call *call, struct bytes user, struct bytes password)
 {
     struct sentinel_client *client = call->client;

@@ -1,4 +1,4 @@
-/* Takes the Sentinel port's view from the cluster core. */
+/* Builds the view of the shard that sentinel-port shows, from the cluster core's state. */
 #include "node/sentinel/gather.h"
 
 #include "base/memory.h"

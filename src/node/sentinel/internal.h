@@ -14,23 +14,23 @@ struct sentinel_call {
     struct sentinel *sentinel;
     struct sentinel_client *client;
     struct resp_writer *writer;
-    const struct sentinel_command *command; /* the row of the first word */
+    const struct sentinel_command *command; /* the command table's row for argv[0] */
     const struct bytes *argv;
     uint32_t argc;
-    enum client_state state; /* CLIENT_IDLE, unless the command sets another */
+    enum client_state state; /* the client's state after the command; CLIENT_IDLE by default */
 };
 
 enum sentinel_command_flag {
     BEFORE_AUTH = 1,
     WHILE_SUBSCRIBED = 2, /* the command is allowed to a RESP2 client with subscriptions */
-    NEEDS_PRIMARY = 4,    /* the command waits briefly if no primary can be named */
+    NEEDS_PRIMARY = 4,    /* the command waits briefly if this node has no primary to report */
 };
 
 /* Arrays of rows end with a row without a name. */
 struct sentinel_command {
     const char *name;
-    void (*run)(struct sentinel_call *call); /* NULL: the command needs a subcommand */
-    int arity;                               /* negative: at least so many words */
+    void (*run)(struct sentinel_call *call); /* the handler; NULL if a subcommand is required */
+    int arity; /* the command's number of words; -N means at least N */
     unsigned flags;
     const struct sentinel_command *subcommands;
 };

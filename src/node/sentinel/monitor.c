@@ -1,8 +1,8 @@
 /* The monitor: turns a series of views of the cluster into Sentinel's events.
  *
- * Most messages end in the primary's address, so while this node is unsure of the primary, only the
- * primary's own fate is told. Everything else follows when a primary is trusted again, as the
- * difference from the last trusted view. */
+ * Most event messages end with the primary's address. So while this node is unsure who the primary
+ * is, it publishes only events about the primary itself. Once it is sure again, it publishes the
+ * other events, as the difference from the last view in which it was sure. */
 #include "node/sentinel/monitor.h"
 
 #include "base/ensure.h"

@@ -1,12 +1,14 @@
-/* The monitor: turns a series of views into Sentinel's events (pure). */
+/* The monitor: compares successive views of the shard, and turns their differences into Sentinel's
+ * events. This code is pure. */
 #ifndef EIR_NODE_SENTINEL_MONITOR_H
 #define EIR_NODE_SENTINEL_MONITOR_H
 
 #include "node/sentinel/view.h"
 
-/* When this node becomes unsure of the primary, requests for its address wait this long. That
- * covers the failover after a crash, which clients would otherwise see as an error, followed by
- * their own pause. After this time a node that is cut off sends them on to the next Sentinel. */
+/* When this node becomes unsure which node is the primary, requests for the primary's address wait
+ * this long. That covers the failover after a crash; otherwise clients would get an error, and
+ * pause before they retry. After this time, a node that is cut off sends the clients on to the next
+ * Sentinel. */
 #define SENTINEL_DOUBT_WAIT_MS 500
 
 /* All that is ever published on the Sentinel port. */
@@ -32,16 +34,18 @@ struct sentinel_event {
     enum sentinel_role role;
     const struct sentinel_node *subject; /* CHANNEL_SWITCH: the former primary */
     const struct sentinel_node *primary;
-    /* The event reports no change, and goes only to clients that subscribed while no primary could
-     * be named. */
+    /* Whether this Sentinel event only repeats the current state instead of reporting a change.
+     * Such an event goes only to clients that subscribed while this node could name no primary. */
     bool is_repeat;
 };
 
-/* A zeroed struct is a valid monitor. */
+/* The state for turning changes of the cluster into Sentinel's events. A zeroed struct is ready to
+ * use. */
 struct monitor {
     struct sentinel_view view;    /* the latest view of the cluster */
-    struct sentinel_view trusted; /* the latest view that named a primary; empty at first */
-    /* The last but one view that named a primary. It is kept because the events point into it. */
+    struct sentinel_view trusted; /* the last cluster view that named a primary; empty at first */
+    /* The previous value of `trusted`, the latest view of the cluster that named a primary. It is
+     * kept because Sentinel events point into it. */
     struct sentinel_view before;
     bool is_in_doubt;
     time_ms doubt_since_ms;

@@ -9,7 +9,7 @@
  * are borrowed. */
 struct record_context {
     const struct monitor *monitor;
-    const char *name; /* sentinel-name */
+    const char *name; /* the value of the option sentinel-name */
     const struct sentinel_reader *reader;
     time_ms now_ms;
 };

@@ -22,18 +22,19 @@
 
 struct sentinel_connection {
     struct sentinel_client client;
-    struct link *link;      /* borrowed */
-    struct list_link all;   /* in service->connections */
-    struct list_link queue; /* in service->ready or service->waiting, or in neither */
+    struct link *link;    /* borrowed; the client's connection */
+    struct list_link all; /* this connection's entry in the list service->connections */
+    /* Links the connection into service->ready or service->waiting. It may be in neither list. */
+    struct list_link queue;
     time_ms heard_ms;
     bool has_ended;
 };
 
 struct sentinel_port {
     struct sentinel sentinel;
-    struct number_map by_number; /* connection number to struct sentinel_connection */
+    struct number_map by_number; /* maps a connection's number to its struct sentinel_connection */
     struct list connections;
-    struct list ready;   /* connections with input, or something to send */
+    struct list ready;   /* the connections that have input to process or output to send */
     struct list waiting; /* connections that wait until a primary can be named */
     bool is_view_due;
     bool has_logged_refusal; /* the log last said that the port refuses connections */

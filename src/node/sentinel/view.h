@@ -8,12 +8,12 @@
  * Sentinels. */
 struct sentinel_node {
     struct node_id id;
-    struct node_id run_id; /* identifies the member's process; unset until it is heard */
+    struct node_id run_id; /* the id of the member's process; unset until the member is heard */
     /* The member's host for IPv4 and for IPv6 clients. Empty if the member is this node, and does
      * not know its own address yet. */
     char hosts[2][CLUSTER_TEXT_MAX];
-    uint16_t ports[2];      /* for plain and TLS clients */
-    uint16_t sentinel_port; /* 0: none */
+    uint16_t ports[2];      /* the member's client ports: without TLS, and with TLS */
+    uint16_t sentinel_port; /* the member's sentinel-port; 0: it has none */
     bool is_myself;
     bool is_replica; /* the member is a replica or a former primary of the shard */
     /* The member is not listed as a replica, because of `replica-announced no` or
@@ -23,7 +23,7 @@ struct sentinel_node {
     bool is_failed; /* the voters agree that the member is down */
     bool is_connected;
     bool lacks_data;      /* a replica that clients should not read */
-    bool refuses_to_lead; /* cluster-replica-no-failover */
+    bool refuses_to_lead; /* the member has cluster-replica-no-failover set */
     bool can_take_over;   /* SENTINEL FAILOVER could promote this member now */
     uint64_t offset;
     time_ms ping_age_ms; /* the age of the PING that the member has not answered; 0: none */
@@ -34,13 +34,13 @@ struct sentinel_node {
 };
 
 struct sentinel_view {
-    struct sentinel_node *nodes; /* owned; the first is this node */
+    struct sentinel_node *nodes; /* owned; the nodes in this view, starting with this node */
     size_t count;
     ptrdiff_t primary; /* the primary's index in `nodes`; -1: no node has slots */
     /* A constant text that says why this node names no primary to Sentinel clients; NULL if it does
      * name the primary. */
     const char *doubt;
-    bool is_doubt_shared; /* no other node could name the primary either */
+    bool is_doubt_shared; /* the reason in `doubt` keeps all nodes from naming a primary */
     uint64_t epoch;       /* the primary's config epoch */
     unsigned quorum;
     bool can_elect; /* the voters could replace the primary */
@@ -49,11 +49,12 @@ struct sentinel_view {
     time_ms failover_timeout_ms;
 };
 
-/* What the addresses for one client depend on. */
+/* The properties of a Sentinel client's connection that decide which node addresses the client is
+ * given. */
 struct sentinel_reader {
     bool is_ip6;
     bool is_tls;
-    char local_ip[ADDRESS_IP_SIZE]; /* at which the client has reached this node */
+    char local_ip[ADDRESS_IP_SIZE]; /* the IP address at which the client has reached this node */
 };
 
 static inline bool sentinel_lists_replica(const struct sentinel_node *node)

@@ -103,8 +103,9 @@ static void compare(struct node *node, const struct shared_items *items, struct 
         node_emit(node, EVENT_SHARED_FILE_DIFFERS, .name = setting, .cause = remedy);
 }
 
-/* Each note of what a member's files say costs a commit, so a cluster that has only the defaults
- * writes none. */
+/* Whether any option in shared_guarantees is in use: this node's value is not the default, or the
+ * cluster has a shared value. A cluster with only the defaults does not record what its members'
+ * configuration files say, because each such record costs a consensus commit. */
 static bool are_guarantees_used(const struct config *config, const struct shared_items *items)
 {
     for (size_t i = 0; i < shared_guarantee_count; i++) {
@@ -134,9 +135,11 @@ void own_files_review(struct node *node, const struct shared_items *items)
         if (!files->is_compared) compare(node, items, name);
     }
     buffer_fini(&names);
-    /* The note may hold digests of passwords, which must not be sent over an unprotected bus. */
+    /* If the bus is unprotected, drop this node's note, the summary of its configuration files for
+     * the other nodes. The note may hold digests of passwords. */
     if (!share_bus_is_protected(node->config)) buffer_clear(&files->note);
-    /* Keep the options of `shared_guarantees` in this node's note once any note exists. If the
+    /* A member's note is its record in the metadata of what its own files configure. Once any
+     * member has a note, include the options of `shared_guarantees` in this node's note: if the
      * configuration file drops such an option, an earlier note that named it must be replaced. */
     bool notes_guarantees = files->note.size > 0 || shared_items_size(items, SHARED_NOTE) > 0 ||
                             are_guarantees_used(files->config, items);
@@ -212,8 +215,9 @@ static void propose_from_files(struct node *node, struct proposal *proposal,
     shared_change_settle(&proposal->change, entry->setting, entry->digest);
 }
 
-/* Proposes the values that most members' files agree on: one setting at a time, but the two
- * cluster-sync-* options together. Those two are tried again while they are refused. */
+/* Proposes new values for shared settings on which most members' configuration files agree. It
+ * proposes one setting at a time, except that the two cluster-sync-* options go together. A refused
+ * change of those two is retried. */
 static void propose_due(struct node *node, struct proposal *proposal)
 {
     bool has_sync_option = false;

@@ -25,8 +25,10 @@
 struct proposal {
     const struct shared_items *base; /* the committed settings, to which the change applies */
     struct shared_items change;
-    struct buffer reply; /* the client's reply line; empty: OK. An error cancels the change */
-    bool must_wait;      /* the change cannot be computed yet */
+    /* The reply line for the client that changes a shared setting; empty means OK. An error reply
+     * cancels the change. */
+    struct buffer reply;
+    bool must_wait; /* the change to the shared settings cannot be computed yet */
 };
 
 /* A client's command that changes a shared setting. Its change is computed anew whenever another
@@ -53,23 +55,28 @@ struct share_command {
     time_ms until_ms;
 };
 
-/* What this node's configuration file, command line and ACL file say. */
+/* The options and users as this node's own configuration file, command line and ACL file define
+ * them. */
 struct own_files {
-    struct config *config;     /* owned */
-    struct shared_items users; /* owned; empty if the users are too large to be shared */
+    struct config *config;     /* owned; the options from the configuration file and command line */
+    struct shared_items users; /* owned; the ACL users, or empty if they are too large to share */
     bool is_config_written, are_users_written;
     struct buffer note;
-    time_ms next_ms; /* the earliest time to propose a change that comes from the files */
+    /* The earliest time at which this node proposes to the cluster a changed setting from its own
+     * configuration or ACL file. */
+    time_ms next_ms;
     bool is_compared;
 };
 
 struct share {
-    struct list commands; /* owned; oldest first */
+    struct list commands; /* owned; pending commands that change shared settings, oldest first */
     size_t command_bytes;
 
-    /* The order that the cluster core is working on; there is at most one. */
+    /* Whether the cluster core is working on a request to change a shared setting. At most one such
+     * request is pending. */
     bool is_ordered;
-    /* Borrowed: the command that gave the pending order; NULL: files.c gave it. */
+    /* Borrowed: the client's command whose change of the shared settings the cluster core is
+     * working on. NULL if files.c has proposed the change. */
     struct share_command *ordered;
     struct buffer change, reply;
     struct cluster_answer answer;
@@ -77,8 +84,9 @@ struct share {
     /* These numbers identify the version of the shared settings that this node has last seen. */
     uint64_t group_number, revision, change_id;
     time_ms entered_ms; /* when the group began or was joined; 0: before this process started */
-    bool is_current;    /* users and options are as the metadata say */
-    /* A bit for each option in `shared_guarantees` that this group's metadata have ever held. */
+    bool is_current;    /* this node's users and options match the shared ones in the metadata */
+    /* A bit for each option in `shared_guarantees` that has been in the metadata at any time in the
+     * current period of consensus mode. */
     uint32_t stored_guarantees;
     bool are_functions_current, have_functions_failed;
     bool is_unprotected_logged, is_refusal_logged;
@@ -101,17 +109,20 @@ static inline struct share *share_of(const struct node *node)
 enum share_route {
     ROUTE_LOCAL,
     ROUTE_SHARED,
-    /* This node's cluster-share lists the setting, but its cluster is in classic mode. */
+    /* The setting cannot be shared with other nodes: this node's cluster-share option lists it, but
+     * the cluster is in classic mode. */
     ROUTE_BLOCKED,
 };
 enum share_route share_route(const struct node *node, const char *setting);
 bool share_is_guarantee(struct bytes setting);
 bool share_is_always(const char *setting);
 bool share_is_in(const struct shared_items *items, const char *setting);
-/* Returns true if this node has a cluster-share list, and its group has none yet. */
+/* Returns true if this node's cluster-share option lists settings to share, but the cluster's
+ * metadata have no such list yet. */
 bool share_awaits_list(const struct node *node);
 /* Returns true for a short time after this node has entered consensus mode. In that time the
- * settings of the node that founded the group take precedence over most members' files. */
+ * settings of the node that started consensus mode (the founder) take precedence over the
+ * configuration files of the majority. */
 bool share_is_founders_time(const struct node *node);
 /* Whether this node still waits for a cluster-share list from the node that founded its group. */
 bool share_awaits_founder(const struct node *node);
@@ -153,7 +164,8 @@ bool shared_option_has_value(const struct config *config, struct bytes name, str
 /* Returns why a node with this configuration cannot share the settings in a cluster-share list, or
  * NULL. */
 const char *shared_list_obstacle(const struct config *config, struct bytes list);
-/* Proposes the value that the option has in `config`. */
+/* If the option `name` is shared by the cluster, adds it, with its value in `config`, to a proposed
+ * change of the shared settings. */
 void shared_option_propose(struct node *node, struct proposal *proposal,
                            const struct config *config, const char *name);
 /* Applies the shared options to this node. Returns false if a CONFIG SET is under way, which must
@@ -171,15 +183,15 @@ bool sync_option_is_weaker(const struct config *config, const struct shared_item
 /* At startup, raises the cluster-sync-* options to the values that nodes.conf has kept. */
 void sync_options_restore(struct node *node);
 void sync_options_on_configure(struct node *node);
-/* Whether an earlier group had stronger cluster-sync-* options than the shared settings in `items`
- * have. sync_options_propose_missing proposes the stronger values. */
+/* Whether an earlier consensus group had cluster-sync-* options with stronger guarantees than the
+ * shared settings in `items`. sync_options_propose_missing proposes those earlier values. */
 bool sync_options_are_missing(const struct node *node, const struct shared_items *items);
 void sync_options_propose_missing(struct node *node, struct proposal *proposal);
-/* Whether the metadata may be about to get this node's values of the cluster-sync-* options. The
- * node must keep its values meanwhile. */
+/* Whether this node's stronger values of the cluster-sync-* options may soon be committed to the
+ * metadata. Until then, the node must not replace them with the metadata's values. */
 bool sync_options_are_awaited(const struct node *node, const struct metadata *metadata);
-/* Whether the cluster-sync-* values in most members' files can take effect now. If not, the reason
- * is logged once. */
+/* Whether the cluster-sync-* values that most members have in their configuration files can take
+ * effect now. If not, the reason is logged once. */
 bool sync_options_may_follow_files(struct node *node, const struct metadata *metadata);
 /* For a CONFIG SET that would result in `config`: NULL, or why it is refused. */
 const char *sync_options_refusal(const struct node *node, const struct config *before,
@@ -194,10 +206,11 @@ void source_run_replicaof(struct call *call);
 /* --- files.c --- */
 void own_files_init(struct node *node);
 void own_files_fini(struct own_files *files);
-/* Writes anew the note of what this node's files say, and logs once where the files differ from the
- * metadata. */
+/* Updates the record of what this node's configuration files say about the shared settings. Logs
+ * once where the files differ from the cluster's metadata. */
 void own_files_review(struct node *node, const struct shared_items *items);
-/* Proposes a change that no client has asked for. Returns false if there is nothing to propose. */
+/* Proposes a change of the shared settings that no client has asked for, such as one that follows
+ * from the members' files. Returns false if there is nothing to propose. */
 bool own_files_propose(struct node *node, struct proposal *proposal);
 
 #endif

@@ -1,4 +1,5 @@
-/* Shared options, and the list cluster-share, which is one of them. */
+/* Options whose values all nodes of a cluster share. The option cluster-share lists what is shared,
+ * and is itself shared. */
 #include "node/core/options.h"
 #include "base/log.h"
 #include "base/memory.h"
@@ -82,9 +83,9 @@ static void set_here(struct node *node, struct bytes name, struct bytes value, b
         buffer_fini(&error);
         return;
     }
-    /* An earlier release may have stored a number that this release adjusts to a limit. That number
-     * differs from this node's value at every commit, so the warning is logged only when the node's
-     * value changes. */
+    /* Log warnings about a shared option only if this node's value has changed. An earlier release
+     * may have stored a number that this release adjusts to a limit. That number never equals this
+     * node's value, so it would cause a warning at every commit. */
     if (result.areas != 0) config_warnings_of_change(node->config, result.before, log_line, NULL);
     if (keeps_user) node->config->requirepass_sets = result.before->requirepass_sets;
     options_apply(node, result.areas);
@@ -142,7 +143,8 @@ static void unshare(struct proposal *proposal, struct bytes name)
         shared_change_clear(&proposal->change, proposal->base, SHARED_LIBRARY);
 }
 
-/* Without a secret, members log in at each other by requirepass, so each needs it in clear. */
+/* Decides whether requirepass is among the shared options. Without a cluster secret, members log in
+ * to each other with requirepass, so each needs it in clear text. */
 static void review_requirepass(struct node *node, struct proposal *proposal, struct bytes list)
 {
     struct bytes name = BYTES("requirepass");
@@ -203,8 +205,9 @@ static struct config *try_pairs(const struct node *node, const struct bytes *pai
     return is_set ? config : NULL;
 }
 
-/* Makes a CONFIG SET prevail over the members' files. In a new cluster, their notes may still be on
- * their way, would look like changed files, and would undo the command. */
+/* Makes a CONFIG SET prevail over the members' configuration files. In a new cluster, the members'
+ * first reports of those files may still be on their way. They would look like edits of the files,
+ * and would undo the command. */
 static void overrule_files(const struct node *node, struct proposal *proposal, struct bytes name)
 {
     const struct shared_guarantee *guarantee = shared_guarantee_find(name);
@@ -272,8 +275,10 @@ static void on_set(struct node *node, const struct share_command *command)
 
 /* The options of one CONFIG SET. */
 struct option_routes {
-    const char *shared, *local; /* the names of the first shared and the first local option */
-    const char *changed;        /* the first shared option that gets another value */
+    /* The names of the first cluster-wide option and the first node-local option in a CONFIG
+     * SET. */
+    const char *shared, *local;
+    const char *changed; /* the first shared option that gets another value */
 };
 
 static struct option_routes routes_of(const struct call *call, const struct config *config)

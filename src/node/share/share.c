@@ -1,8 +1,9 @@
-/* The service of the shared settings. Before the clients of each turn it follows the committed
- * metadata, answers the command whose commit has come, and proposes the next change.
+/* The service for the settings that all nodes share (cluster-share). In each turn, before clients
+ * are served, it applies the committed metadata, replies to the command whose change was committed,
+ * and proposes the next change.
  *
- * A command commits even a change that is empty. This node's metadata may be old, and only the
- * commit shows that the command was computed from the newest. */
+ * A command needs a commit even if it changes nothing. This node's metadata may be old, and only
+ * the commit shows that the command's change was computed from the newest metadata. */
 #include "base/error_text.h"
 #include "base/memory.h"
 #include "base/test_hooks.h"
@@ -15,7 +16,9 @@
 #include "node/share/internal.h"
 #include <stdio.h>
 
-#define RETRY_MS       1000 /* the pause before a failed change from the files is retried */
+/* The pause before this node retries a failed change of a shared setting that comes from
+ * configuration files, not from a client. */
+#define RETRY_MS       1000
 #define COPIES_REFUSED "ERR " SHARED_SYNC_COPIES
 
 /* --- following the metadata --- */
@@ -24,8 +27,9 @@ static void notice_change(struct node *node, const struct metadata *metadata)
 {
     struct share *share = share_of(node);
     const struct metadata_shared *shared = &metadata->shared;
-    /* A rescue may go back to an earlier revision and reuse its numbers, so the id of the last
-     * change is compared too. */
+    /* Compare the id of the last change as well as the revision. When the cluster goes on after
+     * losing most voters, the shared settings may go back to an earlier revision, and revision
+     * numbers are then reused. */
     uint64_t change_id = shared->change_ids[(shared->revision - 1) % SHARED_HISTORY];
     bool is_same_group = share->group_number == metadata->group.number;
     if (is_same_group && share->revision == shared->revision && share->change_id == change_id)
@@ -187,8 +191,9 @@ static void propose_command(struct node *node, const struct metadata *metadata,
     proposal_fini(&proposal);
 }
 
-/* This node proposes its own changes only with a quorum: an order that waits in vain delays those
- * of the operator. */
+/* Proposes the changes of shared settings that come from this node itself, not from a client's
+ * command. It does so only with a quorum: without one the proposal would wait in vain, and delay
+ * the operator's commands. */
 static void propose_own(struct node *node, const struct metadata *metadata)
 {
     struct share *share = share_of(node);
@@ -207,8 +212,9 @@ static void propose_own(struct node *node, const struct metadata *metadata)
     } else if (note.size > 0 &&
                shared_digest(note) != shared_digest(shared_note_of(metadata, &me))) {
         buffer_append(&share->change, note);
-        /* Check again in a millisecond whether the metadata have this node's note, because the
-         * order that stores the note may be answered without a commit. */
+        /* Check again in a millisecond whether the metadata hold this node's note (the digests of
+         * its configuration files), because the order that stores it may be answered without a
+         * commit. */
         share->files.next_ms = node->clock.now_ms + 1;
         give(node, (struct cluster_order){ .type = ORDER_NOTE_FILES }, NULL);
     }
@@ -229,7 +235,8 @@ static void propose_next(struct node *node, const struct metadata *metadata)
                          "-TRYAGAIN The shared settings cannot be changed now. The command has not "
                          "taken effect");
         } else if (is_ready) {
-            /* The commands of one transaction keep their order. */
+            /* Propose the next command only if this one has finished, so that the commands of a
+             * transaction keep their order. */
             size_t bytes_before = share->command_bytes;
             propose_command(node, metadata, command);
             is_ready = share->command_bytes < bytes_before;
@@ -265,8 +272,8 @@ static void share_cron(struct node *node)
     if (node->cluster == NULL) return;
     struct share *share = share_of(node);
     share->is_due = true;
-    /* This node may be waiting for the first shared settings in a new group's metadata. That wait
-     * may have ended, so have the settings applied again. */
+    /* Have the shared settings applied again if this node has been waiting for them to appear in
+     * the metadata since consensus mode began. That wait may be over now. */
     share->is_current &= share->files.is_compared && !share->keeps_sync_options;
 }
 

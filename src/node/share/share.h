@@ -1,7 +1,8 @@
 /* Shared settings: the users, functions and options that cluster-share makes the same on all nodes.
  *
- * The metadata hold them (cluster/consensus/shared.h). A command does not change them here, but
- * requests a change of the metadata; then this node follows the commit as every other does. */
+ * The cluster's metadata hold them (cluster/consensus/shared.h). A command does not change them
+ * directly, but requests a change of the metadata. Once that is committed, this node applies it
+ * like every other node. */
 #ifndef EIR_NODE_SHARE_SHARE_H
 #define EIR_NODE_SHARE_SHARE_H
 
@@ -14,8 +15,9 @@ struct node;
 /* Whether a change of this option, or of SHARED_USERS or SHARED_FUNCTIONS, reaches all nodes. */
 bool share_is_shared(const struct node *node, const char *setting);
 
-/* Each share_takes_* function returns false if the command is about this node alone. Otherwise it
- * has replied, or has deferred the reply until the commit. */
+/* Each share_takes_* function handles a command that may change a setting shared by all nodes. It
+ * returns false if the command affects only this node. Otherwise it has replied, or has deferred
+ * the reply until the change is committed. */
 bool share_takes_config_set(struct call *call, bool is_local_client);
 bool share_takes_setuser(struct call *call);
 bool share_takes_deluser(struct call *call);
@@ -32,7 +34,8 @@ void share_run_cutover(struct call *call);
  * then names the option at fault. */
 const char *share_check_config(const struct node *node, const struct config *before,
                                const char **blamed);
-/* After CONFIG REWRITE and after ACL SAVE: the files now say what is in effect. */
+/* Call these after CONFIG REWRITE and ACL SAVE respectively. They record that the configuration
+ * file or the ACL file now matches the settings in effect. */
 void share_on_config_written(struct node *node);
 void share_on_users_written(struct node *node);
 

@@ -1,5 +1,6 @@
-/* The commands that change the cluster's source (node/repl/source.h). Each is a change of the
- * shared settings, so it applies only to the source that it was computed from. */
+/* The commands that change which outside server the cluster replicates (node/repl/source.h). Each
+ * is a conditional change of the shared settings, so it applies only if that server's record has
+ * not changed meanwhile. */
 #include "base/error_text.h"
 #include "base/number.h"
 #include "cluster/view.h"
@@ -27,8 +28,8 @@ static bool is_no_one(const struct bytes *words)
     return bytes_is_word(words[0], "no") && bytes_is_word(words[1], "one");
 }
 
-/* Returns why this node cannot change the source, or NULL. Only the primary knows whether the shard
- * has data. */
+/* Returns why this node cannot change the outside server that the cluster replicates (its source),
+ * or NULL. Only the primary may, because only it knows whether the shard has data. */
 static const char *why_not_here(const struct node *node)
 {
     if (!config_hides_cluster(node->config))
@@ -52,8 +53,9 @@ static const char *why_not_replaced(const struct node *node)
                                                                               : NULL;
 }
 
-/* With a member as the source, replication would go in a circle. A name or an address that no
- * member announces is not noticed.  */
+/* Whether the server that the cluster is to replicate from is one of its own members, so that
+ * replication would go in a circle. Only host names and addresses that members announce are
+ * recognized. */
 static bool is_member(const struct node *node, const struct source *source)
 {
     const char *host = strcmp(source->host, "localhost") == 0 ? "127.0.0.1" : source->host;
@@ -78,8 +80,9 @@ static void compute_source(struct node *node, const struct share_command *comman
     if (source_parse_address(command->words[0], command->words[1], &source)) {
         if (error == NULL && is_member(node, &source)) error = "ERR That is a node of this cluster";
         if (error == NULL) error = why_not_replaced(node);
-        /* Data copied from the source get the time `mark_ms` as `restart_ms` of their data epoch.
-         * It must exceed that of any data that the shard has had, even if the clock is behind. */
+        /* Choose `mark_ms`, the timestamp for data that the cluster replicates from an external
+         * server. It becomes `restart_ms` in the epoch of those data. It must exceed the
+         * `restart_ms` of any data that the shard has had, even if the clock is behind. */
         uint64_t past_ms =
             MAX(backlog_lineage(node->backlog)->epoch.restart_ms, node->follow->restart_ms_min);
         source.mark_ms = node->follow->source.port != 0
@@ -117,7 +120,8 @@ static void change_source(struct call *call, struct share_command *model)
         reply_error(call, error);
         return;
     }
-    /* A cut-over that has reached the voters is not cancelled; they decide it. */
+    /* Changing the cluster's replication source cancels a running CLUSTER CUTOVER, unless that was
+     * already sent to the voters, who then decide its outcome. */
     const struct share_command *ordered = share_of(node)->ordered;
     if (!share_take(call, model))
         reply_error(call, NO_CLIENT);

@@ -1,8 +1,10 @@
-/* The options cluster-sync-copies and cluster-sync-default. Only a command lowers them: a file does
- * not, nor does the loss of the metadata or the end of the group (cluster/group/sync_settings.h).
+/* The options cluster-sync-copies and cluster-sync-default. Only a command lowers them. A
+ * configuration file does not, nor does losing the metadata or leaving consensus mode
+ * (cluster/group/sync_settings.h).
  *
- * With cluster-sync-default on and too few copies, every data command fails. So the two are checked
- * as a pair, and neither a command nor the files bring a serving cluster into that state. */
+ * With cluster-sync-default on and too few copies of the data, every data command fails. So the two
+ * options are checked as a pair, and neither a command nor a configuration file brings a serving
+ * cluster into that state. */
 #include "base/memory.h"
 #include "cluster/consensus/in_sync_set.h"
 #include "cluster/health_view.h"
@@ -14,7 +16,8 @@
 #include "node/share/internal.h"
 #include <stdio.h>
 
-/* How long a node that has entered a group waits for the settings of the node that founded it. */
+/* How long a node that has entered consensus mode waits for the initial shared settings from the
+ * node that founded the consensus group. */
 #define SILENT_FOUNDER_MS 10000
 
 const char *const sync_options[SYNC_OPTION_COUNT] = { SHARED_SYNC_COPIES, SHARED_SYNC_DEFAULT };
@@ -118,7 +121,7 @@ void sync_options_propose_missing(struct node *node, struct proposal *proposal)
 /* --- values that would stop commands --- */
 
 struct shard_size {
-    unsigned nodes;    /* the nodes that are connected, not suspected, and replicating */
+    unsigned nodes;    /* how many of the shard's nodes are connected, not PFAIL, and replicating */
     unsigned unsynced; /* the nodes that are connected and not suspected, but do not replicate */
     unsigned one_slot; /* one of the shard's slots, which identifies the shard */
 };
@@ -219,9 +222,10 @@ const char *sync_options_refusal(const struct node *node, const struct config *b
                             : refusal_without_metadata(node, old, after);
 }
 
-/* Returns the other cluster-sync-* option if a command that sets `setting` must propose it too, or
- * NULL. Without that, a value of the other option that is still on its way, from the group's
- * founder or the members' files, could contradict the command. */
+/* Given one of cluster-sync-copies and cluster-sync-default as `setting`, returns the other if a
+ * command must propose both together, or NULL. Otherwise a pending value of the other option, from
+ * the consensus group's founder or the members' configuration files, could contradict the
+ * command. */
 const char *sync_option_implied(const struct config *config, const char *setting)
 {
     struct sync_settings settings = of_config(config);
@@ -266,9 +270,10 @@ bool sync_options_may_follow_files(struct node *node, const struct metadata *met
     return false;
 }
 
-/* Whether the node that founded the group may still propose its initial shared settings. Its note
- * shows that it is done: it proposes the settings first, and writes its note as soon as any member
- * has written one. Always false if this node has restarted since it entered the group. */
+/* Whether the founder, the node that started consensus mode, may still propose its initial shared
+ * settings. It is done once the metadata have its note, the record of what its files configure: it
+ * proposes the settings first, and writes its note as soon as any member has written one. Always
+ * false if this node has restarted since it entered consensus mode. */
 static bool awaits_founder(const struct node *node, const struct metadata *metadata)
 {
     time_ms entered_ms = share_of(node)->entered_ms;

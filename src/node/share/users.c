@@ -1,10 +1,12 @@
-/* Shared users and roles. Each is an item that holds its line of ACL LIST.
+/* ACL users and roles that the cluster shares. Each is an item in the metadata that holds its line
+ * of ACL LIST.
  *
- * The item of a role has the kind of a user and the name "role NAME", which no user can have.
- * Releases before 0.4 would reject a new kind, but keep and ignore such a name. They switch off a
- * user that holds a role, as they do for every rule that they cannot read, and log it.
+ * A role is stored as a user item named "role NAME", a name that no user can have. Releases before
+ * 0.4 would reject a new kind of item, but keep and ignore such a name. They switch off a user that
+ * holds a role, as they do for every rule that they cannot read, and log it.
  *
- * Commands are computed from the engine's users, which are those of the metadata by then. */
+ * The change that an ACL command makes is computed from the engine's users, which by then equal
+ * those in the metadata. */
 #include "base/memory.h"
 #include "engine/acl/acl.h"
 #include "node/clients/acl_store.h"

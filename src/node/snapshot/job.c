@@ -5,8 +5,10 @@
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 
-#define SLICE_BYTES (8 * KIB) /* about 10 microseconds of small keys */
-#define SLICES_MAX  256       /* per turn, whatever the clock says */
+/* How many bytes of a snapshot are encoded in one step. With small keys that takes about 10
+ * microseconds. */
+#define SLICE_BYTES (8 * KIB)
+#define SLICES_MAX  256 /* the most slices of snapshot work in a turn, even if time is left */
 /* The minimum size of a batch of snapshot bytes. A smaller batch is not worth waking the worker
  * thread and then the event loop. */
 #define BATCH_BYTES_MIN (128 * KIB)

@@ -49,18 +49,18 @@ struct snapshot_job_target {
 struct snapshot_job {
     const struct snapshot_job_target *target;
     struct list_link link;
-    struct snapshot_encoder *encoder; /* owned; NULL once it is stopped */
+    struct snapshot_encoder *encoder; /* owned; the snapshot's encoder; NULL once it is stopped */
     time_ms started_ms;
-    int64_t key_delay_us; /* rdb-key-save-delay as it was at the start */
+    int64_t key_delay_us; /* the value of rdb-key-save-delay when this snapshot began */
     size_t memory_peak;   /* the most memory that encoded snapshot data have taken at once */
     bool is_read;         /* all keys are encoded */
-    bool is_written;      /* all bytes have reached the sink */
-    bool is_out;          /* a batch is with the worker */
+    bool is_written;      /* all bytes of the snapshot were written to its destination */
+    bool is_out;          /* a batch of encoded keys has been handed to the worker thread */
 
     /* While the worker thread writes a batch of encoded keys, only that thread may use the
      * remaining fields. */
     struct node_job job;
-    struct snapshot_writer *writer; /* owned */
+    struct snapshot_writer *writer; /* owned; writes the snapshot's encoded keys */
     struct chunks chunks;
     bool is_hurried, is_last, is_closed;
     enum err err;
@@ -80,15 +80,15 @@ struct snapshot_jobs {
 void snapshot_job_begin(struct node *node, struct snapshot_job *snapshot,
                         const struct snapshot_job_target *target, struct sink *sink,
                         const struct snapshot_options *options);
-/* Stops a snapshot job, which lets go of the keys at once; `ended` follows in a later turn.
- * Idempotent. */
+/* Stops a snapshot job. The job releases its hold on the keyspace at once, and its callback `ended`
+ * runs in a later turn. Calling this again has no effect. */
 void snapshot_job_stop(struct node *node, struct snapshot_job *snapshot);
 
 /* Whether any snapshot job is making progress. A job that sleeps, or whose worker thread is
  * running, counts; a job that waits for slow replicas does not. */
 bool snapshot_jobs_are_moving(const struct node *node);
 
-/* Totals of all running jobs. */
+/* The total progress and memory use of all running snapshot jobs. */
 struct snapshot_jobs_view {
     struct snapshot_iterator_progress progress;
     size_t memory, memory_peak;

@@ -1,9 +1,12 @@
-/* The time budget of snapshot jobs, kept as two balances that grow with time. See job_budget.h. */
+/* The time budget of snapshot jobs. It has two balances that grow with time: one for work that may
+ * delay clients, and one for work between requests. See job_budget.h. */
 #include "node/snapshot/job_budget.h"
 
 #include "base/ensure.h"
 
-#define GAP_NS  10000   /* snapshot work per turn without commands; delays a new request */
+/* The most time spent on snapshots in a turn that runs no command. A newly arrived request may have
+ * to wait this long. */
+#define GAP_NS  10000
 #define IDLE_NS 2000000 /* after so long without commands, the node counts as idle */
 /* Snapshot jobs can save up at most this much time: enough for the share that they earn while the
  * loop sleeps for a millisecond. */

@@ -16,18 +16,18 @@
  * clients, and `spare_percent` in the gaps between requests. Both are below 100. */
 struct snapshot_job_shares {
     unsigned due_percent;
-    /* The share of time for snapshot work between requests. It exceeds due_percent, since all
-     * snapshot work counts against both shares. */
+    /* The percentage of time for snapshot work between requests. It exceeds due_percent, the
+     * percentage that may delay clients, because all snapshot work counts against both. */
     unsigned spare_percent;
 };
 
 /* The time budget of a snapshot job. Its timestamps come from the shell's nanosecond clock,
  * `ticks`. */
 struct job_budget {
-    /* The time left for snapshot work that may delay clients, and for snapshot work between
-     * requests; negative: overdrawn. */
+    /* The time that the snapshot job may still use: `due_ns` for work that may delay clients,
+     * `spare_ns` for work between requests. A negative value means that it has used too much. */
     int64_t due_ns, spare_ns;
-    uint64_t since_ns;  /* when the budget was last updated */
+    uint64_t since_ns;  /* when the time budget for snapshot work was last updated */
     uint64_t served_ns; /* when commands last ran in a turn */
     bool has_commands;  /* commands have run in this turn */
 };

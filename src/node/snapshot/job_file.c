@@ -15,9 +15,9 @@ static struct file_job *file_of(struct snapshot_job *snapshot)
     return CONTAINER_OF(snapshot, struct file_job, snapshot);
 }
 
-/* Whether the snapshot file should be finished quickly. Replicas may wait for it, and so do writes
- * while the AOF has no base or after a disk error. Only one file is written at a time, so any file
- * delays the one that they need. */
+/* Whether the snapshot file should be finished quickly. Replicas may be waiting for a snapshot
+ * file, and writes wait for one while the AOF has no base file or after a disk error. Only one file
+ * is written at a time, so any file delays the one that they need. */
 static bool file_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
     return node->snapshots->for_replicas != NULL || services_await_snapshot_file(node) ||

@@ -11,7 +11,8 @@
 #include "script/scripts.h"
 #include <stdio.h>
 
-#define LOAD_SLICE (512 * KIB) /* some milliseconds of work */
+/* The most bytes of an RDB file that are loaded at a time; that takes a few milliseconds. */
+#define LOAD_SLICE (512 * KIB)
 #define PEEK_SLICE (4 * KIB)
 
 void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expired)

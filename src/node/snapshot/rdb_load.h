@@ -8,9 +8,10 @@
 struct node;
 
 struct rdb_load {
-    struct snapshot_reader *reader; /* owned; NULL: no load is in progress */
-    uint64_t offset;                /* after the load: where the snapshot ends in the file */
-    bool is_done;                   /* all keys and functions are loaded */
+    /* Owned; the reader of the RDB file that is being loaded. NULL: no load is in progress. */
+    struct snapshot_reader *reader;
+    uint64_t offset; /* after the load: where the snapshot ends in the file */
+    bool is_done;    /* all keys and functions are loaded */
     char reason[SNAPSHOT_REASON_SIZE];
 };
 

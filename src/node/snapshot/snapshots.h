@@ -16,21 +16,23 @@ struct key_delay {
 
 /* Called when a save has ended, with the name of its file, or NULL if there is none. */
 typedef void (*snapshots_saved)(struct node *node, const char *name);
-/* Called when writing a base has ended; without an error it is complete and synced. */
+/* Called when writing an AOF's base file has ended. If there is no error, the file is complete and
+ * synced. */
 typedef void (*snapshots_written)(struct node *node, enum err err);
 
 struct snapshots {
     struct snapshot_jobs snapshot_jobs;
 
-    struct snapshot_job *file; /* borrowed; NULL: no file is being written */
+    struct snapshot_job *file; /* borrowed; the job that is writing a snapshot file, or NULL */
     /* The callback for the end of writing, if the file is an AOF base; otherwise NULL. */
     snapshots_written base_written;
-    snapshots_saved for_replicas; /* not NULL: replicas wait for the file */
+    /* The callback for replicas that wait for the snapshot file; NULL if none waits. */
+    snapshots_saved for_replicas;
     bool is_cancelled;
     bool is_save_queued;      /* BGSAVE SCHEDULE has asked for a save that has not begun */
-    time_ms refuses_since_ms; /* since when a failed save stops writes; 0: none does */
-    bool is_flush_unsaved;    /* the file still has the keys that FLUSHALL removed */
-    bool wants_save;          /* a background save is to start, from the end of this turn on */
+    time_ms refuses_since_ms; /* since when writes are refused because a save failed; or 0 */
+    bool is_flush_unsaved;    /* the RDB file still has the keys that FLUSHALL removed */
+    bool wants_save;          /* a background save should start, at the end of this turn or later */
 
     time_ms last_save_wall_ms;
     /* When a save was last attempted. A failed background save is retried some time after this. */
@@ -56,27 +58,29 @@ struct snapshots {
 
 /* Saves a snapshot in the foreground. Logs a failure, and returns false then. */
 bool snapshots_save(struct node *node);
-/* Returns the number of disk alarms for the cluster core. It rises every 10 s while writes are
- * refused because a save has failed, and is 0 otherwise. */
+/* Returns a counter that tells the cluster core that this node's disk is failing. It rises every 10
+ * s while writes are refused because a save has failed, and is 0 otherwise. */
 unsigned snapshots_alarms(const struct node *node);
 /* Saves a snapshot in the foreground to another file, which does not count as a save. */
 NODISCARD enum err snapshots_save_as(struct node *node, const char *name);
 /* Replaces the node's data with those of the RDB file. On failure, returns false and leaves the
  * data unchanged. */
 bool snapshots_reload(struct node *node);
-/* Adds the file's keys to the keyspace. False: a key exists and may not be replaced, or the file
- * cannot be read. */
+/* Adds the RDB file's keys to the keyspace. Returns false if a key exists and may not be replaced,
+ * or if the file cannot be read. */
 bool snapshots_merge(struct node *node, bool replaces);
 enum snapshot_start { SNAPSHOT_STARTED, SNAPSHOT_BUSY, SNAPSHOT_SCHEDULED };
 enum snapshot_start snapshots_save_in_background(struct node *node, bool may_wait);
 /* If there are save points, saves soon after any running save, even if no save point is reached. */
 void snapshots_renew(struct node *node);
-/* A full sync has brought `key_count` keys, which no file of this node has. */
+/* Records that a full sync has replaced the data with `key_count` keys, which this node has not
+ * saved to disk yet. */
 void snapshots_data_replaced(struct node *node, uint64_t key_count);
 /* This shard has gained slots. With save points and no AOF, that counts as reaching a save
  * point. */
 void snapshots_slots_imported(struct node *node);
-/* Starts a save for replicas at once; no other file may be in progress. */
+/* Starts saving an RDB file for replicas at once. The caller ensures that no other snapshot file is
+ * being written. */
 void snapshots_save_for_replicas(struct node *node, enum codec strongest, snapshots_saved then);
 bool snapshots_is_saving(const struct node *node);
 /* Cancels the snapshot file that is being written; its job ends in a later turn. */
@@ -88,7 +92,7 @@ void snapshots_describe(const struct node *node, struct snapshot_options *option
 void snapshots_describe_streamed(const struct node *node, struct snapshot_options *options);
 
 /* ---- bases of the AOF ---- */
-/* A snapshot or a base is being written to a file. */
+/* Whether an RDB snapshot or an AOF base file is being written to disk. */
 bool snapshots_use_disk(const struct node *node);
 bool snapshots_base_may_begin(const struct node *node);
 /* Writes the current data to this file and syncs it. `written` is called once, even if
@@ -103,7 +107,8 @@ void test_delay_saving(struct node *node, struct snapshot_options *options);
 /* How many bytes to load between two calls of test_delay_loaded. */
 size_t test_delay_load_slice(const struct node *node, size_t usual);
 void test_delay_loaded(struct node *node, uint64_t keys);
-/* For tests: slows down the loading of a full sync, by the delay for this many keys. */
+/* For tests: slows down the loading of a full sync, by waiting the configured load delay for each
+ * of `keys` keys. */
 void test_delay_received(struct node *node, uint64_t keys);
 
 extern const struct service snapshots_service;

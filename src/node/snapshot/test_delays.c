@@ -12,7 +12,8 @@
 /* A shorter sleep costs more than its duration, so short delays are added up. */
 #define WAIT_US_MIN 1000
 
-/* Microseconds per key; a negative value means keys per microsecond. */
+/* Returns a test's delay of saving, in microseconds per key. A negative value means keys per
+ * microsecond. */
 static int64_t save_delay(const struct node *node)
 {
     return node->config->rdb_key_save_delay_us;
@@ -53,7 +54,8 @@ void test_delay_saving(struct node *node, struct snapshot_options *options)
     options->tells_each_key = save_delay(node) != 0;
 }
 
-/* A slice of few keys, so that each delay is short. */
+/* The bytes of a snapshot to load at a time when a test delays each key. They hold few keys, so
+ * that each delay is short. */
 #define SLOW_SLICE 256
 
 size_t test_delay_load_slice(const struct node *node, size_t usual)

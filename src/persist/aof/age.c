@@ -48,8 +48,9 @@ enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
         return lineage->offset > aof->lineage.offset ? AOF_SNAPSHOT_DESCENDS : AOF_IS_NEWER;
     if (created_s > 0 && created_s < aof->written_s) return AOF_IS_NEWER;
     if (is_after_failover(lineage, &aof->lineage)) return AOF_IS_NEWER;
-    /* A later data epoch does not prove that the snapshot has the AOF's data if the primary of that
-     * epoch had restarted: it may have restarted with the wrong options, and without data. */
+    /* A snapshot from after a later failover counts as continuing the AOF's data, unless the
+     * primary of its data epoch had restarted. That primary may have started with the wrong
+     * options, and so without data. */
     if (!has_same_id && is_after_failover(&aof->lineage, lineage) && lineage->epoch.restart_ms == 0)
         return AOF_SNAPSHOT_DESCENDS;
     /* A snapshot made after the AOF's last write may have the newer data even if its replication

@@ -14,9 +14,10 @@ struct aof_summary {
     struct snapshot_lineage lineage;
     /* Where the previous replication ids ended, the latest first. */
     struct snapshot_lineage former[AOF_FORMER_IDS];
-    /* If a SELECT has made the offset unknown, the data are at least at this offset; else 0. */
+    /* A lower bound of the data's replication offset, if the exact one is unknown because of a
+     * SELECT that another server may have appended to the AOF; otherwise 0. */
     int64_t offset_min;
-    int64_t written_s; /* the latest time annotated; 0: none */
+    int64_t written_s; /* the latest timestamp in the AOF's annotations; 0: none */
     bool is_dated;     /* no record was written after the latest annotated time */
     uint64_t commands;
     struct database_set pinned; /* the pinned databases of the server that wrote the last records */
@@ -28,7 +29,8 @@ void aof_summary_set_id(struct aof_summary *summary, const char *id);
 enum aof_age {
     AOF_IS_NEWER,
     AOF_SNAPSHOT_DESCENDS, /* the snapshot has all data of the AOF, and later writes */
-    /* Either file may be newer; also if a later snapshot may have a different history. */
+    /* It is unknown whether the AOF or the snapshot is newer. This includes a snapshot that was
+     * written later but may have a different replication history. */
     AOF_AGE_UNKNOWN,
     /* The FITS_SHARD results mean that it is unknown whether the AOF or the snapshot is newer, so
      * the node's shard and role decide which is loaded. The file that is not loaded is kept. */

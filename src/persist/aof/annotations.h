@@ -34,11 +34,12 @@
 #define AOF_SYNC_LINE_SIZE 39
 #define AOF_ANNOTATION_MAX 96 /* buffer size for any annotation */
 
-/* State of the end of a file being written. All zero is an empty file. */
+/* What the writer tracks about the end of the AOF file that it appends to. All zero is an empty
+ * file. */
 struct aof_tail {
     uint64_t size;
     uint64_t synced;   /* the file's size at the last successful sync */
-    uint32_t checksum; /* of the bytes since the last sync line */
+    uint32_t checksum; /* the checksum of the bytes since the AOF's last sync annotation */
 };
 
 /* Adds bytes to the file's size and checksum. Call it, in order, for everything written except sync
@@ -57,15 +58,17 @@ struct bytes aof_annotation_write_end(char *line, const struct aof_tail *tail, i
 struct bytes aof_annotation_time(char *line, int64_t wall_s);
 
 enum aof_annotation_kind {
-    AOF_ANNOTATION_COMMENT,   /* not one of our annotations */
-    AOF_ANNOTATION_BROKEN,    /* has one of our prefixes, but is malformed */
-    AOF_ANNOTATION_TIME,      /* a timestamp; sets wall_s */
-    AOF_ANNOTATION_ID,        /* the replication id and position; sets id, offset, db */
-    AOF_ANNOTATION_EPOCH,     /* the data epoch; sets epoch */
-    AOF_ANNOTATION_REDIS,     /* whether Redis writes the replication stream; sets is_of_redis */
-    AOF_ANNOTATION_OFFSET,    /* the replication offset; sets offset */
-    AOF_ANNOTATION_WRITE_END, /* the end of a write to the file; sets offset, checksum */
-    AOF_ANNOTATION_SYNC,      /* a sync line; sets synced, checksum, offset, wall_s, is_in_place */
+    AOF_ANNOTATION_COMMENT, /* not one of our annotations */
+    AOF_ANNOTATION_BROKEN,  /* the line begins like a known AOF annotation, but is malformed */
+    AOF_ANNOTATION_TIME,    /* a #TS timestamp; parsing it sets wall_s */
+    AOF_ANNOTATION_ID,      /* the replication id and position; sets id, offset, db */
+    AOF_ANNOTATION_EPOCH,   /* the config epoch under which the data were written; sets `epoch` */
+    AOF_ANNOTATION_REDIS,   /* whether the replication stream comes from Redis; sets is_of_redis */
+    AOF_ANNOTATION_OFFSET,  /* an annotation with the replication offset; sets the field `offset` */
+    AOF_ANNOTATION_WRITE_END, /* marks the end of a write to the AOF; has `offset`, `checksum` */
+    /* A sync line, which says how much of the AOF file is durable. It sets the fields synced,
+     * checksum, offset, wall_s and is_in_place. */
+    AOF_ANNOTATION_SYNC,
 };
 
 struct aof_annotation {

@@ -12,7 +12,9 @@
 #include "persist/aof/annotations.h"
 
 struct aof_piece {
-    struct shared *shared; /* reference-counted; NULL: the bytes are in the batch's `own` buffer */
+    /* The reference-counted block that holds this piece of an AOF batch; NULL if the piece is in
+     * the batch's `own` buffer. */
+    struct shared *shared;
     union {
         const char *data;
         size_t own_at;
@@ -22,7 +24,7 @@ struct aof_piece {
 
 struct aof_batch {
     struct list_link link;
-    struct aof_piece *pieces; /* owned */
+    struct aof_piece *pieces; /* owned; the pieces of data to append to the AOF */
     size_t count;
     size_t capacity;
     struct buffer own;
@@ -39,12 +41,12 @@ struct aof_batch {
 
     int64_t offset;          /* replication offset after the batch */
     struct data_epoch epoch; /* epoch of the data after the batch */
-    bool is_of_redis;        /* after the batch, the stream is one that Redis writes */
+    bool is_of_redis;        /* after this batch, the replication stream originates from Redis */
     uint64_t writes;         /* the node's write count after the batch */
 };
 
 struct aof_batch *aof_batch_create(int64_t offset, int db);
-void aof_batch_destroy(struct aof_batch *batch); /* NULL is allowed */
+void aof_batch_destroy(struct aof_batch *batch); /* does nothing if `batch` is NULL */
 void aof_batch_refer(struct aof_batch *batch, struct shared *shared, struct bytes bytes);
 void aof_batch_copy(struct aof_batch *batch, struct bytes bytes);
 /* Appends `next` to `batch` and destroys it. Returns false if `next` does not continue `batch`. */

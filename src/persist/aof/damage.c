@@ -29,8 +29,8 @@ static enum err find_byte(struct aof_window *window, char byte, uint64_t *at)
     return ERR_NONE;
 }
 
-/* Finds the largest synced size in the sync lines after the damage. Stops at the first one that
- * covers the damage. */
+/* Finds how much of a damaged AOF file was durable, according to the sync annotations after the
+ * damage. Stops at the first annotation that shows that the damaged place was synced. */
 static enum err find_synced(struct aof_window *window, const struct aof_damage *damage,
                             bool *has_line, uint64_t *synced)
 {
@@ -115,8 +115,8 @@ static enum err find_conversion(struct aof_window *window, struct aof_damage *da
     return ERR_NONE;
 }
 
-/* Sectors that never reached the disk read as zeros. The parser stopped at or just after the byte
- * that it rejected. */
+/* Checks whether the damage in an AOF is a sector that never reached the disk, and so reads as
+ * zeros. The parser has stopped at or just after the byte that it rejected. */
 static enum err find_hole(struct aof_window *window, const struct aof_damage *damage, bool *is_hole)
 {
     ensure(damage->at < damage->end && damage->end <= window->end);
@@ -140,7 +140,8 @@ static enum err find_edit(struct aof_window *window, const struct aof_damage *da
     return err;
 }
 
-/* No sync line follows the damage, so only its shape can show that it is a torn write. */
+/* Decides from the bytes alone whether damage in an AOF is a torn write. This is needed when no
+ * sync line, the annotation that records an fsync, follows the damage. */
 static enum err classify_by_shape(struct aof_window *window, struct aof_damage *damage)
 {
     bool is_bad = damage->fault == AOF_FAULT_FORMAT;
@@ -208,7 +209,8 @@ void aof_damage_describe(const struct aof_damage *damage, char *text)
 
 /* ---- truncation ------------------------------------------------------------------------------ */
 
-/* Picks an unused name, so that the copy from an earlier truncation at this size survives. */
+/* Picks an unused file name for the copy that is kept when an AOF file is truncated, so that the
+ * copy from an earlier truncation to the same size survives. */
 static struct aof_path unused_name(struct disk *disk, const char *path, uint64_t size)
 {
     struct aof_path name;

@@ -14,9 +14,9 @@ enum aof_fault {
 
 enum aof_verdict {
     AOF_TORN,       /* the end of a write that was never finished */
-    AOF_WAS_SYNCED, /* a sync line shows that these bytes were durable */
-    AOF_IN_MIDDLE,  /* there are no sync lines, and valid records follow */
-    AOF_FOREIGN,    /* an interrupted write cannot produce these bytes */
+    AOF_WAS_SYNCED, /* an annotation in the AOF shows that the damaged bytes had been fsynced */
+    AOF_IN_MIDDLE,  /* valid records follow the damage, and no annotation says what was synced */
+    AOF_FOREIGN,    /* the damaged bytes cannot be the result of an interrupted write */
 };
 
 struct aof_damage {
@@ -24,11 +24,11 @@ struct aof_damage {
     uint64_t at;           /* start of the bad record, or of the range with the wrong checksum */
     uint64_t end;          /* the bad record's end, according to its own lengths */
     uint64_t valid_size;   /* size to truncate to; splits no record or transaction */
-    uint64_t checked_size; /* size verified by checksums */
-    bool has_annotations;  /* this file's writer emits sync lines */
+    uint64_t checked_size; /* the offset up to which checksums have verified the file */
+    bool has_annotations;  /* the server that wrote this AOF file marks its syncs in the file */
     enum aof_verdict verdict;
-    /* How the file was converted, such as "is compressed with gzip" (static text), or NULL.
-     * Truncation does not repair a converted file. */
+    /* How another program has compressed or re-encoded the AOF file, such as "is compressed with
+     * gzip" (static text), or NULL. Truncation does not repair such a file. */
     const char *conversion;
 };
 
@@ -42,11 +42,13 @@ const char *aof_conversion_of(struct bytes head);
 void aof_damage_describe(const struct aof_damage *damage, char *text);
 
 struct aof_cut {
-    uint64_t size;        /* of the removed tail */
-    uint32_t checksum;    /* the CRC-32C of the removed tail */
-    struct aof_path kept; /* the copy of the tail; empty if the disk was full */
+    uint64_t size;     /* the number of bytes cut off the end of the AOF */
+    uint32_t checksum; /* the CRC-32C of the bytes that were cut off the end of the AOF */
+    /* The path of the file that keeps the bytes cut from the AOF; empty if the disk was full. */
+    struct aof_path kept;
 };
-/* Copies the tail to PATH.cut-SIZE, then durably truncates the file to `size`. */
+/* Durably truncates an AOF file to `size` bytes, after copying the bytes beyond that to
+ * PATH.cut-SIZE. */
 NODISCARD enum err aof_cut(struct disk *disk, const char *path, uint64_t size, struct aof_cut *cut);
 
 #endif

@@ -10,7 +10,9 @@
 #define FINGERPRINT_SIZE 48
 #define SAMPLE_SIZE      512
 #define COPIES_MAX       1000
-#define HEAD_SIZE        4096 /* longer than the annotations at the start of an increment */
+/* How many bytes are read from the start of an incremental AOF file: more than its opening
+ * annotations take. */
+#define HEAD_SIZE 4096
 
 /* A file that cannot be opened counts as existing: an error must not be taken for "no AOF". */
 static bool exists(struct disk *disk, const char *path)
@@ -55,8 +57,9 @@ enum err aof_directory_open(const struct aof_location *location, struct aof_mani
     if (strcmp(location->stem, location->directory) == 0 || !exists(location->disk, location->stem))
         return ERR_NONE;
 
-    /* When a single-file AOF moves into the directory, the manifest is saved first. So if the
-     * manifest lists only that file, an interrupted move has to be finished. */
+    /* When a single-file AOF is moved into the AOF directory, the manifest is saved first. So if
+     * the manifest already lists just that file, the move was interrupted and has to be
+     * finished. */
     struct aof_path target = aof_path(location, location->stem);
     bool is_taken = exists(location->disk, target.text);
     if (manifest->count == 0) {
@@ -107,7 +110,8 @@ static bool is_part(const char *stem, const char *name)
     return skip_prefix(rest, ".base.") != NULL || skip_prefix(rest, ".incr.") != NULL;
 }
 
-/* A name with another dot belongs to a different AOF whose name starts like ours. */
+/* Whether `name` is a temporary file of this AOF. A name with a further dot after "temp-STEM."
+ * belongs to another AOF, whose name merely starts with the same stem. */
 static bool is_temporary(const char *stem, const char *name)
 {
     const char *rest = skip_prefix(skip_prefix(skip_prefix(name, "temp-"), stem), ".");
@@ -191,9 +195,9 @@ static int64_t first_increment(const struct aof_manifest *manifest)
     return 0;
 }
 
-/* Lists the unlisted files of one kind that hold data. History files are skipped: they have lower
- * sequence numbers than the listed ones, and remain if their removal was interrupted. The caller
- * finalizes `found`. */
+/* Finds the AOF files of one kind that hold data but are not in the manifest. Obsolete (history)
+ * files are skipped: they have lower sequence numbers than the manifest's files, and remain if
+ * their removal was interrupted. The caller finalizes `found`. */
 static enum err list_unlisted(const struct aof_location *location,
                               const struct aof_manifest *manifest, enum aof_part_kind kind,
                               struct aof_manifest *found)
@@ -219,11 +223,11 @@ static enum err list_unlisted(const struct aof_location *location,
     return err;
 }
 
-/* An increment receives records only after it is listed, with one exception. The rewrite that
- * enables the AOF renames its base, then its increment, and then saves the manifest. So the
- * unlisted files left by a crash always include a new base. A rewrite also opens a further
- * increment, which distinguishes a first base that is not listed yet from one whose manifest line
- * was lost. */
+/* Looks for an AOF file that the manifest should list but does not. An incremental file gets
+ * records only after it is listed, with one exception: the rewrite that enables the AOF renames its
+ * base, then its incremental file, and only then saves the manifest. So the unlisted files left by
+ * a crash always include a new base. A rewrite also opens a further incremental file, which
+ * distinguishes a first base that is not listed yet from one whose manifest line was lost. */
 struct aof_path aof_directory_find_unlisted(const struct aof_location *location,
                                             const struct aof_manifest *manifest)
 {

@@ -8,8 +8,8 @@
 /* Returns the path of the manifest, or of a single-file AOF from before Redis 7. Empty if there is
  * neither. */
 struct aof_path aof_directory_find(const struct aof_location *location);
-/* Reads the manifest, which is empty if there is no AOF. A single-file AOF is first moved into the
- * directory as the base. */
+/* Reads the AOF's manifest, which is empty if there is no AOF. An old single-file AOF is first
+ * moved into the AOF directory, where it becomes the base file. */
 NODISCARD enum err aof_directory_open(const struct aof_location *location,
                                       struct aof_manifest *manifest, bool *is_upgraded, char *why);
 /* Call this before the files of a newly created AOF get their final names. If the server restarts
@@ -20,11 +20,12 @@ void aof_directory_mark_unfinished(const struct aof_location *location);
  * Empty if there is none. Leftovers of a crash during a rewrite do not count. */
 struct aof_path aof_directory_find_unlisted(const struct aof_location *location,
                                             const struct aof_manifest *manifest);
-/* Renames unlisted files with data to NAME.unlisted-N. Call this before naming a new file. */
+/* Renames the AOF files that have data but are not in the manifest to NAME.unlisted-N. Call this
+ * before choosing the name of a new file. */
 NODISCARD enum err aof_directory_rename_unlisted(const struct aof_location *location,
                                                  const struct aof_manifest *manifest);
-/* Moves all files of the AOF, listed or not, to a new directory. `aside` is empty if there were
- * none. */
+/* Moves all files of the AOF to a new directory, whether or not the manifest lists them. Sets
+ * `aside` to that directory's path, or to an empty path if there were no files. */
 NODISCARD enum err aof_directory_set_aside(const struct aof_location *location,
                                            const struct aof_manifest *manifest, int64_t wall_s,
                                            struct aof_path *aside);

@@ -11,8 +11,10 @@
 
 #define SAMPLES 64
 /* At most this much of a sampled value is encoded to estimate its size. */
-#define TRIAL_MAX     (16 * KIB)
-#define DUMP_FOOTER   10 /* version and checksum, which a snapshot has only once */
+#define TRIAL_MAX (16 * KIB)
+/* The size of the version and checksum that end each DUMP payload. A snapshot has them only once,
+ * not for each key. */
+#define DUMP_FOOTER   10
 #define HEAD_SIZE     256
 #define SOME_ELEMENTS 16
 

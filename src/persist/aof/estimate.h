@@ -4,7 +4,8 @@
 
 #include "keyspace/keyspace.h"
 
-/* The estimate uses a sample of the keys, takes at most a few milliseconds, and modifies no key. */
+/* Estimates the size of a new AOF base file from a sample of the keys. It takes at most a few
+ * milliseconds, and modifies no key. */
 uint64_t aof_estimate_base_size(struct keyspace *keyspace, bool is_snapshot, bool is_compressed);
 
 #endif

@@ -11,7 +11,7 @@ enum foreign_kind {
     FOREIGN_KEYS, /* the command writes only keys of a type that Eir recognizes but lacks */
     /* A command of an unknown module: the first argument is only presumed to be its key. */
     FOREIGN_MODULE,
-    FOREIGN_INDEX, /* defines a search index, and writes no key */
+    FOREIGN_INDEX, /* the command defines a search index, and writes no key */
 };
 
 struct foreign_write {

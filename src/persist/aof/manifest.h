@@ -7,14 +7,16 @@
 
 #include "base/disk.h"
 
-#define AOF_PATH_SIZE   4352 /* above the system's limit, so a truncated path matches no file */
+/* The size of a path buffer. It exceeds the system's limit on paths, so a truncated path matches no
+ * file. */
+#define AOF_PATH_SIZE   4352
 #define AOF_REASON_SIZE 256
 
 /* The location of an AOF. All fields are borrowed. */
 struct aof_location {
     struct disk *disk;
-    const char *directory; /* appenddirname */
-    const char *stem;      /* appendfilename */
+    const char *directory; /* the directory of the AOF's files (the option appenddirname) */
+    const char *stem;      /* appendfilename, on which the names of the AOF's files are based */
 };
 
 /* A path is returned by value, so that `aof_path(location, name).text` can be an argument. */
@@ -25,22 +27,24 @@ struct aof_path aof_path(const struct aof_location *location, const char *name);
 struct aof_path aof_manifest_path(const struct aof_location *location);
 /* Returns "DIRECTORY/temp-STEM.SUFFIX". Files with such names are removed at the next start. */
 struct aof_path aof_temporary_path(const struct aof_location *location, const char *suffix);
-/* "DIRECTORY/.STEM.SUFFIX". For Eir's own files, which hold no data and which Valkey lacks. */
+/* Returns the path "DIRECTORY/.STEM.SUFFIX" of a hidden file in the AOF directory. Such files hold
+ * no data, and Valkey does not have them. */
 struct aof_path aof_hidden_path(const struct aof_location *location, const char *suffix);
 
 enum aof_part_kind { AOF_BASE = 'b', AOF_HISTORY = 'h', AOF_INCREMENT = 'i' };
 
 struct aof_part {
-    char *name; /* owned; without the directory */
+    char *name; /* owned; the file's name, without its directory */
     int64_t sequence;
     enum aof_part_kind kind;
 };
 
 /* All zero is an empty manifest. Increments are in order; the base may be at any index. */
 struct aof_manifest {
-    struct aof_part *parts; /* owned */
+    struct aof_part *parts; /* owned; the AOF files that the manifest lists */
     size_t count;
-    int64_t base_sequence; /* the last sequence numbers assigned */
+    /* The last sequence numbers that were given to a base file and to an incremental file. */
+    int64_t base_sequence;
     int64_t increment_sequence;
 };
 

@@ -36,8 +36,8 @@ enum err aof_has_preamble(struct file *file, const char *name, bool *has_preambl
     char head[8];
     size_t got = 0;
     enum err err = file_read(file, 0, head, sizeof(head), &got);
-    /* The file's name is checked too: a snapshot that lost its first bytes must not be taken for
-     * torn commands. */
+    /* Recognize an RDB file by its name as well as its first bytes. A snapshot that has lost its
+     * first bytes must not be taken for partly written commands. */
     const char *ending = strrchr(name, '.');
     *has_preamble = bytes_starts_with(bytes_of(head, got), BYTES("REDIS")) ||
                     bytes_starts_with(bytes_of(head, got), BYTES("VALKEY")) ||
@@ -89,7 +89,8 @@ static enum aof_step damaged(struct aof_reader *reader, struct aof_damage damage
     reader->err = aof_damage_classify(&reader->window, &reader->damage);
     bool keeps_all = reader->damage.verdict == AOF_TORN && reader->damage.valid_size == reader->at;
     if (!reader->err && keeps_all && may_have_hole(reader)) {
-        /* Records behind a SELECT are not cut, since another server may have written them. */
+        /* Also truncate the AOF records that no checksum covers, unless they follow a SELECT:
+         * another server may have written those. */
         if (reader->summary->lineage.is_known) reader->damage.valid_size = reader->unchecked_at;
         reader->summary->offset_min = 0;
     }
@@ -178,7 +179,8 @@ static enum aof_step take_comment(struct aof_reader *reader)
         reader->tail =
             (struct aof_tail){ .size = reader->checked_size, .synced = annotation->synced };
         aof_summary_set_time(reader->summary, annotation->wall_s);
-        /* Expect no timestamps after a sync line: the AOF's next writer may not write any. */
+        /* Expect no timestamps after the annotation that marks an fsync: the next server to append
+         * to the AOF may not write any. */
         reader->is_stamped = false;
         take_offset(reader);
         break;

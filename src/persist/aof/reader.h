@@ -13,19 +13,20 @@
 #include "resp/run.h"
 
 enum aof_step {
-    AOF_READ_RUN, /* the commands are in `run` */
-    /* One command, too long or with too many arguments for `run`, is in `record`; its database is
-     * run.db. */
+    AOF_READ_RUN, /* a batch of commands has been read into the field `run` */
+    /* The reader has put a single command into `record`, because it is too long or has too many
+     * arguments for the batch `run`. The command's database is run.db. */
     AOF_READ_COMMAND,
-    AOF_READ_ANNOTATION, /* an annotation outside a transaction is in `annotation` */
-    AOF_READ_OTHER,      /* nothing to do for the caller */
-    AOF_READ_END,        /* this result and the following ones end the reading */
+    AOF_READ_ANNOTATION, /* the reader's `annotation` holds an annotation outside a transaction */
+    AOF_READ_OTHER,      /* the reader has advanced, but has nothing for the caller to handle */
+    AOF_READ_END,        /* nothing is left to read; the results below also end the reading */
     AOF_READ_DAMAGE,     /* the file is damaged; `damage` describes and classifies that */
-    AOF_READ_ERROR,      /* the error is in `err` */
+    AOF_READ_ERROR,      /* reading the file failed; the error is in `err` */
 };
 
 struct aof_reader {
-    /* The result of the last step, valid until the next. It spans `step_at` to `at` in the file. */
+    /* What the reader's last step has read, valid until the next step. It lies between the file
+     * offsets `step_at` and `at`. */
     struct request_run run;
     struct aof_record record;
     struct aof_annotation annotation;
@@ -33,27 +34,29 @@ struct aof_reader {
     enum err err;
     uint64_t step_at;
     uint64_t at;
-    struct aof_tail tail; /* the file's size and checksum up to `at`, when reading has ended */
+    /* Set when reading has ended: the size and checksum of the file's bytes before offset `at`. */
+    struct aof_tail tail;
     /* The most commands that the reader returns in one step; the caller may lower this limit. */
     uint32_t run_max;
 
     /* The remaining fields are private to the reader. */
     struct aof_window window;
-    struct aof_summary *summary; /* borrowed */
-    uint64_t checked_size;       /* position after the last checksum */
-    /* The position after the last checksum, or after a later #ID annotation. Valkey may have
-     * written the bytes before that. */
+    struct aof_summary *summary; /* borrowed; the summary of the AOF files read so far */
+    uint64_t checked_size;       /* the offset in the AOF file just after the last checksum read */
+    /* The position in the AOF file after the last checksum, or after a later #ID annotation. The
+     * bytes before that annotation may have been written by Valkey. */
     uint64_t unchecked_at;
     uint64_t transaction_end; /* position after the EXEC found by looking ahead */
     bool has_annotations;
     bool has_id;
-    bool is_stamped; /* a #TS applies to the following records */
+    bool is_stamped; /* a timestamp annotation (#TS) applies to the following AOF records */
 };
 
-/* Reads from `start` to `end`, and adds to the `summary` of the preceding files. */
+/* Creates a reader for the bytes from `start` to `end` of one AOF file. The reader adds what it
+ * finds to `summary`, which covers the preceding files. */
 struct aof_reader *aof_reader_create(struct file *file, uint64_t start, uint64_t end,
                                      struct aof_summary *summary);
-void aof_reader_destroy(struct aof_reader *reader); /* NULL is allowed */
+void aof_reader_destroy(struct aof_reader *reader); /* does nothing if `reader` is NULL */
 enum aof_step aof_reader_next(struct aof_reader *reader);
 /* After AOF_READ_COMMAND: moves a long record into the empty buffer `into`, without copying it, and
  * points `record` there. Returns false, and changes nothing, for a short record or one inside a

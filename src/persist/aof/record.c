@@ -5,8 +5,10 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 
-#define READ_SIZE   (128 * KIB) /* fits the L2 cache together with the keys loaded from it */
-#define COMMENT_MAX 1024        /* the longest line that Valkey reads */
+/* How much of the AOF is read at once. This much fits the L2 cache together with the keys loaded
+ * from it. */
+#define READ_SIZE   (128 * KIB)
+#define COMMENT_MAX 1024 /* the longest line that Valkey reads */
 #define DIGITS_MAX  12
 
 enum err aof_window_hold(struct aof_window *window, uint64_t at, uint64_t size)
@@ -20,8 +22,8 @@ enum err aof_window_hold(struct aof_window *window, uint64_t at, uint64_t size)
     else
         buffer_consume(held, held->size - have);
     window->start = at;
-    /* A long record is parsed again after each read. Growing by half keeps the total cost
-     * linear. */
+    /* Grow the buffered data by at least half. A long record is parsed again after each read, and
+     * this keeps the total cost linear. */
     size_t wanted = (size_t)MIN(MAX(size, have + have / 2) + READ_SIZE, window->end - at);
     while (held->size < wanted) {
         size_t more = wanted - held->size;
@@ -83,7 +85,8 @@ static enum aof_shape take_word(struct bytes input, struct aof_record *record)
     return take_line_end(input, record);
 }
 
-/* A power cut leaves blocks of zeros. Accepting them in a comment could hide lost records. */
+/* Reads a comment line of an AOF, and rejects zero bytes in it. A power cut leaves blocks of zeros,
+ * so accepting them could hide lost records. */
 static enum aof_shape take_comment(struct bytes input, struct aof_record *record)
 {
     while (record->size++ < input.size) {

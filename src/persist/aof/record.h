@@ -8,7 +8,7 @@
 #include "base/disk.h"
 
 struct aof_window {
-    struct file *file; /* borrowed */
+    struct file *file; /* borrowed; the AOF file being read */
     uint64_t end;      /* the file offset at which reading stops */
     uint64_t start;    /* the file offset of the first byte in the buffer `held` */
     struct buffer held;
@@ -21,20 +21,21 @@ static inline struct bytes aof_window_at(const struct aof_window *window, uint64
     return bytes_from(buffer_bytes(&window->held), (size_t)(at - window->start));
 }
 
-/* Buffers `size` bytes from `at` on, or up to the end. Bytes before `at` may be dropped. */
+/* Buffers `size` bytes of the AOF from the offset `at` on, or fewer if the file ends. Buffered
+ * bytes before `at` may be dropped. */
 NODISCARD enum err aof_window_hold(struct aof_window *window, uint64_t at, uint64_t size);
 
 enum aof_shape {
     AOF_COMMAND,
     AOF_COMMENT,
-    AOF_SHORT, /* valid so far but incomplete: it needs at least `size` bytes */
-    AOF_BAD,   /* invalid, as detected after `size` bytes */
+    AOF_SHORT, /* the record is valid so far but incomplete: it needs at least `size` bytes */
+    AOF_BAD,   /* the AOF record is invalid, which was detected after `size` bytes */
 };
 
 /* A parsed AOF record. A zeroed struct is valid, and can be reused for many records. */
 struct aof_record {
     uint64_t size;
-    struct bytes *argv; /* owned; the arguments point into the input */
+    struct bytes *argv; /* owned array of the command's arguments, which point into the input */
     uint32_t argc;
     size_t capacity;
 };

@@ -5,9 +5,9 @@
 #include "base/ensure.h"
 
 #define RESERVE_SIZE (16 * MIB)
-#define DISK_SHARE   4 /* the reserve takes at most a quarter of a tiny disk */
-/* Extra space that is released with each piece of the disk reserve, and that must be free before a
- * refill. */
+#define DISK_SHARE   4 /* the space reserved for the AOF is at most a quarter of a tiny disk */
+/* A safety margin for the disk space that the AOF reserves. This much extra is released with each
+ * piece of that space, and must be free before space is reserved again. */
 #define SLACK (128 * KIB)
 
 static enum err create_unlinked(struct aof_reserve *reserve, const struct aof_location *location)

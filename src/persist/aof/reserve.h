@@ -10,7 +10,7 @@
 
 /* The AOF's reserved disk space. A zeroed struct has reserved nothing yet. */
 struct aof_reserve {
-    struct file *file; /* owned */
+    struct file *file; /* owned; the unlinked file that holds the reserved disk space */
     uint64_t size;
     bool is_short; /* the disk is too full to reserve all the space */
 };

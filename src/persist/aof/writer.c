@@ -20,17 +20,19 @@
  * container's memory, and reused pages are cheaper than fresh ones. */
 #define UNCACHE_STEP (4 * MIB)
 
-/* The end of the increment, and the replication position that a loader would compute there. */
+/* The end of the AOF's incremental file, and the replication position that loading the file up to
+ * there would give. */
 struct file_end {
     struct aof_tail tail;
     bool has_records; /* this process has written records to the file */
     bool has_pinned;  /* this process has recorded in the file which databases are pinned */
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;
-    /* This process last noted in this file that the replication stream comes from Redis. */
+    /* The last annotation on the replication stream's origin that this process wrote to this AOF
+     * file says that it comes from Redis. */
     bool is_of_redis;
     int64_t offset;
-    int64_t records_offset; /* the offset of the last batch with records */
+    int64_t records_offset; /* the replication offset of the last AOF batch that had records */
     uint64_t writes;
 };
 
@@ -41,16 +43,18 @@ struct syncing {
      * longer appends to it. */
     struct file *file;
     struct file_end end;
-    struct list batches; /* owned */
+    struct list batches; /* owned; the batches of AOF records that the running sync covers */
     bool has_dropped;
 };
 
 struct aof_writer {
-    struct aof_location location; /* its names are owned */
+    struct aof_location location; /* where the AOF's files are; the names in it are owned */
     long process_id;
     struct database_set pinned;
-    bool must_name_pinned; /* each file needs a PINNED_RECORD: databases are or were pinned */
-    struct file *lock;     /* the AOF's lock file; owned; NULL while the writer is closed */
+    /* Each AOF file must list the pinned databases in a PINNED_RECORD, because some are or were
+     * pinned. */
+    bool must_name_pinned;
+    struct file *lock; /* the AOF's lock file; owned; NULL while the writer is closed */
     struct aof_manifest manifest;
     struct aof_reserve reserve;
     int64_t reserve_filled_s;
@@ -63,7 +67,7 @@ struct aof_writer {
     struct file_end good;  /* the end of the file at the last sync that succeeded */
     struct list kept;      /* owned; written batches, kept in case their sync fails */
     bool has_dropped;      /* some unsynced batches were freed, and cannot be written again */
-    struct list waiting;   /* owned batches */
+    struct list waiting;   /* owned; batches of AOF records that wait to be written */
     bool is_dirty;         /* there are unsynced records that no running sync covers */
     bool has_acknowledged; /* clients may have replies for records that are not synced */
     struct syncing syncing;
@@ -77,9 +81,11 @@ struct aof_writer {
     bool must_leave_file;
     bool must_save_manifest;
 
-    uint64_t size_before; /* of the AOF without the open increment */
-    uint64_t size_split;  /* the size of the files that the coming base replaces */
-    int64_t first_kept;   /* the first increment that the coming base does not replace */
+    uint64_t size_before; /* the AOF's size, not counting the open incremental file */
+    uint64_t size_split;  /* the size of the AOF files that the running rewrite will replace */
+    /* The sequence number of the first incremental file that the next AOF base file does not
+     * replace. */
+    int64_t first_kept;
     struct aof_status status;
     uint64_t steps; /* atomic; counts returned syncs, to show that the disk makes progress */
 };
@@ -241,8 +247,8 @@ enum err aof_writer_resume(struct aof_writer *writer, struct aof_loaded *found)
     writer->status.base_size = found->base_size;
     writer->size_before = found->size;
     const struct aof_location *location = &writer->location;
-    /* Sync the directory now and the increment later: a killed process may have left directory
-     * entries and records that are not yet durable. */
+    /* Sync the AOF directory now and the incremental file later: a killed process may have left
+     * directory entries and records that are not yet durable. */
     enum err err = disk_sync_name(location->disk, aof_manifest_path(location).text);
     const struct aof_part *last = aof_manifest_last_increment(&writer->manifest);
     writer->must_leave_file = last == NULL;
@@ -297,7 +303,7 @@ void aof_writer_close(struct aof_writer *writer)
 
 struct append {
     struct aof_writer *writer;
-    struct file *file; /* borrowed */
+    struct file *file; /* borrowed; the AOF file to append to */
     struct file_end end;
     bool is_offset_due; /* the replication offset must be annotated next; see annotations.h */
     enum err err;
@@ -357,8 +363,8 @@ static void append_batch(struct append *append, const struct aof_batch *batch)
         append_bytes(append,
                      aof_annotation_id(line, batch->id, batch->offset_before, batch->db_before));
     memcpy(append->end.id, batch->id, AOF_ID_SIZE);
-    /* The #R:1 annotation precedes the records, so that even a torn batch is known to have writes
-     * of Redis. */
+    /* Write the annotation #R:1 ("these writes come from Redis") before the records, so that it is
+     * there even if the batch is only partly written. */
     if (batch->is_of_redis && !append->end.is_of_redis)
         append_bytes(append, aof_annotation_redis(line, true));
     if (batch->size > 0 && !append->end.has_records && batch->db_before >= 0)
@@ -550,7 +556,7 @@ enum err aof_sync_run(const struct aof_sync *sync)
     return err;
 }
 
-/* Marks the batches of the background sync as unsynced again. */
+/* Marks the AOF writes that the background fsync was to cover as unsynced again. */
 static void take_back_syncing(struct aof_writer *writer)
 {
     if (writer->syncing.file != writer->file) return;
@@ -690,9 +696,9 @@ static enum err leave_file(struct aof_writer *writer)
     return ERR_NONE;
 }
 
-/* Goes on to a new increment after a disk error, unless the present increment is new and has no
- * record yet. That file is reused, so that a disk failing for a day does not leave one file per
- * attempt. It was truncated, so the records do not go to cached pages that the error has
+/* Switches to a new incremental AOF file after a disk error. If the current file is new and has no
+ * record yet, it is reused instead, so that a disk failing for a day does not leave one file per
+ * attempt. That file was truncated, so new records do not go to cached pages that the error has
  * affected. */
 static enum err leave_failed_file(struct aof_writer *writer)
 {
@@ -784,7 +790,7 @@ static uint64_t bytes_waiting(const struct aof_writer *writer)
 void aof_writer_flush(struct aof_writer *writer, const struct aof_flush *flush)
 {
     if (writer->lock == NULL || writer->status.is_broken) return;
-    /* Retry once immediately, so that clients never see a transient error. */
+    /* Retry a failed AOF flush once immediately, so that clients never see a transient error. */
     bool has_second_try = !writer->status.err;
     enum err err;
     while ((err = advance(writer, flush)) != ERR_NONE && !writer->status.is_broken) {
@@ -879,7 +885,7 @@ static enum err size_of(struct disk *disk, const char *path, uint64_t *size)
     return err;
 }
 
-/* Renames the new files to their names in `next`. */
+/* Renames the files of an AOF rewrite to the names that they have in the new manifest `next`. */
 static enum err rename_files(struct aof_writer *writer, struct aof_manifest *next, bool is_snapshot)
 {
     const struct aof_location *location = &writer->location;

@@ -25,7 +25,7 @@ struct aof_writer;
 struct aof_loaded {
     struct aof_manifest manifest;
     struct file *lock;
-    struct aof_tail tail; /* the size and sync state of the last increment, if there is one */
+    struct aof_tail tail; /* the size and fsync state of the last incremental AOF file, if any */
     uint64_t base_size;
     uint64_t size;   /* the total size of the base and all increments */
     bool has_pinned; /* the AOF's last records were written with pinned databases */
@@ -33,23 +33,27 @@ struct aof_loaded {
 
 struct aof_flush {
     bool syncs;
-    bool begins_sync;   /* begin a background sync, which aof_writer_sync_begun then returns */
-    bool records_sync;  /* append a sync line afterwards, unless the last one is up to date */
-    bool records_time;  /* append a sync line in any case */
+    /* The flush begins a background fsync, which the caller then gets from
+     * aof_writer_sync_begun. */
+    bool begins_sync;
+    /* After the flush, record in the AOF how much of it is synced (a #S line), unless the last such
+     * line is up to date. */
+    bool records_sync;
+    bool records_time;  /* append a #S annotation (sync line) even if the last is up to date */
     bool drops_written; /* no sync is expected soon, so do not keep written batches */
     int64_t wall_s;
     bool checks_files; /* check now that the files exist, not only once per second */
 };
 
 struct aof_status {
-    enum err err;                /* why the last flush failed */
-    bool is_broken;              /* a sync failed and its batches were not kept; needs a new base */
-    bool lacks_files;            /* the AOF is broken because some of its files were removed */
-    bool is_short;               /* the disk is full except for the reserved space */
-    bool is_unsynced;            /* there are records that no sync has covered */
+    enum err err;     /* why the last flush failed */
+    bool is_broken;   /* an fsync failed and its data were not kept; the AOF needs a rewrite */
+    bool lacks_files; /* the AOF is broken because some of its files were removed */
+    bool is_short;    /* the disk is full except for the reserved space */
+    bool is_unsynced; /* there are records that no sync has covered */
     bool is_sync_record_pending; /* the AOF does not yet have a line that notes its last sync */
-    /* When the oldest record of the kept and waiting batches was added; TIME_NEVER: they have no
-     * records. */
+    /* When the oldest record was added, among the batches that wait to be written or are kept in
+     * case their fsync fails. TIME_NEVER: those batches have no records. */
     time_ms oldest_ms;
     /* Bytes of the batches that wait to be written, or are written and kept in case their sync
      * fails. */
@@ -59,8 +63,8 @@ struct aof_status {
     uint64_t written_writes;
     uint64_t safe_writes;
     int64_t safe_offset;
-    /* The replication offset that loading reaches after a power cut. Batches without records are
-     * safe without a sync. */
+    /* The replication offset that loading the AOF would reach after a power cut. A batch that adds
+     * no records to the AOF advances this offset without a sync. */
     int64_t loadable_offset;
     uint64_t size;
     uint64_t base_size;
@@ -72,7 +76,7 @@ struct aof_status {
 struct aof_writer *aof_writer_create(const struct aof_location *location, long process_id);
 /* Tells the writer which databases are pinned. Call it before anything is written. */
 void aof_writer_set_pinned(struct aof_writer *writer, const struct database_set *pinned);
-void aof_writer_destroy(struct aof_writer *writer); /* writes nothing */
+void aof_writer_destroy(struct aof_writer *writer); /* frees the writer without writing to disk */
 /* The AOF's location never changes, so any thread may call this function. */
 const struct aof_location *aof_writer_location(const struct aof_writer *writer);
 /* Returns a counter that increases whenever a sync returns. Any thread may call this, to tell a
@@ -80,13 +84,15 @@ const struct aof_location *aof_writer_location(const struct aof_writer *writer);
 uint64_t aof_writer_steps(const struct aof_writer *writer);
 struct aof_status aof_writer_status(const struct aof_writer *writer);
 
-/* Takes the lock (or adopts `lock`) and reads the manifest, unless the writer is already open.
- * Recreates the directory if it has vanished. `why` has AOF_REASON_SIZE bytes. */
+/* Locks the AOF (or takes ownership of `lock`) and reads the manifest, unless the writer is already
+ * open. Recreates the AOF directory if it has vanished. `why`, for the error text, has
+ * AOF_REASON_SIZE bytes. */
 NODISCARD enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why);
 /* Instead of aof_writer_open: continues an AOF that was loaded. Adopts its manifest and lock. */
 NODISCARD enum err aof_writer_resume(struct aof_writer *writer, struct aof_loaded *found);
-/* Leaves the increment as it is and drops all batches. The next batch must start a new file, which
- * is not part of the AOF until a base is committed. */
+/* Stops writing the AOF: leaves the current incremental file as it is, and drops all batches of
+ * records. The next batch must start a new file, which is not part of the AOF until a base file is
+ * committed. */
 void aof_writer_stop(struct aof_writer *writer);
 /* Like aof_writer_stop, and also releases the lock. */
 void aof_writer_close(struct aof_writer *writer);
@@ -117,24 +123,26 @@ void aof_writer_sync_ended(struct aof_writer *writer, enum err err);
 
 /* ---- a new base ---- */
 
-/* The path to write the new base to. Any thread may call this. */
+/* Returns the path to which a rewrite writes the AOF's new base file. Any thread may call this. */
 struct aof_path aof_writer_base_path(const struct aof_writer *writer);
-/* Disk space available for the base, including the space that the AOF has reserved. */
+/* Returns the disk space available for a new AOF base file, including the space that the AOF has
+ * reserved. */
 uint64_t aof_writer_room(const struct aof_writer *writer);
-/* Whether there are inodes and descriptors for a rewrite. Once a rewrite has asked for a new
- * increment, no record can be appended until that exists. */
+/* Checks that there are inodes and file descriptors for an AOF rewrite. Once a rewrite has asked
+ * for a new incremental file, no record can be appended until that file exists. */
 NODISCARD enum err aof_writer_try_files(const struct aof_writer *writer);
 /* Releases the AOF's reserved disk space if the disk is nearly full, or lacks `size` bytes for a
  * new base. The space is not reserved again before aof_writer_end_rewrite. */
 void aof_writer_make_room(struct aof_writer *writer, uint64_t size);
-/* Makes the new base replace everything before the last batch that started a file. On an error
- * nothing is replaced. The next flush saves the manifest. */
+/* Completes an AOF rewrite: the new base file replaces everything written before the last batch of
+ * records that started a new file. On an error nothing is replaced. The next flush saves the
+ * manifest. */
 NODISCARD enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot);
-/* Copies the manifest for the job that deletes history files. Empty while the manifest on disk may
- * still list them as data. */
+/* Returns a copy of the manifest, for the job that deletes the AOF files that a rewrite has
+ * replaced. The copy is empty while the manifest on disk may still list those files as data. */
 struct aof_manifest aof_writer_copy_manifest(const struct aof_writer *writer);
-/* Ends every rewrite. With `removes`, drops the replaced files from the manifest, and deletes any
- * that remain. */
+/* Call at the end of every AOF rewrite. With `removes`, drops the replaced files from the manifest,
+ * and deletes those that still exist. */
 void aof_writer_end_rewrite(struct aof_writer *writer, bool removes);
 
 #endif

@@ -13,7 +13,7 @@ struct io_load {
 };
 
 struct io_balance {
-    unsigned used_count; /* threads that may have connections: those with the lowest indexes */
+    unsigned used_count; /* only I/O threads with an index below this may have connections */
     time_ms calm_ms;     /* for how long fewer threads would have sufficed */
 };
 

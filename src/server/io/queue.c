@@ -18,8 +18,10 @@
 #define TYPE_FILLER 0
 
 struct io_queue {
-    char *ring; /* owned; not counted as used memory, since evicting keys would not help */
-    struct loop *consumer; /* borrowed */
+    /* Owned; the queue's ring buffer. It is not counted as used memory, since evicting keys would
+     * not shrink it. */
+    char *ring;
+    struct loop *consumer; /* borrowed; the event loop of the thread that reads the queue */
 
     _Alignas(CACHE_LINE) pthread_mutex_t mutex;
     pthread_cond_t has_room;

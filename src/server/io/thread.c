@@ -28,14 +28,14 @@ struct served_socket {
     bool is_sending;
     uint32_t sent;         /* the bytes sent so far, which IO_SENT will report to the main thread */
     struct tls_link *link; /* owned; NULL: the connection has no TLS */
-    struct buffer wire;    /* encrypted; must not move until sent */
+    struct buffer wire;    /* encrypted output; must not be reallocated until it is sent */
     size_t wire_sent;
 };
 
 struct io_thread {
     pthread_t id;
-    struct loop *loop;                 /* owned */
-    struct io_queue *orders, *reports; /* owned */
+    struct loop *loop;                 /* owned; the I/O thread's own event loop */
+    struct io_queue *orders, *reports; /* owned; the queues from and to the main thread */
 
     /* The remaining fields belong to the I/O thread, on cache lines of their own. */
     /* The thread owns this table of its sockets, in which a connection's number gives the index. */
@@ -289,7 +289,9 @@ static void on_event(struct io_thread *thread, const struct loop_event *event)
     case LOOP_ENDED: report_value(thread, served, IO_ENDED, 0); break;
     case LOOP_CLOSED:
         report_value(thread, served, IO_CLOSED, event->cause);
-        loop_flush(thread->loop); /* a queued send may still point into the socket's buffer */
+        /* Flush before the connection is freed, because a queued send may still point into its
+         * buffer. */
+        loop_flush(thread->loop);
         served_forget(served);
         break;
     default: ensure_unreachable();

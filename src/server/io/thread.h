@@ -33,7 +33,7 @@ struct io_socket {
     int fd;
     bool allows_half_close;
     bool is_held;
-    struct tls_link *link; /* NULL: the connection has no TLS */
+    struct tls_link *link; /* the connection's TLS state; NULL: it does not use TLS */
 };
 
 static inline const struct io_socket *io_socket_of(const struct io_message *message)

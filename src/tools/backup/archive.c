@@ -12,31 +12,32 @@
 #include <archive_entry.h>
 #include <stdio.h>
 
-#define MAGIC_SIZE 8  /* enough to tell all formats apart */
+#define MAGIC_SIZE 8  /* how many leading bytes of a file suffice to recognize its format */
 #define LAYERS_MAX 26 /* limits nested archives, because a file can unpack to itself */
 
 struct layer {
     struct byte_source input; /* reads `from`, starting with the bytes saved in `head` */
-    struct byte_source *from; /* borrowed */
-    struct buffer head;       /* the first bytes of `from` */
+    struct byte_source *from; /* borrowed; the bytes that this layer of the archive unpacks */
+    struct buffer head;       /* the first bytes of the underlying source, already read from it */
     bool has_given_head;
     bool is_drained; /* `from` has no more bytes */
     enum err from_err;
 
-    struct byte_source *gzip; /* owned; NULL unless the layer is gzip */
+    struct byte_source *gzip; /* owned; the gzip decompressor, or NULL for other formats */
     /* Owned; NULL unless libarchive unpacks this layer of compression or tar. */
     struct archive *archive;
     struct byte_source content; /* reads the archive's current member */
-    bool has_ended;             /* libarchive has found no more members */
-    char *slice;                /* owned */
+    bool has_ended;             /* libarchive has found no more files in the archive */
+    char *slice;                /* owned; the buffer that receives the next unpacked bytes */
     char why[200];
 };
 
 struct archive_reader {
     struct byte_source content;
-    struct byte_source *from; /* borrowed */
+    struct byte_source *from; /* borrowed; supplies the archive's raw bytes */
     bool reads_tar;
-    struct layer *layers[LAYERS_MAX]; /* owned; the outermost is the first */
+    /* Owned; the nested compression and tar formats being unpacked, outermost first. */
+    struct layer *layers[LAYERS_MAX];
     size_t layer_count;
 };
 
@@ -121,7 +122,8 @@ static enum err read_member(struct byte_source *source, struct bytes *bytes)
     return ERR_NONE;
 }
 
-/* A layer that is not compressed is a tar archive, or else one file. */
+/* Opens one layer of the input with libarchive. A layer that is not compressed is read as a tar
+ * archive, or else as a single file. */
 static enum err open_library(struct layer *layer, bool is_compressed)
 {
     struct archive *archive = layer->archive = archive_read_new();

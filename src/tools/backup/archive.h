@@ -6,7 +6,9 @@
 #include "tools/backup/byte_source.h"
 
 struct archive_member {
-    const char *path; /* borrowed until the next member; NULL if the input is no archive */
+    /* The path of this entry in the archive; borrowed until the next entry is read. NULL if the
+     * input is not an archive. */
+    const char *path;
     bool is_regular, is_directory;
 };
 
@@ -18,9 +20,9 @@ struct archive_reader;
 /* Creates a reader that decompresses the input `from`, which it borrows. With `reads_tar`, it also
  * unpacks a tar archive. */
 struct archive_reader *archive_reader_create(struct byte_source *from, bool reads_tar);
-void archive_reader_destroy(struct archive_reader *reader); /* NULL is allowed */
-/* Goes to the next member; ERR_CLOSED after the last. An input that is no archive has one
- * member. */
+void archive_reader_destroy(struct archive_reader *reader); /* does nothing if `reader` is NULL */
+/* Advances to the archive's next file, or returns ERR_CLOSED after the last. An input that is not
+ * an archive counts as a single file. */
 NODISCARD enum err archive_reader_next(struct archive_reader *reader,
                                        struct archive_member *member);
 /* After the last member, tells whether the zeros that end a tar archive were missing. */

@@ -17,7 +17,7 @@
 
 struct gzip_source {
     struct byte_source content;
-    struct byte_source *from; /* borrowed */
+    struct byte_source *from; /* borrowed; the compressed input */
     z_stream stream;
     bool is_open;      /* `stream` is initialized */
     bool is_in_member; /* a gzip file is a series of members, each with its checksum */
@@ -58,8 +58,8 @@ static enum err refill(struct gzip_source *gzip)
 static enum err unpack(struct gzip_source *gzip)
 {
     z_stream *stream = &gzip->stream;
-    /* As gzip(1) does, this skips what follows the last member, such as the zeros that tar pads
-     * with. It is still read, since an outer compression has its checksum at the end. */
+    /* Like gzip(1), skip the bytes after the last compressed stream, such as tar's zero padding.
+     * They are still read, since an enclosing compression layer has its checksum at the end. */
     if (!gzip->is_in_member && stream->next_in[0] != (Bytef)MAGIC[0]) gzip->skips_rest = true;
     if (gzip->skips_rest) {
         stream->avail_in = 0;

@@ -5,10 +5,11 @@
 #include "base/disk.h"
 #include "tools/backup/archive.h"
 
-/* A file and what it unpacks to. It must not move while it is open. All zero is closed. */
+/* An input file, and the reader that unpacks it. The struct must not move in memory while it is
+ * open. A zeroed struct is closed. */
 struct input {
     struct byte_source source;
-    struct file *file; /* owned; NULL: standard input */
+    struct file *file; /* owned; the file being read, or NULL for standard input */
     uint64_t offset;
     uint64_t *done; /* borrowed; counts the bytes that were read */
     struct buffer slice;

@@ -10,15 +10,17 @@
 
 #define LISTING_FILES_MAX 100000
 
-/* The endings of compressed files. The first is empty. */
+/* The file name suffixes of compressed files. The first is empty, for files that are not
+ * compressed. */
 extern const char *const listing_suffixes[5];
 
 struct listed_file {
-    char *path;         /* owned */
+    char *path;         /* owned; the file's path, including any compression suffix */
     struct bytes plain; /* the path without its compression suffix */
     size_t ordinal;     /* in an archive: how many members precede this file */
     bool is_regular;    /* in an archive: the member is a regular file */
-    struct buffer text; /* in an archive: the content, if this is a manifest or another index */
+    /* The file's content, if it is a manifest or another index file inside an archive. */
+    struct buffer text;
     enum err text_err;
     bool may_have_keys; /* in an archive: the file may hold keys, as a snapshot does */
     bool is_entered;    /* this file is a directory, and its entries are listed too */
@@ -27,7 +29,7 @@ struct listed_file {
 /* All zero is an empty listing. */
 struct backup_listing {
     const char *directory;     /* the listed directory's path; borrowed; NULL for an archive */
-    struct listed_file *files; /* owned */
+    struct listed_file *files; /* owned; an array of the `count` files found */
     size_t count;
     /* The paths that are left out of `files`: hidden files, and other forms of a listed file, such
      * as a compressed copy. Each path ends with a zero byte. */

@@ -123,7 +123,8 @@ bool backup_locate_add_file(struct backup_reader *reader, const struct listed_fi
     return true;
 }
 
-/* Does a name in the backup's root have this ending? `goes_down` includes sub-directories. */
+/* Whether a file or directory in the backup's root has a name that ends with `ending`. With
+ * `goes_down`, sub-directories are searched too. */
 static bool has_entry(const struct backup_reader *reader, const char *ending, bool goes_down)
 {
     LISTING_EACH(reader, file)
@@ -242,7 +243,7 @@ static bool is_dated_manifest(struct bytes home, const struct listed_file *file)
 
 /* The backups in a directory that was written with --cluster-keep. */
 struct series {
-    struct bytes home;                /* the directory: empty, or ending in '/' */
+    struct bytes home; /* the path of the backups' directory: empty, or ending in '/' */
     const struct listed_file *plain;  /* the manifest of an undated backup in the directory */
     const struct listed_file *newest; /* the newest dated backup's manifest, or NULL */
 };

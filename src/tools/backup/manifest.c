@@ -235,9 +235,11 @@ void backup_manifest_write(const struct backup_manifest *manifest, struct buffer
 
 struct manifest_parser {
     struct backup_manifest *manifest;
-    struct backup_part *snapshot;       /* the part that the next lines describe, or NULL */
-    uint64_t key_count;                 /* in the current snapshot so far */
-    struct slot_bitmap named, imported; /* the slots that the snapshots so far own, and import */
+    struct backup_part *snapshot; /* the snapshot that the next manifest lines describe, or NULL */
+    uint64_t key_count; /* the keys counted so far for the snapshot whose lines are being parsed */
+    /* The slots that the manifest's snapshots parsed so far own (`named`) and are importing
+     * (`imported`). */
+    struct slot_bitmap named, imported;
 };
 
 static struct bytes take_until(struct bytes *rest, char separator)

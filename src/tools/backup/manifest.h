@@ -30,19 +30,23 @@
 #define BACKUP_NODES_NAME    "nodes.json"
 #define BACKUP_USERS_NAME    "users.acl"
 #define BACKUP_STAGING_NAME  ".partial" /* the sub-directory in which the next backup is written */
-#define BACKUP_DATE_SIZE     20 /* of the name of a dated sub-directory: 20260101T030000.000Z */
+/* The length of the name of a dated backup directory, such as 20260101T030000.000Z. */
+#define BACKUP_DATE_SIZE 20
 
 #define BACKUP_MANIFEST_SIZE_MAX (8 * MIB)
-#define BACKUP_PARTS_MAX         4096                /* a part takes 4.5 KB of memory */
-#define BACKUP_PART_SIZE_MAX     ((uint64_t)1 << 50) /* sums of sizes and counts cannot overflow */
-#define BACKUP_NAME_MAX          256
-#define BACKUP_WORD_MAX          32
-#define BACKUP_REASON_MAX        400
+/* The most RDB files in one backup. The manifest's entry for each takes 4.5 KB of memory. */
+#define BACKUP_PARTS_MAX 4096
+/* The size limit of one RDB file of a backup. It is low enough that sums of sizes and counts cannot
+ * overflow. */
+#define BACKUP_PART_SIZE_MAX ((uint64_t)1 << 50)
+#define BACKUP_NAME_MAX      256
+#define BACKUP_WORD_MAX      32
+#define BACKUP_REASON_MAX    400
 
 enum backup_part_kind {
     BACKUP_PART_SNAPSHOT, /* an RDB file of one primary */
-    BACKUP_PART_NODES,    /* nodes.json */
-    BACKUP_PART_USERS,    /* an ACL file */
+    BACKUP_PART_NODES,    /* nodes.json, which lists the cluster's nodes */
+    BACKUP_PART_USERS,    /* the backup's users, as an ACL file */
 };
 
 struct backup_database {
@@ -52,37 +56,45 @@ struct backup_database {
 
 struct backup_part {
     enum backup_part_kind kind;
-    char name[BACKUP_NAME_MAX]; /* satisfies backup_name_is_valid; unique in the manifest */
+    /* The file's name. It satisfies backup_name_is_valid, and is unique in the manifest. */
+    char name[BACKUP_NAME_MAX];
     uint64_t size;
-    uint64_t checksum; /* backup_checksum(0, content) */
+    uint64_t checksum; /* the checksum of the file's content, as by backup_checksum(0, content) */
 
     /* Only a snapshot part has the remaining fields. */
     char node_id[MEMBER_ID_SIZE + 1];
     char server_version[BACKUP_WORD_MAX];
-    struct slot_bitmap slots;     /* no two parts share a slot; the file may hold other keys too */
-    struct slot_bitmap importing; /* open slots with keys moved here; no two parts share one */
-    /* The key counts come from the server. They include keys that had expired and were not yet
-     * deleted. Without a cut they are from a moment before the snapshot. */
-    struct backup_database *databases; /* owned; those with keys, in ascending order */
+    /* The slots that this snapshot covers. No two snapshots of a backup share a slot, but the file
+     * may hold keys of other slots too. */
+    struct slot_bitmap slots;
+    /* The slots that the node was still importing, with keys already moved to it. No two snapshots
+     * of a backup list the same slot here. */
+    struct slot_bitmap importing;
+    /* The number of keys in each database, as the server reported it, including expired keys that
+     * were not yet deleted. Unless the backup captured all shards at one moment, the counts are
+     * from a moment before the snapshot. */
+    struct backup_database *databases; /* owned; the databases that have keys, in ascending order */
     size_t database_count;
     uint64_t memory_bytes; /* the memory that the data took on the source node */
 };
 
 /* All zero is an empty manifest. */
 struct backup_manifest {
-    time_ms created_ms; /* Unix time */
+    time_ms created_ms; /* when the backup was made, in Unix time */
     char tool_version[BACKUP_WORD_MAX];
-    char cluster_id[MEMBER_ID_SIZE + 1]; /* empty: the cluster has none */
+    char cluster_id[MEMBER_ID_SIZE + 1]; /* empty if the cluster has no id */
     bool has_cut;
-    char no_cut_reason[BACKUP_REASON_MAX]; /* printable ASCII */
-    struct buffer node_ids;                /* MEMBER_ID_SIZE bytes each */
-    struct buffer libraries;               /* their names, each followed by a newline */
-    struct backup_part *parts;             /* owned */
+    /* Why the backup has no cut (one point in time for all shards), in printable ASCII. */
+    char no_cut_reason[BACKUP_REASON_MAX];
+    struct buffer node_ids;    /* the ids of the cluster's nodes, MEMBER_ID_SIZE bytes each */
+    struct buffer libraries;   /* names of the function libraries, each followed by a newline */
+    struct backup_part *parts; /* owned; the backup's RDB files */
     size_t part_count;
 };
 
 void backup_manifest_fini(struct backup_manifest *manifest);
-/* Appends a zeroed part. The pointer is valid until the next call. */
+/* Appends a zeroed entry for one file of the backup to the manifest. The returned pointer is valid
+ * until the next call. */
 struct backup_part *backup_manifest_add_part(struct backup_manifest *manifest,
                                              enum backup_part_kind kind);
 /* Adds a database to a part. Returns false unless its number is above all that the part has. */
@@ -91,7 +103,8 @@ bool backup_part_add_database(struct backup_part *part, uint32_t number, uint64_
  * primaries claim goes to the first. */
 void backup_claim_slots(const struct slot_bitmap *wanted, struct slot_bitmap *taken,
                         struct slot_bitmap *slots);
-/* Does nothing if the library is listed. False if no library can have this name. */
+/* Adds a function library's name to the manifest, unless it is listed already. Returns false if the
+ * name is invalid. */
 bool backup_manifest_add_library(struct backup_manifest *manifest, struct bytes name);
 
 void backup_manifest_write(const struct backup_manifest *manifest, struct buffer *into);

@@ -6,8 +6,8 @@
 #include "base/text.h"
 #include "tools/backup/stream.h"
 
-/* The most bytes of a backup's text files that are kept in memory. Files beyond this limit must be
- * exactly as they were written. */
+/* The most bytes of a backup's text files that are kept in memory. Changes that an editor has made,
+ * such as other line endings, can be undone only for files within this limit. */
 #define TEXTS_SIZE_MAX (8 * MIB)
 /* The most snapshot files that are read side by side, so that many primaries can load at once. */
 #define FILES_MAX 32
@@ -87,8 +87,8 @@ static bool end_part(struct pass *pass, size_t index)
     return !is_snapshot(pass, index) || pass->consumer->end(pass->consumer->context, index);
 }
 
-/* Takes the next bytes of a file or a chunk. Sets `is_over` at its end, or if the part has
- * failed. */
+/* Reads the next bytes of the backup's part `index` from `from`, which is a file or a chunk of one.
+ * Sets `is_over` at the end of `from`, or if reading the part has failed. */
 static bool read_piece(struct pass *pass, size_t index, struct byte_source *from, bool *is_over)
 {
     struct backup_reader *reader = pass->reader;
@@ -122,7 +122,8 @@ static enum err open_listed(const struct backup_reader *reader, const struct lis
                : disk_open(reader->disk, listed->path, DISK_READ, file);
 }
 
-/* A chunk may begin with any bytes, so only its name says whether it is compressed. */
+/* Opens the next chunk file of a backup's part. A chunk may begin with any bytes, so only its file
+ * name tells whether it is compressed. */
 static enum err open_chunk(struct backup_reader *reader, size_t index, struct file **file,
                            bool *is_compressed)
 {

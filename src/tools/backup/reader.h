@@ -22,7 +22,9 @@ enum source_index {
 
 /* What has been read so far of one part of a backup, such as a shard's snapshot. */
 struct part_reading {
-    const struct listed_file *file; /* borrowed; NULL if the part comes in chunks, or is absent */
+    /* The file that holds this part of the backup; borrowed. NULL if the part is split into chunks,
+     * or is absent. */
+    const struct listed_file *file;
     uint64_t chunk_count, size, checksum;
     struct buffer text; /* the content of a part that is no snapshot */
     bool has_ended;
@@ -30,36 +32,38 @@ struct part_reading {
     uint64_t first_checksum; /* the part's checksum when it was first read to its end */
 };
 
-/* All zero is a closed reader. It must not move while it is open. */
+/* The reader of a backup. A zeroed struct is a closed reader. The struct must not move in memory
+ * while the reader is open. */
 struct backup_reader {
     enum source_index index;
     /* The list of the backup's parts: its manifest, a stream's header, or else a list built from
      * the files that were found. */
     struct backup_manifest manifest;
-    struct part_reading *parts; /* owned; one for each part of the manifest */
+    struct part_reading *parts; /* owned; the reading state of each part in the manifest */
     bool is_pipe;               /* the backup can be read only once */
     bool may_lack_shards;       /* the files are snapshots of shards, without a manifest */
-    bool lacks_extras;          /* nodes.json or users.acl, say, is absent or has changed */
-    uint64_t done, total;       /* bytes of input in this reading; a total of 0 is unknown */
-    struct buffer warnings;     /* lines; the caller prints and clears them */
-    enum err err; /* why the reading has failed; ERR_NONE if the consumer stopped it */
+    bool lacks_extras;    /* an extra file, such as nodes.json or users.acl, is absent or changed */
+    uint64_t done, total; /* input bytes read so far, and in all; `total` is 0 if unknown */
+    struct buffer warnings; /* warnings, one on each line; the caller prints and clears them */
+    enum err err;           /* why the reading has failed; ERR_NONE if the consumer stopped it */
     struct buffer culprit, why; /* after a failure: a file's name, if any, and the cause */
 
-    struct disk *disk;             /* borrowed */
-    char *directory;               /* owned */
+    struct disk *disk; /* borrowed; the disk from which the backup is read */
+    char *directory;   /* owned; the path of the directory that the backup is read from */
     struct backup_listing listing; /* the files found; files named one by one keep their order */
-    /* Reads a backup that is a single file or a pipe; closed for any other backup. */
+    /* The input of a backup that is a single file or a pipe. It stays closed for any other
+     * backup. */
     struct input input;
-    struct buffer root; /* where in the listing the backup is: empty, or ending in '/' */
-    /* The total bytes kept in memory of the backup's parts that are not snapshots. */
+    struct buffer root; /* the backup's path prefix within `listing`: empty, or ending in '/' */
+    /* The total size of the backup's non-snapshot files that the reader holds in memory. */
     size_t text_size;
     bool is_chunked;
     bool awaits_manifest; /* only the backup stream's header has been read into `manifest` */
 };
 
 struct backup_consumer {
-    /* `take` gets the bytes of the snapshot parts, interleaved, and `end` the end of each part.
-     * Either stops the reading by returning false. */
+    /* `take` receives the bytes of the backup's snapshots, interleaved, and `end` is called at the
+     * end of each snapshot. Either callback can stop the reading by returning false. */
     bool (*take)(void *context, size_t part_index, struct bytes bytes);
     bool (*end)(void *context, size_t part_index);
     void *context;

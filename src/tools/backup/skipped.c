@@ -42,7 +42,8 @@ static bool skip(struct skipping *skipping, const char *path, const struct liste
     return true;
 }
 
-/* The index itself and the other backups of --cluster-keep are skipped without a warning. */
+/* Whether a file is skipped without a warning: it is the backup's index of files, or belongs to
+ * another backup that --cluster-keep has kept. */
 static bool is_expected(const struct skipping *skipping, struct bytes path)
 {
     struct bytes root = buffer_bytes(&skipping->reader->root), name;

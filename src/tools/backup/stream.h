@@ -27,8 +27,8 @@ struct backup_chunk {
 void backup_chunk_print_name(struct backup_chunk chunk, char name[BACKUP_CHUNK_NAME_MAX]);
 bool backup_chunk_parse_name(struct bytes name, struct backup_chunk *chunk);
 /* Copies into a backup stream's header what only its final manifest knows: sizes, checksums, and
- * why there is no cut. A restore acts on the header, so this fails if the manifest has other parts
- * or slots. */
+ * why the snapshots are not from one moment, if so. Fails if the manifest lists other parts or
+ * slots than the header, because a restore acts on the header. */
 bool backup_stream_complete_header(struct backup_manifest *header,
                                    const struct backup_manifest *manifest);
 

@@ -1,4 +1,4 @@
-/* The survey of a backup, by the server's own RDB reader. */
+/* Checks a backup's snapshots and counts what they hold, using the server's own RDB reader. */
 #include "tools/backup/survey.h"
 
 #include "base/ensure.h"

@@ -12,30 +12,32 @@ struct snapshot_sighting;
 
 struct part_survey {
     struct snapshot_survey *survey;
-    struct snapshot_reader *reader;  /* owned; NULL before the first byte and after the end */
-    const struct backup_part *entry; /* borrowed */
+    /* Owned; the parser of this RDB file. NULL before the file's first byte and after its end. */
+    struct snapshot_reader *reader;
+    const struct backup_part *entry; /* borrowed; this snapshot's entry in the backup's manifest */
     uint64_t key_count;              /* keys in the snapshot's own slots, expired or not */
     bool has_checksum;               /* the RDB file has a checksum of its own */
     bool has_excess;                 /* bytes follow the end of the snapshot */
     char first_excess;
-    bool is_of_restore;         /* the snapshot was taken during a restore */
-    uint64_t key_offset;        /* where the value at hand begins */
+    bool is_of_restore;  /* the snapshot was taken during a restore */
+    uint64_t key_offset; /* the offset in the snapshot at which the current key's value begins */
     struct buffer large_values; /* the offsets of values above 1 MB, as uint64_t */
     /* The byte position in `large_values` of the next large value that the reader will reach. */
     size_t large_values_passed;
-    struct unsupported_keys *unsupported; /* owned; NULL if the snapshot has no such keys */
+    struct unsupported_keys *unsupported; /* owned; the keys that Eir cannot hold, or NULL */
 };
 
 struct snapshot_survey {
-    struct keyspace *keyspace; /* owned; the snapshot reader needs it, but stores no key in it */
+    struct keyspace *keyspace; /* owned; an empty keyspace that the snapshot reader requires */
     time_ms wall_ms;
     bool skips_unsupported; /* keys of types that Eir lacks are no error; set it before feeding */
-    bool is_relaxed;        /* a later RDB version is no error; set it before feeding */
-    int later_version;      /* a later RDB version that a part has; 0: none */
-    struct part_survey *parts; /* owned; one for each part of the manifest */
+    bool is_relaxed; /* accept RDB versions newer than Eir knows; set it before passing any data */
+    int later_version; /* a backup file's RDB version, if newer than Eir knows; otherwise 0 */
+    struct part_survey *parts; /* owned; the findings for each file in the backup's manifest */
     size_t part_count;
     uint64_t key_count, expired_count; /* `key_count` includes the expired keys */
-    uint64_t stray_count;              /* keys in a part that does not name their slot */
+    /* The number of keys found in an RDB file for which the manifest does not list their slot. */
+    uint64_t stray_count;
     bool has_documents;
     uint64_t last_database;
     /* The pinned and the ordinary databases that have keys. Numbers from DATABASE_SET_LIMIT on are
@@ -47,7 +49,7 @@ struct snapshot_survey {
     size_t library_count, library_bytes;
     size_t conflict_count; /* libraries left out because their name was taken */
     char why[320];         /* the error message; empty before an error */
-    /* An optional callback, which sees everything that the survey counts. */
+    /* An optional callback, called for each item of a snapshot that the survey counts. */
     void (*observe)(void *context, size_t part_index, const struct snapshot_sighting *sighting);
     void *observer;
 };
@@ -55,12 +57,13 @@ struct snapshot_survey {
 /* Creates the state for checking a backup's snapshots and counting their contents. It borrows
  * `manifest` until survey_destroy. */
 struct snapshot_survey *survey_create(const struct backup_manifest *manifest, time_ms wall_ms);
-void survey_destroy(struct snapshot_survey *survey); /* NULL is allowed */
+void survey_destroy(struct snapshot_survey *survey); /* does nothing if given NULL */
 /* Feeds the survey the next bytes of a snapshot part. After false, `why` says what is wrong. */
 bool survey_feed(struct snapshot_survey *survey, size_t part_index, struct bytes bytes);
 bool survey_end(struct snapshot_survey *survey, size_t part_index);
-/* Prepares a second reading of a part, which decodes its values as a server would, and counts
- * nothing. Values of more than a megabyte are left out if a checksum vouches for them. */
+/* Prepares a second pass over one snapshot of a backup. That pass decodes the values as a server
+ * would, and adds nothing to the statistics. It skips values over a megabyte if a checksum covers
+ * them. */
 void survey_begin_decoding(struct snapshot_survey *survey, size_t part_index);
 
 /* Returns a function library's name from the first line of its code, or nothing. */

@@ -20,10 +20,10 @@ static const struct benchmark_test probing = { .title = "PING", .words = "PING" 
 
 /* The client whose latency is measured. It sends one PING at a time, from its own thread. */
 struct probe {
-    struct load *load; /* owned */
+    struct load *load; /* owned; the load generator that sends the PINGs */
     struct load_work work;
     struct load_tally tally;
-    struct histogram *latency_us; /* owned */
+    struct histogram *latency_us; /* owned; the latencies of the probe's requests */
 };
 
 static void run_probe(void *context)

@@ -13,8 +13,10 @@
 #define ROUND_MS       100
 #define CLIENTS        50
 #define VALUE_SIZE     64
-#define KEYS           10000 /* a proxy stores no keys, so more would only slow the setup */
-#define FILL_PIPELINE  64
+/* The number of keys in the benchmark. A proxy stores no keys, so more would only slow the
+ * setup. */
+#define KEYS          10000
+#define FILL_PIPELINE 64
 /* The warm-up makes the proxy connect each client to all three shards. After 16 requests each, only
  * 3 x (2/3)^16 = 0.5% of the clients still lack a connection. */
 #define WARMUP_REQUESTS 16
@@ -50,7 +52,7 @@ struct proxy_trial {
     size_t pipeline;
     bool reconnects;
     struct load_target targets[WAYS];
-    struct load *loads[WAYS]; /* owned */
+    struct load *loads[WAYS]; /* owned; a load generator for each way of reaching the server */
     double cpu_us[WAYS][ROUNDS_MAX];
 };
 

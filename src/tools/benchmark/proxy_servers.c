@@ -42,7 +42,7 @@ static struct measured_server *add_server(struct forwarder *forwarder,
     return server;
 }
 
-/* The first member is the seed of all. */
+/* Starts a cluster member, and sets its cluster-seeds to the address of the first member. */
 static bool add_member(struct forwarder *forwarder, const struct comparison *comparison,
                        const char *words)
 {
@@ -105,7 +105,7 @@ bool forwarder_start_proxy(struct forwarder *forwarder, const struct comparison 
 {
     uint16_t port = 0;
     for (size_t i = 0; i <= FORWARDER_SHARDS; i++) {
-        if (i == FORWARDER_SHARDS) { /* the proxy joins when all slots are taken */
+        if (i == FORWARDER_SHARDS) { /* the proxy node joins after all slots are assigned */
             if (!await_members(forwarder)) return false;
             port = free_port();
         }

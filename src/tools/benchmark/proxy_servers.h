@@ -13,13 +13,14 @@
 struct forwarder {
     struct measured_server servers[FORWARDER_SHARDS + 1];
     size_t server_count;
-    long pid;        /* of the process that forwards; 0: it has not started */
+    long pid;        /* the id of the process that forwards requests; 0: it has not started */
     bool is_foreign; /* The proxy is a separate program (twemproxy), and not one of `servers`. */
     struct socket_address address; /* where clients reach the process that forwards */
 };
 
-/* Each start function takes a zeroed forwarder, which must be stopped even after a failure, and
- * prints why it fails. The process that forwards gets the servers' core to itself. */
+/* The forwarder_start functions start the servers for a benchmark of request forwarding, and print
+ * the reason if they fail. `forwarder` must be zeroed before, and stopped afterwards even after a
+ * failure. The forwarding process runs alone on the CPU core reserved for servers. */
 
 /* Starts a node without data, with proxy-port, in a cluster of FORWARDER_SHARDS primaries. */
 bool forwarder_start_proxy(struct forwarder *forwarder, const struct comparison *comparison);

@@ -40,7 +40,7 @@ struct server_pair {
     struct contestant *primary;
     struct measured_server replica;
     double samples[REPLICA_METRICS][ROUNDS_MAX];
-    uint64_t full_syncs; /* during the rounds; each invalidates one round */
+    uint64_t full_syncs; /* full syncs during the benchmark; each invalidates one round */
 };
 
 static bool fail(const struct server_pair *pair, const char *what)

@@ -13,7 +13,7 @@ static const struct measured_script {
     const char *title;
     const char *arguments;
     const char *text;
-    bool is_long; /* so slow that pipelining makes no difference */
+    bool is_long; /* the script is so slow that pipelining makes no difference */
 } scripts[] = {
     { ",return,", "return 1", "0", "return 1" },
     { ",get,", "a GET", "1 key:__rand_int__", "return redis.call('GET', KEYS[1])" },

@@ -1,5 +1,5 @@
-/* The scenario "sweep": runs the rows of sweep_rows.c on Eir and its peers, and ends with those in
- * which a peer takes less CPU time. */
+/* The benchmark "sweep": runs the workloads of sweep_rows.c on Eir and on the servers that it is
+ * compared with. At the end it lists the workloads in which another server takes less CPU time. */
 #include "tools/benchmark/sweep.h"
 
 #include "base/ensure.h"
@@ -24,12 +24,12 @@
 
 struct result {
     const char *name;
-    double ratio; /* Eir's CPU time divided by the best peer's */
+    double ratio; /* Eir's CPU time divided by that of the best other server */
 };
 
 struct sweep {
     struct comparison *comparison;
-    size_t row_count; /* the number of selected rows */
+    size_t row_count; /* the number of workloads selected for the benchmark */
     size_t rows_done;
     struct result results[ROWS_MAX]; /* the results of workloads that another server has run too */
     size_t result_count;
@@ -39,14 +39,16 @@ struct sweep {
 struct sweep_trial {
     const struct sweep_row *row;
     struct request_template requests[CONTESTANTS_MAX];
-    bool takes_part[CONTESTANTS_MAX]; /* a peer may lack a command */
+    /* Whether each server runs this workload. A server other than Eir may lack the command. */
+    bool takes_part[CONTESTANTS_MAX];
     size_t pipeline;
-    uint64_t request_count; /* in one round of measurement */
+    uint64_t request_count; /* the number of requests in one round of measurement */
 };
 
 /* --- Selecting --- */
 
-/* A word of -t names a group, a row, or the rows whose names continue it with a '-'. */
+/* Whether a word of the option -t selects this benchmark. The word may be the name of its group,
+ * its own name, or the part of its name before a '-'. */
 static bool is_named(const struct sweep_group *group, const struct sweep_row *row,
                      struct bytes word)
 {
@@ -343,7 +345,8 @@ static void summarize(struct sweep *sweep)
         printf("The median row takes %.2f of the best peer's CPU time\n", median);
         return;
     }
-    /* The JSON array of rows ends here. The caller closes the array "peer_ahead". */
+    /* Close the JSON array of results. The array "peer_ahead", opened below, is left for the caller
+     * to close. */
     struct json *json = &sweep->comparison->json;
     json_close(json, ']');
     json_number(json, "median_ratio", median);
@@ -377,7 +380,8 @@ static bool run_row(struct sweep *sweep, const struct sweep_group *group,
     return true;
 }
 
-/* Each group gets new servers, so that its figures do not depend on which groups ran before. */
+/* Runs one group of benchmarks on new servers, so that its results do not depend on which groups
+ * ran before. */
 static bool run_group(struct sweep *sweep, const struct sweep_group *group)
 {
     struct comparison *comparison = sweep->comparison;

@@ -1,4 +1,5 @@
-/* The scenario "sweep": CPU time of many workloads, against the best of several peers. */
+/* The benchmark scenario "sweep": compares Eir's CPU time on many workloads with the best of
+ * several other servers. */
 #ifndef EIR_TOOLS_BENCHMARK_SWEEP_H
 #define EIR_TOOLS_BENCHMARK_SWEEP_H
 

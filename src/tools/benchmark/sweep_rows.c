@@ -1,7 +1,8 @@
-/* What the sweep measures: groups of rows, each with a script that writes their data.
+/* The commands that the benchmark's sweep measures, in groups. Each group has a script that writes
+ * its data.
  *
  * A small collection has 10 or 100 elements and a compact encoding; a large one has 10,000. Quick
- * requests are pipelined, or the kernel's work would hide the command's. */
+ * requests are pipelined; otherwise the time spent in the kernel would hide the command's own. */
 #include "tools/benchmark/sweep_rows.h"
 
 /* The start of every Lua script that writes the benchmark's data. id() prints a number as
@@ -257,9 +258,10 @@ static const struct sweep_row geo_rows[] = {
     { 0 },
 };
 
-/* A record of 1 kB with 32 members, as a document and as a string; and two documents of 10 MB, an
- * array of such records and an object of them. pcall lets a peer without JSON go on: it then fails
- * each row, and gets no figure. */
+/* The data for the JSON workloads: a record of 1 kB with 32 members, as a document and as a string;
+ * and two documents of 10 MB, an array and an object of such records. The fill script uses pcall,
+ * so that it also runs on a compared server without JSON. That server then fails each JSON
+ * workload, and gets no result. */
 #define RECORD_MEMBERS(n)                                                                          \
     "\"name" n "\":\"Abcdefgh Ijklmnopqr\",\"id" n "\":1234567,\"price" n "\":19.99,\"mail" n      \
     "\":\"abcdefgh.ijklmnopqr@example.org\",\"ok" n "\":true,\"tags" n "\":[\"red\",\"green\"],"   \

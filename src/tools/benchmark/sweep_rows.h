@@ -8,12 +8,13 @@
  * round does the same work. */
 struct sweep_row {
     const char *name;    /* for -t: the command, and after a '-' its size or variant */
-    const char *request; /* words quoted as in eir-cli; ';' stands between commands */
+    const char *request; /* the commands to send, separated by ';' and quoted as in eir-cli */
     uint32_t pipeline;
     uint32_t keyspace;   /* the upper bound for the placeholders __rand_int__ and __rand_1st__ */
-    uint32_t value_size; /* bytes that replace the placeholder __data__; 0 means 16 */
-    /* The placeholder __reply__ in a request is replaced by a value that each server supplies, for
-     * `script` or for `dumped_key`. A row sets at most one of the two. */
+    uint32_t value_size; /* the size of the value that replaces __data__; 0 means 16 bytes */
+    /* The placeholder __reply__ in a request is replaced by a value from the measured server: the
+     * digest of `script`, or the DUMP payload of `dumped_key`. A workload sets at most one of these
+     * fields. */
     const char *script;     /* a script whose digest replaces __reply__ in the request */
     const char *dumped_key; /* a key whose DUMP payload replaces __reply__ in the request */
 };

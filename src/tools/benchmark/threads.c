@@ -118,8 +118,9 @@ static bool fill(const struct trial *trial, struct contestant *contestant)
     return is_good;
 }
 
-/* Adds Eir and the peer, filled, connected and suspended. They are pinned only after their start,
- * because Eir lowers io-threads to the number of cores that it finds. */
+/* Starts Eir and the server that it is compared with, fills them with keys, connects to them and
+ * suspends them. They are pinned to cores only after their start, because Eir lowers io-threads to
+ * the number of cores that it finds. */
 static bool add_servers(struct trial *trial, int64_t io_threads)
 {
     struct comparison *comparison = trial->comparison;
@@ -287,7 +288,8 @@ static bool run_part(struct comparison *comparison, const struct threads_part *p
     return is_good;
 }
 
-/* Sets one bit for each part in a list such as "cpu,rates". */
+/* Parses a list of the benchmark's parts, such as "cpu,rates", and sets a bit in `chosen` for
+ * each. */
 static bool choose_parts(const char *names, unsigned *chosen)
 {
     *chosen = names == NULL ? ~0u : 0;

@@ -11,9 +11,9 @@
 
 /* Client threads share nothing: a common tally would cost each request two contended atomics. */
 struct load_thread {
-    struct load *load;            /* owned */
-    struct histogram *latency_us; /* owned */
-    struct worker *worker;        /* owned, during a run */
+    struct load *load;            /* owned; this thread's load generator */
+    struct histogram *latency_us; /* owned; the latencies of this thread's requests */
+    struct worker *worker;        /* owned; the thread that sends the requests, during a run */
     int core;
     struct load_work work;
     struct load_tally tally;

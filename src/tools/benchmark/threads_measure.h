@@ -12,7 +12,8 @@ enum threads_figure {
     THREADS_ALL_CPU,
     THREADS_PER_ITERATION, /* requests per iteration of the main thread's loop */
     THREADS_RATE,
-    THREADS_MEAN_MS, /* finer than the percentiles, which have whole microseconds */
+    /* The mean latency; finer than the percentiles, which are whole microseconds. */
+    THREADS_MEAN_MS,
     THREADS_P50_MS,
     THREADS_P99_MS,
     THREADS_LOAD_BUSY, /* the share of their time in which the client threads ran */
@@ -20,19 +21,19 @@ enum threads_figure {
 };
 
 struct threads_subject {
-    struct contestant *contestant; /* borrowed */
+    struct contestant *contestant; /* borrowed; the server that is measured */
     bool is_peer;
     int64_t io_threads; /* the value of io-threads */
     /* The I/O threads running after the last run, not counting the main thread. */
     size_t io_threads_running;
-    struct load_thread *loads; /* owned */
+    struct load_thread *loads; /* owned; the threads that generate the load */
     size_t load_count;
     double samples[THREADS_FIGURES][ROUNDS_MAX];
 };
 
 struct threads_clients {
     size_t connection_count;
-    size_t thread_count; /* at most one for each connection is used */
+    size_t thread_count; /* the number of client threads; at most one per connection is used */
     const int *cores;    /* borrowed: the CPUs, assigned to the threads round-robin */
     size_t core_count;
     uint64_t seed;

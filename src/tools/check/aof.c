@@ -26,8 +26,8 @@ struct examination {
 
 struct checked_aof {
     const char *path;
-    const char *name; /* for display */
-    const char *role; /* "BASE ", "INCR " or nothing */
+    const char *name; /* the file's name as shown in messages */
+    const char *role; /* the kind of AOF file, for display: "BASE ", "INCR " or "" */
     bool is_last;
     struct file *file;
     uint64_t size;

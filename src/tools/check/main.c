@@ -98,8 +98,8 @@ static enum file_kind kind_of_program(const char *path)
     return strstr(name, "check-rdb") != NULL ? FILE_RDB : FILE_ANY;
 }
 
-/* Taken for an AOF, a backup's archive or manifest would be called damaged, and --fix would offer
- * to cut it. */
+/* Whether the file is a backup's archive or manifest. If such a file were checked as an AOF, it
+ * would be reported as damaged, and --fix would offer to truncate it. */
 static bool is_of_backup(struct disk *disk, const char *path)
 {
     struct file *file = NULL;

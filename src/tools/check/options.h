@@ -8,13 +8,13 @@ enum check_action { CHECK_EXAMINE, CHECK_FIX, CHECK_TRUNCATE, CHECK_ACCEPT_EDITS
 
 struct check_options {
     const char *file;
-    const char *output; /* NULL: standard output */
+    const char *output; /* the path of the output file; NULL: standard output */
     enum check_format format;
     enum check_action action;
     int64_t until_s; /* the Unix time at which CHECK_TRUNCATE cuts the AOF */
     bool has_stats;
     bool is_json;
-    bool is_confirmed; /* --yes */
+    bool is_confirmed; /* --yes was given: do not ask for confirmation */
 };
 
 #endif

@@ -20,7 +20,7 @@
 
 /* The input: a file, or standard input, which cannot seek. */
 struct rdb_source {
-    struct file *file; /* owned; NULL: standard input */
+    struct file *file; /* owned; the RDB file, or NULL when reading standard input */
     struct buffer slice;
     uint64_t offset;
     uint64_t size;     /* the input's size in bytes; 0: not known */

@@ -6,7 +6,8 @@
 #include "tools/check/options.h"
 #include "tools/check/support.h"
 
-/* Returns true if the snapshot is valid or was repaired, unless check_support_fails. */
+/* Checks an RDB file. Returns true if it is valid or was repaired, unless it has unsupported data
+ * that count as a failure (check_support_fails). */
 bool check_rdb(struct disk *disk, const struct check_options *options);
 
 struct check_outcome {

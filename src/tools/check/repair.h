@@ -16,7 +16,8 @@ bool repair_cut(struct disk *disk, const char *path, uint64_t size);
 /* Rewrites a snapshot as its first `valid_size` (uncompressed) bytes, an end marker and a
  * checksum. */
 bool repair_snapshot(struct disk *disk, const char *path, uint64_t valid_size, int version);
-/* Removes sync lines, ids and offsets from an AOF file. */
+/* Removes from an AOF file the annotations that record disk syncs, replication ids and replication
+ * offsets. */
 bool repair_drop_annotations(struct disk *disk, const char *path);
 
 #endif

@@ -11,10 +11,10 @@
 struct check_report {
     bool is_json; /* the report is JSON, printed only when the check ends */
     time_ms wall_ms;
-    struct check_stats *stats;     /* borrowed; NULL without --stats */
+    struct check_stats *stats;     /* borrowed; the statistics of the keys; NULL without --stats */
     struct check_support *support; /* borrowed; collects the data that Eir does not support */
     struct duplicates *duplicates; /* borrowed; NULL: duplicate keys are not looked for */
-    uint64_t duplicate_count;      /* duplicate keys; set before the result is printed */
+    uint64_t duplicate_count; /* the number of duplicate keys; set before the result is printed */
     uint32_t db;
     uint64_t keys;
     uint64_t whole_keys; /* keys whose values were read completely */

@@ -33,10 +33,11 @@ struct counters {
     uint64_t expired;
     uint64_t key_bytes;
     uint64_t value_bytes;
-    uint64_t elements;             /* elements of collections, as valkey-check-rdb counts them */
-    uint64_t members;              /* elements of collections, each counted once */
-    struct histogram *per_key;     /* owned: elements per key; NULL until there is a key */
-    struct histogram *per_element; /* owned: bytes per element */
+    uint64_t elements; /* elements of collections, as valkey-check-rdb counts them */
+    uint64_t members;  /* elements of collections, each counted once */
+    /* Owned; the histogram of elements per key. NULL until a key has been counted. */
+    struct histogram *per_key;
+    struct histogram *per_element; /* owned; the distribution of element sizes, in bytes */
 };
 
 struct database_stats {
@@ -44,7 +45,7 @@ struct database_stats {
 };
 
 struct check_stats {
-    struct database_stats **databases; /* owned; NULL for an empty database */
+    struct database_stats **databases; /* owned; statistics by database; NULL for an empty one */
     size_t count;
     size_t db;
 };

@@ -8,7 +8,7 @@
 struct check_stats;
 
 struct check_stats *check_stats_create(void);
-void check_stats_destroy(struct check_stats *stats); /* NULL is allowed */
+void check_stats_destroy(struct check_stats *stats); /* does nothing if `stats` is NULL */
 /* Sets the database of the records that follow. */
 void check_stats_select(struct check_stats *stats, uint64_t db);
 void check_stats_record(struct check_stats *stats, const struct snapshot_record *record,

@@ -16,7 +16,7 @@ struct check_support {
     struct snapshot_losses losses;
     int later_version;        /* an RDB version that needs rdb-version-check relaxed, or 0 */
     bool has_unknown_type;    /* an RDB type that even rdb-version-check relaxed refuses */
-    struct keyspace *scratch; /* owned: for decoding payloads; NULL before the first */
+    struct keyspace *scratch; /* owned; a keyspace to decode DUMP payloads in; NULL until needed */
 };
 
 void check_support_fini(struct check_support *support);

@@ -10,7 +10,7 @@
 
 /* A value type and its statistics. */
 struct key_type {
-    char *name;      /* owned */
+    char *name;      /* owned; the type's name, as TYPE returns it */
     const char *ask; /* the command that counts elements; NULL for an unknown type */
     const char *unit;
     uint64_t count;
@@ -36,7 +36,9 @@ struct key_survey {
     struct cli_walk walk;
     struct key_type kinds[KINDS_MAX];
     size_t kind_count;
-    struct key_type **of_page; /* owned: the type of each key of the page; NULL: deleted */
+    /* Owned; the type of each key in the current SCAN reply. An entry is NULL if its key was
+     * deleted. */
+    struct key_type **of_page;
     size_t page_capacity;
     uint64_t key_count;
     uint64_t key_bytes;

@@ -10,16 +10,16 @@
 #include "resp/request.h"
 #include "tools/cli/syntax.h"
 
-/* Typed words that have not been matched yet. */
+/* The words that the user has typed and that are not yet matched against the command's syntax. */
 struct hint_words {
     const struct bytes *at;
     size_t count;
 };
 
 enum fit {
-    FIT_NONE,  /* the words do not match */
-    FIT_PART,  /* the words end inside the argument; its rest was added to the hint */
-    FIT_WHOLE, /* matched; the words were consumed */
+    FIT_NONE,  /* the typed words do not match this argument of the command's syntax */
+    FIT_PART,  /* the typed words match the start of an argument; the hint shows the rest */
+    FIT_WHOLE, /* the typed words match the whole argument, and were consumed */
 };
 
 static void append_word(struct buffer *into, struct bytes word)

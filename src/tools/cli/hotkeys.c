@@ -7,14 +7,14 @@
 #include <stdio.h>
 
 struct ranked_key {
-    char *name; /* owned; may hold any byte */
+    char *name; /* owned; the key's name, which may contain any byte */
     size_t size;
     uint64_t counter;
 };
 
 struct hot_key_search {
     struct cli_walk walk;
-    struct ranked_key *found; /* owned; the hottest first */
+    struct ranked_key *found; /* owned; the hot keys found so far, the hottest first */
     size_t count;
     size_t capacity; /* how many hot keys are wanted */
     bool is_quiet;
@@ -123,7 +123,7 @@ int cli_hotkeys(struct cli_link *link)
         printf("\n# Scanning the entire keyspace to find hot keys as well as\n"
                "# average sizes per key type.  You can use -i 0.1 to sleep 0.1 sec\n"
                "# per 100 SCAN commands (not usually needed).\n\n");
-    fflush(stdout); /* the next request may block */
+    fflush(stdout); /* show the output now, because the next request may block */
     while (is_good && cli_walk_next(&search.walk) &&
            cli_walk_ask(&search.walk, ask_frequency, take_frequency, &search)) {}
     is_good = is_good && !search.walk.has_failed; /* Ctrl-C is not a failure */

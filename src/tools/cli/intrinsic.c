@@ -6,8 +6,8 @@
 #include "os/terminal.h"
 #include <stdio.h>
 
-/* A run is about 200 ns of arithmetic: short enough to be rarely interrupted, long enough that
- * reading the clock is not all of it. */
+/* The arithmetic steps in one timed run, about 200 ns in all: short enough to be rarely
+ * interrupted, long enough that reading the clock does not dominate. */
 #define WORK_STEPS 100
 
 static uint64_t work(uint64_t value)

@@ -9,7 +9,7 @@
 #include "resp/reply.h"
 #include <stdio.h>
 
-#define BATCH      250 /* pipelined requests of each kind */
+#define BATCH      250 /* the number of SETs, and also of GETs, in one pipeline */
 #define VALUE_SIZE 5
 #define SECOND     1000000000u
 

@@ -5,7 +5,7 @@
 
 #include "tools/client/link.h"
 
-int cli_scan(struct cli_link *link);    /* --scan */
+int cli_scan(struct cli_link *link);    /* runs eir-cli --scan */
 int cli_bigkeys(struct cli_link *link); /* --bigkeys, --memkeys */
 int cli_hotkeys(struct cli_link *link);
 int cli_stat(struct cli_link *link);
@@ -13,7 +13,7 @@ int cli_latency(struct cli_link *link); /* --latency, --latency-history */
 int cli_latency_dist(struct cli_link *link);
 int cli_intrinsic_latency(const struct cli_options *options);
 int cli_lru_test(struct cli_link *link);
-int cli_rdb(struct cli_link *link); /* --rdb, --functions-rdb */
+int cli_rdb(struct cli_link *link); /* runs the modes --rdb and --functions-rdb */
 int cli_replica(struct cli_link *link);
 int cli_eval(struct cli_link *link);
 int cli_print_hint(struct cli_link *link); /* --test_hint: what the prompt would show */

@@ -22,7 +22,8 @@ static bool skip_snapshot(struct cli_transfer *transfer)
     struct bytes piece;
     enum err err = ERR_NONE;
     while (!err && !transfer->is_over) err = cli_transfer_next(transfer, &piece);
-    if (!err) err = cli_transfer_next(transfer, &piece); /* releases the last piece */
+    /* One more call releases the last piece of the snapshot. */
+    if (!err) err = cli_transfer_next(transfer, &piece);
     if (err) {
         fprintf(stderr, "Error reading RDB payload while Full resyncing: %s\n",
                 cli_link_reason(transfer->link, err));

@@ -73,7 +73,7 @@ static void note(struct cli_requests *requests, size_t argc, const struct bytes 
     } else if (bytes_is_word(argv[0], "multi")) {
         requests->is_in_transaction = true;
     } else if (cli_context_is_changed_by(argc, argv)) {
-        if (!is_select) { /* a login, which may change the user */
+        if (!is_select) { /* the command is a login, which may change the user */
             requests->selected = 0;
             requests->database = -1;
         }

@@ -4,15 +4,16 @@
 
 #include "tools/client/options.h"
 
-/* EVAL script numkeys key ... argument ... */
+/* The request that runs a script: EVAL script numkeys key ... argument ... */
 struct cli_script {
     struct buffer text;
     struct buffer key_count;
-    struct bytes *argv; /* owned */
+    struct bytes *argv; /* owned; the words of the EVAL command */
     size_t argc;
 };
 
-/* Reads the file again on every call. On failure, prints an error and returns false. */
+/* Reads the script file of --eval, anew on every call. On failure, prints an error and returns
+ * false. */
 bool cli_script_read(struct cli_script *script, const struct cli_options *options);
 void cli_script_fini(struct cli_script *script);
 

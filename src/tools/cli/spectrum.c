@@ -10,7 +10,8 @@
 #define PAUSE_US   10000
 #define DEFAULT_US 1000000
 
-/* The upper bound of each range in microseconds, and its character. */
+/* The latency ranges of the display: each has an upper bound in microseconds, and a character that
+ * stands for it. */
 static const struct {
     uint64_t max_us;
     char mark;

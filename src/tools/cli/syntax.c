@@ -15,7 +15,8 @@ bool cli_syntax_has_flag(const struct resp_value *argument, const char *flag)
     return false;
 }
 
-/* Appends the part of an argument after its token, or all of it if it has no token. */
+/* Appends the syntax of a command's argument without its leading keyword, if it has one: "seconds"
+ * for "EX seconds". */
 static void append_value(const struct resp_value *argument, struct buffer *into)
 {
     const struct resp_value *parts = resp_value_find(argument, "arguments");
@@ -27,7 +28,7 @@ static void append_value(const struct resp_value *argument, struct buffer *into)
         buffer_append_text(into, *shown != '\0' ? shown : cli_syntax_text(argument, "name"));
 }
 
-/* Appends an argument without its brackets. */
+/* Appends the syntax of one command argument, without the brackets around it. */
 static void append_plain(const struct resp_value *argument, struct buffer *into)
 {
     const char *token = cli_syntax_text(argument, "token");

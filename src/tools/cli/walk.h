@@ -10,9 +10,9 @@
 struct cli_walk {
     struct cli_link *link;
     struct buffer cursor;
-    struct resp_value *page;       /* owned */
+    struct resp_value *page;       /* owned; the last SCAN reply */
     const struct resp_value *keys; /* the keys of the last SCAN reply; borrowed from `page` */
-    uint64_t total;                /* DBSIZE at the start */
+    uint64_t total;                /* the number of keys (DBSIZE) when the scan began */
     uint64_t seen;                 /* the number of keys in earlier SCAN replies */
     uint64_t steps;
     bool is_over;
@@ -25,11 +25,11 @@ void cli_walk_end(struct cli_walk *walk);
 /* Fetches the next page of keys, which may be empty. Returns false at the end, after Ctrl-C and
  * after a failure. */
 bool cli_walk_next(struct cli_walk *walk);
-/* Progress at the start of this page, from 0 to 100. */
+/* Returns the percentage of keys that were scanned before the current SCAN reply, from 0 to 100. */
 double cli_walk_percent(const struct cli_walk *walk);
 
-/* Writes the request for a key, of at most CLI_WALK_WORDS arguments, and returns their count.
- * Returning 0 skips the key. */
+/* A cli_walk_question callback writes the request for one key into `argv`, and returns the number
+ * of arguments, at most CLI_WALK_WORDS. Returning 0 skips the key. */
 #define CLI_WALK_WORDS 5
 typedef size_t cli_walk_question(void *context, size_t index, struct bytes *argv);
 typedef bool cli_walk_answer(void *context, size_t index, const struct resp_value *value);

@@ -7,7 +7,7 @@
 
 enum {
     OPTION_PERCENT = OPTION_CUSTOM,
-    OPTION_WEIGHTS, /* takes all arguments up to the next option */
+    OPTION_WEIGHTS, /* a list of node weights, made of all arguments up to the next option */
 };
 
 #define FIELD(name) offsetof(struct cluster_options, name)

@@ -6,15 +6,15 @@
 #include "base/units.h"
 
 struct cluster_options {
-    const char *subcommand; /* NULL: no --cluster */
-    const char *program;    /* argv[0] */
+    const char *subcommand; /* the word after --cluster; NULL: that option was not given */
+    const char *program;    /* the name by which this program was started (argv[0]) */
     /* Borrowed: the arguments after the subcommand or, if there are none, after the options. */
     char **words;
     size_t word_count;
-    char **weights; /* borrowed: node=weight */
+    char **weights; /* borrowed; the arguments of --cluster-weight, each as node=weight */
     size_t weight_count;
-    int64_t shards;   /* -1: not given */
-    int64_t replicas; /* -1: not given */
+    int64_t shards;   /* the requested number of shards; -1: not given */
+    int64_t replicas; /* the requested number of replicas for each primary; -1: not given */
     int64_t slots;
     int64_t timeout_ms;
     int64_t pipeline; /* keys per MIGRATE; 0: adaptive */
@@ -27,7 +27,7 @@ struct cluster_options {
     const char *to;
     const char *primary_id;
     const char *flush;
-    const char *since, *level; /* the filters of the subcommand events */
+    const char *since, *level; /* filter the output of `--cluster events` by time and by level */
     const char *stopped;       /* --cluster-stopped: node ids or addresses, between commas */
     bool aborts;
     bool asks_from_password;
@@ -54,8 +54,8 @@ size_t cluster_options_take_words(struct cluster_options *options, size_t argc, 
 /* Parses the option argv[0] with its values, and returns how many arguments it consumed. Returns 0
  * for an unknown option or a missing value, and -1 for an invalid value. */
 int cluster_options_take(struct cluster_options *options, size_t argc, char **argv);
-/* Offers all options as corrections of a mistyped one. After --cluster, an option is also offered
- * for what was typed without the prefix "--cluster-". */
+/* Adds all cluster options to `guess` as possible corrections of a mistyped option. After
+ * --cluster, an option is also suggested if the user has left out its prefix "--cluster-". */
 void cluster_options_offer(const struct cluster_options *options, struct guess *guess);
 
 #endif

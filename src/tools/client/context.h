@@ -8,7 +8,8 @@
 
 struct cli_login {
     bool has_user;
-    struct bytes user; /* like `password`, borrowed from the arguments of AUTH or HELLO */
+    /* The user name. It and `password` are borrowed from the arguments of AUTH or HELLO. */
+    struct bytes user;
     struct bytes password;
 };
 
@@ -22,7 +23,8 @@ bool cli_context_needs_no_password(const struct resp_value *reply);
 /* Whether this reply to a SELECT or a login means that the command has failed. */
 bool cli_context_is_refused(const struct resp_value *reply);
 
-/* The commands since MULTI; those that change the context take effect only with EXEC. */
+/* The commands that were queued since MULTI. Those that select a database or log in take effect
+ * only with EXEC. */
 struct cli_queue {
     size_t count;
     struct number_list changes; /* indexes of the queued commands that set the database or user */

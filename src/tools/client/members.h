@@ -7,7 +7,8 @@
 
 #define MEMBER_ID_SIZE  40
 #define MEMBER_HOST_MAX ROUTE_HOST_MAX
-#define MEMBERS_MAX     16384 /* one primary per slot; more lines are rejected */
+/* The most lines that are accepted in a reply to CLUSTER NODES: enough for one primary per slot. */
+#define MEMBERS_MAX 16384
 
 /* A slot that is being migrated to, or imported from, the node `other_id`. */
 struct open_slot {
@@ -20,7 +21,7 @@ struct member {
     char id[MEMBER_ID_SIZE + 1];
     char host[MEMBER_HOST_MAX]; /* empty: the node does not know its own address yet */
     uint16_t port;
-    uint16_t bus_port;              /* 0: not reported */
+    uint16_t bus_port; /* the node's cluster bus port; 0 if CLUSTER NODES does not report it */
     char hostname[MEMBER_HOST_MAX]; /* empty: the node announces no hostname */
     /* The host at which other nodes reach this node, from CLUSTER ADDRESSES; empty: not known. */
     char inner_host[MEMBER_HOST_MAX];
@@ -34,12 +35,14 @@ struct member {
     char primary_id[MEMBER_ID_SIZE + 1]; /* the id of a replica's primary; empty otherwise */
     int64_t epoch;
     struct slot_bitmap slots;
-    struct open_slot *open; /* owned; reported only for the answering node */
+    /* Owned; the node's migrating and importing slots. CLUSTER NODES shows them only for the node
+     * that answers. */
+    struct open_slot *open;
     size_t open_count;
 };
 
 struct members {
-    struct member *items; /* owned */
+    struct member *items; /* owned; an array of `count` cluster members */
     size_t count;
 };
 

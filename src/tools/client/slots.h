@@ -20,8 +20,8 @@ struct slot_range {
     size_t first;
     size_t last;
 };
-/* Finds the first range that starts at or after `from`; false if there is none. Continue from `last
- * + 1`. */
+/* Finds the first range of consecutive slots in `set` that starts at or after `from`; false if
+ * there is none. To get the next range, pass `range->last + 1`. */
 bool slot_set_find_range(const struct slot_bitmap *set, size_t from, struct slot_range *range);
 
 /* Appends the slots in the form "[0-5460],[7000]". */

@@ -21,10 +21,12 @@
 
 struct sync_target {
     struct disk *disk;
-    struct file *file;    /* owned; NULL: standard output */
-    const char *path;     /* borrowed: as given by the user */
-    char *name;           /* owned; final name with symlinks resolved; NULL: written directly */
-    char *temporary_name; /* owned; used while the file is incomplete */
+    struct file *file; /* owned; the file that receives the snapshot; NULL: standard output */
+    const char *path;  /* borrowed; the output file's path, as the user gave it */
+    /* Owned. The output file's final path, with symlinks resolved; NULL if the output is written
+     * directly, without a temporary file. */
+    char *name;
+    char *temporary_name; /* owned; the output file's name while it is incomplete */
     /* Owned. The output file, if it already exists and belongs to another user. It is overwritten
      * in place, because renaming a new file over it would change its owner. */
     struct file *foreign;
@@ -132,7 +134,7 @@ static void target_close(struct sync_target *target)
 
 /* The progress callback, and when it was last called. */
 struct sync_watch {
-    sync_file_progress *on_progress; /* or NULL */
+    sync_file_progress *on_progress; /* reports the transfer's progress; may be NULL */
     const char *path;
     time_ms reported_ms;
     bool has_line; /* the terminal shows an unfinished progress line */
@@ -184,7 +186,7 @@ enum err sync_file_fetch(struct cli_link *link, struct disk *disk, const char *p
     struct sync_target target;
     struct cli_transfer transfer = { 0 };
     struct sync_watch watch = { .on_progress = on_progress, .path = path };
-    terminal_catch_interrupt(); /* so that Ctrl-C removes the incomplete file */
+    terminal_catch_interrupt(); /* catch Ctrl-C, so that the incomplete file can be removed */
     enum err err = target_open(&target, disk, path);
     if (!err) {
         err = configure(link);

@@ -6,7 +6,7 @@
 #include "tools/client/link.h"
 
 struct sync_file {
-    uint64_t size; /* of the payload; 0: not known in advance */
+    uint64_t size; /* the size of the snapshot being received; 0: not known in advance */
     uint64_t received;
     bool is_over; /* the file is complete and has its name */
 };

@@ -14,7 +14,7 @@ struct address_rules {
     } kind;
     size_t most;     /* the maximum number of arguments */
     bool only_reads; /* the subcommand changes nothing, so it may default to 127.0.0.1:6379 */
-    bool needs_port; /* a host alone is no address */
+    bool needs_port; /* an address must include a port */
 };
 
 /* Returns a copy of the options of --cluster, with owned arguments whose addresses are complete. An

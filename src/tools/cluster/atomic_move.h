@@ -7,14 +7,15 @@
 enum atomic_result {
     ATOMIC_MOVED,
     ATOMIC_REFUSED, /* nothing was changed or printed, and MIGRATE may still work */
-    ATOMIC_FAILED,  /* an error was printed */
+    ATOMIC_FAILED,  /* the slot migration has failed, and an error was printed */
 };
 
-/* Starts the job and waits for its end. The nodes end a job that makes no progress. `timeout_ms`
- * limits only how long the target may take to discard a failed import. */
+/* Starts an atomic slot migration and waits for its end. The nodes themselves abort a migration
+ * that makes no progress. `timeout_ms` limits only how long the target may take to discard a failed
+ * import. */
 enum atomic_result atomic_move(struct remote_node *from, struct remote_node *to,
                                const struct slot_bitmap *slots, time_ms timeout_ms);
-/* Removes from `slots` those that a running job brings to this node, or takes from it. */
+/* Removes from `slots` those that a running slot migration is moving to or from `server`. */
 void atomic_remove_moving_slots(struct remote_node *server, struct slot_bitmap *slots);
 
 #endif

@@ -1,8 +1,9 @@
 /* The subcommand backup: saves a snapshot of every primary, the slot assignment as nodes.json, and
  * a manifest.
  *
- * It tries for a consistent cut, and repeats that while the cluster changes. Where no cut can be
- * had, a backup without one is better than none: the output and the manifest then say why. */
+ * It tries to take all snapshots at one point in time (a consistent cut), and tries again while the
+ * cluster changes. If that is impossible, the backup is made anyway, and the output and the
+ * manifest say why it has no consistent cut. */
 #include "tools/cluster/backup_cut.h"
 #include "tools/cluster/backup_keep.h"
 #include "tools/cluster/backup_sync.h"
@@ -27,8 +28,9 @@ struct backup {
     struct view *view;
     struct findings findings;
     bool is_healthy;
-    struct remote_node *
-        *primaries; /* owned array of the view's servers; in the order of the parts */
+    /* The primaries to back up, in the order of the backup's parts. The array is owned; the nodes
+     * belong to `view`. */
+    struct remote_node **primaries;
     size_t primary_count;
     struct backup_manifest manifest;
     struct backup_writer writer;
@@ -137,7 +139,8 @@ static void add_file(struct backup_manifest *manifest, enum backup_part_kind kin
                   BACKUP_NAME_MAX);
 }
 
-/* Starts a new manifest with the parts of the current view, and nothing about their content. */
+/* Starts a new backup manifest that lists the backup's parts, according to the tool's current view
+ * of the cluster. It says nothing about their content yet. */
 static bool list_parts(struct backup *backup)
 {
     struct view *view = backup->view;
@@ -209,7 +212,8 @@ static enum cut_result try_cut(struct backup *backup)
 static bool read_cut(struct backup *backup)
 {
     for (size_t i = 0; i < backup->primary_count; i++)
-        /* nodes.json must show the slots that each primary had at the cut. */
+        /* The backup's nodes.json must show the slots that each primary had at the moment of the
+         * snapshots. */
         backup->primaries[i]->self.slots = backup->manifest.parts[i].slots;
     return backup_cut_read(backup->primaries, backup->primary_count, &backup->writer);
 }
@@ -246,8 +250,9 @@ static bool refuse_unreachable(const struct view *view)
     return false;
 }
 
-/* Without a cut, a backup lacks the keys that moved to a primary after that was read. Such a backup
- * is better than none, but must not take the place of an earlier one. */
+/* Whether to keep a backup whose shards were not all read at the same moment. It lacks any keys
+ * that moved to a primary after that primary was read. A backup that may lack keys is better than
+ * none, but must not replace an earlier one. */
 static bool may_commit_without_cut(struct backup *backup)
 {
     static const char why[] = "slots moved while the shards were read, so keys may be missing";
@@ -291,7 +296,8 @@ static bool save(struct backup *backup)
         if (result == CUT_VALID && save_parts(backup)) return backup_writer_commit(writer, true);
         if (terminal_is_interrupted()) return false;
         if (result == CUT_VALID) {
-            /* Only a primary that was lost while it was read is a reason to start again. */
+            /* Start the backup again only if it failed because a primary was lost while its
+             * snapshot was being read. */
             if (is_last || writer->has_failed || writer->root == NULL || writer->manifest == NULL)
                 return false;
             console_print(backup->view->console, CONSOLE_WARNING, "*** Starting again.\n");
@@ -388,8 +394,9 @@ static bool load_view_at(struct view *view, struct bytes address)
     return address_read(bytes_trim(address), host, &port) && view_load(view, host, port);
 }
 
-/* Loads the view from the first node through which all slots are reached, or else from the first
- * that answers. An answer alone says little: a node that has come back empty answers too. */
+/* Loads the cluster's topology from the first of `addresses` through which all slots are reached,
+ * or else from the first that answers. Answering is not enough to be preferred, since a node that
+ * has restarted empty answers too. */
 static bool load_view(struct view *view, const char *addresses)
 {
     struct bytes rest = bytes_text(addresses), address, first = BYTES_EMPTY;

@@ -1,5 +1,6 @@
-/* Takes a cut and reads its snapshots. Each step is sent to all primaries before any reply is read,
- * so writes are held for two round trips, however many shards there are. */
+/* Starts snapshots on all primaries at one consistent point (a backup's cut), and reads them. Each
+ * step is sent to all primaries before any reply is read, so writes are paused for two round trips,
+ * however many shards there are. */
 #include "tools/cluster/backup_cut.h"
 
 #include "base/memory.h"

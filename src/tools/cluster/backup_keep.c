@@ -1,6 +1,6 @@
-/* Removes old backups. Whatever is in doubt stays: a directory with another kind of name, a link,
- * one without a valid manifest, another cluster's, a newer one, and files that no manifest lists.
- */
+/* Removes old backups. Anything doubtful is kept: a directory that is not named like a backup or
+ * has no valid manifest, a link, another cluster's backup, a newer backup, and files that no
+ * manifest lists. */
 #include "tools/cluster/backup_keep.h"
 
 #include "base/memory.h"
@@ -16,7 +16,7 @@ struct older_backup {
 
 struct backup_search {
     const struct backup_writer *writer;
-    struct buffer found; /* of struct older_backup */
+    struct buffer found; /* the backups found, as an array of struct older_backup */
 };
 
 static void consider(void *context, const char *name)
@@ -79,7 +79,7 @@ static size_t select_own(const struct backup_writer *writer, struct older_backup
 struct conversion_search {
     const char *directory;
     const struct backup_manifest *manifest;
-    char found[BACKUP_NAME_MAX]; /* the name of a compressed or encrypted part, or empty */
+    char found[BACKUP_NAME_MAX]; /* the name of a compressed or encrypted backup file, or empty */
 };
 
 /* Looks for a file of the backup that someone has compressed or encrypted. The tool must not remove

@@ -84,7 +84,7 @@ static void find_node_ids(const char *text, struct buffer *ids)
     }
 }
 
-/* Is nodes.json that of a backup of this cluster? */
+/* Whether the nodes.json in `directory` belongs to a backup of the same cluster as `manifest`. */
 static bool describes_cluster(struct disk *disk, const char *directory,
                               const struct backup_manifest *manifest)
 {

@@ -11,11 +11,12 @@ char *backup_path(const char *directory, const char *name);
 /* Reads a directory's manifest, and prints nothing. Returns false if there is no valid manifest. */
 bool backup_manifest_load(struct disk *disk, const char *directory,
                           struct backup_manifest *manifest);
-/* Returns the part with this name, borrowed, or NULL if the manifest lists no such file. */
+/* Returns the backup manifest's entry for the file `name`, or NULL if there is none. The entry is
+ * borrowed. */
 const struct backup_part *backup_find_part(const struct backup_manifest *manifest,
                                            const char *name);
 
-/* Has somebody put a file of their own in the place of this part? */
+/* Whether the file of this backup part has been replaced by a file that is not from the backup. */
 bool backup_part_is_replaced(const char *directory, const struct backup_part *part);
 /* True if the files of `manifest` would overwrite only an older backup of the same cluster;
  * otherwise prints why not. `users_checksum` is that of the new backup's users, if it has any. */

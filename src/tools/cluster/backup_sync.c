@@ -1,5 +1,5 @@
-/* Reads primaries by SYNC. They are not read side by side, because each Valkey node forks for it,
- * and several may share a host. */
+/* Fetches a backup's snapshots from the primaries by SYNC. It reads one primary at a time, because
+ * each Valkey node forks for SYNC, and several may share a host. */
 #include "tools/cluster/backup_sync.h"
 
 #include "base/memory.h"
@@ -53,7 +53,8 @@ static void read_info_field(struct backup_part *part, struct bytes name, struct 
     read_database(part, name, value);
 }
 
-/* Describes a part from INFO. Returns false if the node is being restored, and so may lack keys. */
+/* Fills in the manifest entry of a node's snapshot from that node's INFO. Returns false if the node
+ * is being restored, and so may lack keys. */
 static bool describe_data(struct remote_node *server, struct backup_part *part)
 {
     struct resp_value *info = server_ask(server, "INFO", NULL);
@@ -133,8 +134,9 @@ static bool copy(struct cli_transfer *transfer, size_t index, struct backup_writ
 
 static bool read_one(struct remote_node *server, size_t index, struct backup_writer *writer)
 {
-    /* Without "capa eof", the size is known in advance, and the server does not wait some seconds
-     * for more replicas. A server that rejects rdb-only just sends commands after the snapshot. */
+    /* Do not send REPLCONF "capa eof". The snapshot's size is then known in advance, and the server
+     * does not wait some seconds for more replicas. A server that rejects rdb-only just sends
+     * commands after the snapshot. */
     struct bytes rdb_only[] = { BYTES("REPLCONF"), BYTES("rdb-only"), BYTES("1") };
     struct resp_value *reply = server_try(server, COUNT_OF(rdb_only), rdb_only);
     if (reply == NULL) return false;

@@ -20,11 +20,14 @@
 #define DATED_STAGING_NAME BACKUP_STAGING_NAME "-dated"
 #define DATED_STAGINGS_MAX 100
 #define SPARE_NAME         ".link"
-/* Starting the write-back early keeps the final sync short. */
+/* Write-back of a backup file to disk is started after every this many bytes, which keeps the final
+ * fsync short. */
 #define WRITE_OUT_BYTES (8 * MIB)
 
 struct part_output {
-    struct file *file; /* owned; NULL: a stream, or nothing is written yet */
+    /* Owned: the file for this part of the backup. NULL if the backup is a stream, or nothing is
+     * written yet. */
+    struct file *file;
     uint64_t chunk_count;
     uint64_t written_out;
 };
@@ -80,7 +83,8 @@ static enum err clear_staging(struct backup_writer *writer)
     return err;
 }
 
-/* A dated backup is renamed as a whole, so it needs a directory without files of others. */
+/* Creates the staging directory in which the backup is written. For a backup that is named by its
+ * date, the whole directory is renamed at the end, so it must hold no unrelated files. */
 static enum err create_staging(struct backup_writer *writer)
 {
     enum err err = clear_staging(writer);
@@ -126,7 +130,9 @@ static void remove_superseded(struct backup_writer *writer, const struct backup_
 static void keep_staging(struct backup_writer *writer)
 {
     console_print(writer->console, CONSOLE_BAD, "[ERR] The new backup is in %s\n", writer->staging);
-    memory_free(writer->staging); /* forgetting the path keeps the directory from being removed */
+    /* Forget the staging directory's path, so that the cleanup does not remove the new backup in
+     * it. */
+    memory_free(writer->staging);
     writer->staging = NULL;
 }
 

@@ -7,18 +7,19 @@
 #include "tools/cluster/backup_replace.h"
 
 struct backup_writer {
-    struct console *console; /* borrowed */
+    struct console *console; /* borrowed; where messages are printed */
     const char *root;        /* borrowed: the target directory; NULL: the backup is a stream */
     bool is_dated;
     bool has_failed;
     bool is_refused;   /* the writer failed so as not to overwrite existing files */
-    struct disk *disk; /* owned */
+    struct disk *disk; /* owned; the disk to which the backup's files are written */
     int lock;
     char *staging; /* owned: the sub-directory that is written */
     char *path;    /* owned: where the backup will be */
 
-    struct backup_manifest *manifest; /* borrowed; NULL: not begun */
-    struct part_output *outputs;      /* the output state of each file of the backup; owned */
+    /* Borrowed; the manifest of the backup being written, or NULL before writing begins. */
+    struct backup_manifest *manifest;
+    struct part_output *outputs; /* the output state of each file of the backup; owned */
     size_t output_count;
     /* If the backup is a stream: the archive's bytes that are not written yet. */
     struct buffer archive;
@@ -27,9 +28,9 @@ struct backup_writer {
 /* `root` is a directory, which is created and locked, or "-". Close the writer in any case. */
 bool backup_writer_open(struct backup_writer *writer, struct console *console, const char *root,
                         bool is_dated);
-/* Discards what has not been committed. */
+/* Closes the writer, and discards any backup files that it has not committed. */
 void backup_writer_close(struct backup_writer *writer);
-/* Would a commit replace the files of an earlier backup? */
+/* Whether backup_writer_commit would replace the files of an earlier backup. */
 bool backup_writer_replaces(const struct backup_writer *writer);
 
 /* Begins a backup. The manifest lists all parts; the writer fills in their sizes and checksums. A

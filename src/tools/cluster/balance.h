@@ -16,7 +16,7 @@ struct balance_move {
 };
 
 struct transfers {
-    struct balance_move *items; /* owned */
+    struct balance_move *items; /* owned; an array of `count` slot moves */
     size_t count;
 };
 

@@ -330,8 +330,9 @@ void check_warn_if_excluded(struct console *console, struct remote_node *server)
 
 bool check_service(struct view *view, struct json *json)
 {
-    /* An entry node without slots is asked whether it was removed from the cluster. The owners of
-     * slots, which are asked next, know nothing of a node that they have removed. */
+    /* If the node named on the command line has no slots, ask it whether it was removed from the
+     * cluster. The owners of slots, which are asked next, know nothing of a node that they have
+     * removed. */
     if (view->servers[0]->self.slots.count == 0)
         check_warn_if_excluded(view->console, view->servers[0]);
     struct slot_bitmap covered;

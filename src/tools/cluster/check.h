@@ -7,7 +7,9 @@
 #include "tools/common/json.h"
 
 struct findings {
-    size_t error_count; /* as in valkey-cli: open slots count once per node and direction */
+    /* The number of errors found. As in valkey-cli, a node's migrating slots count as one error,
+     * and so do its importing slots. */
+    size_t error_count;
     bool disagree;
     struct slot_bitmap open;
     struct slot_bitmap uncovered;

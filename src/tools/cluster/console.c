@@ -9,7 +9,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define FAILURE_SIZE_MAX 4096 /* a thousand nodes may each have an error */
+/* The size at which the recorded error text stops growing. It needs a limit because a thousand
+ * nodes may each have an error. */
+#define FAILURE_SIZE_MAX 4096
 
 void console_init(struct console *console, bool is_json, bool says_yes)
 {
@@ -89,7 +91,7 @@ void console_print(struct console *console, enum console_style style, const char
     if (style == CONSOLE_BAD) note_failure(console, format, arguments);
     va_end(arguments);
     if (has_colour) fputs("\033[0m", to);
-    fflush(to); /* shows progress, and keeps the order with standard error */
+    fflush(to); /* flush so that progress shows at once, in order with standard error */
 }
 
 void console_write_key(struct buffer *into, struct bytes key)

@@ -16,10 +16,10 @@ struct console {
     bool has_colour;
     /* JSON mode: warnings and errors go to standard error, and other messages are dropped. */
     bool is_json;
-    bool leaves_stdout;  /* standard output carries data, so messages go to standard error */
-    bool is_muted;       /* prints nothing: for attempts whose failure is expected */
-    bool says_yes;       /* --cluster-yes */
-    bool has_document;   /* JSON has been printed */
+    bool leaves_stdout; /* standard output carries data, so messages go to standard error */
+    bool is_muted;      /* the console prints nothing; set for attempts that are expected to fail */
+    bool says_yes;      /* --cluster-yes was given, to answer confirmation prompts with yes */
+    bool has_document;  /* a JSON document has already been printed */
     struct buffer input; /* owned: unconsumed bytes of standard input */
     /* The fields of the JSON object that console_print_result will print, without the braces;
      * owned. */
@@ -47,7 +47,7 @@ void console_fail(struct console *console, const char *format, ...)
 /* Records an error for the JSON result, when it has been printed in another way. */
 void console_note_failure(struct console *console, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Prints a document that a subcommand has made itself. */
+/* Prints a JSON document that a subcommand has built, in place of the standard result document. */
 void console_print_json(struct console *console, const struct json *json);
 /* In JSON mode, prints the result as a document, unless a document has been printed already. It has
  * `ok`, the members of `result`, and after a failure `error`, which has what was printed as

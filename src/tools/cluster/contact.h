@@ -7,8 +7,8 @@
 struct contact {
     const struct view *view;    /* supplies the tool's options and console; borrowed */
     struct console muted;       /* a silent console, since a lost connection is no error */
-    struct remote_node *server; /* owned; NULL: not connected */
-    struct members members;     /* owned: as the last node that answered lists them */
+    struct remote_node *server; /* owned; the node that the tool is connected to, or NULL */
+    struct members members; /* owned; the cluster's members, as listed by the last node to answer */
     struct route route;
     size_t next; /* the member to try next */
 };

@@ -8,7 +8,8 @@
 #include "base/number.h"
 #include <stdio.h>
 
-#define PRIMARIES_MIN 3 /* two primaries can elect a replica of the third */
+/* The fewest primaries that allow a failover: two can elect a replica of the third. */
+#define PRIMARIES_MIN 3
 
 static bool add_nodes(struct cluster_run *run)
 {

@@ -14,11 +14,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define TRY_MS     2000 /* the timeout for each node, unless -t sets one: enough for one lost SYN */
-#define POLL_US    500000
-#define POLL_COUNT "16" /* events per poll; if all of them are new, the rest is asked for */
-/* An attempt to reach a node holds up all others, so the pause after it is ten times as long as it
- * took, up to a limit. The pause ends early when the node is no longer marked FAIL. */
+#define TRY_MS  2000 /* the timeout for each node, unless -t sets one: enough for one lost SYN */
+#define POLL_US 500000
+/* How many events each poll asks a node for. If all of them are new, the rest are fetched too. */
+#define POLL_COUNT "16"
+/* An attempt to reach a node delays the polling of all other nodes. So the pause before the next
+ * attempt is ten times as long as the last attempt took, up to a limit. The pause ends early when
+ * the node is no longer marked FAIL. */
 #define RETRY_RATIO     10
 #define RETRY_MAX_MS    5000
 #define RETRY_FAILED_MS 60000
@@ -31,7 +33,7 @@ struct event_source {
     bool is_failed;  /* marked FAIL in the last list of members */
     bool is_heard;   /* The node answers on the bus, according to the last list of members. */
     bool is_reached; /* the last attempt to reach the node succeeded */
-    struct remote_node *server; /* owned; NULL: not connected */
+    struct remote_node *server; /* owned; the connection to the node, or NULL if there is none */
     struct resp_value *reply;   /* owned: the node's events from the current poll */
     int64_t last_id;
     time_ms retry_ms;
@@ -54,7 +56,7 @@ struct history {
     struct event_source *sources;
     size_t count;
     size_t round;
-    time_ms since_ms; /* Unix time; earlier events are not shown */
+    time_ms since_ms; /* events before this Unix time are not shown */
     bool shows_notices;
 };
 
@@ -64,7 +66,8 @@ static void set_address(const struct history *history, struct event_source *sour
                         const struct member *member)
 {
     source->member = *member;
-    source->member.open = NULL; /* the copy neither owns nor needs the open slots */
+    /* The copied member neither owns nor needs the list of migrating and importing slots. */
+    source->member.open = NULL;
     source->member.open_count = 0;
     reach_print_address(&history->route, member, source->address);
 }
@@ -192,7 +195,8 @@ static bool is_wanted(const struct history *history, const struct resp_value *ma
            (history->shows_notices || strcmp(field_text(map, "level"), "notice") != 0);
 }
 
-/* The events of this round's replies that were not shown yet. The caller frees the array. */
+/* Returns the events in the nodes' latest replies that were not printed yet. The caller frees the
+ * array. */
 static struct event_entry *merge(struct history *history, size_t *count)
 {
     size_t total = 1;
@@ -322,7 +326,7 @@ static void print_lines(struct console *console, const struct event_entry *entri
     }
 }
 
-/* Returns whether any node has answered. */
+/* Asks every node for its events, and prints them merged. Returns whether any node has answered. */
 static bool show_round(struct history *history, bool is_document)
 {
     for (size_t i = 0; i < history->count; ++i) ask(history, &history->sources[i]);

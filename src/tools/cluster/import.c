@@ -15,12 +15,15 @@
 
 struct import {
     struct cluster_run *run;
-    struct remote_node *source;      /* owned */
-    struct remote_node **owners;     /* owned: indexed by slot */
-    struct cli_options from_options; /* its strings are borrowed */
-    char *asked_password;            /* owned */
-    bool is_source_here;             /* the source runs on the host of this tool */
-    char database[NUMBER_TEXT_MAX];  /* the value of option -n, for the source and the cluster */
+    struct remote_node *source;  /* owned; the server whose keys are imported */
+    struct remote_node **owners; /* owned: each slot's primary, indexed by slot */
+    /* The options for connecting to the server that keys are imported from. Their strings are
+     * borrowed. */
+    struct cli_options from_options;
+    char *asked_password; /* owned; the source server's password, if it was typed at a prompt */
+    bool is_source_here;  /* the server to import from runs on the same host as this tool */
+    /* The database number (option -n), used at both the source server and the cluster. */
+    char database[NUMBER_TEXT_MAX];
     size_t moved_count;
     struct unsupported_keys unsupported; /* keys that stay at the source */
 };
@@ -43,7 +46,8 @@ static bool connect_source(struct import *import, const char *host, uint16_t por
     import->from_options.password =
         import->asked_password != NULL ? import->asked_password : (char *)options->from_password;
     if (options->from_user != NULL && import->from_options.password == NULL)
-        import->from_options.password = (char *)""; /* still send AUTH, to avoid the default user */
+        /* Send AUTH with an empty password, or the connection would run as the default user. */
+        import->from_options.password = (char *)"";
     import->source = server_create(&import->from_options, import->run->view.console, host, port);
     return import->source != NULL;
 }

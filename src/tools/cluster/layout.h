@@ -22,7 +22,7 @@ struct layout {
     size_t replicas_each; /* the requested number of replicas for each primary */
     size_t *replicas; /* owned: indexes of the replicas, primary by primary, then the extra ones */
     size_t replica_count;
-    size_t extra_count; /* the last replicas, beyond the requested number */
+    size_t extra_count; /* how many replicas exceed the requested number; they are listed last */
 };
 
 /* Gives each primary `replicas_per_primary` replicas; leftover nodes also become replicas. There

@@ -7,7 +7,7 @@
 #include "tools/cluster/server.h"
 
 enum skipping {
-    SKIPPING_UNKNOWN, /* the node lacks the option, or does not tell */
+    SKIPPING_UNKNOWN, /* the node lacks skip-unsupported-keys, or does not tell its value */
     SKIPPING_OFF,
     SKIPPING_ON,
 };

@@ -86,7 +86,8 @@ struct key_batch {
     struct remote_node *from;
     struct remote_node *to;
     const char *database;
-    const struct resp_value *keys; /* the batch is `count` of these, from `first` on */
+    /* An array of keys. The batch to migrate is `count` of them, starting at index `first`. */
+    const struct resp_value *keys;
     size_t first;
     size_t count;
     bool replaces;

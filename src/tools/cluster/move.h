@@ -7,10 +7,12 @@
 
 struct mover {
     struct view *view;
-    const struct cluster_options *options; /* timeout, keys per request, replace */
-    size_t moved_count;                    /* slots moved so far */
-    int64_t batch_keys;                    /* current adaptive number of keys per MIGRATE */
-    bool is_brief; /* progress is one # per slot, without a line or a dot per key */
+    /* The tool's options for MIGRATE: the timeout, the keys per request, and whether to replace
+     * keys. */
+    const struct cluster_options *options;
+    size_t moved_count; /* slots moved so far */
+    int64_t batch_keys; /* current adaptive number of keys per MIGRATE */
+    bool is_brief;      /* progress is one # per slot, without a line or a dot per key */
 };
 
 /* Checks that the source can move these slots: any server can move an empty slot, but one with keys

@@ -6,7 +6,7 @@
 #include "base/units.h"
 
 struct progress_meter {
-    const char *label; /* borrowed */
+    const char *label; /* borrowed; the text that names the work in progress */
     uint64_t total;    /* all the work, in any unit; 0: not known, and `done` counts bytes */
     time_ms started_ms, shown_ms;
     bool is_on_terminal, has_line;
@@ -15,7 +15,8 @@ struct progress_meter {
 void progress_begin(struct progress_meter *progress, const char *label, uint64_t total);
 /* Updates the progress to `done`, the total so far. The call is cheap enough to make often. */
 void progress_advance(struct progress_meter *progress, uint64_t done);
-/* Clears the line. Call it before printing anything else; it may be repeated. */
+/* Erases the progress line. Call this before printing anything else; calling it twice is
+ * harmless. */
 void progress_end(struct progress_meter *progress);
 
 #endif

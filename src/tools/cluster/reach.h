@@ -6,7 +6,7 @@
 
 /* What a tool needs to connect to members. Everything is borrowed. */
 struct reachability {
-    struct route *route; /* learns which kind of address works */
+    struct route *route; /* remembers which kind of address has reached the members */
     const struct cli_options *options;
     struct console *console;
 };

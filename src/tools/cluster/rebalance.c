@@ -10,11 +10,11 @@
 
 struct balance {
     struct remote_node **servers; /* owned: the primaries that take part */
-    struct slot_share *shares;    /* owned: one for each primary */
+    struct slot_share *shares;    /* owned: each primary's slot count and weight */
     size_t count;
     double total_weight;
-    struct transfers transfers; /* owned */
-    struct slot_bitmap *slots;  /* owned: one for each transfer */
+    struct transfers transfers; /* owned: the planned moves of slots between the primaries */
+    struct slot_bitmap *slots;  /* owned; for each of `transfers`, the slots that it moves */
 };
 
 static void balance_fini(struct balance *balance)

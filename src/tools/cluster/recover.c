@@ -10,20 +10,20 @@
 #include <stdio.h>
 
 #define PAUSE_US 250000
-/* A failover, an election of a leader or a rescue that is under way ends within SETTLE_MS. It is
- * also the time that a step gets before it is repeated. */
+/* The time within which a failover, a leader election or a rescue of the quorum that is under way
+ * ends. The tool also waits this long before it repeats a recovery command. */
 #define SETTLE_MS 5000
 
 struct recover {
     struct cluster_run *run;
     struct console *console;
-    struct recover_survey approved; /* what the operator was shown */
+    struct recover_survey approved; /* the cluster's state as it was shown to the operator */
     struct buffer error;
-    struct buffer said;  /* the last line of progress */
+    struct buffer said;  /* the progress message that was printed last */
     struct buffer steps; /* the commands sent in the last SETTLE_MS, one on each line */
     time_ms steps_ms;
-    /* Since when recovery seems to require that absent nodes are stopped, although the plan that
-     * the operator approved did not; or 0. */
+    /* When the recovery began to seem to require that the absent nodes are stopped, which the plan
+     * approved by the operator did not require; 0: it does not seem so. */
     time_ms worse_ms;
 };
 
@@ -46,8 +46,8 @@ static void say_waiting(struct recover *recover, const struct recover_survey *su
 
 /* --- steps --- */
 
-/* A refused step is no failure yet: most refusals end once the absent nodes are marked as
- * failed. */
+/* Sends one recovery command to a node. An error reply does not fail the recovery yet: most such
+ * errors end once the absent nodes are marked as failed. */
 static void send_step(struct recover *recover, const struct recover_node *node,
                       const char *const words[4])
 {
@@ -140,10 +140,11 @@ static void promote(struct recover *recover, const struct recover_survey *survey
         STEP(recover, best, "CLUSTER", "SERVE-EMPTY");
         return;
     }
-    /* CLUSTER FAILOVER FORCE is preferred: it waits for the fence, while TAKEOVER would end
-     * consensus mode if the quorum were lost right now. That does not hold with synchronous copies,
-     * where only TAKEOVER promotes a node outside the in-sync set. A Valkey replica also needs
-     * TAKEOVER if its primary answers: that primary serves nothing, and casts no vote for it. */
+    /* Prefer CLUSTER FAILOVER FORCE: it waits until the old primary's lease has surely ended, while
+     * TAKEOVER would end consensus mode if the quorum were lost right now. The exception is
+     * cluster-sync-copies, with which only TAKEOVER promotes a node outside the in-sync set. A
+     * Valkey replica also needs TAKEOVER if its primary answers: that primary serves nothing, and
+     * casts no vote for it. */
     bool skips_election = !plan->has_quorum || (plan->is_in_consensus && best->has_sync_copies) ||
                           (shard->primary->answers && !best->is_eir);
     STEP(recover, best, "CLUSTER", "FAILOVER", skips_election ? "TAKEOVER" : "FORCE");
@@ -279,9 +280,9 @@ static bool has_consent(struct recover *recover, const struct recover_survey *su
     return !recover_explain_stopped(survey, &recover->error);
 }
 
-/* Whether a survey that looks worse than the approved one may only be inconsistent, which is
- * assumed for SETTLE_MS. Nodes are asked one after another, so during a promotion slots may seem to
- * have no owner. */
+/* Whether to doubt a survey of the cluster that looks worse than the one that the operator has
+ * approved. It is doubted for SETTLE_MS, because nodes are asked one after another, so during a
+ * promotion slots may seem to have no owner. */
 static bool may_be_torn(struct recover *recover, const struct recover_survey *survey)
 {
     bool is_worse = survey->plan.needs_stopped && !recover->approved.plan.needs_stopped;

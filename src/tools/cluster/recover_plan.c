@@ -53,7 +53,8 @@ static void block(struct recover_plan *plan, enum recover_obstacle obstacle,
     plan->obstacle_node = node;
 }
 
-/* Of equal copies of a shard's data the primary's wins, which spares the clients a failover. */
+/* Adds a shard to the recovery plan. If the primary's data are as new as a replica's, the plan
+ * chooses the primary, which spares the clients a failover. */
 static void add_shard(struct recover_plan *plan, const struct node_span *cluster,
                       const struct recover_node *primary)
 {

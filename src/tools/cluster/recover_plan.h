@@ -15,17 +15,20 @@ struct data_position {
 };
 
 struct recover_node {
-    /* The node as it lists itself or, if it is absent, as listed with the highest config epoch. */
+    /* The node's entry in its own list of cluster members. If the node does not answer, this is the
+     * entry for it with the highest config epoch in the other nodes' lists. */
     struct member member;
     char address[MEMBER_HOST_MAX + 8];
     bool answers;
-    bool is_heard;      /* an answering node hears this node, or it runs and refuses this tool */
-    bool is_missed;     /* a node that answers does not hear this node */
+    /* This node is known to run: a node that answers the tool hears it on the bus, or it has
+     * refused the tool itself. */
+    bool is_heard;
+    bool is_missed;     /* some node that answers this tool has no contact with this node */
     bool is_stopped;    /* the operator has named this node in --cluster-stopped */
     bool was_recovered; /* this node was sent CLUSTER RECOVER for its own shard */
 
     /* The remaining fields are valid only if the node answers. */
-    struct remote_node *server; /* owned */
+    struct remote_node *server; /* owned; the tool's connection to the node */
     bool is_eir, is_witness, is_loading;
     bool is_ok; /* the node knows of no slots whose requests are refused */
     bool is_in_consensus, has_quorum, has_sync_copies;
@@ -38,18 +41,18 @@ struct recover_node {
     int64_t key_count;
 };
 
-/* A shard that does not serve. */
+/* What --cluster recover knows about a shard that is not serving its slots. */
 struct recover_shard {
     const struct recover_node *primary;
     const struct recover_node *best; /* the node with the newest data; NULL if none answers */
-    time_ms heals_in_ms;             /* until the shard serves without help; or TIME_NEVER */
+    time_ms heals_in_ms; /* the time until the shard serves again without help, or TIME_NEVER */
 };
 
 enum recover_obstacle {
     RECOVER_POSSIBLE,
     RECOVER_NO_CLUSTER,
     RECOVER_NODE_LOADS,
-    RECOVER_NODE_RUNS,      /* a node would be given up, but only this tool cannot reach it */
+    RECOVER_NODE_RUNS, /* a node that recovery would give up seems to run, but cannot be queried */
     RECOVER_NETWORK_CUT,    /* nodes that answer do not hear each other */
     RECOVER_NODES_DISAGREE, /* a node has not heard of the last failover */
     /* The cluster does not serve, but no node or data are missing, so this tool has nothing to
@@ -63,13 +66,14 @@ struct recover_plan {
     bool is_in_consensus, has_quorum;
     enum recover_obstacle obstacle;
     const struct recover_node *obstacle_node;
-    /* The operator must confirm that the absent nodes are stopped: no fence protects from them, or
-     * they have a shard's only copies. */
+    /* The operator must confirm that the unreachable nodes are stopped, because the voters cannot
+     * keep them from serving, or because only they have some shard's data. */
     bool needs_stopped;
-    struct recover_shard *shards; /* owned */
+    struct recover_shard *shards; /* owned; the shards to recover */
     size_t shard_count;
     struct slot_bitmap unassigned;
-    const struct recover_node *taker; /* gets unassigned slots, and those of lost shards; or NULL */
+    /* The node that gets the unassigned slots and those of lost shards, or NULL. */
+    const struct recover_node *taker;
 };
 
 void recover_plan_init(struct recover_plan *plan, const struct recover_node *nodes, size_t count);

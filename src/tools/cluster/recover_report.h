@@ -1,4 +1,4 @@
-/* What --cluster recover tells of a survey and its plan. */
+/* The output of --cluster recover: what it has found on the nodes, and its plan for recovery. */
 #ifndef EIR_TOOLS_CLUSTER_RECOVER_REPORT_H
 #define EIR_TOOLS_CLUSTER_RECOVER_REPORT_H
 
@@ -9,11 +9,12 @@ void recover_print_plan(struct console *console, const struct recover_survey *su
 /* Prints warnings about refused requests and unusable nodes that remain although the cluster
  * serves. */
 void recover_print_warnings(struct console *console, const struct recover_survey *survey);
-/* Writes the plan as fields of an open JSON object. */
+/* Writes the recovery plan as fields of a JSON object that the caller has begun. */
 void recover_write_plan(struct json *json, const struct recover_survey *survey);
 /* Appends a sentence about the plan's obstacle. */
 void recover_explain(const struct recover_survey *survey, struct buffer *into);
-/* Appends a request to name the absent nodes in --cluster-stopped. False if none needs naming. */
+/* Appends a message that asks the user to list the absent nodes in --cluster-stopped. Returns false
+ * if no node needs to be listed. */
 bool recover_explain_stopped(const struct recover_survey *survey, struct buffer *into);
 
 #endif

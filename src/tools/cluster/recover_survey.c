@@ -9,7 +9,7 @@
 #include "tools/common/info_reply.h"
 #include <stdio.h>
 
-#define TIMEOUT_MS 2000 /* enough for one lost SYN */
+#define TIMEOUT_MS 2000 /* the timeout for reaching a node; long enough to resend one lost SYN */
 
 /* Returns the reply, which the caller destroys, or NULL for an error or a lost connection. */
 static struct resp_value *ask(struct remote_node *server, const char *command, const char *word)
@@ -117,7 +117,8 @@ static void set_member(const struct recover_survey *survey, struct recover_node 
                        const struct member *member)
 {
     node->member = *member;
-    node->member.open = NULL; /* the copy neither owns nor needs the open slots */
+    /* This shallow copy neither owns nor needs the list of migrating and importing slots. */
+    node->member.open = NULL;
     node->member.open_count = 0;
     reach_print_address(&survey->route, member, node->address);
 }
@@ -140,8 +141,8 @@ static void add_listing(struct recover_survey *survey, const struct member *memb
     node->is_missed |= !member->is_heard;
 }
 
-/* Records the answers of the node with this index. Takes over its connection and its member
- * list. */
+/* Adds what the node at `index` says about itself and the cluster to the survey. Takes ownership of
+ * the connection `server` and the member list `listed`. */
 static void add_answer(struct recover_survey *survey, size_t index, struct remote_node *server,
                        struct members *listed)
 {
@@ -169,7 +170,7 @@ static void ask_node(struct recover_survey *survey, const struct cli_options *op
     struct remote_node *server = reach_member(reach, &node->member, &listed, &failure);
     if (server != NULL)
         add_answer(survey, index, server, &listed);
-    else /* A wrong password must not make a running node look absent. */
+    else /* a node that rejects the tool's password is running, and must not count as absent */
         node->is_heard |= failure == REACH_REFUSED;
 }
 

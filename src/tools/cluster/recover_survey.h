@@ -6,7 +6,7 @@
 #include "tools/cluster/run.h"
 
 struct recover_survey {
-    struct recover_node *nodes; /* owned; the entry node is first */
+    struct recover_node *nodes; /* owned; all nodes, starting with the one the user named */
     size_t count;
     struct recover_plan plan;
     char summary[512];       /* the summary of the cluster's health; empty if no node gives one */

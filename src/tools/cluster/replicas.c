@@ -11,7 +11,8 @@
 #include "os/terminal.h"
 #include "tools/common/info_reply.h"
 
-/* How long down replication links are polled; replicas retry once a second. */
+/* How long the tool keeps polling a replica whose replication link is down. Replicas try to
+ * reconnect once a second. */
 #define WATCH_MS 3000
 #define PAUSE_US 100000
 /* A replica that is in its handshake in this many consecutive polls counts as waiting for a full

@@ -126,7 +126,8 @@ int subcommand_check(struct cluster_run *run)
     json_boolean(&json, "pinned_databases_agree", pins_agree);
     is_good = is_good && pins_agree;
     if (!check_replicas(view, &json)) is_good = false;
-    /* An owner of slots that was not reached has already been reported with its slots. */
+    /* Report unreachable nodes only if all checks have passed so far: an unreachable node that owns
+     * slots has already been reported with those slots. */
     if (is_good && view_reports_any_missed(view, NEEDS_HEARD)) is_good = false;
     if (is_good && !serves) {
         console_print(view->console, CONSOLE_BAD, "[ERR] Not all %d slots are served.\n",

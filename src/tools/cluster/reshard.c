@@ -12,8 +12,9 @@
 
 struct reshard_plan {
     struct remote_node *target;
-    struct remote_node **sources; /* owned; each is in the view */
-    struct slot_bitmap *slots;    /* owned: the slots taken from each source */
+    /* The nodes that give slots away. The array is owned; the nodes belong to the cluster view. */
+    struct remote_node **sources;
+    struct slot_bitmap *slots; /* owned; for each node in `sources`, the slots that it gives up */
     size_t source_count;
     size_t slot_count;
 };

@@ -167,8 +167,9 @@ static bool plan_pinned(struct cluster_restore *restore)
     return true;
 }
 
-/* Deleting clients' keys needs the permission for FLUSHALL. A node of release 0.3 also needs it to
- * get rid of an unfinished restore. */
+/* Whether restoring into this node needs the ACL permission for FLUSHALL. It does if keys that
+ * clients wrote must be deleted. A node of release 0.3 also needs the permission to discard an
+ * unfinished restore. */
 static bool needs_flushall(const struct restore_target *target)
 {
     return !target->has_new_steps ||
@@ -191,7 +192,8 @@ static bool has_rights(struct cluster_restore *restore)
     return true;
 }
 
-/* Libraries of different shards, or those that the cluster has, may define the same function. */
+/* Checks that the cluster would accept the backup's function libraries. Two libraries may define
+ * the same function if they come from different shards, or if one is already in the cluster. */
 static bool takes_libraries(struct cluster_restore *restore)
 {
     const struct snapshot_survey *survey = restore->source.survey;
@@ -431,7 +433,8 @@ static const char *clean_up(struct cluster_restore *restore)
 
 static bool finish_earlier(struct cluster_restore *restore)
 {
-    /* The nodes are connected anew after a pipe is read, since idle connections may time out. */
+    /* If the backup comes from a pipe, read it now and then reconnect to the nodes, since idle
+     * connections may time out meanwhile. */
     if (!restore->source.is_checked &&
         !(source_read(&restore->source, NULL, NULL) && reload_targets(restore)))
         return false;

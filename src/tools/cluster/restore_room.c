@@ -29,9 +29,10 @@ static bool refuse(struct restore_targets *targets, const struct restore_target 
 
 /* ---- nodes of release 0.3, which have no dry run ---- */
 
-/* Estimates the keys' memory as the larger of the encoded size, which is too low for most
- * collections, and of what the manifest says that the keys took on their nodes. Of a pipe, only the
- * latter is known. */
+/* Estimates the memory that the backup's keys in `slots` need. It is the larger of two figures:
+ * their encoded size, which is too low for most collections, and the memory that they took on their
+ * nodes according to the manifest. For a backup that is read from a pipe, only the second is
+ * known. */
 static uint64_t estimate_bytes(const struct backup_source *source, const struct slot_bitmap *slots)
 {
     uint64_t encoded = 0, former = 0;
@@ -134,8 +135,9 @@ static bool measure(struct restore_targets *targets, struct backup_source *sourc
     return true;
 }
 
-/* A backup from a pipe cannot be read twice, and gets no dry run. It replaces no keys, and the
- * nodes measure it while they load. */
+/* Checks that the backup fits in the target nodes' memory, by a dry run if needed. A backup from a
+ * pipe cannot be read twice, so it gets no dry run. Such a restore replaces no keys, and the nodes
+ * measure its size while they load it. */
 bool restore_room_check(struct restore_targets *targets, struct backup_source *source)
 {
     bool needs_dry_run = false;

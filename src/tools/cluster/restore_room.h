@@ -6,13 +6,14 @@
 #include "tools/cluster/source.h"
 #include "tools/cluster/targets.h"
 
-/* Does the backup fit into each primary's memory? Call this before any is closed to clients. */
+/* Checks that each primary has enough memory for its share of the backup. Call this before the
+ * restore closes any primary to clients. */
 bool restore_room_check(struct restore_targets *targets, struct backup_source *source);
-/* Allows eviction, and waits until flushed keys are freed. Call it before sending the first
- * part. */
+/* Lets the primaries evict keys during the restore, and waits until they have freed the flushed
+ * keys. Call it before sending the backup's first file. */
 bool restore_room_prepare(struct restore_targets *targets);
-/* After the last part: warns of nodes that have evicted keys or are too full, and counts those
- * keys. */
+/* Call it after a backup's last part is restored. Warns of nodes that have evicted keys or are too
+ * full, and counts the evicted keys. */
 bool restore_room_report(struct restore_targets *targets, uint64_t *evicted_count);
 
 #endif

@@ -8,12 +8,13 @@
 #define UNCONFIRMED_MAX (16 * MIB)
 
 struct sending {
-    struct restore_targets *targets; /* borrowed */
-    struct backup_source *source;    /* borrowed */
+    struct restore_targets *targets; /* borrowed; the primaries that receive the backup */
+    struct backup_source *source;    /* borrowed; the backup that is being restored */
     bool is_dry_run;
 };
 
-/* Returns one byte of a bitmap: the slots of the backup whose keys may belong to the target. */
+/* Returns byte `at` of the bitmap of the backup's slots whose keys may belong to the primary
+ * `target`. */
 static uint8_t wanted_by(const struct sending *sending, const struct restore_target *target,
                          size_t at)
 {

@@ -17,7 +17,8 @@ struct cluster_run {
 int subcommand_create(struct cluster_run *run);
 int subcommand_check(struct cluster_run *run);
 int subcommand_info(struct cluster_run *run);
-/* Prints the output of info, which fix also starts with. Returns false if a node did not answer. */
+/* Prints the output of `--cluster info`, with which `--cluster fix` also starts. Returns false if a
+ * node did not answer. */
 bool subcommand_report(struct view *view);
 int subcommand_events(struct cluster_run *run);
 int subcommand_fix(struct cluster_run *run);

@@ -17,7 +17,7 @@
 struct scale_watch {
     struct cluster_run *run;
     struct contact contact;
-    int64_t shards, replicas;      /* the shape that scale asks for; replicas is -1 if unchanged */
+    int64_t shards, replicas; /* the counts that `scale` asks for; replicas is -1 if unchanged */
     char node[MEMBER_ID_SIZE + 1]; /* the id of the node to drain; empty for scale */
     struct resp_value *plan; /* owned: the last reply to CLUSTER PLAN; NULL before the first */
     struct buffer status;    /* owned: the last line of progress, or why there is none */
@@ -170,8 +170,8 @@ static void print_failure(struct scale_watch *watch, const char *what)
 
 /* --- scale --- */
 
-/* Reads a count of shards or replicas from an argument, if there is one. That fails if an option
- * has given the count already; otherwise `*count` is -1 on entry. */
+/* Parses positional argument `index`, if present, as a number of shards or replicas. On entry
+ * `*count` is -1, unless an option has already set it; the argument is then an error. */
 static bool read_count(const struct cluster_options *options, size_t index, int64_t *count)
 {
     if (index >= options->word_count) return true;

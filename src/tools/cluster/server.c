@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #define WORDS_MAX          16
-#define TIMEOUT_DEFAULT_MS 10000 /* unless -t is given */
+#define TIMEOUT_DEFAULT_MS 10000 /* the timeout for talking to a node, unless -t sets another */
 /* This is added to a request's timeout, because CLUSTER SETSLOT may wait two seconds for
  * replicas. */
 #define WORK_MS 3000
@@ -121,7 +121,9 @@ struct remote_node *server_create_closed(const struct cli_options *options, stru
     struct remote_node *server = memory_alloc_zero(sizeof(*server));
     server->console = console;
     server->options = *options;
-    server->options.password = NULL; /* log_in sends AUTH, to print its own error message */
+    /* Keep the link from sending AUTH: log_in does that, so that it can print its own error
+     * message. */
+    server->options.password = NULL;
     cli_link_init(&server->link, &server->options);
     server->link.timeout_ms = server->link.patience_ms = timeout_of(server);
     cli_link_move(&server->link, host, port);
@@ -320,7 +322,8 @@ static bool identify(struct remote_node *server, const char *id)
     return false;
 }
 
-/* On success the list has the node itself, and the caller calls members_fini. */
+/* Reads the node's CLUSTER NODES into `members`. On success the list includes the node itself, and
+ * the caller must call members_fini. */
 static bool read_members(struct remote_node *server, struct members *members)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("NODES") };
@@ -387,7 +390,7 @@ bool server_refresh(struct remote_node *server, struct members *others)
     struct member *myself = members_find_myself(&members);
     member_fini(&server->self);
     server->self = *myself;
-    myself->open = NULL; /* ownership moved */
+    myself->open = NULL; /* server->self owns this array now */
     myself->open_count = 0;
     server->known_count = members.count;
     members_digest(&members, server->digest);

@@ -10,19 +10,20 @@
 #define ADDRESS_TEXT_MAX (MEMBER_HOST_MAX + 8)
 
 struct remote_node {
-    struct console *console;    /* borrowed */
-    struct cli_options options; /* for the link; its strings are borrowed */
+    struct console *console;    /* borrowed; where the tool prints its messages */
+    struct cli_options options; /* the options for connecting; their strings are borrowed */
     struct cli_link link;
     bool has_no_password; /* the node has replied to AUTH that it has no password */
     bool is_quiet;        /* error replies are not printed */
     bool is_identified;   /* the node has told its id on this connection */
     bool is_other_node;   /* the node has answered with another id than that in `self` */
-    bool has_asked_inner, hides_inner; /* CLUSTER ADDRESSES was sent; the node refused it */
+    /* Whether CLUSTER ADDRESSES was sent to the node, and whether the node refused it. */
+    bool has_asked_inner, hides_inner;
     bool is_witness, has_told_witness;
-    int64_t database_count;     /* 0: not asked yet */
+    int64_t database_count;     /* the node's number of databases; 0: it has not been asked yet */
     struct database_set pinned; /* the node's pinned databases, cached by server_pinned */
     bool has_asked_pinned, hides_pinned;
-    struct member self;             /* owned */
+    struct member self;             /* owned; the node's own entry in CLUSTER NODES */
     char address[ADDRESS_TEXT_MAX]; /* the address at which this tool reaches the node */
     uint8_t digest[SHA1_SIZE];      /* a hash of the node's view of slot ownership */
     size_t known_count;             /* nodes that this node knows, itself included */
@@ -45,7 +46,7 @@ bool server_connect(struct remote_node *server, const struct cli_options *option
 bool server_reconnect(struct remote_node *server, const struct cli_options *options);
 /* Sets this server's timeout in place of -t; 0 means the default. */
 void server_set_timeout(struct remote_node *server, time_ms timeout_ms);
-void server_destroy(struct remote_node *server); /* NULL is allowed */
+void server_destroy(struct remote_node *server); /* does nothing if `server` is NULL */
 /* Updates the server from its CLUSTER NODES. On failure, prints an error and returns false. If
  * `others` is not NULL, it receives all entries with their inner addresses, and the caller calls
  * members_fini. The first refresh on a connection fails if `self` has another node's id. */
@@ -86,17 +87,19 @@ bool server_set_slot(struct remote_node *server, size_t slot, const char *state,
 /* Returns the node's pinned databases, as its INFO lists them. Sets `hides_pinned` if INFO cannot
  * be read, or if the node is in standalone client mode and so keeps no slots. */
 const struct database_set *server_pinned(struct remote_node *server);
-/* Is a pinned database of this server in the slot? */
+/* Whether this server has a database that is pinned to `slot`. */
 bool server_pins_slot(struct remote_node *server, size_t slot);
 /* Was the node migrating or importing the slot when it was last asked? */
 bool server_has_open_slot(const struct remote_node *server, size_t slot);
 /* Whether the node has a proxy-port; such a node refuses to migrate slots key by key. False also if
  * its INFO does not tell. */
 bool server_has_proxy_port(struct remote_node *server);
-/* The number of databases in which any slot can have keys; pinned ones may be above it. */
+/* Returns the number of databases that can have keys of any slot. Pinned databases may have higher
+ * indexes. */
 int64_t server_database_count(struct remote_node *server);
-/* DBSIZE of database 0, also where synchronous commands are the default and cannot run. On failure,
- * prints an error and returns -1. */
+/* Returns the number of keys in database 0. This works even on a node whose commands are
+ * synchronous by default, at a time when such commands cannot run. On failure, prints an error and
+ * returns -1. */
 int64_t server_database_size(struct remote_node *server);
 /* Whether the node is a primary and not a witness. A witness looks like any primary without slots,
  * so such a node is asked for its option cluster-voter-only. */

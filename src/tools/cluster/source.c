@@ -77,7 +77,7 @@ void source_fini(struct backup_source *source)
 struct source_reading {
     struct backup_source *source;
     const char *label;
-    struct snapshot_survey *survey; /* NULL: nothing looks into the snapshots */
+    struct snapshot_survey *survey; /* checks the snapshots as they are read; may be NULL */
     source_consumer consume;
     void *context;
     const bool *wanted;
@@ -90,7 +90,8 @@ static bool take_bytes(void *context, size_t index, struct bytes bytes)
     source->progress.total = source->reader.total;
     progress_advance(&source->progress, source->reader.done);
     if (reading->survey != NULL && !survey_feed(reading->survey, index, bytes)) {
-        /* A tar archive gets its own error, since the usual one advises running this very tool. */
+        /* A tar archive gets a special error here, since the usual error for one advises running
+         * the tool that is already running. */
         bool is_tar = source->reader.parts[index].size == bytes.size &&
                       other_format_detect(bytes) == OTHER_FORMAT_TAR;
         return fail(source, source->manifest->parts[index].name,
@@ -137,8 +138,8 @@ struct part_keys {
 
 struct key_search {
     struct backup_source *source;
-    struct part_keys *parts;       /* owned */
-    struct duplicates *duplicates; /* owned */
+    struct part_keys *parts;       /* owned; the search's state for each part of the backup */
+    struct duplicates *duplicates; /* owned; the key fingerprints, for finding duplicates */
     struct duplicates_found found;
     uint64_t found_db;
     struct buffer found_key; /* a duplicate key's name, quoted */
@@ -168,7 +169,8 @@ static void see_key(void *context, size_t index, const struct snapshot_sighting 
     }
 }
 
-/* Only a duplicate key's fingerprint is known, so a file that has it is read again for its name. */
+/* Finds the name of a duplicate key. Only its fingerprint was kept, so a file that contains the key
+ * is read again. */
 static bool name_duplicate(struct key_search *search)
 {
     struct backup_source *source = search->source;

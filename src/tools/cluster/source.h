@@ -8,17 +8,18 @@
 #include "tools/cluster/progress.h"
 
 struct backup_source {
-    struct console *console; /* borrowed */
+    struct console *console; /* borrowed; where messages for the user are printed */
     const char *path;        /* the backup's path; borrowed; empty if several files were given */
-    struct disk *disk;       /* owned */
+    struct disk *disk;       /* owned; gives access to the backup's files */
     bool is_pipe;            /* the backup can be read only once */
     enum source_index index;
     /* The list of the backup's parts: its manifest, a stream's header, or else a list built from
      * the files. Of several bare RDB files, each is listed with all slots before source_read, and
      * afterwards with the slots of its keys. */
     const struct backup_manifest *manifest;
-    struct snapshot_survey *survey; /* owned; complete after source_read */
-    bool is_checked;                /* source_read has succeeded */
+    /* Owned. The counts of what the backup's snapshots hold; complete after source_read. */
+    struct snapshot_survey *survey;
+    bool is_checked; /* source_read has succeeded */
     struct progress_meter progress;
     struct backup_reader reader;
 };
@@ -41,7 +42,8 @@ bool source_open_all(struct backup_source *source, struct console *console, char
 bool source_read(struct backup_source *source, source_consumer consume, void *context);
 void source_fini(struct backup_source *source);
 
-/* Returns a number that identifies the snapshots of a checked source. It is not negative. */
+/* Returns a non-negative digest that identifies the snapshots of a backup. The backup must have
+ * been checked first. */
 int64_t source_digest(const struct backup_source *source);
 /* Is the source a single snapshot, under the name that a backup of a cluster has given it? */
 bool source_is_one_shard(const struct backup_source *source);

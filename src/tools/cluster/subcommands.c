@@ -10,10 +10,10 @@
 struct subcommand_row {
     const char *name;
     int (*run)(struct cluster_run *run); /* NULL: the subcommand prints the help */
-    size_t least, most;                  /* the number of arguments */
-    bool takes_port;                     /* also accepts "host port" as two arguments */
-    const char *words;                   /* the arguments, as the help shows them */
-    const char *options;                 /* the options for the help, one per line */
+    size_t least, most;  /* the subcommand's minimum and maximum number of arguments */
+    bool takes_port;     /* also accepts "host port" as two arguments */
+    const char *words;   /* the arguments, as the help shows them */
+    const char *options; /* the options for the help, one per line */
 };
 
 #define ANY  SIZE_MAX
@@ -88,7 +88,7 @@ static const struct subcommand_row rows[] = {
       "--cluster-flush <id of the cluster whose keys are to be deleted>\n"
       "--cluster-abort\n"
       "--cluster-timeout <milliseconds to wait for replicas and AOFs>\n" },
-    /* The row of local is only for the help: tools/local runs that subcommand. */
+    /* The subcommand "local" is listed only for the help text. The code in tools/local runs it. */
     { "local", NULL, 0, ANY, false, "up|status|kill|start|pause|logs|down|help ...", "" },
     { "help", NULL, 0, ANY, false, "", "" },
 };
@@ -186,7 +186,8 @@ static struct address_rules address_rules_of(const struct subcommand_row *row)
         .kind = row->takes_port ? ADDRESSES_ONLY_ONE : ADDRESSES_FIRST,
         .most = row->most,
         .only_reads = run == subcommand_check || run == subcommand_info || run == subcommand_events,
-        .needs_port = run == subcommand_restore, /* a host without a port looks like a file name */
+        /* For restore an address must have a port, since a bare host looks like a file name. */
+        .needs_port = run == subcommand_restore,
     };
 }
 

@@ -1,5 +1,5 @@
-/* Talking to the primaries of a restore. A connection that is lost is never made again: the node
- * would not let a new one go on. */
+/* The connections to the primaries into which a backup is restored. A lost connection is never
+ * reopened, because the node would not let a new connection continue the restore. */
 #include "tools/cluster/targets.h"
 
 #include "base/memory.h"
@@ -340,8 +340,8 @@ bool targets_await(struct restore_targets *targets, const struct restore_mark *m
     {
         if (!await_node(targets, target->server, mark, deadline_ms)) return false;
     }
-    /* Each replica is asked itself whether the restore mark is on its disk: a primary cannot tell a
-     * replica without an AOF from one that is rewriting its AOF. */
+    /* Ask each replica directly whether the mark that records the restore's stage is on its disk: a
+     * primary cannot tell a replica without an AOF from one that is rewriting its AOF. */
     for (size_t i = 0; i < view->count; i++) {
         struct remote_node *server = view->servers[i];
         if (is_replica_of_target(targets, server) && server->link.channel.fd >= 0 &&

@@ -9,7 +9,7 @@
 
 /* What a node's INFO says. */
 struct target_state {
-    bool can_restore; /* the node's release has LOADBACKUP */
+    bool can_restore; /* the node's version supports the command LOADBACKUP */
     bool is_cluster, hides_cluster, is_primary, has_keys;
     struct restore_mark mark;
     char waits_for[16];
@@ -23,7 +23,7 @@ struct target_state {
 };
 
 struct restore_target {
-    struct remote_node *server; /* borrowed from the view */
+    struct remote_node *server; /* the node to restore into; borrowed from the cluster view */
     struct slot_bitmap slots;
     struct target_state state;
     bool has_new_steps; /* the node has LOADBACKUP MEASURE, FITS, FLUSH and EVICT (after 0.3) */
@@ -36,13 +36,15 @@ struct restore_target {
 };
 
 struct restore_targets {
-    struct cluster_run *run;      /* borrowed */
-    struct console *console;      /* borrowed */
-    struct restore_target *items; /* owned */
+    struct cluster_run *run;      /* borrowed; the state of this run of eir-cli --cluster */
+    struct console *console;      /* borrowed; where the restore prints its messages */
+    struct restore_target *items; /* owned; the primaries that the backup is restored to */
     size_t count;
     bool is_cluster;
-    bool hides_cluster; /* cluster-client-mode standalone */
-    bool changes_slots; /* keys may change slots: the backup may pin other databases */
+    bool hides_cluster; /* the target cluster runs with cluster-client-mode standalone */
+    /* Restored keys may get other slots, because the backup and this cluster may pin different
+     * databases to a slot. */
+    bool changes_slots;
     /* The name that the user must give to --cluster-flush: the cluster's id or, if it has none, the
      * entry node's address. */
     char name[ADDRESS_TEXT_MAX];

@@ -66,8 +66,9 @@ bool backup_warn_of_gaps(const struct backup_source *source)
     struct console *console = source->console;
     const struct snapshot_survey *survey = source->survey;
     size_t missing = source_missing_slot_count(source);
-    /* During a backup's cut no slot is MIGRATING or IMPORTING. So keys outside a part's slots are
-     * only copies, for example from an unfinished import, and leaving them out loses nothing. */
+    /* If all snapshots of a backup are of one moment (a cut), no slot was MIGRATING or IMPORTING
+     * then. So keys in slots that a snapshot's node did not own are only copies, for example from
+     * an unfinished import, and leaving them out loses nothing. */
     bool loses_strays = survey->stray_count > 0 && !source->manifest->has_cut;
     if (missing > 0)
         console_print(console, CONSOLE_WARNING,

@@ -6,14 +6,16 @@
 #include "os/clock.h"
 #include "os/terminal.h"
 
-#define SETTLE_MS       15000 /* gossip needs about a second; a busy machine more */
+/* The longest wait for the nodes to agree. Gossip needs about a second, or more on a busy
+ * machine. */
+#define SETTLE_MS       15000
 #define SETTLE_PAUSE_US 50000
 #define FAILED_MS       2000 /* the timeout for a node marked FAIL: enough for one lost SYN */
 
 void view_init(struct view *view, const struct cli_options *options, struct console *console)
 {
     *view = (struct view){ .console = console, .options = *options, .database = options->database };
-    view->options.socket_path = NULL; /* a Unix socket reaches only one node */
+    view->options.socket_path = NULL; /* use TCP, since a Unix socket reaches only one node */
     view->options.database = 0;
     view->options.protocol = 2;
 }
@@ -60,7 +62,7 @@ static void add_absent(struct view *view, struct member *member)
     if (!member->is_replica && member->slots.count > 0) ++view->unreachable_primaries;
     absent->items = memory_realloc(absent->items, (absent->count + 1) * sizeof(*absent->items));
     absent->items[absent->count++] = *member;
-    member->open = NULL; /* ownership moved */
+    member->open = NULL; /* the copy in `absent` now owns the array of open slots */
     member->open_count = 0;
 }
 

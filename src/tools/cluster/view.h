@@ -5,14 +5,15 @@
 #include "tools/cluster/reach.h"
 
 struct view {
-    struct console *console;      /* borrowed */
-    int database;                 /* the value of option -n; connections begin in database 0 */
-    struct cli_options options;   /* for the connections; its strings are borrowed */
-    struct route route;           /* decides which node addresses are tried; set by view_load */
-    struct remote_node **servers; /* owned; the entry node is first */
+    struct console *console;    /* borrowed; where the tool prints its messages */
+    int database;               /* the value of option -n; connections begin in database 0 */
+    struct cli_options options; /* options for connecting to nodes; their strings are borrowed */
+    struct route route;         /* decides which node addresses are tried; set by view_load */
+    /* Owned; the connections to the cluster's nodes, starting with the node that the user named. */
+    struct remote_node **servers;
     size_t count;
     struct members absent;        /* owned: unreachable nodes, as the entry node lists them */
-    size_t unreachable_primaries; /* counts only primaries that own slots */
+    size_t unreachable_primaries; /* how many slot-owning primaries the tool cannot reach */
     struct slot_bitmap unchecked; /* the slots of nodes that run, but refuse the login */
 };
 
@@ -26,10 +27,11 @@ struct remote_node *view_add(struct view *view, const char *host, uint16_t port,
 /* Adds the entry node and all nodes that it knows. Unreachable nodes are reported and skipped.
  * Returns false if the entry node fails. */
 bool view_load(struct view *view, const char *host, uint16_t port);
-/* Which absent nodes a subcommand should have reached. An owner of slots always counts. */
+/* Says which nodes a subcommand must be able to reach. Nodes that own slots are always among
+ * them. */
 enum view_need {
-    /* Only nodes that answer the entry node must be reachable; the others are already known to be
-     * in trouble. */
+    /* The tool must reach only the nodes that its first contacted node hears. The others are
+     * already known to be in trouble. */
     NEEDS_HEARD,
     /* All nodes that are not marked FAIL must be reached, even those that the entry node does not
      * hear. */
@@ -37,7 +39,8 @@ enum view_need {
 };
 /* Prints an error and returns true if the subcommand should have reached this absent node. */
 bool view_reports_missed(const struct view *view, const struct member *absent, enum view_need need);
-/* Prints an error for each absent node that should have been reached. True if there is any. */
+/* Prints an error for each unreachable node that the subcommand needs. Returns true if there is
+ * such a node. */
 bool view_reports_any_missed(const struct view *view, enum view_need need);
 /* Queries every node again. Returns false if one does not answer. */
 bool view_refresh(struct view *view);

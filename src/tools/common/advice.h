@@ -4,8 +4,8 @@
 
 #include "base/spelling.h"
 
-/* Begins to guess which option a word means, ignoring any "=value". The guess knows the long names
- * of -h, -p and the like. */
+/* Begins a search for the option that a mistyped argument was meant to be, ignoring any "=value".
+ * Synonyms are recognized, such as "host" for -h and "port" for -p. */
 struct guess advice_begin(const char *word);
 /* Prints advice, if there is any, about an argument that the tool has refused. The caller must
  * first give `guess` all valid option names, so that it can suggest the closest. */

@@ -89,7 +89,7 @@ void duplicates_add(struct duplicates *duplicates, size_t part_index, uint64_t d
 }
 
 struct duplicates_round {
-    struct note *table; /* borrowed */
+    struct note *table; /* borrowed; the hash table in which this pass finds duplicate keys */
     size_t size, used;
     uint64_t number, count; /* this pass searches the hashes that equal `number` modulo `count` */
     struct duplicates_found *found;

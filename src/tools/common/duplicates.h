@@ -19,7 +19,7 @@ struct duplicates_found {
 /* `table_size` is how many fingerprints are compared at once: a power of two, or 0 for the usual
  * number. */
 struct duplicates *duplicates_create(size_t table_size);
-void duplicates_destroy(struct duplicates *duplicates); /* NULL is allowed */
+void duplicates_destroy(struct duplicates *duplicates); /* does nothing if given NULL */
 void duplicates_add(struct duplicates *duplicates, size_t part_index, uint64_t db,
                     struct bytes key);
 /* Searches for duplicates after the last key was added. An error comes from the temporary file. */

@@ -6,11 +6,13 @@
 #include "base/bytes.h"
 
 enum tool_option_kind {
-    OPTION_FLAG,     /* sets a bool */
-    OPTION_NUMBER,   /* sets an int64_t */
+    OPTION_FLAG,     /* an option without an argument; sets a bool */
+    OPTION_NUMBER,   /* an option with a numeric value, which sets an int64_t */
     OPTION_TEXT,     /* sets a const char *, borrowed from the arguments */
-    OPTION_OWN_TEXT, /* replaces an owned char * with a copy of the value */
-    OPTION_CUSTOM,   /* the caller stores the value; a program numbers its own kinds from here */
+    OPTION_OWN_TEXT, /* sets an owned char * to a copy of the option's value */
+    /* The caller stores the option's value itself. A program numbers its own kinds of option from
+     * this constant upwards. */
+    OPTION_CUSTOM,
 };
 
 struct tool_option {
@@ -18,7 +20,7 @@ struct tool_option {
     int kind;             /* an enum tool_option_kind, or a kind of the program's own */
     size_t offset;        /* where the value is stored in the program's struct of options */
     const char *argument; /* the value's name in the help; NULL: the option takes no value */
-    int64_t low, high;    /* the range of a number */
+    int64_t low, high;    /* the lowest and highest value of a numeric option */
     const char *help;     /* NULL: the help does not list the option */
 };
 

@@ -8,12 +8,12 @@
 
 /* Where and how a client connects. All pointers are borrowed. */
 struct resp_endpoint {
-    const char *socket_path; /* NULL: connect to host and port */
+    const char *socket_path; /* the server's Unix socket; NULL: connect to host and port */
     const char *host;
     uint16_t port;
     unsigned family; /* the IP address family: an enum connect_family */
     const struct channel_tls *tls;
-    time_ms timeout_ms; /* for connecting and for the TLS handshake; 0: none */
+    time_ms timeout_ms; /* the timeout for connecting and for the TLS handshake; 0: none */
 };
 
 /* Connects the channel and creates its reader. Call resp_client_close also after a failure. */

@@ -73,8 +73,8 @@ size_t route_steps(const struct route *route, const struct node_addresses *addre
                    struct route_step steps[ADDRESS_KIND_COUNT])
 {
     size_t count = add_steps(route, addresses, false, steps, 0);
-    /* Without a better address, the one listed for clients is tried. That adds no risk, since every
-     * client of the cluster sends its password there. */
+    /* If the node has no better address, try the one that it announces to clients. Sending the
+     * password there adds no risk, since every client of the cluster does so. */
     if (count == 0) steps[count++] = (struct route_step){ addresses->of[ADDRESS_LISTED] };
     return route->has_password ? count : add_steps(route, addresses, true, steps, count);
 }

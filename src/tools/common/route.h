@@ -11,7 +11,7 @@
 
 enum address_kind {
     ADDRESS_LISTED,   /* the IP address and port that clients are told */
-    ADDRESS_HOSTNAME, /* cluster-announce-hostname, with the listed port */
+    ADDRESS_HOSTNAME, /* the node's cluster-announce-hostname, with the port told to clients */
     ADDRESS_INNER,    /* the address at which the other nodes reach a node */
     ADDRESS_KIND_COUNT,
 };
@@ -30,9 +30,10 @@ struct node_addresses {
 struct route {
     /* Whether the tool runs inside or outside the nodes' own network. */
     enum { SIDE_UNKNOWN, SIDE_INSIDE, SIDE_OUTSIDE } side;
-    bool is_local;           /* the first node was reached by a loopback address */
-    bool has_password;       /* the tool sends a password to every address that it tries */
-    enum address_kind first; /* the caller sets it to the kind that has worked last */
+    bool is_local;     /* the first node was reached by a loopback address */
+    bool has_password; /* the tool sends a password to every address that it tries */
+    /* The kind of address to try first. The caller sets it to the kind that worked last. */
+    enum address_kind first;
 };
 
 struct route_step {
@@ -43,7 +44,8 @@ struct route_step {
 
 bool route_is_loopback(const char *host);
 
-/* The tool has reached a node with these `addresses` at `used`, whose host resolves to `ip`. */
+/* Derives how to reach the cluster's nodes from how the tool has reached the first one. That node
+ * announces `addresses`, and was reached at `used`, whose host resolves to `ip`. */
 struct route route_from_entry(const struct node_addresses *addresses, struct node_address used,
                               const char *ip, bool has_password);
 /* Fills `steps` with the different addresses to try, and returns their number, at least 1. */

@@ -7,9 +7,9 @@
 /* A parsed server URI. A field that the URI leaves out is NULL or -1. */
 struct uri {
     bool is_tls;
-    char *user;     /* owned */
-    char *password; /* owned */
-    char *host;     /* owned */
+    char *user;     /* owned; the user name to log in with */
+    char *password; /* owned; the password in the URI */
+    char *host;     /* owned; the server's host name or address */
     int64_t port;
     int64_t database;
 };

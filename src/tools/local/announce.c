@@ -1,7 +1,7 @@
 /* `announce`: makes the nodes give clients the addresses at which their ports are published.
  *
  * Only what clients are told changes. The bus, replication and this tool keep the inner ports. */
-#include "tools/local/internal.h"
+#include "tools/local/settled.h"
 
 #include "base/memory.h"
 #include "os/terminal.h"

@@ -1,5 +1,6 @@
-/* Questions to nodes. A node that is down is usual here, so failures are silent. A port is asked
- * only while its node runs: afterwards it may be somebody else's. */
+/* Sends queries to the nodes of a local cluster. Nodes are often down here, so failures print
+ * nothing. A port is queried only while its node runs, because afterwards another program may have
+ * it. */
 #include "tools/local/internal.h"
 
 #include "base/ensure.h"

@@ -15,7 +15,7 @@
 /* A cluster client that remembers only the last node which answered. */
 struct demo {
     struct local *local;
-    struct cli_link *links; /* owned: one for each node */
+    struct cli_link *links; /* owned; a connection to each node */
     size_t current;
     char counter[40]; /* a key in the first slot of the node that is killed */
     int64_t acknowledged;

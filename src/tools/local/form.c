@@ -1,5 +1,5 @@
 /* Forming a cluster of servers that have no seeds, such as Valkey's. */
-#include "tools/local/internal.h"
+#include "tools/local/settled.h"
 
 #include "base/memory.h"
 #include <stdlib.h>

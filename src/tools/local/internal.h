@@ -18,23 +18,23 @@
 
 struct local {
     struct local_options options;
-    const struct cli_options *cli; /* borrowed: what stood before --cluster */
+    const struct cli_options *cli; /* borrowed: eir-cli's options given before --cluster */
     const char *command;           /* how the user runs this tool, for hints */
     bool is_wrapped;               /* the tool was started by tools/cluster */
-    char *directory;               /* owned; absolute */
+    char *directory;               /* owned; the absolute path of the local cluster's directory */
     int lock;                      /* the descriptor of the directory's lock; -1: not held */
     /* The local cluster's state; it lists no nodes if there is no cluster. */
     struct local_state state;
-    struct cli_options client; /* for connections to nodes; owns only its TLS setup */
-    bool has_open_line;        /* a step's progress is on the terminal */
+    struct cli_options client; /* options for connecting to nodes; only the TLS setup is owned */
+    bool has_open_line;        /* a progress line on the terminal has not been ended yet */
     bool has_lost_reader;      /* the reader of standard output has closed the pipe */
     bool is_quiet;             /* errors are not printed, because the caller has a fallback */
-    char denial[160];          /* the last NOAUTH or NOPERM of a node; empty: none */
-    int *reservations;         /* owned: descriptors that reserve ports against other runs */
+    char denial[160];  /* the last NOAUTH or NOPERM error that a node replied with, or empty */
+    int *reservations; /* owned: descriptors that reserve ports against other runs */
     size_t reservation_count;
 
     /* The remaining fields collect the result for --json. */
-    struct number_list changed; /* the indexes of the nodes that the verb has acted on */
+    struct number_list changed; /* the indexes of the nodes that the subcommand has acted on */
     struct json result;         /* JSON fields that only this subcommand prints */
     char *failure;              /* owned: the first message of local_fail; may be NULL */
     bool has_result;            /* the result has been printed */
@@ -76,7 +76,7 @@ void local_write(struct local *local, struct bytes text);
 void local_write_result(struct local *local, struct bytes text);
 void local_note_change(struct local *local, const struct local_node *node);
 bool local_has_changed(const struct local *local, int index);
-/* Fails if there is no cluster. */
+/* Checks that a local cluster exists, and fails if there is none. */
 bool local_has_nodes(struct local *local);
 /* Prints to standard error, unless the run was interrupted. Returns false. */
 bool local_fail(struct local *local, const char *format, ...) __attribute__((format(printf, 2, 3)));
@@ -99,7 +99,8 @@ void store_unlock(struct local *local);
 /* Reads cluster.json. Succeeds also if there is no cluster. Pointers to nodes become invalid. */
 bool store_load(struct local *local);
 bool store_save(struct local *local);
-/* Fails if something is where a directory of these nodes, or of certificates, would be made. */
+/* Fails if a path already exists where a directory would be created: for one of the `count` nodes
+ * from `first` on or, if `with_tls`, for the certificates. */
 bool store_check_unused(struct local *local, size_t first, size_t count, bool with_tls);
 /* Adds `count` nodes to the local cluster's state, and makes their directories. */
 bool store_add_nodes(struct local *local, size_t count);
@@ -109,7 +110,8 @@ bool store_remove_nodes(struct local *local);
 bool store_remove(struct local *local);
 /* Removes the cluster's directory, but only if it is empty. */
 void store_remove_directory(const struct local *local);
-/* Appends the last lines of a node's log: all for 0, and all but the first ones if negative. */
+/* Appends the last `lines` lines of a node's log. 0 means the whole log, and -N means all but the
+ * first N lines. */
 void store_read_log(const struct local *local, int index, int64_t lines, struct buffer *into);
 /* Reads a node's id from its nodes.conf. The id is empty if that file cannot be read. */
 void store_read_id(const struct local *local, int index, char id[MEMBER_ID_SIZE + 1]);
@@ -130,8 +132,8 @@ void ports_release(struct local *local);
 /* --- certificates.c --- */
 
 bool certificates_create(struct local *local);
-/* Adds three options, whose names are given, with the paths of the CA's certificate, the common
- * certificate and its key. */
+/* Appends three options to `words`, with the paths of the CA's certificate, the certificate that
+ * all nodes share, and its key. `ca`, `certificate` and `key` are the options' names. */
 void certificates_add_options(const struct local *local, const char *ca, const char *certificate,
                               const char *key, struct word_list *words);
 /* Adds the TLS options that eir-cli and valkey-cli need to connect, if any. */
@@ -141,7 +143,7 @@ void certificates_add_cli_options(const struct local *local, struct word_list *w
 
 struct node_place {
     const char *directory;
-    const char *config_file; /* may be NULL */
+    const char *config_file; /* the path of the node's configuration file; NULL: it has none */
     bool is_rewritten;       /* CONFIG REWRITE has filled config_file */
 };
 
@@ -157,7 +159,7 @@ void arguments_add_isolation(const struct local_state *state, const struct local
 
 enum local_role { ROLE_UNKNOWN, ROLE_PRIMARY, ROLE_REPLICA };
 
-/* What ROLE says. */
+/* A node's parsed reply to the ROLE command. */
 struct role_reply {
     enum local_role role;
     int64_t offset;
@@ -194,8 +196,8 @@ bool ask_is_spare(struct local *local, const struct local_node *node, struct rol
 bool ask_answers(struct local *local, const struct local_node *node);
 /* Does this reply to CLUSTER INFO, which may be NULL, show all slots served? */
 bool ask_info_is_ok(const struct local *local, const struct resp_value *info);
-/* Does the node see all slots served, and is it in sync with its primary or has all its
- * replicas? */
+/* Whether the node is ready: it sees all slots served, and is either a replica in sync with its
+ * primary or a primary with all its replicas. */
 bool ask_is_ready(struct local *local, const struct local_node *node);
 
 /* --- nodes.c: the processes --- */
@@ -216,7 +218,8 @@ bool nodes_signal(struct local *local, const struct local_node *node, const char
 bool nodes_await_end(struct node_range range, time_ms timeout_ms);
 /* Sends SIGTERM, and SIGKILL after `grace_ms`; with 0 only SIGKILL. Waits for the nodes to end. */
 bool nodes_end(struct local *local, struct node_range range, time_ms grace_ms);
-/* Fails if one of the nodes has ended, with the end of its log if it ended by itself. */
+/* Fails if one of the nodes has exited. If that node exited by itself, the error shows the last
+ * lines of its log. */
 bool nodes_check_running(struct local *local, struct node_range range);
 /* Repeats the request until the node has accepted it. A node that is down or paused is skipped. */
 bool nodes_order(struct local *local, const struct local_node *node,
@@ -224,45 +227,19 @@ bool nodes_order(struct local *local, const struct local_node *node,
 /* Repeats CONFIG SET until the node has accepted it. A node that is down or paused is skipped. */
 bool nodes_configure(struct local *local, const struct local_node *node,
                      const struct word_list *pairs);
-/* Waits until each node has met the condition; fails if one of them ends. */
+/* Waits until each node in `range` has met `condition`. Fails if the process of one of them
+ * exits. */
 bool nodes_await(struct local *local, const struct local_step *step, struct node_range range,
                  node_condition *condition, const char *what);
 
-/* --- settled.c and wait.c --- */
-
-enum obstacle_kind {
-    OBSTACLE_NONE,
-    OBSTACLE_DATA,      /* a node is loading or copying its data, which may take long */
-    OBSTACLE_SUCCESSOR, /* the only problem is that a replica could not take over */
-    OBSTACLE_SHARD,     /* all nodes of a shard are missing; set only by settled_judge_node */
-    OBSTACLE_OTHER,
-};
-
-struct obstacle {
-    enum obstacle_kind kind;
-    char text[100];
-};
-
-/* What keeps the cluster from being settled, or one node and its shard from being in sync. */
-void settled_judge(struct local *local, struct obstacle *obstacle);
-void settled_judge_node(struct local *local, const struct local_node *node,
-                        struct obstacle *obstacle);
-/* wait_for_formation, wait_until_settled and wait_for_sync reload cluster.json, so pointers to
- * nodes become invalid. wait_for_formation takes the local cluster's lock, and succeeds also if no
- * cluster appears. */
-bool wait_for_formation(struct local *local);
-bool wait_until_settled(struct local *local, const struct local_step *step);
-/* Waits until each node of the range is in sync, or cannot get in sync because other nodes are
- * missing. Ends `step` with a line of output that says whether all are in sync. */
-bool wait_for_sync(struct local *local, const struct local_step *step, struct node_range range);
-
 /* --- isolate.c and verbs.c. These need the lock. --- */
 
-/* Tells a running node, or all of them, which others it cannot reach. */
+/* These functions simulate a partition: they tell one running node, or all of them, which other
+ * nodes to treat as unreachable. */
 bool isolation_tell(struct local *local, const struct local_node *node);
 bool isolation_tell_all(struct local *local);
 bool isolation_heal(struct local *local);
-/* Starts or resumes the nodes of the range that do not run, and notes them as changed. */
+/* Starts or resumes each node in `range` that is not running, and adds it to `local->changed`. */
 bool verbs_launch(struct local *local, struct node_range range);
 
 /* --- The verbs --- */

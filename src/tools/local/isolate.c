@@ -2,7 +2,7 @@
  *
  * Each node is told the ports that it cannot reach (debug-unreachable-ports). Clients are not
  * affected. A node that is down or paused is told when it is started. */
-#include "tools/local/internal.h"
+#include "tools/local/settled.h"
 
 static bool may_be_cut(struct local *local, const struct local_node *node)
 {

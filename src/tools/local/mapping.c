@@ -94,7 +94,8 @@ static bool read_line(struct mapping *mapping, struct bytes line, bool wants_ipv
     return true;
 }
 
-/* A port can have another number for IPv6 than for IPv4, so the host's family is read first. */
+/* Parses the output of `docker port`. A port can be mapped to different numbers for IPv4 and IPv6,
+ * so the lines with the address family of `mapping->host` are read first. */
 char *mapping_read_listing(struct mapping *mapping, struct bytes text)
 {
     ensure(mapping->host != NULL);

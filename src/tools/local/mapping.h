@@ -11,10 +11,11 @@ enum host_kind { HOST_INVALID, HOST_IPV4, HOST_IPV6, HOST_NAME };
 /* The host and ports at which clients reach the nodes, for example from outside a container. If the
  * struct is all zero, clients use the nodes' own addresses. */
 struct mapping {
-    char *host; /* owned; an IPv6 address has no brackets */
-    /* Owned: the published port, indexed by the node's own port. NULL: both are equal. */
+    char *host; /* owned; the host that clients connect to; an IPv6 address has no brackets */
+    /* Owned: maps each node's own port to the port published for clients. NULL: clients use the
+     * nodes' own ports. */
     uint16_t *ports;
-    bool is_for_proxy; /* cluster clients use the proxy, and the nodes need not be published */
+    bool is_for_proxy; /* cluster clients use the proxy, so node ports need not be published */
 };
 
 void mapping_fini(struct mapping *mapping);
@@ -26,7 +27,8 @@ char *mapping_read_pair(struct mapping *mapping, struct bytes pair);
 /* Reads the output of `docker port`, with lines like "7000/tcp -> 0.0.0.0:32771". The mapping's
  * host must be set first. */
 char *mapping_read_listing(struct mapping *mapping, struct bytes text);
-/* Refuses two ports that are published as one. */
+/* Returns an error message if two inner ports are mapped to the same published port; otherwise
+ * NULL. */
 char *mapping_check(const struct mapping *mapping);
 /* Returns the port at which clients reach a node's `inner` port, or 0 if it is not published. */
 int mapping_port(const struct mapping *mapping, int64_t inner);

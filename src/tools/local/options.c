@@ -9,7 +9,7 @@
 
 struct verb_row {
     const char *name;
-    const char *argument; /* for the help; "" if the verb takes no argument */
+    const char *argument; /* the subcommand's argument as the help shows it; "" if it takes none */
     const char *help;
 };
 

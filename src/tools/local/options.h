@@ -39,8 +39,8 @@ struct local_options {
     const char *server; /* the path of the server program; NULL: search for it */
     const char *form;
     const char *signal;
-    struct word_list server_options; /* NAME=VALUE */
-    int64_t shards, replicas;        /* -1: not given */
+    struct word_list server_options; /* options for the servers, each as NAME=VALUE */
+    int64_t shards, replicas; /* the requested numbers of shards and replicas; -1: not given */
     int64_t port, http_port, proxy_port;
     int64_t lines, keys;
     time_ms timeout_ms;

@@ -1,4 +1,5 @@
-/* What the tool prints. Programs read these lines from tools/cluster, so their wording stays. */
+/* The output of the tool that runs a local cluster. Do not change the wording: programs that run
+ * tools/cluster parse these lines. */
 #include "tools/local/internal.h"
 
 #include "base/memory.h"

@@ -13,8 +13,10 @@
  * nodes. The blocks and their bus ports lie below 32768, where Linux's ephemeral ports begin: an
  * outgoing connection could otherwise take the port of a node that is down. Five blocks fill a
  * hundred ports, and the next two hundred are their proxy and sentinel ports. */
-#define SEARCH_START    10000
-#define SEARCH_END      16000 /* stays below the usual bus ports: 16379, and 17000 for `up` */
+#define SEARCH_START 10000
+/* The end of the range that is searched for free ports. It is below the usual bus ports: 16379, and
+ * 17000 for `--cluster local up`. */
+#define SEARCH_END      16000
 #define BLOCK_SIZE      20
 #define BLOCKS_IN_A_ROW (LOCAL_PLAIN_OFFSET / BLOCK_SIZE)
 #define ROW_SIZE        (LOCAL_SENTINEL_OFFSET + LOCAL_PLAIN_OFFSET)

@@ -3,11 +3,12 @@
  * Emptying the nodes is quick, and keeps the clients' connections. But a failed test may leave
  * anything behind: a script that runs for ever, a pause, another password, a shard that waits for
  * an operator. Whatever it is, new nodes are rid of it. */
-#include "tools/local/internal.h"
+#include "tools/local/settled.h"
 
 #include "base/memory.h"
 
-/* `reset` waits longer than a node takes to return, and than a new cluster takes to form. */
+/* How long `reset` waits for the nodes while it empties them. This is longer than a node takes to
+ * come back, and longer than a new cluster takes to form. */
 #define PATIENCE_MS 5000
 
 static bool empty(struct local *local, const struct local_node *node, bool is_primary)

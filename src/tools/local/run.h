@@ -4,7 +4,8 @@
 
 #include "tools/client/options.h"
 
-/* Runs the verb on the command line, and returns the exit status. */
+/* Runs the subcommand of `eir-cli --cluster local` that the command line names, and returns the
+ * exit status. */
 int local_run(const struct cli_options *cli);
 
 #endif

@@ -2,24 +2,24 @@
  *
  * Both are judged from what each node says of the others, since a client may ask any of them. A
  * node is *present* if it runs and is not isolated. Nothing here is printed. */
-#include "tools/local/internal.h"
+#include "tools/local/settled.h"
 
 #include "base/memory.h"
 #include "tools/common/info_reply.h"
 #include <stdarg.h>
 #include <stdio.h>
 
-/* What one node has said. */
+/* One node's replies to CLUSTER NODES and CLUSTER INFO. */
 struct node_view {
-    char id[MEMBER_ID_SIZE + 1]; /* empty: not known */
+    char id[MEMBER_ID_SIZE + 1]; /* the node's id; empty if it is not known */
     struct members members;      /* the node's CLUSTER NODES; empty if it is absent or silent */
     const struct member *self;
-    struct resp_value *info; /* owned: CLUSTER INFO; may be NULL */
+    struct resp_value *info; /* owned: the node's reply to CLUSTER INFO; may be NULL */
 };
 
 struct cluster_survey {
     struct local *local;
-    struct node_view *views; /* owned; by the node's index */
+    struct node_view *views; /* owned; what each node has reported, by node index */
     struct obstacle *obstacle;
 };
 
@@ -275,9 +275,9 @@ static bool restores_nothing(struct cluster_survey *survey, int index)
            note_obstacle(survey, OBSTACLE_OTHER, "node %d is in the middle of a restore", index);
 }
 
-/* Whether the node is not a spare that is about to join a shard with too few replicas. A spare does
- * so by itself if it was started with a shape, or when the planner tells it to. Servers other than
- * Eir have no spares. */
+/* Returns false if the node is a spare that is about to join a shard with too few replicas. A spare
+ * joins by itself if it was started with the wanted numbers of shards and replicas, or else when
+ * the planner tells it to. Servers other than Eir have no spares. */
 static bool has_no_place_to_take(struct cluster_survey *survey, int index)
 {
     const struct local_state *state = &survey->local->state;

@@ -8,7 +8,7 @@
 
 #define LOCAL_STATE_SIZE_MAX (16 * MIB)
 /* The offsets from a node's client port to its other ports. */
-/* From a node's client port to its default primary-port or proxy-port. */
+/* Added to a node's client port to get its default primary-port or proxy-port. */
 #define LOCAL_PLAIN_OFFSET    100
 #define LOCAL_SENTINEL_OFFSET 200
 #define LOCAL_BUS_OFFSET      10000
@@ -28,20 +28,22 @@ struct local_node {
 struct local_state {
     int64_t shards, replicas;
     int64_t port;       /* node 0's client port; the other nodes have the next ports */
-    int64_t http_port;  /* of node 0; the others follow. 0: none */
+    int64_t http_port;  /* node 0's http-port; the other nodes have the next ports; 0: none */
     int64_t plain_port; /* primary-port or proxy-port of node 0, if the nodes have one */
-    int64_t boot_id;    /* the boot that the processes' start times count from; 0: not known */
-    char *server;       /* owned */
-    char *first_node;   /* owned: the directory of node 0 when the file was written; may be NULL */
+    /* Identifies the machine's boot from which the start times of the node processes count; 0: not
+     * known. */
+    int64_t boot_id;
+    char *server;     /* owned; the server program that the nodes run */
+    char *first_node; /* owned: the directory of node 0 when the file was written; may be NULL */
     enum local_form form;
-    struct word_list options; /* NAME=VALUE */
+    struct word_list options; /* the nodes' configuration options, each as NAME=VALUE */
     struct mapping mapping;
     bool is_standalone;
     bool has_proxy;
     bool has_tls;
-    bool is_forming; /* `up` has not finished */
+    bool is_forming; /* the command `up` has not yet finished forming the cluster */
     struct program supervisor;
-    struct local_node *nodes; /* owned */
+    struct local_node *nodes; /* owned; the nodes of the local cluster */
     size_t node_count;
 };
 

@@ -1,5 +1,6 @@
-/* `status`: each node's role and slots as the node itself reports them, and the health check. The
- * same rows are in the JSON of every verb. */
+/* The subcommand `status` of a local cluster: each node's role and slots as the node itself reports
+ * them, and the health check. The JSON output of every subcommand includes the same information on
+ * the nodes. */
 #include "tools/local/internal.h"
 
 #include "base/memory.h"
@@ -16,7 +17,7 @@ static const struct {
                             { "offset", true } };
 
 struct status_row {
-    struct word_list cells; /* one for each column; "-" stands for none */
+    struct word_list cells; /* the row's text for each column; "-" where there is no value */
     char id[MEMBER_ID_SIZE + 1], primary_id[MEMBER_ID_SIZE + 1];
 };
 
@@ -110,7 +111,7 @@ static void print_table(const struct local *local, const struct status_row *rows
 
 struct status_fields {
     struct buffer *into;
-    const char *indent; /* before each field */
+    const char *indent; /* the indentation printed before each JSON field */
     bool has_any;
 };
 

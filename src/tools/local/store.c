@@ -1,7 +1,9 @@
-/* The cluster's directory: cluster.json, node-N for each node, and tls.
+/* The directory of a local cluster. It holds cluster.json, a sub-directory node-N for each node,
+ * and the sub-directory tls.
  *
- * The user may name a directory that holds other things. So a name is recorded only if it is
- * unused, it is recorded before its directory is made, and only recorded names are removed. */
+ * The user may choose a directory that holds other files, which must never be deleted. So the tool
+ * records a sub-directory's name only if it is unused, records it before creating the
+ * sub-directory, and removes only what it has recorded. */
 #include "tools/local/internal.h"
 
 #include "base/memory.h"

@@ -1,7 +1,8 @@
-/* `up --foreground`: restarts nodes that end by themselves, and ends all of them on SIGTERM.
+/* `up --foreground`: restarts nodes that exit by themselves, and stops all nodes on SIGTERM.
  *
- * Other runs of the tool kill, start and add nodes meanwhile, so the state is read anew in each
- * round. What they have ended stays down: a test that kills a node wants to see it missing. */
+ * Other invocations of the tool may kill, start and add nodes meanwhile, so the cluster's state is
+ * read again at each poll. A node that they have stopped stays down: a test that kills a node wants
+ * to see it missing. */
 #include "tools/local/internal.h"
 
 #include "base/memory.h"

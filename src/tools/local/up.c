@@ -1,4 +1,4 @@
-/* `up` and `add`: the verbs that make nodes. */
+/* `up` and `add`: the subcommands of eir-cli --cluster local that create nodes. */
 #include "tools/local/internal.h"
 
 #include "base/memory.h"
@@ -30,7 +30,7 @@ static char *find_server(const char *given)
     return server;
 }
 
-/* Finds the server, and whether it forms a cluster by itself. */
+/* Finds the server executable, and checks whether it can form a cluster by itself. */
 static bool choose_server(struct local *local, struct local_state *plan)
 {
     const char *given = local->options.server;
@@ -202,7 +202,8 @@ bool local_up(struct local *local)
     memory_free(line);
     if (!local->options.is_foreground) return true;
     if (local->options.is_json) status_print_result(local, true);
-    /* Testcontainers' modules for Redis and Valkey wait for these words of a server's log. */
+    /* Print "Ready to accept connections" as a server does, because Testcontainers' modules for
+     * Redis and Valkey wait for those words. */
     local_say(local, "* Ready to accept connections\n");
     return local_supervise(local);
 }

@@ -1,5 +1,5 @@
-/* The verbs that act on existing nodes. */
-#include "tools/local/internal.h"
+/* The subcommands of eir-cli --cluster local that act on existing nodes. */
+#include "tools/local/settled.h"
 
 #include "base/memory.h"
 #include "os/clock.h"
@@ -112,7 +112,8 @@ static bool start_nodes(struct local *local, struct node_range range)
 {
     struct local_step step = step_begin("Starting");
     if (!ask_prepare(local) || !verbs_launch(local, range)) return false;
-    /* `restart` keeps the lock: two nodes of a shard that restart at once would lose its keys. */
+    /* The `restart` command keeps the local cluster locked against other commands: if two nodes of
+     * a shard restarted at once, the shard would lose its keys. */
     if (local->options.verb != VERB_RESTART) store_unlock(local);
     size_t count = local->changed.count;
     (void)snprintf(step.text, sizeof(step.text), "Starting %zu node%s", count, plural(count));

@@ -1,14 +1,14 @@
 /* Waiting for the cluster: until it has formed, until it has settled, and until a node is in sync.
  */
-#include "tools/local/internal.h"
+#include "tools/local/settled.h"
 
 #include "os/clock.h"
 #include "os/terminal.h"
 
 /* The time allowed from the start of a container until `up` has written cluster.json. */
 #define APPEARANCE_MS 5000
-/* How long to wait until a primary counts a replica as its successor. That takes a few messages,
- * unless an option forbids the replica to take over; then no wait helps. */
+/* How long to wait until a primary reports a replica that could take over from it. That takes only
+ * a few messages. If an option forbids the replica to take over, a longer wait would not help. */
 #define SUCCESSOR_MS 3000
 /* While other nodes are down, `start` waits this long for a node to get in sync; the time restarts
  * while data are being copied. It covers a failover of a silent primary: 2 s, or with a server
@@ -44,7 +44,8 @@ bool wait_for_formation(struct local *local)
     return false;
 }
 
-/* The problem whose end is waited for, and since when problems of its kind have lasted. */
+/* The problem that keeps the tool waiting for the local cluster, and since when problems of that
+ * kind have lasted. */
 struct wait_state {
     struct obstacle obstacle;
     enum obstacle_kind last_kind;

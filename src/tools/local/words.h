@@ -5,9 +5,9 @@
 #include "base/buffer.h"
 #include <stdarg.h>
 
-/* All zero is the empty list. */
+/* A list of strings. A zeroed struct is an empty list. */
 struct word_list {
-    char **items; /* owned, and so is each; NULL follows the last */
+    char **items; /* owned, as is each string; the words, followed by NULL */
     size_t count;
 };
 
@@ -15,7 +15,7 @@ void words_fini(struct word_list *words);
 void words_adopt(struct word_list *words, char *word);
 /* Appends a copy of each string argument to the list. The last argument must be NULL. */
 void words_add(struct word_list *words, ...) __attribute__((sentinel));
-/* The line that a shell reads as these words; the caller owns it. */
+/* Quotes and joins the words into a command line for a Unix shell. The caller owns the result. */
 char *words_quote(const struct word_list *words);
 /* Formats a text as printf does. The caller owns the result. */
 char *word_format(const char *format, ...) __attribute__((format(printf, 1, 2)));

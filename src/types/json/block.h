@@ -29,8 +29,8 @@ static inline size_t json_block_size(size_t header_size, size_t text_size)
     return (size + step - 1) & ~(step - 1);
 }
 
-/* Returns how many bytes JSON escapes add to a text, and whether one stands for a zero byte. A long
- * block stores this right after its text, which ends at `end`. */
+/* Returns how many bytes the escape sequences add to a JSON text, and whether any of them encodes a
+ * zero byte. A long block of text stores both facts right after its text, which ends at `end`. */
 static inline struct json_escapes json_block_escapes(const char *end)
 {
     struct json_escapes escapes;

@@ -1,4 +1,5 @@
-/* A document as the value of a key: one block of text, or the node of its root. */
+/* A JSON document as the value of a key. It holds either one block of text, or a pointer to the
+ * root of a tree. */
 #include "types/json/document.h"
 
 #include "base/ensure.h"
@@ -7,7 +8,9 @@
 #include "types/value_kind.h"
 
 struct json_document {
-    uint32_t text_size; /* 0: `text` holds a pointer to the root's node instead */
+    /* The size of the JSON in `text`. If it is 0, `text` instead holds a pointer to the root node
+     * of a large document. */
+    uint32_t text_size;
     char text[];
 };
 

@@ -22,9 +22,9 @@ void json_document_destroy(struct json_document *document);
 /* Returns the size of the document's JSON text. */
 size_t json_document_size(const struct json_document *document);
 
-/* Memory compaction: of the blocks that hold JSON_VACATE_BYTES of text from `offset` on, moves
- * those that should move, and returns their number. `*document` itself moves only if the document
- * is small. */
+/* Defragments a part of a JSON document: the memory blocks that hold JSON_VACATE_BYTES of its text
+ * from `offset` on. Moves the blocks that need it, and returns how many it moved. `*document`
+ * itself moves only if the document is small. */
 #define JSON_VACATE_BYTES (64 * KIB)
 size_t json_document_vacate(struct json_document **document, size_t offset);
 
@@ -39,8 +39,9 @@ struct json_totals json_totals_read(void);
 
 /* A value in a JSON document. It is borrowed, and valid until the document changes. */
 struct json_value {
-    const char *text;             /* only the opening bracket if `node` is set */
-    const struct json_node *node; /* NULL unless the value is a large container */
+    const char *text; /* the value's JSON text; only its opening bracket if `node` is set */
+    /* The value's node in the document tree; NULL unless the value is a large array or object. */
+    const struct json_node *node;
     uint32_t offset;
     uint32_t size;
     /* For a member of an object: the size of its name and colon, which are right before `text`. */
@@ -62,7 +63,7 @@ static inline bool json_is_container(const struct json_value *value)
     return json_is_opener(*value->text);
 }
 
-/* Returns the text of a value whose `node` is NULL, as that of any scalar is. */
+/* Returns a JSON value's text. The value's `node` must be NULL, which is true of every scalar. */
 static inline struct bytes json_value_text(const struct json_value *value)
 {
     return bytes_of(value->text, value->size);

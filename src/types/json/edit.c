@@ -4,7 +4,8 @@
 #include "base/ensure.h"
 #include "types/json/internal.h"
 
-/* The next edit, if it begins at `last` or before. */
+/* Returns the next edit in the list if its offset in the JSON text is at most `last`; otherwise
+ * NULL. */
 static struct json_edit *edit_until(const struct json_edits *edits, size_t last)
 {
     return edits->next < edits->end && edits->next->offset <= last ? edits->next : NULL;
@@ -72,12 +73,13 @@ void json_text_edit(struct bytes text, uint32_t start, struct json_edits *edits,
 
 /* ---- Nodes ---- */
 
-/* The state of one pass that applies edits to a JSON node. Each step applies at least one edit, or
- * the part of a removal that lies in one run, and leaves the node valid. */
+/* The state of one pass that applies edits to a JSON node, whose text is stored in pieces called
+ * runs. Each step applies at least one edit, or the part of a removal that lies in one run, and
+ * leaves the node valid. */
 struct edit_pass {
     struct json_node *node;
     struct json_edits *edits;
-    struct buffer text; /* the new text of the current run */
+    struct buffer text; /* the new JSON text of the run (chunk of a container) being edited */
 };
 
 static void replace_run(struct edit_pass *pass, uint32_t id)
@@ -154,7 +156,8 @@ static void edit_run(struct edit_pass *pass, uint32_t id, uint32_t start)
     const struct json_edit *edit = pass->edits->next;
     uint32_t previous = run->beside[LEFT], next = run->beside[RIGHT];
     uint32_t size = json_run_size(run);
-    /* A large child stays alone in its run, so an insertion beside it need not copy it. */
+    /* A large child of a JSON container stays alone in its run (a piece of the container's text),
+     * so that an insertion beside it need not copy it. */
     bool may_insert_beside = edit->kind == EDIT_INSERT && run->count == 1 && size > RUN_SIZE;
     if (may_insert_beside && edit->offset == start)
         insert_before(pass, id);

@@ -11,9 +11,13 @@
 #include "types/json/internal.h"
 #include "types/json/path.h"
 
-#define WRITE_OVERHEAD 64  /* about what the command's name and framing add to a write */
-#define SIZE_TOLERATED 256 /* bytes by which separate writes may exceed setting their container */
-#define STEPS_FEW      64  /* children that are stepped over before bisection is quicker */
+#define WRITE_OVERHEAD 64 /* the approximate bytes of a write command's name and RESP framing */
+/* The edits of a JSON array or object are replicated as separate writes, unless those are larger
+ * than one write of the whole container by more than this many bytes. */
+#define SIZE_TOLERATED 256
+/* A search steps over this many children of a JSON container; beyond that, binary search is
+ * faster. */
+#define STEPS_FEW 64
 
 /* ---- Finding children by offset ---- */
 
@@ -90,7 +94,9 @@ struct pending {
     size_t numbers[2];
     uint32_t number_count;
     bool needs_quotes;
-    struct bytes text; /* the command's last argument, unless empty; points into the plan */
+    /* The last argument of the JSON command to replicate, unless empty. It points into the plan of
+     * edits. */
+    struct bytes text;
     /* If `edits` is not empty, the last argument of this JSON command is `value` with those edits
      * applied. */
     struct json_value value;
@@ -153,10 +159,12 @@ static bool enter(struct effect *effect, const struct json_value *container,
 struct level {
     struct walk walk;
     struct json_edits edits;
-    /* How far the writes generated so far have shifted the array's indexes. After removals it wraps
-     * around, and acts as a negative number. */
+    /* How far the JSON writes generated so far have shifted the indexes of the current array. After
+     * removals this unsigned number wraps around, and acts as a negative one. */
     size_t shift;
-    size_t size_max; /* above this total size of writes, the container is set as a whole */
+    /* If the writes for a JSON container exceed this total size, one write of the whole container
+     * replaces them. */
+    size_t size_max;
 };
 
 static bool add_insertion(struct effect *effect, struct level *level)

@@ -1,5 +1,5 @@
-/* The effect of a plan as simple writes, each with a path to a single place, made only of member
- * names and array indexes.
+/* Expresses the planned edits of a JSON document as simple writes. Each has a path to a single
+ * place, made only of member names and array indexes.
  *
  * A replica gets these writes in place of a command that it might interpret differently from its
  * primary. */
@@ -21,14 +21,15 @@ struct json_effect_sink {
     void *context;
 };
 
-/* Gives the sink simple writes that have the effect of a checked, not yet applied plan. Together
- * they are not much larger than the smallest value that will hold all changes. Returns their
- * approximate size in the replication stream. */
+/* Passes simple JSON write commands to `sink` that have the same effect as this plan of edits. The
+ * plan must be checked, and not yet applied. Together the commands are not much larger than the
+ * smallest JSON value that will contain all changes. Returns their approximate size in the
+ * replication stream. */
 size_t json_plan_effect(const struct json_plan *plan, const struct json_document *document,
                         const struct json_effect_sink *sink);
 
-/* Whether valkey-json may misread a name on the way down from `outer` to any of these values, which
- * are in the order of the text. */
+/* Whether valkey-json may misread a member name on the path from `outer` to any of `values`. The
+ * values must be in document order. */
 bool json_has_misread_name(const struct json_value *outer, const struct json_value *values,
                            size_t count);
 

@@ -1,6 +1,7 @@
-/* The index of a large object: a hash table from the names of its members to their runs.
+/* The index of a large JSON object: a hash table from each member's name to the run (piece of the
+ * object's text) that holds the member.
  *
- * It holds no names, only their hashes, so a member costs a slot of eight bytes. */
+ * The table stores only the hashes of the names, so a member costs one entry of eight bytes. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "types/json/internal.h"
@@ -14,7 +15,7 @@ struct slot {
 
 struct json_index {
     struct hash_key key;
-    struct slot *slots; /* owned; linear probing, at most three quarters full */
+    struct slot *slots; /* owned; a hash table with linear probing, at most three quarters full */
     uint32_t mask;
     uint32_t count;
 };
@@ -95,8 +96,8 @@ static void slot_remove(struct json_index *index, struct slot slot)
     index->count--;
 }
 
-/* A table that has just doubled is 6/16 full. It halves below 5/16, so that a number of edits in
- * proportion to its size lies between two resizes. */
+/* Halves the index's hash table while it is less than 5/16 full. A table that has just doubled is
+ * 6/16 full, so the number of edits between two resizes is proportional to the table's size. */
 void json_index_shrink(struct json_index *index)
 {
     uint32_t mask = index->mask;

@@ -19,21 +19,26 @@
 #include "types/json/document.h"
 
 #define RUN_SIZE (1 * KIB)
-#define NO_RUN   0 /* the run id that comes before the first run and after the last */
+/* The null id for runs, the pieces of a document's text. It comes before the first run and after
+ * the last. */
+#define NO_RUN 0
 
 enum json_side { LEFT, RIGHT };
 
 struct json_sums {
-    uint32_t size; /* the total bytes of the summed runs, each with the comma or bracket after it */
+    /* The total bytes of the runs (pieces of JSON text) that this sum covers, each with the comma
+     * or bracket after it. */
+    uint32_t size;
     uint32_t count;
 };
 
 struct json_run {
-    char *text; /* owned; allocated as block.h describes */
-    /* Owned; the large nested container that this run stands for, or NULL. */
+    char *text; /* owned; this piece of the JSON text, allocated as block.h describes */
+    /* Owned; the large nested array or object for which this piece of the document's text is a
+     * placeholder, or NULL. */
     struct json_node *child;
     uint32_t text_size;
-    uint16_t count; /* the number of JSON values in this run */
+    uint16_t count; /* the number of JSON values in this piece of a container's text */
     /* Only tree.c writes the remaining fields. */
     uint8_t height;
     struct json_sums sums; /* the bytes and JSON values in this run and its left subtree */
@@ -43,8 +48,11 @@ struct json_run {
 };
 
 struct json_tree {
-    struct json_run *runs; /* owned; by id. An insertion may move the array. */
-    uint32_t count;        /* the number of runs: at least one, except during an edit */
+    /* Owned; the runs (pieces of the JSON text), indexed by id. An insertion may move the array. */
+    struct json_run *runs;
+    /* The number of runs, the pieces in which the JSON text is stored. It is at least one, except
+     * during an edit. */
+    uint32_t count;
     uint32_t capacity;
     uint32_t free_id;
 };
@@ -52,7 +60,7 @@ struct json_tree {
 struct json_node {
     struct json_tree tree;
     size_t runs_memory;
-    struct json_index *index; /* owned; NULL: the node is an array */
+    struct json_index *index; /* owned; the index of a JSON object's members; NULL for an array */
 };
 
 /* Returns the total size and number of a large container's children. */
@@ -90,7 +98,8 @@ static inline uint32_t json_tree_next(const struct json_tree *tree, uint32_t id)
     return tree->runs[id].beside[RIGHT];
 }
 
-/* A run of text, with the total size and number of children of the runs before it. */
+/* A position in a JSON container: one run (piece of its text), and the total size and number of
+ * children of the runs before it. */
 struct json_place {
     uint32_t id;
     struct json_sums before;
@@ -116,9 +125,11 @@ size_t json_node_vacate(struct json_node *node, size_t start, size_t size);
 void json_node_insert(struct json_node *node, uint32_t next, struct bytes children,
                       const struct hash_key *key);
 void json_node_remove(struct json_node *node, uint32_t id);
-/* Resizes a run's block for `text_size` bytes, and returns it for the caller to fill. */
+/* Resizes the memory of the run `id`, one piece of a JSON container's text, to hold `text_size`
+ * bytes. Returns that memory for the caller to fill. */
 char *json_node_resize_run(struct json_node *node, uint32_t id, size_t text_size);
-/* Joins neighbouring runs that fit into one, from `first` to `last`. Either may be NO_RUN. */
+/* Joins neighbouring runs (blocks of a container's JSON text) that fit into one block, from run
+ * `first` to run `last`. Either may be NO_RUN. */
 void json_node_join(struct json_node *node, uint32_t first, uint32_t last);
 /* Frees spare room in the tree and the index. The ids of runs may change. */
 void json_node_shrink(struct json_node *node);
@@ -152,7 +163,8 @@ enum json_edit_kind {
     EDIT_REPLACE, /* replaces one JSON value, or a part of a string */
 };
 
-/* Edits leave out the commas around them, which depend on what else is edited. */
+/* One edit of a JSON document's text. It excludes the commas around it, because those depend on
+ * what else is edited. */
 struct json_edit {
     uint32_t offset;
     uint32_t size;
@@ -170,7 +182,8 @@ struct json_edits {
 };
 
 void json_document_edit(struct json_document **document, struct json_edits *edits);
-/* These functions apply the edits that fall into a text or node beginning at offset `start`. */
+/* json_text_edit and json_node_edit apply those of `edits` that lie within the given JSON text or
+ * node, which begins at offset `start`. */
 void json_text_edit(struct bytes text, uint32_t start, struct json_edits *edits,
                     struct buffer *into);
 void json_node_edit(struct json_node *node, uint32_t start, struct json_edits *edits);
@@ -179,7 +192,8 @@ void json_node_edit(struct json_node *node, uint32_t start, struct json_edits *e
 bool json_edits_take_append(struct json_edits *edits, uint32_t start, uint32_t text_size,
                             struct bytes *more);
 
-/* A container this small is stored as plain text again, as it would be in a new document. */
+/* Whether a JSON array or object is small enough to be stored as plain text again, as it would be
+ * in a new document. */
 static inline bool json_node_is_small(const struct json_node *node)
 {
     return json_node_size(node) <= BLOCK_SIZE_MAX;

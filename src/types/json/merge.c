@@ -8,7 +8,9 @@
 /* A merge patch, and a copy without its null members. Edits take all their texts from the copy. */
 struct patch {
     struct json_value whole;
-    struct json_value stripped; /* the patch without nulls; its offset is in the plan's texts */
+    /* The merge patch without its null members. Its offset points into the edit plan's `texts`
+     * buffer. */
+    struct json_value stripped;
 };
 
 static bool is_object(const struct json_value *value)
@@ -93,7 +95,8 @@ static struct patch patch_of(struct json_plan *plan, struct json_span whole,
 struct nest {
     const struct json_value *next; /* the values still to be patched, sorted by offset */
     const struct json_value *end;
-    struct json_plan plan; /* a reused plan that stores the patch; no edits between uses */
+    /* The edit plan that stores the merge patch. It is reused, and has no edits between uses. */
+    struct json_plan plan;
     struct json_span whole, stripped;
 };
 
@@ -102,7 +105,8 @@ static bool next_is_inside(const struct nest *nest, const struct json_value *tar
     return nest->next != nest->end && nest->next->offset < target->offset + target->size;
 }
 
-/* Merges the patch into the next target and the targets inside it, and appends the result. */
+/* Merges the JSON.MERGE patch into the next value that the path has matched, and into the matches
+ * nested in it. Appends the resulting text to `into`. */
 static enum json_fault print_merged(struct nest *nest, struct buffer *into)
 {
     const struct json_value *target = nest->next++;

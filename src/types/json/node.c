@@ -1,4 +1,5 @@
-/* Nodes: how the text of a large container is cut into runs, joined and put together again. */
+/* The nodes that store large JSON arrays and objects: how their text is cut into pieces (runs), how
+ * runs are joined, and how the whole text is put together again. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/slabs.h"
@@ -99,7 +100,8 @@ char *json_node_resize_run(struct json_node *node, uint32_t id, size_t text_size
     return run->text;
 }
 
-/* Moves the children of a run to the front of the next run, if they fit. */
+/* Joins two neighbouring runs (pieces of a container's text) if they fit into RUN_SIZE, by moving
+ * the values of run `id` to the front of run `next`. */
 static void join_with_next(struct json_node *node, uint32_t id, uint32_t next)
 {
     struct json_run *left = &node->tree.runs[id], *right = &node->tree.runs[next];

@@ -12,7 +12,9 @@
  */
 #include "types/json/path.h"
 
-#define INDEX_MAX ((int64_t)1 << 40) /* beyond every array, and far from overflow */
+/* Array indexes in a JSON path are capped at this value, which exceeds every array's length and is
+ * far from overflow. */
+#define INDEX_MAX ((int64_t)1 << 40)
 #define END       (-1)
 
 struct compiler {
@@ -333,7 +335,8 @@ static uint32_t take_test(struct compiler *compiler)
     return add_test(compiler, test);
 }
 
-/* Tests that are joined by one operator are siblings, so that a long chain nests no deeper. */
+/* Parses a filter's conditions that are joined by `||` or by `&&`. They become siblings in the
+ * syntax tree, so that a long chain adds no depth. */
 static uint32_t take_chain(struct compiler *compiler, enum json_test_kind kind)
 {
     uint32_t first = kind == TEST_ANY ? take_chain(compiler, TEST_ALL) : take_test(compiler);
@@ -409,7 +412,8 @@ static void take_bracket(struct compiler *compiler, struct json_step *step)
     expect(compiler, ']');
 }
 
-/* A filter right behind a wildcard makes one step with it. A dot between them keeps them apart. */
+/* Merges a JSONPath filter with the wildcard directly before it into one step. They stay two steps
+ * if a dot stands between them. */
 static void join_steps(struct compiler *compiler, struct json_step *step, bool has_dot)
 {
     struct json_path *path = compiler->path;

@@ -10,7 +10,9 @@
 #define JSON_PATH_SIZE_MAX     (128 * KIB)
 #define JSON_PATH_DESCENTS_MAX 20
 #define JSON_PATH_DEPTH_MAX    200 /* the deepest nesting of parentheses and filters */
-#define JSON_PLAIN_STEPS_MAX   32 /* far from the 200 levels of recursion that valkey-json allows */
+/* The most steps in a plain JSON path, one that every server reads alike. This is far below the 200
+ * levels of recursion that valkey-json allows. */
+#define JSON_PLAIN_STEPS_MAX 32
 
 /* A range of consecutive items in one of the arrays that hold a parsed JSON path. */
 struct json_range {
@@ -35,17 +37,17 @@ enum json_step_kind {
 
 struct json_step {
     enum json_step_kind kind;
-    bool descends;               /* the step follows `..`, so it applies at every depth */
-    bool has_wildcard;           /* STEP_FILTER: `[*][?(...)]`, which is one step */
-    uint32_t test;               /* the index of a filter step's test */
+    bool descends;     /* the step follows `..`, so it applies at every depth */
+    bool has_wildcard; /* the filter follows a wildcard: `[*][?(...)]` counts as one step */
+    uint32_t test; /* for STEP_FILTER: the index of the filter's condition among the path's tests */
     struct json_range selectors; /* the names or indexes that STEP_CHILDREN selects */
     int64_t start, end, stride;  /* for STEP_SLICE: the array slice [start:end:stride] */
 };
 
 enum json_test_kind {
-    TEST_ANY,     /* one of the tests from `inner` on passes */
+    TEST_ANY,     /* `||`: at least one test passes in the chain that starts at index `inner` */
     TEST_ALL,     /* `&&`: all tests pass in the chain that starts at index `inner` */
-    TEST_EXISTS,  /* the operand exists */
+    TEST_EXISTS,  /* passes if the filter's operand exists in the document */
     TEST_ELEMENT, /* some element of the filter's operand passes the test `inner` */
     /* Compares the filter's operand with a literal (`constant`) or, if there is none, with another
      * value of the document (`root`). */
@@ -61,7 +63,8 @@ struct json_test {
     uint32_t inner;
     uint32_t next;   /* the next test in a chain of `||` or `&&` */
     unsigned orders; /* the comparison results that pass the test: enum json_order */
-    /* The names and indexes after a filter's `@`; adjacent tests share an equal operand. */
+    /* The path that a JSONPath filter tests: the names and indexes after its `@`. Adjacent tests
+     * with equal paths share one copy. */
     struct json_range operand;
     /* If the filter compares with another value of the document, as in `@.a == $.b`: the names and
      * indexes after the `$`. */
@@ -71,8 +74,10 @@ struct json_test {
 
 struct json_path {
     bool is_legacy;
-    bool is_root;    /* the path is `$` or `.`; no other can create or delete a key */
-    bool is_plain;   /* the root, or a few single names and indexes that every server reads alike */
+    bool is_root; /* the path is `$` or `.`; no other can create or delete a key */
+    /* The path is the root, or a few steps of one name or index each, such as $.a[0]. Every server
+     * interprets such a path in the same way. */
+    bool is_plain;
     bool is_new;     /* release 0.4 refuses the path, or reads it differently */
     bool is_unclear; /* what a write at this path does in valkey-json is unknown */
     unsigned descent_count;

@@ -1,4 +1,5 @@
-/* Plans: collecting edits, putting them in order, and holding them against the limits. */
+/* A plan of edits to a JSON document: collects the edits, sorts them, and checks them against the
+ * document's limits. */
 #include "types/json/plan.h"
 
 #include "base/ensure.h"

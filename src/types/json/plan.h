@@ -17,12 +17,12 @@ struct json_limits {
 
 struct json_plan {
     struct json_limits limits;
-    const struct hash_key *key; /* borrowed */
+    const struct hash_key *key; /* borrowed; the key of the hash function */
     struct buffer edits;
     struct buffer texts;         /* the JSON texts that edits insert, each stored once */
     const struct bytes *refused; /* borrowed: the value at which json_plan_parse has failed */
-    unsigned depth;              /* the deepest nesting that an edit makes */
-    size_t growth; /* the most bytes by which the document grows; known once the plan is checked */
+    unsigned depth; /* the greatest JSON nesting depth that any planned edit produces */
+    size_t growth;  /* the most bytes by which the document grows; known once the plan is checked */
     bool is_checked;
 };
 

@@ -1,4 +1,5 @@
-/* Finding the children of a value, whether they stand in its text or in the runs of its node. */
+/* Finds the children of a JSON array or object. A small container has them in its own text, and a
+ * large one in separate pieces of text (runs). */
 #include "base/ensure.h"
 #include "types/json/internal.h"
 #include <stdlib.h>
@@ -65,7 +66,8 @@ static inline __attribute__((always_inline)) void prefetch_run(const struct json
         __builtin_prefetch(run->text + at);
 }
 
-/* Starts a cursor over a container's children; in a large container, at the run `place`. */
+/* Starts a cursor over the children of a JSON array or object. A large container is stored in
+ * pieces (runs), and the cursor starts at the piece `place`. */
 static void cursor_begin(struct json_cursor *cursor, const struct json_value *container,
                          struct json_place place)
 {
@@ -96,7 +98,8 @@ void json_cursor_init(struct json_cursor *cursor, const struct json_value *conta
 
 bool json_cursor_next(struct json_cursor *cursor, struct json_value *child)
 {
-    /* `alone` is a run with a single child, which may be huge and need not be scanned. */
+    /* `alone` is set if the next run (piece of the container's text) holds a single child. That
+     * child may be huge, and need not be scanned to find its end. */
     const struct json_run *alone = NULL;
     if (cursor->at == cursor->end) {
         if (cursor->node == NULL || cursor->next_run == NO_RUN) return false;

@@ -16,7 +16,9 @@
  * not included. */
 #define TESTS_PER_WORK       4
 #define EQUAL_BYTES_PER_WORK 256
-#define ORDER_BYTES_PER_WORK 8 /* ordering decodes strings byte by byte */
+/* The bytes per unit of work when a filter compares strings by order. The number is low, because
+ * that decodes the strings byte by byte. */
+#define ORDER_BYTES_PER_WORK 8
 
 /* Comparisons are inlined: each takes about twenty instructions, and calls would add forty. */
 #define INLINED inline __attribute__((always_inline))
@@ -135,14 +137,14 @@ static void values_drop(struct json_values *values, enum repeats which)
 
 /* ---- An evaluation ---- */
 
-/* The operand of a filter's last comparison. It is cached, because a filter that lists ids compares
- * the same operand many times. */
+/* The operand that a JSON path filter compared last. It is cached, because a filter that tests one
+ * field against a list of ids uses the same operand many times. */
 struct operand {
     const char *of; /* the text of the value that the filter tested last; NULL: none yet */
     struct json_range selectors;
     bool is_scalar; /* the operand exists, and is no array or object */
     struct scalar scalar;
-    int64_t work; /* the cost of finding and reading the operand */
+    int64_t work; /* the cost of finding and reading this operand of a JSON path filter */
 };
 
 struct path_search {
@@ -155,10 +157,10 @@ struct path_search {
     int64_t work;
     int64_t work_saved;
     unsigned test_count;
-    struct operand *operand; /* borrowed */
+    struct operand *operand; /* borrowed; caches the operand of a filter's last comparison */
     bool is_in_union;
     bool has_misfit_in_union;
-    enum json_fault miss; /* why the last value that yielded nothing did so */
+    enum json_fault miss; /* why the JSON path last failed to match anything in a value */
     enum json_fault fault;
 };
 
@@ -207,7 +209,8 @@ static enum json_fault child_of(struct path_search *search, const struct json_va
     return index >= 0 && json_element(value, (size_t)index, child) ? JSON_OK : JSON_OUT_OF_BOUNDS;
 }
 
-/* Goes down from a value by one selector after the other. */
+/* Applies JSON path selectors in turn, each replacing `*value` by one of its children. Returns
+ * false if a selector finds no child. */
 static bool follow(struct path_search *search, struct json_range selectors,
                    struct json_value *value)
 {

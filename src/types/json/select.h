@@ -9,14 +9,15 @@
 #include "types/json/document.h"
 #include "types/json/path.h"
 
-/* The matches of a path are limited to this number plus the most values that could fit into the
- * size of the searched document. */
+/* Part of the limit on the number of matches of a JSON path. The limit is this number plus the most
+ * values that a document of the searched size could hold. */
 #define JSON_EXTRA_MATCHES_MAX (256 * KIB)
-/* The limit on the text of all matches together, and so on a reply. */
+/* The limit on the total size of all values that a JSON path matches, and so on the size of a
+ * reply. */
 #define JSON_SELECTED_SIZE_MAX (2 * JSON_SIZE_MAX)
 
 struct json_values {
-    struct json_value *items; /* owned */
+    struct json_value *items; /* owned; an array of `count` JSON values */
     size_t count;
     size_t capacity;
 };
@@ -35,21 +36,22 @@ struct json_selection {
     size_t size; /* the total size of the JSON text of all matches */
     /* Why a path that names a single place has found nothing there; otherwise JSON_OK. */
     enum json_fault miss;
-    struct json_values parents; /* the objects that lack the member in which the path ends */
+    /* The objects in which the path's last step looked for a member and did not find it. */
+    struct json_values parents;
     /* The name of the missing member in which the path ends; borrowed from the path. */
     struct bytes name;
     /* After a union such as `[a,b]`, a step of the path has met a value of the wrong type or
      * length. */
     bool has_misfit_in_union;
     int64_t work; /* the cost of evaluating the last path */
-    /* At most how much more work release 0.4 would need to evaluate the path, for checking that it
-     * fits that release's budget too. */
+    /* An upper bound on the extra work that Eir 0.4 would need to evaluate the path. It serves to
+     * check that the path is within that release's work limit too. */
     int64_t work_saved;
 };
 
 #define JSON_ANY_WORK INT64_MAX
 
-/* Adds the matches of a path to those that the selection has. */
+/* Evaluates `path` on the JSON document, and appends the matches to `selection`. */
 enum json_fault json_select(const struct json_document *document, const struct json_path *path,
                             enum json_purpose purpose, int64_t work_max,
                             struct json_selection *selection);

@@ -136,7 +136,8 @@ int json_string_compare(struct bytes a, struct bytes b)
 
 /* ---- Numbers ---- */
 
-/* Unlike number_parse_double, this takes what is too small for a double as zero. */
+/* Parses a JSON number as a double. Unlike number_parse_double, it returns zero for a number that
+ * is too small for a double. */
 static double real_of(struct bytes number)
 {
     char copy[64];

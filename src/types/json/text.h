@@ -83,8 +83,8 @@ static inline bool json_is_closer(char byte)
     return byte == ']' || byte == '}';
 }
 
-/* Where the value that begins at `at` ends. NULL: it is a string or a container that goes on behind
- * `end`. */
+/* Returns the end of the JSON value that begins at `at`, or NULL if it is a string, array or object
+ * that continues past `end`. */
 const char *json_skip(const char *at, const char *end);
 
 /* ---- Strings. A "string" is text with its quotes; "bytes" are what it stands for. ---- */
@@ -96,7 +96,7 @@ void json_string_encode(struct bytes bytes, struct buffer *into);
 void json_string_decode(struct bytes string, struct buffer *into);
 struct json_escapes {
     uint32_t size : 31;    /* how many bytes the escapes add to the text */
-    uint32_t has_zero : 1; /* an escape stands for a zero byte */
+    uint32_t has_zero : 1; /* the text has an escape sequence that stands for a zero byte */
 };
 struct json_escapes json_escapes_in(struct bytes text);
 
@@ -113,9 +113,9 @@ int json_string_compare(struct bytes a, struct bytes b);
 /* ---- Numbers ---- */
 
 struct json_numeric {
-    bool is_integer; /* no point and no exponent, and fits an int64_t */
+    bool is_integer; /* the number has no decimal point or exponent, and fits an int64_t */
     int64_t integer;
-    double real; /* also set for integers */
+    double real; /* the number as a double; also set for integers */
 };
 
 struct json_numeric json_numeric_of(struct bytes number);

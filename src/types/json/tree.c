@@ -1,14 +1,17 @@
-/* The order of a node's runs: an AVL tree with sums, so that a run is found by offset or index, and
- * added or removed anywhere, in logarithmic time.
+/* A large JSON array or object is stored in pieces of text called runs. An AVL tree with subtree
+ * totals keeps them in order, so that a run is found by offset or index, and added or removed
+ * anywhere, in logarithmic time.
  *
- * The runs stand in one array, and their places in it are their ids. An id takes half the room of a
- * pointer, here and in each slot of an object's index. The place NO_RUN holds no text: its left
- * subtree is the whole tree, so the root needs no special case. Its height stays 0. */
+ * The runs are stored in one array, and a run's id is its index there. An id takes half the space
+ * of a pointer, here and in each slot of an object's hash index. The entry NO_RUN holds no text:
+ * its left subtree is the whole tree, so the root needs no special case. Its height stays 0. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "types/json/internal.h"
 
-#define SPARE_RUNS 6 /* spare entries in an array of runs: enough for most new nodes */
+/* Extra capacity in a JSON node's array of runs (chunks of text). It is enough for most new
+ * nodes. */
+#define SPARE_RUNS 6
 
 static enum json_side opposite(enum json_side side)
 {
@@ -62,7 +65,8 @@ struct json_place json_tree_place(const struct json_tree *tree, uint32_t id)
     return place;
 }
 
-/* Finds the first run at which the running total exceeds `size` bytes or `count` children. */
+/* Finds the first run (piece of a JSON container's text) at which the total from the container's
+ * start exceeds `size` bytes or `count` children. */
 static inline struct json_place find(const struct json_run *runs, size_t size, size_t count)
 {
     struct json_place place = { .id = NO_RUN };
@@ -144,7 +148,7 @@ static void rebalance(struct json_run *runs, uint32_t id)
 
 /* ---- Adding and removing ---- */
 
-/* Makes room for somewhat more than `count` runs. */
+/* Grows the tree's array to hold somewhat more than `count` runs (pieces of JSON text). */
 static void grow(struct json_tree *tree, uint32_t count)
 {
     size_t size = memory_class((count + count / 8 + SPARE_RUNS) * sizeof(struct json_run));
@@ -163,7 +167,9 @@ static uint32_t take_id(struct json_tree *tree)
 {
     uint32_t id = tree->free_id;
     if (++tree->count == tree->capacity) grow(tree, tree->count);
-    if (id == NO_RUN) return tree->count; /* no id is free, so all lower ones are in use */
+    /* With no freed id to reuse, all ids below the new count are in use, so the count is the next
+     * id. */
+    if (id == NO_RUN) return tree->count;
     tree->free_id = tree->runs[id].parent;
     return id;
 }
@@ -212,7 +218,8 @@ void json_tree_remove(struct json_tree *tree, uint32_t id)
     if (run->below[LEFT] == NO_RUN || run->below[RIGHT] == NO_RUN) {
         detach(runs, id);
     } else {
-        /* The next run has no left subtree, so it can be detached to replace the removed run. */
+        /* Replace the removed tree node by its in-order successor, which has no left subtree and so
+         * can be detached. */
         subtract_run(tree, next);
         detach(runs, next);
         attach(runs, run->parent, side_of(runs, id), next);
@@ -229,8 +236,9 @@ void json_tree_remove(struct json_tree *tree, uint32_t id)
     tree->count--;
 }
 
-/* A new array of runs is at least 70% full (an eighth to spare, and a quarter for its size class).
- * Many removals therefore come before it is half empty, which amortizes the cost of shrinking. */
+/* Shrinks the tree's array of text runs if it is more than half empty. A new array is at least 70%
+ * full: an eighth is added as spare room, and up to a quarter by the allocator's rounding. So many
+ * removals come before the next shrink, which amortizes its cost. */
 uint32_t *json_tree_shrink(struct json_tree *tree)
 {
     if (tree->count + SPARE_RUNS >= tree->capacity / 2) return NULL;

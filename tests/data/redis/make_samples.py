@@ -22,8 +22,8 @@ from formats import aof_files, redis_samples
 
 VERSION = eirtest.redis_version()
 NAME = "%d.%d" % VERSION
-FAR_MS = 4_102_444_800_000  # the year 2100
-LONG = "long" * 20  # too long for a listpack
+FAR_MS = 4_102_444_800_000  # an expiry time in the year 2100
+LONG = "long" * 20  # a value that is too long for the listpack encoding
 LIBRARY = "#!lua name=mine\nredis.register_function('seven', function() return 7 end)"
 
 
@@ -103,7 +103,8 @@ def payloads_of(client: Any) -> dict[str, str]:
 
 
 def make_portable() -> dict[str, Any]:
-    """The AOFs begin with a snapshot of one server, so that all have the same times and ids."""
+    """Makes sample files with Redis. All AOFs start from the same snapshot, so that they contain
+    the same times and ids."""
     with redis() as (server, client):
         write_most(client)
         client.call("SAVE")
@@ -157,7 +158,7 @@ def make_unsupported() -> dict[str, str]:
 
 
 def write_record(record: dict[str, Any]) -> None:
-    """A line for each key."""
+    """Writes `record` to recorded.json, with one line for each key."""
     def part(value: Any) -> str:
         if not isinstance(value, dict):
             return json.dumps(value)

@@ -13,12 +13,12 @@ import sys
 
 import eirtest
 
-FAR_MS = 4102444800000  # the year 2100: nothing in here ends while somebody tests it
+FAR_MS = 4102444800000  # an expiry time in the year 2100, so that no sample data expire in tests
 CLUSTER_KEYS = 200
 
 
 def fill(client: eirtest.Client) -> None:
-    """Every type, small and large, with all that belongs to it."""
+    """Writes a small and a large key of every data type, with attributes such as expiry times."""
     for size in (3, 1000):
         name = "small" if size == 3 else "large"
         client.call("SET", "string:" + name, "text " * size, "PXAT", FAR_MS + size)
@@ -42,7 +42,8 @@ def fill(client: eirtest.Client) -> None:
 
 
 def save(server: eirtest.Server, folder: str) -> None:
-    """SAVE, and what a killed process leaves, without its log."""
+    """Runs SAVE, kills the server, and copies its dump.rdb and nodes.conf, but not its log, to
+    `folder`."""
     server.call("SAVE")
     server.signal(signal.SIGKILL)
     server.process.wait()

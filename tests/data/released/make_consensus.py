@@ -43,7 +43,9 @@ def main() -> None:
         for node in cluster.nodes:
             node.call("SAVE")
         for node in cluster.nodes:
-            node.signal(signal.SIGSTOP)  # so that none outlives another, and replaces it
+            # Freeze all nodes before killing them, so that none sees another die and takes over
+            # from it.
+            node.signal(signal.SIGSTOP)
         for index, node in enumerate(cluster.nodes):
             node.kill()
             folder = os.path.join(here, "node-%d" % index)

@@ -26,7 +26,8 @@ def write(program: str, preamble: str, folder: str) -> dict[str, str]:
         client = server.restart().client()
         client.pipeline([("MULTI",), ("INCR", "number"), ("SELECT", 2), ("INCR", "n"), ("EXEC",),
                          ("PUBLISH", "channel", "not logged"), ("INCR", "n")])
-        client.call("CONFIG", "SET", "appendfsync", "no")  # for a write without a sync line
+        # Turn fsync off, so that the AOF gets a write that no sync annotation follows.
+        client.call("CONFIG", "SET", "appendfsync", "no")
         for _ in range(200):
             client.call("INCR", "n")
         info = client.info("replication")

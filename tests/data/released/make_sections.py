@@ -48,7 +48,8 @@ def main() -> None:
         make_history(cluster)
         eirtest.wait_until(lambda: all(map(has_saved, cluster.nodes)))
         for node in cluster.nodes:
-            node.signal(signal.SIGSTOP)  # so that none outlives another, and replaces it
+            # Pause all nodes before killing any, so that no failover happens between the kills.
+            node.signal(signal.SIGSTOP)
         for node in cluster.nodes:
             node.kill()
             os.makedirs(os.path.join(here, node.name))

@@ -40,7 +40,8 @@ class BackupCase(eirtest.TestCase):
 
     @contextlib.contextmanager
     def stuck_backup(self, node):
-        """A backup that has its cut, and waits for this primary's snapshot."""
+        """Yields a running backup tool that has started the snapshots of all shards, and is stuck
+        reading the snapshot of `node`."""
         node.call("CONFIG", "SET", "rdb-key-save-delay", 2_000_000_000)
         entry = next(other for other in self.cluster.running() if other is not node)
         with subprocess.Popen(backups.command(entry, self.path), stdout=subprocess.PIPE,

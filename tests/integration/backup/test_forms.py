@@ -25,7 +25,8 @@ MEASURE = ("import os, sys; child = os.posix_spawn(sys.argv[1], sys.argv[1:], os
 
 
 class TestCase(eirtest.TestCase):
-    """The scratch directory has a released backup: as the directory b, and the stream s.tar."""
+    """A test case whose temporary directory holds a sample backup of a released version, both as
+    the directory b and as the archive s.tar."""
 
     def setUp(self):
         super().setUp()

@@ -1,4 +1,5 @@
-"""A backup harms no backup of another cluster, no newer one, and no file that it did not write."""
+"""Tests that taking a backup never damages another cluster's backup, a newer backup, or a file that
+the tool did not write."""
 import gzip
 import os
 import pathlib

@@ -34,7 +34,8 @@ class FailureCase(eirtest.TestCase):
             self.data = file.read()
 
     def begin(self, node):
-        """A restore from a pipe that has loaded most keys, and waits for the rest."""
+        """Starts a restore from a pipe, withholding the end of the backup. Returns the tool's
+        process, which loads most keys and waits for the rest."""
         tool = self.enterContext(subprocess.Popen(
             [eirtest.eir_cli(), "--cluster", "restore", node.address, "-"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))

@@ -1,4 +1,5 @@
-"""A restore and maxmemory: no key is deleted on a guess, and a backup fits where it came from."""
+"""Tests restores under maxmemory: no key is deleted on a mere guess that the backup will fit, and a
+backup fits into the cluster that it was taken from."""
 import json
 import os
 import random
@@ -134,8 +135,8 @@ class EveryEncoding(MemoryCase):
             self.assertTrue(self.check_restore(source, path, expected), (percent, policy))
             if policy == "noeviction" or percent < 60:
                 self.assertEqual(source.call("DBSIZE"), len(expected))
-        # Restore at another node. Without the compact encodings it needs up to ten times as much
-        # memory.
+        # Restore the backup at another node. If that node has the compact encodings turned off, the
+        # data need up to ten times as much memory.
         other.call("FLUSHALL")
         other.call("SET", "live", "key")
         is_compact = chance.random() < 0.3
@@ -214,7 +215,7 @@ class Full(MemoryCase):
         name = node.client().cluster_info()["eir_cluster_id"]
         node.client().pipeline([("SET", index, "x" * 1000, "PXAT", FAR_MS)
                                 for index in range(3000)])
-        # The margin leaves memory for the tool's connections.
+        # Set maxmemory a little above the used memory, to leave room for eir-cli's connections.
         node.call("CONFIG", "SET", "maxmemory", used(node) + 100000)
         self.assertIn("would need", restore(node, path, "--cluster-flush", name)["error"])
         self.assertEqual(node.call("DBSIZE"), 3000)

@@ -45,7 +45,8 @@ class Libraries(proxies.ProxyCase):
         self.assertEqual(values, [key.partition(":")[2].encode() for key in keys])
 
     def expect_messages(self, driver, first=0):
-        """Each message from this number on is heard once, and in order."""
+        """Checks that the client receives each published message with a number from `first` on,
+        once and in order."""
         published = {number for number in driver.numbers("published") if number >= first}
         driver.wait(lambda: published <= set(driver.numbers("heard")), "it has heard all")
         heard = [number for number in driver.numbers("heard") if number >= first]

@@ -40,7 +40,7 @@ class Frameworks(one_shard.TestCase):
 
     def wait_working(self, when, drivers=None):
         began = time.monotonic()
-        # Add 1 for a job that may be on its way.
+        # Add 1 to each count of sent jobs, for a job that is being sent right now.
         counts = {driver: len(driver.sent) + 1 for driver in self.drivers}
         wait_for(drivers or self.drivers, lambda driver: driver.works_since(counts[driver]),
                  "all work " + when)

@@ -17,7 +17,7 @@ from eirtest import OutOfTime
 
 # The database of each job framework. All these databases are in the second of three shards.
 QUEUES = {"sidekiq": 6, "plain-celery": 14, "rq": 9, "bullmq": 5}
-PROXY_TIMEOUT_SECONDS = 5  # the default
+PROXY_TIMEOUT_SECONDS = 5  # the server's default timeout for proxied requests
 
 # This check may need npm's registry, so it runs before the test enters its own network namespace.
 MISSING = next(filter(None, map(frameworks.why_missing, QUEUES)), None)
@@ -28,7 +28,8 @@ needs_cables = unittest.skipUnless(HAS_CABLES, "no namespaces or nftables here")
 @unittest.skipIf(MISSING, "skipped: %s" % MISSING)
 class Outages(proxies.ProxyCase):
     def form_shards(self, size):
-        """The entry node is in another shard than the queues: a replica, if there are any."""
+        """Forms three shards. Clients connect to `self.entry`, a node of a shard that does not hold
+        the queues: a replica, if there are any."""
         self.cluster = self.new_cluster(3, size, appendonly="yes",
                                         cluster_require_full_coverage="no")
         if HAS_CABLES:

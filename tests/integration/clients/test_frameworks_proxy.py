@@ -53,8 +53,8 @@ class Applications(proxies.ProxyCase):
         # connection in the middle of a job.
         rq, = (driver for driver in self.drivers if driver.library == "rq")
         frameworks.pause_until_idle([rq], self.owners()["rq"])
-        # Workers take jobs in order, so after this wait they have finished all jobs before the
-        # counts in `first`.
+        # Wait until the job queues are working, and keep each one's job count in `first`. Workers
+        # take jobs in order, so all jobs before those counts have then finished.
         first = frameworks.wait_working([driver for driver in self.drivers if driver is not rq],
                                         "before the crash")
         first[rq] = len(rq.sent)

@@ -38,7 +38,7 @@ class PythonCounter(threading.Thread):
                     assert found == self.counts[key], (key, found, self.counts[key])
                     self.total += 1
                     eirtest.pace()
-        except Exception as error:  # whatever it is, the test must see it
+        except Exception as error:  # keep any exception, so that the test can report it
             self.failure = error
 
     def wait_progress(self, writes):

@@ -38,7 +38,8 @@ class Payer(threading.Thread):
     def run(self):
         while not self.ends.is_set():
             slot = self.chance.choice(SLOTS)
-            loops = self.chance.choice([0] * 20 + [3000000])  # some calls take several slices
+            # Some scripts loop long enough to yield to the event loop.
+            loops = self.chance.choice([0] * 20 + [3000000])
             keys = self.keys[slot]
             try:
                 self.confirmed[slot] = self.client.call("FCALL", "pay", 2, *keys, loops,

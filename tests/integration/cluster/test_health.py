@@ -84,7 +84,7 @@ class Health(VotersCase):
         self.assertIn("%s. %s" % (problem["reason"], remedy), checked.out)
         self.assertEqual(status(other)["health"]["remedy"], remedy)
         self.assertIn("[ERR]", checked.out.splitlines()[-1])
-        # The problem is only reported: the other node still accepts writes and is ready.
+        # The health report changes no behaviour: the other node still accepts writes and is ready.
         self.assertEqual(other.call("SET", KEYS[8000], "v"), "OK")
         wait_until(lambda: ask(other.pages, "/ready")[0] == 200)
 
@@ -144,7 +144,9 @@ class Health(VotersCase):
         missing_id = missing.id
         kill_all(cluster)
         first.start()
-        wait_until(lambda: int(info(first)["cluster_slots_fail"]) > 0, 30)  # the silence timeout
+        # Wait until the first node has timed out on its silent peers, and counts their slots as
+        # failed.
+        wait_until(lambda: int(info(first)["cluster_slots_fail"]) > 0, 30)
         second.start()
         with first.client() as client:
             wait_until(lambda: client.ask("SET", KEYS[0], "v") == "OK" or
@@ -157,7 +159,8 @@ class Health(VotersCase):
         self.assertEqual(info(first)["cluster_state"], "fail")
 
     def restart_without_pongs(self, node_timeout_ms):
-        """The other primaries answer the heartbeats of the restarted one, but not its PINGs."""
+        """Restarts a primary, while the other primaries answer its heartbeats but drop its
+        PINGs."""
         cluster = self.start(3, 1, appendonly="yes", node_timeout_ms=node_timeout_ms)
         node, *others = (cluster.primary_of(slot) for slot in sorted(KEYS))
         node.kill()
@@ -257,7 +260,8 @@ class Health(VotersCase):
         gone.kill()
         shutil.rmtree(gone.folder)
         os.mkdir(gone.folder)
-        gone.options["cluster-seeds"] = [primary.address]  # its only seed so far may be itself
+        # Give the node the primary as its seed: until now its only seed may have been itself.
+        gone.options["cluster-seeds"] = [primary.address]
         gone.start()
         self.wait_all(cluster.nodes, None, "ok")
 

@@ -38,7 +38,8 @@ class Names(Place):
         primary.call("SET", "k", "v")
         replica = self.place_with_hosts(replicaof=("shop.example", primary.port)).start()
         wait_until(lambda: "Unable to resolve shop.example: " in replica.log(), 20)
-        # Two addresses where nobody listens stand before the right one.
+        # Make the name resolve first to two addresses where nobody listens, and then to the
+        # primary's.
         self.say_hosts(replica, ["127.0.0.%d shop.example" % last for last in (7, 8, 1)])
         wait_until(lambda: replica.call("GET", "k") == b"v", 20)
 

@@ -7,7 +7,7 @@ from eirtest import wait_until
 
 
 class AtAddress(eirtest.Server):
-    """A server at an address of the loopback that is all its own."""
+    """A server that binds a loopback address which no other server uses."""
 
     def __init__(self, host, **options):
         self.host = host

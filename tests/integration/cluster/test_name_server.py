@@ -19,7 +19,7 @@ MOUNT = ('mount --bind "$FOLDER/resolv.conf" /etc/resolv.conf && '
 
 
 class NameServer(threading.Thread):
-    """Answers every question with `code`, and without a record."""
+    """A DNS server that answers every query with the response code `code`, and no records."""
 
     def __init__(self):
         super().__init__(daemon=True)

@@ -57,7 +57,7 @@ class Files(eirtest.TestCase):
                     node.options["cluster-databases"] = 3
                     self.expect_refusal(node, "", "written while it was pinned")
                     node.options["cluster-databases"] = 2
-                    pinned.restart(node, "0,2,7")  # also pins an empty and a new database
+                    pinned.restart(node, "0,2,7")  # this also pins an empty database and a new one
                     self.assertEqual((pinned.keys(node, 1), pinned.keys(node, 2)), ([b"b"], KEYS))
 
     def test_the_owner_of_all_slots_may_change_it_and_its_files_follow(self):
@@ -195,7 +195,7 @@ class Replicas(one_shard.TestCase):
         def codes():
             replies = [ask(node, 1, ("SET", "b", 1))[0] for node in (low, high)]
             return [getattr(reply, "code", reply) for reply in replies]
-        pinned.fill(pinned.restart(high, "5"), 5)  # the other shard has no such database
+        pinned.fill(pinned.restart(high, "5"), 5)  # the other shard does not pin database 5
         pinned.restart(high, "1,5")
         wait_until(lambda: "Another shard differs" in low.log(), 20)
         wait_until(lambda: codes() == ["NOREPLICAS", "NOREPLICAS"], 20)

@@ -36,7 +36,8 @@ class RefusalSignals(PagesCase):
         return cluster, primary
 
     def test_a_primary_that_is_cut_off_from_the_voters(self):
-        cluster, primary = self.start_shard(cluster_consensus="no")  # else /ready needs a quorum
+        # Use classic mode, because in consensus mode /ready needs a quorum.
+        cluster, primary = self.start_shard(cluster_consensus="no")
         open_pages(primary)
         wait_until(lambda: int(field(primary, "eir_lease_left_ms")) < 5000, 30, "a short lease")
         self.wait_page(primary, "/ready", 200)

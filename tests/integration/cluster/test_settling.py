@@ -1,4 +1,5 @@
-"""tests/lib/settled.py, on which all other tests rely: `cluster_state:ok` is not enough for it."""
+"""Tests that tests/lib/settled.py needs more than `cluster_state:ok` to call a cluster settled. All
+other tests rely on that helper."""
 import eirtest
 import slot_moves
 import voters

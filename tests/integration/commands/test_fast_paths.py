@@ -1,4 +1,4 @@
-"""Commands that take a short cut give what the plain way gives."""
+"""Commands give the same results on their fast paths as on the general path."""
 import random
 
 import eirtest
@@ -17,7 +17,7 @@ class FastPaths(eirtest.TestCase):
     def test_geosearch_agrees_with_distances_and_count_with_the_whole_result(self):
         chance = random.Random(1)
         with self.start_server().client() as client:
-            for i in range(400):  # on a grid, so that many distances are equal
+            for i in range(400):  # put the points on a grid, so that many distances are equal
                 client.call("GEOADD", "g", 13 + chance.randrange(9) / 50,
                             52 + chance.randrange(15) / 50, i)
             client.call("GEOADD", "g", 13.08, 52.14, "centre")
@@ -69,7 +69,8 @@ class FastPaths(eirtest.TestCase):
             self.assertEqual(server.call("ZSCORE", "part", "zero"), score)
 
     def test_zdiff_of_many_small_keys_does_not_search_each_for_each_member(self):
-        """Searching every key for every member would take two billion lookups."""
+        """ZDIFFSTORE must not look up every member of its first key in every other key, which would
+        take two billion lookups here."""
         client = self.enterContext(self.start_server().client())
         client.call("ZADD", "all", *(word for n in range(100000) for word in (n, n)))
         client.call("EVAL", "for n = 1, 20000 do server.call('SADD', n, n) end", 0)

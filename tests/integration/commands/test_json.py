@@ -30,7 +30,7 @@ DIFFERENT = {
     "number-024", "number-028", "number-035", "number-036",
     "number-031", "array-028", "set-059",  # in Eir, a JSON write that fails changes nothing
     "path-019", "path-113", "filter-062",  # Eir refuses these malformed paths
-    "filter-037",  # a filter may look deeper than one member
+    "filter-037",  # unlike valkey-json, Eir allows nested members in a filter, such as @.m.z
     "filter-029",  # unlike valkey-json, Eir returns a filter's matches in document order
     "get-021", "key-018",
 }
@@ -375,7 +375,8 @@ class WritesOfRedis(eirtest.TestCase):
 
     def test_an_aof_of_any_redis_is_refused(self):
         server = self.new_server(appendonly="yes")
-        # The base looks like a file of Redis: RDB version 11, without the field valkey-ver.
+        # The AOF's base looks as if Redis had written it: RDB version 11, without the field
+        # valkey-ver.
         base = rdb_files.snapshot(document(b"d", b"[1]"))
         pathlib.Path(server.folder, "appendonly.aof").write_bytes(base + self.TRIM)
         self.assertIn('1 RedisJSON ("d")', self.refuse_to_start(server))

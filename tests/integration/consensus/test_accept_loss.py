@@ -22,8 +22,9 @@ def restart_all(cluster, value):
 
 
 def wait_noted(cluster):
-    """Waits until each node's metadata file names the option everywhere: in the shared settings, in
-    what most members' files agree on, and in each member's note."""
+    """Waits until each node's metadata file names cluster-accept-loss in all its places: in the
+    shared settings, in what most members' configuration files agree on, and in the record of each
+    member's own files."""
     for node in cluster.nodes:
         path = pathlib.Path(voters.metadata_path(node))
         wait_until(lambda: path.read_bytes().count(OPTION.encode()) >= 2 + len(cluster.nodes))

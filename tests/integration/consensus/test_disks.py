@@ -1,4 +1,5 @@
-"""A bad disk stops no more than it must, and an error or silence is not taken for absence."""
+"""Tests consensus mode with failing disks. A bad disk must stop as little as possible. A file or
+node that gives an error or no answer must not be treated as if it did not exist."""
 import contextlib
 import os
 import pathlib
@@ -19,7 +20,7 @@ def fill_disk(node, suffixes=("later", "tmp")):
     paths = [pathlib.Path(node.folder, "nodes.conf." + suffix) for suffix in suffixes]
 
     def is_blocked(path):
-        with contextlib.suppress(FileExistsError):  # a save is under way
+        with contextlib.suppress(FileExistsError):  # the file exists while the node is saving
             (path / "full").mkdir(parents=True)
         return path.is_dir()
     for path in paths:
@@ -45,7 +46,8 @@ class UnfinishedAof(PlannerCase):
             slow.call("CONFIG", "SET", "appendonly", "yes")
             wait_until(lambda: slow.client().info()["aof_rewrite_in_progress"] == "1")
             eirtest.wait_replicated(primary, 2)
-            # A new hostname is announced at once, in a header with the replica's latest state.
+            # Change each replica's hostname, which makes it send the primary a bus message with its
+            # latest state at once.
             for replica in replicas:
                 replica.call("CONFIG", "SET", "cluster-announce-hostname", "localhost")
             wait_until(lambda: str(primary.call("CLUSTER", "NODES")).count("localhost") == 2)
@@ -60,7 +62,8 @@ class UnfinishedAof(PlannerCase):
         self.check_sibling_takes_over(eirtest.Server.kill)
 
     def sync_slowly(self, **options):
-        """Returns a primary, and its replica that has synced and now writes a base for long."""
+        """Returns a primary and its replica, which has finished a full sync and is now slowly
+        writing its AOF base file."""
         cluster = self.form(1, 2, appendonly="yes")
         primary = voters.wait_writer(cluster.nodes)
         replica, = cluster.replicas_of(primary)
@@ -108,7 +111,8 @@ class FullDisk(PlannerCase):
             self.assertEqual(voters.info(node)["eir_cluster_save_status"], "err")
             self.assertEqual(voters.info(node)["eir_health_problem"], "cannot-save")
         for node in cluster.nodes:
-            order(node, "PAUSE-PLAN")  # a command first saves what is pending
+            # An operator's command makes the node first try to save its pending changes.
+            order(node, "PAUSE-PLAN")
         self.expect_healed(cluster)
         for path in obstacles:
             path.rmdir()
@@ -197,7 +201,7 @@ class FullDisk(PlannerCase):
         return cluster, disks
 
     def fail_over(self, replica, *manner):
-        def has_taken_over():  # the first attempt may meet the election of a leader
+        def has_taken_over():  # retried, since the voters may be electing a leader at first
             replica.client().ask("CLUSTER", "FAILOVER", *manner)
             return voters.is_primary(replica)
         wait_until(has_taken_over, pause=0.5)
@@ -219,7 +223,8 @@ class FullDisk(PlannerCase):
         self.assertEqual(cluster.running(), cluster.nodes)
 
     def test_a_primary_without_descriptors_outlives_a_planned_failover(self):
-        # No keys, since keys would be another reason for the primary not to exit.
+        # The test writes no keys, because having keys would by itself keep the former primary from
+        # exiting when it cannot save nodes.conf.
         cluster = self.new_cluster(1, 3).start()
         voters.wait_voters(cluster, 3)
         primary = cluster.primary_of(0)
@@ -244,7 +249,8 @@ class FullDisk(PlannerCase):
 
 
 class Unreadable(eirtest.TestCase):
-    """Permissions do not stop root, so the file is a link to itself."""
+    """Tests with an unreadable file. It is a symbolic link to itself, since permissions do not stop
+    root."""
 
     def link(self, node, name):
         path = pathlib.Path(node.folder, name)

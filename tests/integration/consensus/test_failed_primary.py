@@ -9,7 +9,7 @@ from eirtest import wait_until
 from test_names import set_aside
 from test_recovery import fall_behind, health, lose_power, shard_of, wait_bound
 
-STOPPED, FAILED = "4", "5"  # enum tenure_state
+STOPPED, FAILED = "4", "5"  # the numbers of these states in the server's enum tenure_state
 
 
 def saved_state(voter, primary_id):
@@ -96,7 +96,8 @@ class HungPrimary(voters.VotersCase):
         primary.call("SET", "key", "value")
         eirtest.wait_replicated(primary, 2)
         with voters.stopped(primary):
-            restarted.kill()  # only this voter would know if the primary had served for longer
+            # Restart the only voter that would know whether the primary had gone on serving.
+            restarted.kill()
             restarted.start()
             successor = voters.wait_writer([running, restarted])
             wait_until(lambda: "given-up" in health(successor)["kinds"])

@@ -1,4 +1,4 @@
-"""Failover in consensus mode, in the shapes that classic mode cannot heal."""
+"""Failover in consensus mode, in cluster layouts where classic mode cannot fail over."""
 import eirtest
 import outages
 import voters
@@ -51,7 +51,8 @@ class Crash(voters.VotersCase):
 
 class Silence(voters.VotersCase):
     def replace_stopped_primary(self, cluster):
-        for node in cluster.nodes:  # so that only the heartbeat timeout can bring the successor
+        # Raise the node timeout, so that only the heartbeat timeout can cause the failover.
+        for node in cluster.nodes:
             node.call("CONFIG", "SET", "cluster-node-timeout", 600000)
         old = cluster.primary_of(0)
         replicas = cluster.replicas_of(old)
@@ -87,7 +88,8 @@ class Witness(voters.VotersCase):
         self.assertIs(voters.wait_writer([new, witness]), new)
         self.expect_healed(cluster)
         voters.wait_voters(cluster, 3)
-        self.assertTrue(voters.is_primary(witness))  # although the shard lacks a replica
+        # The witness does not become a replica, although the shard lacks one.
+        self.assertTrue(voters.is_primary(witness))
         self.assertEqual(witness.call("DBSIZE"), 0)
         for order in ("REPLICATE", new.id), ("ADDSLOTS", 0):
             self.assertIsInstance(witness.client().ask("CLUSTER", *order), eirtest.ReplyError)
@@ -98,7 +100,7 @@ class SoleVoter(voters.VotersCase):
         cluster = self.form(1, 3, appendonly="yes", appendfsync="always")
         primary = cluster.primary_of(0)
         first, second = cluster.replicas_of(primary)
-        primary.call("CLUSTER", "PAUSE-PLAN")  # so that dead nodes stay members
+        primary.call("CLUSTER", "PAUSE-PLAN")  # keep the planner from removing dead nodes
         first.kill()
         for node in primary, second:
             node.call("DEBUG", "CLUSTER-REMOVAL-TIMEOUT", 1000)

@@ -1,4 +1,5 @@
-"""A node that its shard has stopped waiting for saves its data when it returns."""
+"""Tests that when a shard has resumed service without an absent node, that node sets its data aside
+when it returns."""
 import os
 import resource
 import shutil

@@ -1,4 +1,5 @@
-"""In-sync sets when all their nodes have restarted, and the setting that all nodes share."""
+"""Tests in-sync sets after all their nodes have restarted, and that all nodes share the
+cluster-sync-* options."""
 import contextlib
 import glob
 import os
@@ -23,7 +24,7 @@ def increment_at(nodes):
 
 
 def increment(cluster):
-    """The counter after a synchronous INCR, at whichever node takes it."""
+    """Retries a synchronous INCR until some node accepts it. Returns the counter's new value."""
     return wait_until(lambda: increment_at(cluster.nodes), 60, "a synchronous write")
 
 

@@ -1,7 +1,8 @@
-"""Every number of the table of options at the ends of its range: no node ends, and failovers work.
+"""Sets every numeric option to both ends of its range, and checks that no node exits and that
+failovers work.
 
-A cluster gets all options at once, which is cheap. The report of a crash names its place, and
---soak tries each option by itself. Under UBSan an overflow is a crash too."""
+One cluster gets all options at once, which is cheap. A crash report shows where the crash happened,
+and --soak tries each option by itself. Under UBSan an overflow is a crash too."""
 import collections
 import functools
 import itertools

@@ -74,7 +74,7 @@ class Planned(voters.VotersCase):
     def test_the_lease_follows_a_new_heartbeat_timeout(self):
         cluster = self.form(1, 3)
         primary = cluster.primary_of(0)
-        for value in 3000, 0:  # 0 stands for the node timeout
+        for value in 3000, 0:  # a cluster-silence-timeout of 0 stands for the node timeout
             for node in cluster.nodes:
                 node.call("CONFIG", "SET", "cluster-silence-timeout", value)
             wait_until(lambda: int(voters.info(primary)["eir_lease_left_ms"])

@@ -35,7 +35,9 @@ class WithQuorum(RecoverCase):
         replica.kill()
         primary.call("SET", voters.KEY, "only here")
         lose_power(cluster, primary)
-        wait_bound(replica)  # the replica begins a bounded wait, which the tool will cut short
+        # The replica begins to wait a limited time for its primary. --cluster recover will cut that
+        # short.
+        wait_bound(replica)
 
         def plan():
             document = json.loads(recover(entry, "--cluster-simulate", "--json").out)
@@ -130,7 +132,7 @@ class WithoutQuorum(RecoverCase):
         self.assertTrue(voters.is_on(voters.wait_writer(cluster.running())))
         self.expect_healed(cluster)
         voters.write_everywhere(cluster, "after")
-        for node in gone:  # a majority of the former voters
+        for node in gone:  # restart the missing nodes, which are a majority of the former voters
             node.start()
         cluster.wait_ok()
         self.assertEqual(voters.read_everywhere(cluster), {b"after"})

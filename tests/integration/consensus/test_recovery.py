@@ -1,4 +1,5 @@
-"""Shards that lose their primary's process while another node is away, and nobody helps."""
+"""Tests how a shard recovers without an operator when its primary's process ends while another node
+is down."""
 import pathlib
 import re
 import shutil

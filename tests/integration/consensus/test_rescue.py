@@ -25,7 +25,8 @@ def accepts_loss(node):
 
 
 def wait_known_loss(nodes):
-    """Waits until one of these nodes reports a known loss, and returns the first that does."""
+    """Waits until one of these nodes reports that its shard's data are lost, and returns the first
+    that does."""
     return wait_until(lambda: next((node for node in nodes if LOST in readiness(node)[1]), None),
                       30, "a node knows of the loss")
 
@@ -74,8 +75,8 @@ class KnownLoss(NamesCase):
         cluster = self.form_named(3, 2, save="3600 1")
         shard = shard_of(cluster, 0)
         for node in shard:
-            # This must have no effect: a value in the configuration of only a minority of members
-            # does not count.
+            # Setting cluster-accept-loss here must have no effect, because only a minority of the
+            # members has it in their configuration.
             node.options["cluster-accept-loss"] = "yes"
         restart_without_disks(shard)
         # A node briefly stops reporting the data as lost when another node joins, which might have

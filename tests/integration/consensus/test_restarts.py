@@ -64,7 +64,7 @@ class LaggingReplica(voters.VotersCase):
                 replica, = cluster.replicas_of(old)
                 eirtest.wait_replicated(old)
                 with voters.stopped(replica), old.client() as client:
-                    for _ in range(40):  # more than the kernel buffers for the replica
+                    for _ in range(40):  # write more than fits in the replica's socket buffers
                         client.call("SET", key, os.urandom(500000))
                     client.call("SET", key, "last")
                     client.send("SHUTDOWN", "SAVE", "NOW")

@@ -1,5 +1,6 @@
-"""cluster-sync-copies and cluster-sync-default: files can raise them, and only a command lowers.
-They change as a pair, and never to values that stop the commands."""
+"""Tests cluster-sync-copies and cluster-sync-default. Configuration files can raise these options,
+but only a command can lower them. They change as a pair, and never to values under which
+synchronous commands could not run."""
 import os
 
 import eirtest

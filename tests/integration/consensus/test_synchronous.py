@@ -14,7 +14,8 @@ from hosts.slow_disk import SlowDisk
 from resp_client import Client, ReplyError, encode
 from web import pages
 
-# With this heartbeat timeout a replica that delays a barrier stays connected for a whole test.
+# Options with timeouts so long that a replica which holds up synchronous commands stays connected
+# for a whole test.
 PATIENT = {"cluster_silence_timeout": 60000, "node_timeout_ms": 120000}
 
 
@@ -99,11 +100,13 @@ class Replies(Case):
         self.assertEqual((in_multi.read(), watcher.read()), ([1, 1], None))
         self.assertEqual([pipeline.read() for _ in range(101)], [*range(1, 101), "PONG"])
 
-        # A read needs a new acknowledgement, although the replica has every write.
+        # A synchronous read waits for a new acknowledgement from the replica, even if the replica
+        # has every write.
         eirtest.wait_replicated(primary, 2)
         other.call("SET", "large", "x" * 2**20)
         self.assertEqual(pipeline.call("STRLEN", "large"), 2**20)
-        # Use SIGSTOP: under CLIENT PAUSE the replica would answer barriers until a write comes.
+        # Stop the replica with SIGSTOP: under CLIENT PAUSE it would go on acknowledging the
+        # replication stream until a write comes.
         replica.signal(signal.SIGSTOP)
         pipeline.send_bytes(encode("GET", "large") * 20)
         wait_until(lambda: "eir-wait=barrier" in other.text("CLIENT", "LIST"))
@@ -152,7 +155,8 @@ class Replies(Case):
             run = cluster_cli.Tool(eirtest.eir_cli(), "check", primary.address).end()
             self.assertRegex(run.out, r"\[ERR\] The shard .* has 2 in-sync copies and needs 3")
             self.assertEqual(run.status, 1)
-            primary.call("CONFIG", "SET", "timeout", 2)  # a client that waits is not idle
+            # The idle timeout must not close a client that waits for a synchronous reply.
+            primary.call("CONFIG", "SET", "timeout", 2)
             self.assertEqual([code_of(client.read()) for _ in range(4)],
                              ["UNCONFIRMED", "UNCONFIRMED", "PONG", "UNCONFIRMED"])
         primary.call("CONFIG", "SET", "timeout", 0)

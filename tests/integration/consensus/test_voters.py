@@ -1,4 +1,4 @@
-"""Who votes, and so which nodes can go on without the others."""
+"""Tests which nodes become voters, and thus which nodes can keep serving when the others fail."""
 import eirtest
 import voters
 from eirtest import wait_until
@@ -18,7 +18,8 @@ class Floor(voters.VotersCase):
         primary = cluster.primary_of(0)
         away, current = cluster.replicas_of(primary)
         away.stop()
-        # This warning comes after six seconds, which is ample time to replace a voter.
+        # Wait for the primary's warning about the absent voter. It comes after six seconds, which
+        # is ample time to replace a voter.
         wait_until(lambda: "does not survive the loss of another voter" in primary.log(), 20)
         primary.kill()
         away.start()

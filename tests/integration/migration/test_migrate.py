@@ -166,12 +166,13 @@ class KeptConnection(eirtest.TestCase):
         return far, restore
 
     def reuse(self, *more, **options):
-        """A MIGRATE has sent its first request over a kept connection."""
+        """Completes one MIGRATE, starts another, and waits until its first request arrives on the
+        reused connection."""
         self.migrate()
         far, restore = self.serve([("SELECT", 3)])
         self.assertEqual(self.mover.read(), "OK")
         self.migrate(*more, **options)
-        far.recv(1, socket.MSG_PEEK)  # closing with unread bytes resets
+        far.recv(1, socket.MSG_PEEK)  # leave the request unread, so that a close sends a reset
         return far, restore
 
     def test_a_reset_is_followed_by_the_same_requests_on_a_new_connection(self):

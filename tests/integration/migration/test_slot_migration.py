@@ -21,7 +21,8 @@ class Moves(eirtest.TestCase):
         self.source, self.target = self.cluster.nodes[:2]
 
     def halt_midway(self):
-        """The target has the snapshot of slots 0 to 9, and changes follow."""
+        """Starts to migrate slots 0 to 9, and holds the migration in the phase in which the target
+        has the snapshot and receives later writes."""
         self.source.call("DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", 1)
         begin(self.source, self.target, 0, 9)
         wait_state(self.source, "waiting-to-pause")
@@ -276,8 +277,8 @@ class PlannedFailover(Moves):
             writer.send("SET", key_in_slot(2), 1)
             return self.source.client().info("clients")["blocked_clients"] == "2"
         wait_until(writers_wait)
-        # MIGRATE's target delays its reply beyond the one second for which a failover waits for
-        # other replies.
+        # Delay the reply to MIGRATE for more than a second, the longest that a failover waits for
+        # replies to other commands.
         wait_until(lambda: int(self.source.client().info("clients")["eir_wait_quiesce"]
                                .rpartition("ms=")[2]) > 1100)
         far.sendall(b"+OK\r\n")
@@ -415,7 +416,8 @@ class Ends(Moves):
         self.target.call("DEBUG", "SLOTMIGRATION", "PREVENT-FAILOVER", 1)
         begin(self.source, self.target, 0, 9)
         wait_state(self.source, "failover-paused")
-        # The target drops the answers to its ballot.
+        # Make the migration's target drop the answers to its request for votes on the slot
+        # transfer.
         self.target.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", 12)
         self.target.call("DEBUG", "SLOTMIGRATION", "PREVENT-FAILOVER", 0)
         wait_state(self.source, "failover-granted")

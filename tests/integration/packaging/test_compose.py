@@ -75,7 +75,8 @@ class Compose(eirtest.TestCase):
             self.assertEqual(node.call("CONFIG", "GET", "cluster-member-name")[1], name.encode())
 
     def test_a_password_is_a_matter_of_the_environment(self):
-        """As docs/reference/packaging.md says."""
+        """Environment variables alone set up a password, as docs/reference/packaging.md
+        describes."""
         for service in self.services.values():
             service["environment"] = {
                 "VALKEY_EXTRA_FLAGS": "--requirepass secret",

@@ -1,7 +1,8 @@
-"""The container's word `cluster` and its health check, without a container runtime.
+"""Tests the container's `cluster` command and its health check, without a container runtime.
 
-The entry point is process 1 of its own network and process namespaces, and this test publishes its
-ports under their own numbers. test_images.py has other numbers, and a real runtime."""
+The entry point is process 1 of its own network and process namespaces, and this test publishes each
+port under the same number outside. test_images.py maps the ports to other numbers, and uses a real
+runtime."""
 import contextlib
 import json
 import os
@@ -71,8 +72,8 @@ class Container(unittest.TestCase):
             os.kill(self.pid, signal.SIGKILL)
 
     def execute(self, *words):
-        """As `docker exec` does: as root. Entering a mount namespace leaves a chroot in which the
-        test may run, and --root returns to it."""
+        """Runs a command in the container as root, like `docker exec`. The test may run in a
+        chroot, which entering a mount namespace would leave, so nsenter gets --root."""
         return subprocess.run(
             ["nsenter", "-m", "-n", "-p", "--root", "--wd", "-t", str(self.pid), *words],
             text=True, env=self.environment, capture_output=True, check=False)

@@ -73,7 +73,8 @@ class Mismatch(AssertionError):
 
 
 def blocks_of(page):
-    """The blocks to run. Raises Mismatch for code that would escape the test."""
+    """Returns the code blocks of a documentation page that the test runs. Raises Mismatch for code
+    that would go untested unnoticed."""
     prose = FENCED.sub("", page)
     stray = re.search(r"\n\n(?: {4}|\t)\S.*|^ *(?:```|~~~).*|<!--.*", prose, re.M)
     if stray:
@@ -221,7 +222,7 @@ needs_namespaces = unittest.skipUnless(
 
 
 class Pages(unittest.TestCase):
-    """Gets one test for each page, below."""
+    """Tests the documentation's examples. add_test adds one test method for each page."""
 
 
 def add_test(path):

@@ -118,7 +118,8 @@ class Templates(unittest.TestCase):
         self.assertEqual(objects["NetworkPolicy/eir"], self.full["NetworkPolicy/eir"])
 
     def test_the_service_keeps_a_client_on_one_pod_only_if_asked(self):
-        """Affinity is no default, since all clients behind one NAT would share a pod."""
+        """The Service has no session affinity by default, since all clients behind one NAT would
+        share a pod."""
         self.assertNotIn("sessionAffinity", render(**PROXY)["Service/eir"]["spec"])
         objects = render(**PROXY, service={"sessionAffinity": "ClientIP"})
         self.assertEqual(objects["Service/eir"]["spec"]["sessionAffinity"], "ClientIP")
@@ -177,7 +178,8 @@ class Templates(unittest.TestCase):
 
 
 class Start(eirtest.TestCase):
-    """The rendered start script and configuration, with the mounts in a directory."""
+    """Tests the start script and configuration that the Helm chart renders. A local directory
+    stands in for the pod's mounted volumes."""
 
     @classmethod
     def setUpClass(cls):
@@ -249,7 +251,8 @@ class Start(eirtest.TestCase):
         with eirtest.Client(proxy_port, password="a") as client:
             self.assertEqual(client.pipeline([("MGET", "a", "b"), ("SELECT", 15), ("SET", "a", 2),
                                               ("RENAME", "a", "b")]), [[b"1", None], *["OK"] * 3])
-        spare.client(password="a").call("CLUSTER", "RESET")  # as a scale-in does
+        # Reset the node, as happens when the cluster is scaled in.
+        spare.client(password="a").call("CLUSTER", "RESET")
         wait_until(lambda: not is_ready(http_port), what="the removed pod is not ready")
 
     def test_a_single_pod_serves_without_a_password_and_keeps_its_keys(self):

@@ -72,8 +72,8 @@ class Hooks(JobsCase):
             self.assertTrue(waiting.stdout.read().endswith("sleep 5\n"))
         self.assertEqual(self.state(nodes[partner])["connected_slaves"], "1")
 
-        # The check passes while this node is down, because the rollout replaces its pod first, and
-        # waits for it.
+        # The Helm hook "check" passes while the node `partner` is down, because the rollout
+        # replaces that node's pod first, and waits for it.
         wait_until(lambda: self.state(nodes[0]).get("master_link_status") == "up")
         self.stop(nodes[partner])
         self.hook("check", objects)

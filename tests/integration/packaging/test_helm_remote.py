@@ -266,8 +266,8 @@ class Jobs(JobsCase):
         self.assertIn("restored before", self.restore(name, shape=shape, **{SECRET: "wrong"}))
         self.assertEqual([self.call(node, "DBSIZE") for node in nodes], [0, 0, 0])
 
-        # While one shard is closed to clients, the restore must not count as complete, although the
-        # restore marks of the other shards say open.
+        # While one shard is closed to clients, the restore must not count as complete, even though
+        # the other shards have recorded that they are restored and open.
         slots = sum((1 << last + 1) - (1 << first)
                     for first, last, primary in self.call(nodes[0], "CLUSTER", "SLOTS")
                     if primary[1] == nodes[0].port).to_bytes(2048, "little")

@@ -190,7 +190,8 @@ class UsualValues(unittest.TestCase):
 
 
 class Copies(unittest.TestCase):
-    """Copies of the chart, in which `lookup` finds the StatefulSets that a test names."""
+    """Tests on copies of the Helm chart, changed so that Helm's `lookup` finds the StatefulSets
+    that the test supplies."""
 
     def setUp(self):
         folder = tempfile.TemporaryDirectory()

@@ -1,4 +1,5 @@
-"""The parts of a release that need no compiler; tests/packaging/release.sh tests the whole."""
+"""Tests the steps of making a release that need no compiler. tests/packaging/release.sh tests a
+complete release."""
 import os
 import pathlib
 import re

@@ -322,7 +322,8 @@ class FullDisk(eirtest.TestCase):
         pages = eirtest.free_port()
         server = self.new_server(appendonly="yes", auto_aof_rewrite_percentage=0,
                                  http_port=pages, http_bind="127.0.0.1")
-        # The mount lives in a namespace of its own, and is reached through its process.
+        # Mount a small tmpfs in a helper process's own mount namespace, and reach it through
+        # /proc/PID/root.
         keeper = self.enterContext(subprocess.Popen(
             ["unshare", "-Urm", "sh", "-c", "mount -t tmpfs -o size=72m none /mnt; echo; exec cat"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE))

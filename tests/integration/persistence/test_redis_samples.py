@@ -1,4 +1,5 @@
-"""What real Redis servers wrote (tests/data/redis) comes into Eir by every way, with no Redis."""
+"""Tests every way of importing Redis's data into Eir. It uses samples that real Redis servers wrote
+(tests/data/redis), so it needs no Redis server."""
 import glob
 import json
 import os
@@ -139,7 +140,7 @@ class Payloads(Samples):
         eirtest.wait_replicated(primary, len(replicas))
         wanted = recorded("8.8")["contents"]
         self.assertEqual([contents(replica) for replica in replicas],
-                         [wanted, {**wanted, "libraries": []}, wanted])  # 0.1 has no functions
+                         [wanted, {**wanted, "libraries": []}, wanted])  # Eir 0.1 has no functions
         self.assertEqual(primary.client().info("stats")["sync_full"], str(len(replicas)))
 
     def test_only_a_primary_may_leave_out_the_checksum(self):
@@ -211,7 +212,8 @@ class Unsupported(Samples):
         server = self.on_aof("8.8", "aof-unsupported")
         self.assertIn(REFUSAL, self.refuse_to_start(server))
         server.options["skip-unsupported-keys"] = "yes"
-        self.assertEqual(keys(server.start()), [b"after", b"last"])  # RESTORE has replaced "before"
+        # The key "before" is missing, because a RESTORE in the AOF has replaced it.
+        self.assertEqual(keys(server.start()), [b"after", b"last"])
 
     def test_a_refused_full_sync_leaves_the_old_data(self):
         replica = self.start_server()

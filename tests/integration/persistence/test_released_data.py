@@ -130,7 +130,8 @@ class Samples(eirtest.TestCase):
         self.assertIn(" eir-rescue 2000000", path.read_text("utf-8"))
 
     def test_the_source_is_read_from_the_metadata(self):
-        """The node is a replica, so it does not connect to the source."""
+        """The node is a replica, so it does not connect to the outside server that the cluster
+        replicates."""
         node, _ = self.start_alone("source", cluster_client_mode="standalone")
         eirtest.wait_until(lambda: "eir_source" in node.client().info("replication"))
         info = node.client().info("replication")
@@ -151,7 +152,8 @@ class Samples(eirtest.TestCase):
                                          b"value %d" % number)
 
     def test_a_cluster_in_consensus_mode_goes_on_with_its_metadata(self):
-        """Nodes that took their files for lost would draw new store ids and found a new group."""
+        """The nodes must accept the metadata files of an earlier release. If they treated those as
+        lost, they would choose new store ids and found a new consensus group."""
         folder = os.path.join(SAMPLES, "consensus")
         with open(os.path.join(folder, "metadata.json"), encoding="utf-8") as file:
             expected = json.load(file)
@@ -194,7 +196,7 @@ class Samples(eirtest.TestCase):
                             ("maxmemory-samples", b"9"), ("cluster-accept-loss", b"yes")):
             self.assertEqual(first.call("CONFIG", "GET", name)[1], value)
         for node in cluster.nodes[1:]:
-            # The option has the value with which the sample files were written.
+            # Give cluster-share the value with which the sample files were written.
             node.options["cluster-share"] = "users functions maxmemory-samples"
             node.start()
         voters.wait_voters(cluster, 3)
@@ -212,7 +214,8 @@ class Samples(eirtest.TestCase):
         eirtest.wait_until(lambda: former_id not in first.call("CLUSTER", "NODES").decode(), 30)
 
     def test_a_shard_with_an_in_sync_set_recovers_without_consent(self):
-        """The recovery needs the in-sync set from the metadata, and eir-durable from nodes.conf."""
+        """To recover without an operator, the shard must read two things in the released sample
+        files: the in-sync set in the metadata, and eir-durable in nodes.conf."""
         cluster = eirtest.Cluster(shards=1, replicas=2, appendonly="yes", appendfsync="always",
                                   repl_diskless_sync_delay=0)
         self._servers += cluster.nodes

@@ -14,7 +14,8 @@ KEYS = [KEY, key_in_slot(SLOT, "other"), key_in_slot(16000)]
 
 class Case(proxies.ProxyCase):
     def form_shards(self, **options):
-        """Two shards of two; `self.entry` is a node of the one that does not have SLOT."""
+        """Forms two shards of two nodes each. `self.entry` is a node of the shard that does not own
+        SLOT."""
         self.cluster = self.form(2, 2, notify_keyspace_events="KEA", **options)
         self.primary = self.cluster.primary_of(SLOT)
         self.replica, = self.cluster.replicas_of(self.primary)

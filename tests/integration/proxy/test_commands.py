@@ -8,7 +8,7 @@ import proxies
 from eirtest import ReplyError, encode, key_in_slot, wait_until
 from proxies import ORDINARY, PINNED, SPLIT
 
-SPREAD = [key_in_slot(slot) for slot in (0, 8000, 16000, 1, 8001)]  # three shards
+SPREAD = [key_in_slot(slot) for slot in (0, 8000, 16000, 1, 8001)]  # keys on three shards
 LIBRARY = "#!lua name=shop\nredis.register_function('one', function() return 1 end)"
 
 
@@ -60,7 +60,7 @@ class Commands(eirtest.TestCase):
 
     def test_what_cannot_be_atomic_is_refused_before_it_runs(self):
         client = self.connect()
-        first, second = SPREAD[0], SPREAD[3]  # on one shard
+        first, second = SPREAD[0], SPREAD[3]  # two keys in different slots of one shard
         self.assert_error(client.ask("MSET", first, 1, second, 2), "CROSSSLOT",
                           "cluster-pinned-databases", "proxy-split-databases")
         replies = client.pipeline([("MULTI",), ("SET", first, 1), ("SET", second, 2), ("EXEC",)])
@@ -211,7 +211,8 @@ class Commands(eirtest.TestCase):
         primary.call("CLIENT", "PAUSE", 600000, "WRITE")
         gone.send_bytes(encode("SET", "seen", 1) + encode("BRPOP", "jobs", 0))
         proxies.wait_blocked(primary)
-        # A client has given up only if it has waited for 100 ms. A longer wait does no harm.
+        # The proxy takes a half-close as giving up only if the client has waited 100 ms for a
+        # reply. Sleeping longer does no harm.
         time.sleep(0.2)
         gone.socket.shutdown(socket.SHUT_WR)
         self.assertEqual(client.call("LLEN", "jobs"), 1)

@@ -1,7 +1,9 @@
-"""A client of proxy-port sees what a client of a stand-alone server can see: a delay, LOADING or a
-closed connection. Where that cannot be had, just the requests concerned get an error.
+"""Tests that in an outage a client of proxy-port sees only what a client of a stand-alone server
+could see: a delay, LOADING or a closed connection. Where that is impossible, only the affected
+requests get an error.
 
-No case asserts a time. Where a request must not wait, the wait would outlast the case instead."""
+No test asserts a duration. Where a request must not wait, the test is set up so that such a wait
+would outlast it."""
 import re
 import select
 import signal
@@ -29,7 +31,8 @@ def between(first, second):
 
 class Case(proxies.ProxyCase):
     def form_shards(self, size, wired=False, **options):
-        """Three shards. The entry node is of the last one: its replica, if it has one."""
+        """Forms three shards. Clients connect to `self.entry`: the last shard's replica, or its
+        primary if it has no replica."""
         self.cluster = self.new_cluster(3, size, cluster_require_full_coverage="no", **options)
         if wired:
             outages.wire(self.cluster)
@@ -91,7 +94,8 @@ class Away(Case):
         wait_until(lambda: ask_anew(self.entry, "INCR", "k", database=PINNED) == 1)
 
     def test_the_subscribers_of_a_lost_pinned_database_are_closed_once(self):
-        """A Celery worker whose other connections have failed starts over only then."""
+        """A Celery worker whose other connections have failed starts over only when its subscriber
+        connection is closed too."""
         self.form_shards(1, proxy_timeout=300, node_timeout_ms=NEVER_MS)
         pinned, other = self.subscribe(database=PINNED), self.subscribe()
         self.assertEqual(self.primary.stop(), 0)
@@ -102,7 +106,8 @@ class Away(Case):
         self.assertEqual([again.read()[2], other.read()[2]], [b"still here"] * 2)
 
     def test_the_subscribers_of_a_pinned_database_are_closed_during_a_long_load(self):
-        """No request of this entry node finds out that the primary does not serve."""
+        """The subscriber is closed although its proxy forwards no request that would reveal that
+        the primary does not serve."""
         self.form_shards(1, proxy_timeout=3000, node_timeout_ms=NEVER_MS, save="3600 1")
         connect(self.entry, PINNED).pipeline([("SET", key, "v" * 1024) for key in range(6000)])
         subscriber = self.subscribe(database=PINNED)
@@ -133,7 +138,8 @@ class Away(Case):
         self.assertEqual(ask_anew(self.entry, "PING"), "PONG")
 
     def test_a_subscription_is_never_refused_for_an_absent_primary(self):
-        """Libraries subscribe again by themselves, and do not look at the reply."""
+        """The proxy closes the connection instead of replying with an error, because client
+        libraries resubscribe automatically and do not look at the reply."""
         self.form_shards(1, proxy_timeout=300, node_timeout_ms=NEVER_MS)
         with voters.stopped(self.primary):
             for request in ("SSUBSCRIBE", KEY), ("PSUBSCRIBE", "*:news"):
@@ -172,8 +178,8 @@ class Away(Case):
             self.assertEqual(subscriber.read()[2], b"set")
 
     def test_a_burst_reaches_all_idle_workers(self):
-        """Each worker's hop is pinged before it gets a job. If each answer waited for the next
-        timer, most workers would time out."""
+        """The primary pings each blocked worker's proxy connection before it gives the worker a
+        job. If each answer to a ping waited for the next timer, most workers would time out."""
         self.form_shards(1)
         workers = [connect(self.entry, PINNED) for _ in range(600)]
         for worker in workers:
@@ -334,7 +340,8 @@ class Cut(Case):
             self.assertEqual(producer.call("LLEN", "jobs"), 1)
 
     def test_workers_that_were_busy_until_their_node_fell_silent_take_no_job(self):
-        """A queue with twenty jobs a second has its next job 50 ms after the fault."""
+        """Jobs are pushed only 50 ms after the workers' node freezes, as in a queue that gets
+        twenty jobs a second."""
         self.form_shards(1, node_timeout_ms=NEVER_MS)
         workers = [connect(self.entry, PINNED) for _ in range(3)]
         producer = connect(self.primary, PINNED)
@@ -366,7 +373,7 @@ class Cut(Case):
         wait_blocked(self.primary)
         producer.pipeline([("SELECT", PINNED), ("BLPOP", "nothing", 0.02)])
         for count in range(400):
-            # The commands come faster than they run, so no quick turn lies between them.
+            # Send the sleeps faster than the primary runs them, so that all of its turns are slow.
             producer.send("DEBUG", "SLEEP", 0.025)
             if count == 10:
                 producer.send("LPUSH", "jobs", "job")
@@ -377,8 +384,9 @@ class Cut(Case):
         self.assertEqual(worker.read(), [b"jobs", b"job"])
 
     def test_a_hop_that_its_node_has_given_up_takes_no_job(self):
-        """The hop's TCP reset never reaches the primary, and the entry node answers on the bus all
-        the time."""
+        """The proxy gives up a blocked worker's connection to the primary, which must then pop no
+        job for it. The TCP reset never reaches the primary, and the proxy's node keeps answering on
+        the bus."""
         self.form_shards(1, wired=True, proxy_timeout=500, node_timeout_ms=NEVER_MS)
         workers = [connect(self.entry, PINNED) for _ in range(4)]
         for worker, queue in zip(workers, ["during", "after"] * 2):
@@ -484,7 +492,8 @@ class Cut(Case):
         self.assertIn("and answers other nodes", self.entry.log())
 
     def test_a_subscriber_is_closed_if_a_node_lives_briefly_behind_a_cut(self):
-        """The node ends before any gossip names it, and its next process has published nothing."""
+        """A node runs briefly while it is cut off from the proxy, and exits before any gossip
+        mentions it. After a restart it has published no message."""
         self.form_shards(2, wired=True, proxy_timeout=1500, node_timeout_ms=NEVER_MS)
         other, = self.cluster.replicas_of(self.primary)
         third = self.primary.client()
@@ -517,7 +526,8 @@ class Cut(Case):
         self.assertEqual(subscriber.read_until_closed(), b"")
 
     def test_a_subscriber_learns_of_a_publisher_that_crashes_right_after_its_start(self):
-        """The paused entry node accepts the publisher's link, but does not prove the secret."""
+        """The subscriber's node is paused. Its host accepts the publisher's bus link, but the node
+        does not authenticate with the cluster secret."""
         self.form_shards(2, proxy_timeout=2000, node_timeout_ms=NEVER_MS, cluster_secret="sesame")
         other, = self.cluster.replicas_of(self.primary)
         subscriber = self.subscribe()

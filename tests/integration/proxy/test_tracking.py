@@ -53,8 +53,8 @@ class Tracking(eirtest.TestCase):
             client.pipeline([("APPEND", key, 1) for key in keys])
 
     def pushes_of(self, client):
-        """Returns and clears the client's push messages. It first sends a request on each hop,
-        because a hop delivers its invalidations before its next reply."""
+        """Returns and clears the client's push messages. It first sends a request through the proxy
+        to each primary, because a primary's invalidations arrive before its next reply."""
         client.pipeline([("DEL", b"{%s}other" % key[key.index(b"{") + 1:key.index(b"}")])
                          for key in SPREAD])
         pushes, client.pushes = client.pushes, []

@@ -45,7 +45,8 @@ class LongRecords(eirtest.TestCase):
         return replica
 
     def start_silent_replica(self, primary):
-        """A connection that asks for the stream and reads none of it."""
+        """Opens a connection that requests the replication stream with PSYNC, and reads none of
+        it."""
         client = primary.client()
         self.addCleanup(client.close)
         position = client.info("replication")

@@ -1,4 +1,5 @@
-"""Replication positions: the epoch in stream, snapshot and AOF, and the data that it protects."""
+"""Tests the data epoch, which says which primary last wrote to a data set: how the replication
+stream, snapshots and the AOF carry it, and which data it protects."""
 import pathlib
 import shutil
 

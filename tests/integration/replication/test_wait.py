@@ -22,7 +22,8 @@ class Wait(eirtest.TestCase):
 
         old.call("REPLICAOF", "NO", "ONE")
         other.call("REPLICAOF", "127.0.0.1", old.port)
-        old.call("SET", "filler", "x" * 1000)  # the offset passes that of the discarded writes
+        # Advance the replication offset beyond that of the discarded writes.
+        old.call("SET", "filler", "x" * 1000)
         eirtest.wait_replicated(old)
         self.assertIsNone(old.call("GET", "discarded"))
         self.assertEqual(client.call("WAIT", 1, 0), 0)

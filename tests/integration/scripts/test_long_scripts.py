@@ -294,7 +294,7 @@ class BetweenTwoWrites(Case):
     def test_a_reader_on_a_replica_sees_neither_stream_nor_sync(self):
         primary, replica = self.start_pair()
         caller = begin(replica, "EVAL", GATE + "return redis.call('get', 'before')", 0)
-        # Twice, so that the former replication id changes too.
+        # Change the replication id twice, so that the primary's former replication id changes too.
         primary.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2)
         primary.call("CLIENT", "KILL", "TYPE", "replica")
         primary.call("SET", "before", "new")

@@ -1,4 +1,5 @@
-"""Long scripts in a cluster: they cause no failover, and survive one whole or not at all.
+"""Long scripts in a cluster: they cause no failover, and a failover keeps either all of a script's
+writes or none.
 
 With EIR_FULL=1 the class NoHarm runs at default options and in full: a loop of 20 s, and 100
 clients with scripts of 100 ms for a minute. Otherwise all times shrink with the node timeout."""
@@ -209,7 +210,8 @@ class Roles(Case):
         self.assertEqual(written(target), BOTH)
 
     def test_one_slot_that_is_taken_away(self):
-        # Consensus mode would refuse to take the slot away.
+        # Use classic mode, because consensus mode would not let another node take the slot by
+        # force.
         primary, replica = self.start_shard(cluster_consensus="no")
         taker = self.cluster.primary_of(16383)
         caller = between_writes(primary)

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""A function that is ended, by KILL or for lack of memory, leaves its library's tables valid."""
+"""Tests that a Lua function aborted by KILL or for lack of memory leaves its library's tables
+valid."""
 import eirtest
 from long_scripts import begin, error_of
 

@@ -61,7 +61,7 @@ class Scripts(script_stories.Stories):
         for server in self.start(), node:
             client = server.client()
             for name in client.call("COMMAND", "LIST"):
-                if name == b"migrate":  # MIGRATE would take the arguments for an address
+                if name == b"migrate":  # MIGRATE would use the test's arguments as an address
                     continue
                 self.assertEqual(client.call("EVAL", """
                     redis.call('set', 'written', 1)

@@ -76,7 +76,7 @@ class LoggingIn(Users):
         taken = self.start_server().port
         self.assertEqual(self.admin.ask("CONFIG", "SET", "requirepass", "y", "port", taken).code,
                          "ERR")
-        self.admin.call("CONFIG", "SET", "requirepass", "")  # the option has this value already
+        self.admin.call("CONFIG", "SET", "requirepass", "")  # requirepass is empty already
         self.assertEqual(self.admin.ask("AUTH", "y").code, "WRONGPASS")
         self.assertEqual(self.admin.call("AUTH", "x"), "OK")
 

@@ -55,7 +55,8 @@ class Case(eirtest.TestCase):
 
 
 class Clients(Case):
-    """Each client is a function that counts a key up: the number or the error, as text."""
+    """In these tests each client is a function that increments a key, and returns the new number or
+    the error as text."""
 
     def node_client(self, library, mode, ports):
         process = self.enterContext(subprocess.Popen(

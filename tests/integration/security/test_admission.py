@@ -105,7 +105,7 @@ class WaysIn:
         members = {node.id for node in self.cluster.nodes}
         self.try_every_way(credential)
         callers = [node for node, _ in self.strangers[:4]]
-        for node in callers:  # wait until each caller has tried again, or has given up
+        for node in callers:  # wait until each non-member has retried joining, or has given up
             wait_until(lambda node=node: self.primary.call("PUBLISH", "news", SECRET_VALUE) == 0
                        and (pings_sent(node) >= 2 or has_given_up(node)))
             node.client().ask("CLUSTER", "SCALE", "SHARDS", 2, "REPLICAS", 0)
@@ -140,11 +140,13 @@ class WaysInWithPassword(WaysIn, eirtest.TestCase):
 
 
 class WaysInWithSecret(WaysIn, eirtest.TestCase):
-    """Here the metadata carry the users and functions."""
+    """Runs the admission tests with cluster-secret, and with users and functions shared through the
+    cluster's metadata."""
 
     def give(self, node, credential):
         node.options.update({"cluster-secret": credential, "cluster-secret-required": "yes"})
-        # Only members get cluster-share, since a stranger with it would wait for the shared users.
+        # Set cluster-share only on the cluster's members. A node outside the cluster with that
+        # option would wait for the shared ACL users.
         if node in self._servers[:3]:
             node.require("of-clients").options["cluster-share"] = ("users", "functions")
 

@@ -71,7 +71,7 @@ class Clusters(ClusterCase):
                             ends[1], "--cluster-slots", "2", "--cluster-yes", "--cluster-pipeline",
                             "10"], check=True)
         self.fail_over(cluster)  # fail over to Valkey,
-        self.fail_over(cluster)  # and back to Eir
+        self.fail_over(cluster)  # then fail over from Valkey back to Eir
         self.assertEqual(eirtest.read_slots(cluster, keys), before)
 
     def test_the_tls_port_is_known_from_the_first_answer_on(self):
@@ -116,12 +116,12 @@ class Clusters(ClusterCase):
             links = [dict(zip(link[::2], link[1::2])) for link in one.call("CLUSTER", "LINKS")]
             return [link[b"create-time"] for link in links if link[b"direction"] == b"to"]
 
-        slow.signal(signal.SIGSTOP)  # its kernel still accepts connections
+        slow.signal(signal.SIGSTOP)  # the kernel still accepts connections for the paused node
         self.addCleanup(slow.signal, signal.SIGCONT)
         one.call("DEBUG", "CLUSTERLINK", "KILL", "TO", slow_id)
         wait_until(lambda: has_links_to(one, [slow.port]))
         created = outbound_links()
-        time.sleep(1.5)  # longer than a connect may take
+        time.sleep(1.5)  # longer than the timeout for connecting a bus link
         slow.signal(signal.SIGCONT)
         with slow.client() as subscriber:
             subscriber.call("SUBSCRIBE", "news")

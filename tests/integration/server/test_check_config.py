@@ -262,7 +262,8 @@ class Check(eirtest.TestCase):
             fcntl.fcntl(held, fcntl.F_SETLEASE, fcntl.F_WRLCK)
             check = pool.submit(run, server.folder, *server.process.args[1:], "--check-config")
             eirtest.wait_until(lambda: fcntl.fcntl(held, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
-            # The server opens the manifest too, so it gets a copy without the lease.
+            # Replace the manifest with a copy that has no file lease, so that the server does not
+            # block when it opens the manifest too.
             manifest.unlink()
             manifest.write_text(held.read())
             server.call("BGREWRITEAOF")

@@ -26,7 +26,8 @@ DISK_DEADLINE_SECONDS = 10
 
 
 def set_limit(server, count):
-    """Only the soft limit, since raising the hard one again takes privileges."""
+    """Sets the server's soft limit of open files, and returns the old one. The hard limit stays,
+    because raising it again would take privileges."""
     soft, hard = resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE)
     resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (count, hard))
     return soft
@@ -237,8 +238,8 @@ class Renegotiation(EncryptedCase):
         for count in range(1, 6):  # by the last PING, an I/O thread has the connection
             client.stdin.write(b"PING\n")
             wait_until(lambda count=count: output.read_bytes().count(b"+PONG") == count)
-        # Let the server finish its last send, whose completion would otherwise carry the refusal of
-        # the renegotiation.
+        # Let the server finish its last send first. Otherwise the completion of that send would
+        # also flush the refusal of the TLS renegotiation, which the server must send by itself.
         server.call("PING")
         client.stdin.write(b"R\n")
         wait_until(lambda: b"no renegotiation" in output.read_bytes(), 5)

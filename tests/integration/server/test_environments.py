@@ -44,7 +44,8 @@ class Parents(Place):
 @needs_filters
 class Filters(Place):
     def behind(self, rule, **options):
-        # A build that looks for leaks at its end traces itself, and hangs where that is forbidden.
+        # Turn off ASan's leak check: it traces its own process at exit, and hangs if the system
+        # call filter forbids that.
         return self.place_server("WITH='%s %s --'" % (SANDBOX, rule),
                                  environment={"ASAN_OPTIONS": "detect_leaks=0"}, **options)
 

@@ -209,7 +209,7 @@ class Exit(EncryptedCase):
             for options in ({}, threads):
                 with self.subTest(start=start.__name__, **options):
                     server = start(pidfile="eir.pid", enable_debug_command="yes", **options)
-                    server.call("DEBUG", "POPULATE", 200000)  # freeing them draws the exit out
+                    server.call("DEBUG", "POPULATE", 200000)  # freeing these keys slows the exit
                     with server.client() as client:
                         for _ in range(100):  # a busy connection moves to an I/O thread
                             client.call("PING")

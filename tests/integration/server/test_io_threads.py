@@ -167,7 +167,8 @@ class FullQueues(eirtest.TestCase):
             client.call("SUBSCRIBE", "news")
         message = os.urandom(700000)
         self.assertEqual(server.call("PUBLISH", "news", message), len(clients))
-        self.assertEqual(server.call("PING"), "PONG")  # although nobody reads yet
+        # The server answers although no subscriber has read its message yet.
+        self.assertEqual(server.call("PING"), "PONG")
         for client in reversed(clients):
             self.assertTrue(client.read_any()[2] == message)
 

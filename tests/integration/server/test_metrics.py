@@ -33,7 +33,8 @@ def documented(page):
     """The rows of a page of the reference, as (pattern of a name, the other cells)."""
     with open(os.path.join(REFERENCE, page), encoding="utf-8") as file:
         rows = [line.split(" | ") for line in file if line.startswith("| `")]
-    # The variable part of a name is in capitals: eir_slow_turns_N.
+    # The reference writes the variable part of a name in capitals, as in eir_slow_turns_N. Turn
+    # that part into a wildcard.
     return [(re.sub(r"[A-Z]+", r"\\w+", name), cells[1:])
             for cells in rows for name in re.findall(r"`(\w+)", cells[0])]
 
@@ -176,7 +177,9 @@ class Metrics(MetricsCase):
         # Each sleep is long enough to be the longest part of its turn, even on a busy machine.
         server.call("DEBUG", "SLEEP", 0.2)
         server.call("DEBUG", "SLEEP", 0.2)
-        server.call("PING")  # a turn is counted at its end, after its replies and its page
+        # Run one more turn: a turn is counted only at its end, after it has produced its replies
+        # and any metrics page.
+        server.call("PING")
         page = self.metrics(server)
         slept = {"cause": "DEBUG SLEEP"}
         self.assertEqual(page.value("eir_slow_turns_total", **slept), 2)
@@ -227,7 +230,7 @@ class Metrics(MetricsCase):
 @unittest.skipUnless(PROMETHEUS, "prometheus is not installed")
 class RealPrometheus(MetricsCase):
     def query(self, prometheus, text):
-        """{instance: values} of a query."""
+        """Runs a Prometheus query, and returns {instance: values}."""
         return {row["metric"].get("instance"): row.get("values") or [row["value"]]
                 for row in prometheus.query(text)}
 
@@ -259,7 +262,7 @@ class RealPrometheus(MetricsCase):
             self.assertEqual([line for line in log if "level=info" not in line], [])
 
     def scrape_errors(self, prometheus):
-        """{instance: what went wrong with its last page}."""
+        """Returns the error of Prometheus's last scrape of each instance, by instance."""
         targets = prometheus.get("targets")["activeTargets"]
         return {target["labels"]["instance"]: target["lastError"] for target in targets}
 

@@ -12,7 +12,8 @@ from web.pages import PagesCase, ask
 
 
 def send_raw(port, request):
-    """The whole answer to these bytes, up to the end of the connection."""
+    """Sends raw bytes to a port, and returns all that the server answers until it closes the
+    connection."""
     with socket.create_connection(("127.0.0.1", port), timeout=30) as connection:
         connection.sendall(request)
         answer = b""
@@ -95,7 +96,7 @@ class Probes(PagesCase):
             # An answer on a second connection shows that the first connection was accepted.
             self.assertEqual(ask(server.pages, "/live")[0], 200)
             server.signal(signal.SIGSTOP)
-            time.sleep(5.5)  # longer than an HTTP client may take to send its request
+            time.sleep(5.5)  # exceed the server's time limit for receiving an HTTP request
             server.signal(signal.SIGCONT)
             self.assertEqual(ask(server.pages, "/live")[0], 200)
             connection.sendall(b"TP/1.0\r\n\r\n")
@@ -170,8 +171,9 @@ class Probes(PagesCase):
         return nodes
 
     def expect_not_ready_after_a_look_round(self, node):
-        """Checks that the node stays not ready beyond its first three seconds. Before then, no node
-        reports ready on the grounds that it waits for other nodes."""
+        """Checks that /ready keeps answering 503 beyond the node's first three seconds. Only after
+        that time could the node assume that the other nodes are absent, and report ready for that
+        reason."""
         def has_looked_round():
             uptime = int(node.client().info()["uptime_in_seconds"])
             self.assertEqual(ask(node.pages, "/ready")[0], 503, "after %d s" % uptime)
@@ -195,7 +197,7 @@ class Probes(PagesCase):
         node = first_in_role(nodes, "master")
         node.call("SET", eirtest.key_in_slot(min(eirtest.owned_slots(node.client()))), "v")
         eirtest.wait_replicated(node)
-        node.kill()  # its replica takes over
+        node.kill()  # the killed primary's replica takes over
         self.assertIn("db0", self.expect_ready_with_data(node))
         # The node returns without its files before any peer has seen it die, so its place in the
         # shard still looks taken.
@@ -206,7 +208,8 @@ class Probes(PagesCase):
         for other in others:
             other.signal(signal.SIGCONT)
         self.expect_ready_with_data(node)
-        # Now the cluster knows a node that is gone for good, which is nothing to wait for.
+        # The cluster now lists a node that is gone for good. A restarted node must become ready
+        # without waiting for it.
         node.kill()
         self.expect_ready_with_data(node)
         # Kill all nodes, and then start each one only when the one before it is ready.
@@ -215,8 +218,8 @@ class Probes(PagesCase):
         for node in nodes:
             node.start(wait=False)
             self.wait_page(node, "/ready", 200)
-        # A primary that had recorded that it held the key waits for the replica that is gone, which
-        # might have the key. SERVE-EMPTY ends that wait.
+        # A primary that restarts empty, but had recorded that it held data, waits for its missing
+        # replica, which might still have them. CLUSTER SERVE-EMPTY ends that wait.
         for node in nodes:
             if "data are missing" in node.log():
                 node.client().ask("CLUSTER", "SERVE-EMPTY")
@@ -271,7 +274,7 @@ class Ports(PagesCase):
             refused = client.ask("CONFIG", "SET", "http-port", server.port)
             self.assertIn("Unable to listen on this port", str(refused))
             self.assertEqual(ask(server.pages, "/live")[0], 200)
-            # The port also closes and opens again while BGSAVE runs.
+            # http-port can be closed and reopened even while BGSAVE runs.
             client.call("SET", "k", "v")
             client.call("CONFIG", "SET", "rdb-key-save-delay", 3000000)
             client.call("BGSAVE")

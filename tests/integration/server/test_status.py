@@ -169,7 +169,9 @@ class Content(PagesCase):
         cluster = self.start_named_cluster(shards=2, replicas=0)
         viewer, other = cluster.primary_of(0), cluster.primary_of(SLOT_COUNT - 1)
         wait_until(lambda: entry(viewer, other)["stats"])
-        time.sleep(2.5)  # longer than a round's pause and the age of stale statistics together
+        # Wait longer than the pause between two polls of the peers' statistics, plus the time after
+        # which those statistics are stale.
+        time.sleep(2.5)
         other.call("CONFIG", "SET", "maxmemory", 1000)
         self.assertEqual(entry(viewer, other)["stats"]["maxmemory_bytes"], 1000)
 

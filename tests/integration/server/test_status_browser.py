@@ -20,7 +20,8 @@ MARKUP = "<img/src=x/onerror=alert(1)>&amp;</script>"
 
 
 def hundred_nodes(sample):
-    """A real status, with its node made into 33 shards of three and a witness."""
+    """Returns status data for 100 nodes: 33 shards of three nodes, and a witness. They are built
+    from `sample`, the status of a real node."""
     made = copy.deepcopy(sample)
     made["health"] = {"level": "warning", "summary": "Node eir-40 is down",
                       "impact": "All requests are served", "since": sample["time"] - 754_000,
@@ -241,7 +242,8 @@ class Page(PagesCase, planner.PlannerCase):
         self.scene("one-shard")
 
     def serve_instead(self, server, made):
-        """The port of a proxy for the server's files, with a made-up status."""
+        """Starts an HTTP proxy that serves the server's status page, but with `made` as
+        /status.json. Returns the proxy's port."""
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_GET(self):
                 is_status = self.path == "/status.json"

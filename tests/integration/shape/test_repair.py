@@ -1,4 +1,5 @@
-"""A cluster with a shape replaces replicas, empties nodes, and spreads its shards over zones."""
+"""A cluster with declared numbers of shards and replicas replaces lost replicas, drains nodes, and
+spreads its shards over zones."""
 import eirtest
 from eirtest import wait_until
 from planner import Data, PlannerCase, order, plan, slots_by_node, wait_plan

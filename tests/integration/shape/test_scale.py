@@ -71,7 +71,8 @@ class Scale(PlannerCase):
 
 class Functions(PlannerCase):
     def grow_with_a_library(self, **options):
-        """Returns the logs, once both primaries can call the library's function."""
+        """Loads a function library, adds a second shard, and checks that both primaries can call
+        the function. Returns the logs of all nodes."""
         cluster = self.form(1, 3, **options)
         cluster.primary_of(0).call("FUNCTION", "LOAD", "#!lua name=shop\n"
                                    "redis.register_function('one', function() return 1 end)")
@@ -124,7 +125,8 @@ class Memory(PlannerCase):
         self.expect_shape(cluster, 1, 0)
         (primary,) = [node for node in cluster.nodes if node.call("DBSIZE") > 0]
         (spare,) = [node for node in cluster.nodes if node is not primary]
-        # Because it balances memory, the leader always has a recent load report from the spare.
+        # Lower the spare's memory limit while the leader has a recent report with the old limit.
+        # The leader always has a recent report, because it balances memory.
         self.limit(spare, 100_000)
         order(primary, "DRAIN")
         wait_plan(asked, state="waiting", reason=lambda text: "memory" in text)

@@ -1,5 +1,6 @@
-"""What a node holds ends with it: the clients that a lost member has relayed, and the subscribers
-and client-side caches of a primary that was replaced without hearing of it."""
+"""Tests that clients are disconnected when the node that they depend on is lost: the clients that a
+lost member has relayed, and the subscribers and caching clients of a primary that was replaced
+without hearing of it."""
 import subprocess
 import unittest
 
@@ -44,7 +45,8 @@ class Relays(Case):
         self.assertIn("the relaying node " + reason, self.primary.log())
 
     def without_goodbyes(self):
-        """As when a host loses power, no end of a relayed connection reaches the primary."""
+        """Drops the lost member's packets to the primary's client port. As when a host loses power,
+        the primary then sees no relayed connection close."""
         return outages.dropped("ip saddr %s tcp dport %d"
                                % (outages.address_of(self.lost), self.primary.port))
 
@@ -80,7 +82,8 @@ class Relays(Case):
     @eirtest.long
     def test_a_cut_of_the_client_port_ends_requests_and_loses_no_job(self):
         """Only the relay's connections to the primary's client port are cut. The relaying node
-        still answers on the bus, so the primary gives jobs to its blocked workers."""
+        still answers on the bus, so the primary still pops jobs for the relayed clients in
+        BRPOP."""
         self.start(cluster_node_timeout=60000)
         worker, leaver, writer = (Client(self.lost.options["primary-port"], timeout=90)
                                   for _ in range(3))
@@ -117,7 +120,8 @@ class Relays(Case):
         self.assertEqual(Client(self.lost.options["primary-port"]).call("PING"), "PONG")
 
     def test_a_client_that_comes_after_a_quiet_time_gets_a_new_wait(self):
-        """Nothing has told the relay whether the primary was back meanwhile."""
+        """A later client waits for the lost primary anew: without clients, the relay cannot know
+        whether the primary was back meanwhile."""
         self.start(cluster_node_timeout=60000)
         port = self.lost.options["primary-port"]
         with self.without_goodbyes():
@@ -187,8 +191,8 @@ class Listeners(Case):
             self.expect_closed_when_cut_off(cluster.primary_of(0), outages.KEY)
 
     def test_short_gaps_in_the_lease_close_none(self):
-        """The time from the first gap in the lease to the last is longer than a single gap may last
-        before listening clients are closed."""
+        """The primary loses its lease briefly, several times. Subscribers and caching clients must
+        stay connected, although one gap as long as the whole series would close them."""
         self.start(cluster_node_timeout=60000)
         listeners = self.listen(self.primary, "k")
         subscriber, cache = listeners[0], listeners[-1]

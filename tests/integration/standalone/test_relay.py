@@ -1,4 +1,5 @@
-"""primary-port: what a client sees through a node that relays, and what it may not gain there."""
+"""Tests primary-port: what a client sees when a node relays it to the primary, and that relaying
+gives the client no additional rights."""
 import os
 import signal
 import socket
@@ -136,7 +137,8 @@ class Relaying(RelayCase):
 
         # A client that has closed its side, and does not read.
         reader = door(self.replica)
-        # Once the client is relayed, closing its side late no longer counts as giving up.
+        # Send PING first, so that the client is already relayed to the primary. The relay then does
+        # not take its half-closed socket as a sign that it has given up.
         reader.call("PING")
         reader.send_bytes(encode("GET", "big") * 64)
         reader.socket.shutdown(socket.SHUT_WR)
@@ -181,7 +183,8 @@ class Relaying(RelayCase):
 
 
 class SlowReader(threading.Thread):
-    """Requests 8 MiB and QUIT, and reads 16 KiB a second until it is told to hurry."""
+    """A slow client: it requests 8 MiB of replies and sends QUIT, then reads 16 KiB a second until
+    `hurries` is set."""
 
     def __init__(self, client):
         super().__init__(daemon=True)
@@ -223,7 +226,8 @@ class Stalls(RelayCase):
 
     @eirtest.long
     def test_only_a_client_that_reads_nothing_is_closed_and_only_after_its_primary(self):
-        """All cases share one wait, since the relay's patience is half a minute."""
+        """This test runs all its cases during one wait, since the relay's timeout is half a
+        minute."""
         gets, login = encode("GET", "big") * 32, {"password": "sesame"}
         self.start_with_value(loop_backend="epoll")
         draining = self.stall(gets, **login)
@@ -375,7 +379,8 @@ class Failovers(RelayCase):
 
 
 def forge(node, kind):
-    """What a client gets that introduces itself as a relay does, without a member's key."""
+    """Poses as a relaying node without having a cluster member's key, and returns what the server
+    answers."""
     client = Client(node.port)
     client.send_bytes(HELLO)
     challenge = client.read().encode()
@@ -475,8 +480,8 @@ class Encryption(RelayCase):
         with open("/proc/net/tcp", encoding="ascii") as table:
             ends = [row for row in map(str.split, table)
                     if row[2].endswith(":%04X" % port) and row[3] == "01"]
-        # The primary's TLS port has at least two connections: the client `direct`, and the relay's
-        # hop for the client `held`.
+        # The primary's TLS port has at least two connections: the client `direct`, and the one that
+        # the relaying node opened for the client `held`.
         self.assertGreaterEqual(len(ends), 2)
 
         # The primary's TLS options apply to relayed clients, even if the relaying node's options
@@ -540,8 +545,9 @@ class Hosts(eirtest.TestCase):
         here, there = primary.machine, replica.machine
 
         self.assertEqual(here.cli("127.0.0.1", 6380, "PING"), "PONG\n")
-        # In the last two of `ways`, the client is on a member's host, from where it may replicate
-        # at the ordinary `port`.
+        # Each pair is a client's machine and the address that it connects to. In the last two, the
+        # client is on a cluster member's host, from where replication through the ordinary `port`
+        # is allowed.
         ways = [(outside, here.address), (outside, there.address), (there, "127.0.0.1"),
                 (there, here.address), (here, there.address)]
         for machine, host in ways:

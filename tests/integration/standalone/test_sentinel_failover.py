@@ -147,7 +147,7 @@ class Failover(sentinels.TestCase):
             wait_until(lambda: str(ask(old, "CKQUORUM", NAME)).startswith("OK 3")
                        and outages.has_short_lease(old))
             with connect(old, protocol=3) as client:
-                client.send("SUBSCRIBE", "+nothing")  # so that the client stays connected
+                client.send("SUBSCRIBE", "+nothing")  # subscribing keeps the client connected
                 client.read_push()
                 with fault(old):
                     wait_until(lambda: named_port(others[0]) not in (None, old.port), 30)

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""A cluster whose source is another Eir cluster. tests/interop/test_way_in.py has Valkey's."""
+"""Tests a cluster that replicates from another Eir cluster (CLUSTER SOURCE).
+tests/interop/test_way_in.py tests Valkey as the source."""
 import eirtest
 import one_shard
 from eirtest import wait_until
@@ -56,8 +57,9 @@ class Source(one_shard.TestCase):
         self.assertEqual(cut.call("CLIENT", "KILL", "TYPE", "primary"), 1)
         wait_until(lambda: follows(restarted, self.primary) and follows(cut, self.primary), 20)
         self.expect_everywhere(b"first")
-        # The restarted replica's data are marked as coming from the source, so as the primary it
-        # may load the next source over them.
+        # The restarted replica's data are marked as replicated from an outside server (CLUSTER
+        # SOURCE). So once it is the primary, it may replace them by the data of another such
+        # server.
         restarted.call("CLUSTER", "FAILOVER")
         wait_until(lambda: self.shard.primaries() == [restarted])
         self.source = self.start_server(repl_diskless_sync_delay=0)

@@ -1,5 +1,5 @@
-"""Standalone client mode keeps one shard, and loses nothing in silence when it is switched on or
-off, or when members disagree."""
+"""Tests that standalone client mode allows only one shard. Nothing may be lost silently when the
+mode is switched on or off, or when members disagree about it."""
 import eirtest
 import one_shard
 import planner
@@ -55,8 +55,8 @@ class Switching(one_shard.TestCase):
         voters.promote(shard, replicas[0])
         self.assertIn("has cluster-client-mode cluster", replicas[0].log())
 
-        # A member that is still in cluster client mode orders a second shard, but the primary in
-        # standalone client mode refuses.
+        # A second shard is requested through a member that still has cluster-client-mode cluster.
+        # The primary is already in standalone client mode, and refuses to move slots.
         spare = self.new_member(**{**shard.options, "cluster_replicas_per_shard": 0}).start()
         planner.order(old, "SCALE", "SHARDS", 2, "REPLICAS", 0)
         wait_until(lambda: ONE_SHARD in replicas[0].log(), 30, "the primary refuses the move")

@@ -61,7 +61,7 @@ class Chaos(unittest.TestCase):
 
     @eirtest.long
     def test_a_round_of_all_faults_finds_no_violation(self):
-        """Two runs side by side take half of the faults each."""
+        """Starts two chaos runs in parallel, each with half of the kinds of fault."""
         listed = self.finish(self.start("--help"))[1].partition("\nfaults:\n")[2]
         names = [line.split()[0] for line in listed.splitlines()]
         self.assertIn("cut-partial", names)

@@ -52,7 +52,7 @@ class Files(eirtest.TestCase):
         return self.path
 
     def fill(self, client):
-        """Every type, in small and large forms."""
+        """Creates keys of every type, both small and large."""
         for size in (1, 20, 3000, 40000):
             client.call("SET", "string:%d" % size, "x" * size)
         client.call("SET", "integer", 12345, "PX", 100000000)
@@ -156,7 +156,7 @@ class Beside(Files):
 
     def test_valid_files(self):
         samples = glob.glob(os.path.join(SAMPLES, "**", "*.rdb"), recursive=True)
-        for codec in "lz4", "zstd":  # Valkey 9.2's forms
+        for codec in "lz4", "zstd":  # skip the compressed RDB formats of Valkey 9.2
             samples.remove(os.path.join(SAMPLES, "released", codec, "dump.rdb"))
         foreign = (os.path.join(SAMPLES, "redis"), os.path.join(SAMPLES, "released", "pinned"))
         samples = [path for path in samples if not path.startswith(foreign)]

@@ -11,7 +11,8 @@ SPECTRUM = rb"^\x1b\[38;5;0m(\x1b\[48;5;\d+m.){31}\x1b\[0m\n$"
 
 class Measures(cli.TestCase):
     def start(self, server, *words):
-        """A client that has no end by itself; the test reads its lines."""
+        """Starts eir-cli in a mode that never exits by itself. Returns the process, so that the
+        test can read its output."""
         client = subprocess.Popen([eirtest.eir_cli(), "-p", str(server.port), *words],
                                   stdout=subprocess.PIPE, stderr=subprocess.PIPE)
 

@@ -11,7 +11,7 @@ import eirtest
 GREY, PLAIN = "\x1b[90m", "\x1b[0m"
 WAITING = "Reading messages... (press Ctrl-C to quit or any key to type command)"
 
-# Lines and what --test_hint says of them, here and in valkey-cli.
+# Command lines for which eir-cli and valkey-cli must print the same hint with --test_hint.
 HINTED = [
     "set ", "set k", "set k ", "set k v ", "SET k v e", 'set "a b" ', "get k ", "get k v ",
     "config set ", "config set a ", "config set a b ", "zadd k ", "zadd k nx ", "zadd k nx 1 ",
@@ -60,7 +60,7 @@ class Typing(PromptCase):
         prompt.type("set ")
         hint = prompt.expect(PLAIN).split(GREY)[1]
         self.assertEqual(len("127.0.0.1:%d> set %s" % (server.port, hint)), 79)
-        prompt.type("\x15")  # forgets the line
+        prompt.type("\x15")  # Ctrl-U clears the typed line
         self.assertEqual(prompt.end(), 0)
 
     def test_hints_are_a_preference(self):

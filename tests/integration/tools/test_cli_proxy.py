@@ -48,7 +48,8 @@ class Tools(eirtest.TestCase):
         client = proxies.connect(self.low, PINNED)
         client.call("MSET", "a", 1, "b", 2)
         self.reshard(4090)
-        # Without proxy-port, --cluster-pipeline would ask for a move key by key.
+        # --cluster-pipeline normally makes the tool move slots key by key, but must not do so in a
+        # cluster with proxy-port.
         self.reshard(10, "--cluster-pipeline", 5)
         wait_until(lambda: self.cluster.primary_of(proxies.pinned_slot(PINNED)) is self.high)
         eir("rebalance", self.low.address)

@@ -21,7 +21,8 @@ class Session:
         test.addCleanup(self.process.kill)
 
     def say(self, line, *expected):
-        """Sends a line, if any, and reads until the expected ones have come in their order."""
+        """Sends `line` to the process, unless it is empty. Then reads the output until the
+        `expected` lines have appeared in order."""
         self.process.stdin.write(line + b"\n" if line else b"")
         for wanted in expected:
             while (got := self.process.stdout.readline()) != wanted + b"\n":

@@ -36,7 +36,7 @@ class Snapshots(cli.TestCase):
             file.write(b"yesterday")
 
     def check_only_old(self):
-        """The old file is as it was, and nothing lies beside it."""
+        """Checks that the old backup.rdb is unchanged, and is the only file in its directory."""
         self.assertEqual(self.read(), b"yesterday")
         self.assertEqual(os.listdir(self.folder), ["backup.rdb"])
 

@@ -312,7 +312,7 @@ class Creating(TestCase):
         for answers in (["no"], ["YES"], [""], []):
             self.assertIn("Can I set the above configuration", eir("create", *places,
                                                                    answers=answers))
-            # With two primaries the tool asks another question.
+            # With only two primaries, `create` shows a different prompt, so decline that one too.
             self.refuse(*places[:2], answers=answers)
         self.assertEqual([known_nodes(node) for node in self.nodes], [1, 1, 1])
         eir("create", *places, answers=["yes"])

@@ -333,8 +333,8 @@ class Isolation(Local):
         self.assertTrue(self.local("start", 0)["in_sync"])
 
     def test_the_nodes_of_one_start_give_up_on_an_isolated_primary_together(self):
-        """If `start` waited for each of the five other nodes separately, it would exceed the
-        timeout."""
+        """`start all` must wait for the five nodes that are not isolated at the same time. Waiting
+        for each in turn would exceed the timeout."""
         self.up()
         self.local("isolate", "primary:0")
         self.local("kill", "all")

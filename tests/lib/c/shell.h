@@ -14,7 +14,7 @@
 #define SHELL_CLIENTS 4
 
 struct shell {
-    struct memory_disk *disk; /* borrowed */
+    struct memory_disk *disk; /* borrowed; the in-memory disk with the node's files */
     struct node *node;
     struct node_effects effects;
     struct list jobs;

@@ -24,7 +24,8 @@ NAMES = ("redis-py", "go-redis", *NODE_PACKAGES)
 
 
 def why_missing(name):
-    """None if the driver can run."""
+    """Returns why the test program for the client library `name` cannot run here, or None if it
+    can."""
     if name in NODE_PACKAGES:
         return None if modules(NODE_PACKAGES[name]) else "npm, or its registry, is missing"
     if name == "go-redis":

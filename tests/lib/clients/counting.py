@@ -55,7 +55,7 @@ class Counter(threading.Thread):
         try:
             self.client.socket.shutdown(socket.SHUT_RDWR)
         except OSError:
-            pass  # the server has ended first
+            pass  # the server has already closed the connection
         self.join()
         self.client.close()
 

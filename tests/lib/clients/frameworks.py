@@ -136,7 +136,8 @@ class Driver(Program):
         self.order("resume")
 
     def order(self, word):
-        # wait_for reports the driver's exit and its cause.
+        # Ignore a broken pipe: if the client program has exited, wait_for reports that and its
+        # cause.
         with contextlib.suppress(BrokenPipeError):
             os.write(self.process.stdin.fileno(), word.encode() + b"\n")
 
@@ -165,7 +166,7 @@ def wait_working(drivers, when):
     """Waits until each driver has run a job that it sends from now on. Returns how many jobs each
     had sent before."""
     began = time.monotonic()
-    # The count is one higher, because a job may be on its way.
+    # Count one job more than each driver has reported, because it may be sending one right now.
     counts = {driver: len(driver.sent) + 1 for driver in drivers}
     wait_for(drivers, lambda driver: driver.works_since(counts[driver]), "all work " + when, 60)
     print("All work %s: %.1f s" % (when, time.monotonic() - began))
@@ -197,7 +198,8 @@ def check_jobs_run_once(jobs):
     released = {}
 
     def has_run_all(driver):
-        if time.monotonic() > released.get(driver, 0) + 2:  # repeat, since releasing may fail
+        # Release the held jobs again every two seconds, because an attempt may fail.
+        if time.monotonic() > released.get(driver, 0) + 2:
             released[driver] = time.monotonic()
             driver.release()
         return jobs[driver] <= driver.done

@@ -16,7 +16,8 @@ LIBRARIES = ("ioredis@5", "redis@5")
 
 
 def modules(libraries=LIBRARIES):
-    """The directory with the libraries, installed once per user; None if that fails."""
+    """Returns the directory with the Node.js client libraries, which are installed once per user.
+    Returns None if the installation fails."""
     if not shutil.which("npm") or not shutil.which("node"):
         return None
     cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
@@ -40,7 +41,8 @@ def modules(libraries=LIBRARIES):
 
 
 class NodeProcess:
-    """A running node_client.js, or another script with its arguments."""
+    """A Node.js process that runs node_client.js, or another script that takes the same
+    arguments."""
 
     def __init__(self, library, folder, keys_file, ports, script="node_client.js"):
         environment = dict(os.environ, NODE_PATH=os.path.join(folder, "node_modules"))

@@ -1,11 +1,11 @@
-"""JSON documents as Python values, with random commands and what each must answer: a model that
-shares no idea with the server's text and runs."""
+"""A model of the JSON commands: keeps documents as Python values, and generates random commands
+with their expected replies. It has nothing in common with how the server stores documents."""
 import copy
 import json
 import random
 from typing import Any
 
-Place = tuple[Any, Any]  # a container, and a name or an index in it
+Place = tuple[Any, Any]  # where a JSON value is: its container, and its name or index there
 Step = tuple[str, Any]
 NAMES = ["a", "b", "q\"\n", "é", *("k%d" % number for number in range(8))]
 

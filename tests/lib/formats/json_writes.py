@@ -49,7 +49,8 @@ def write_of(rng: random.Random) -> list[Any]:
 
 
 def write_rounds(client: Any, rounds: int) -> None:
-    """Each round leaves its documents under keys of their own, whose names have its seed."""
+    """Runs rounds of random JSON writes. Each round leaves its documents under separate keys, whose
+    names end with the round's random seed."""
     for seed in range(rounds):
         rng = random.Random(seed)
         requests: list[Any] = [

@@ -194,8 +194,9 @@ def group_of(words: list[Any], has_times: bool) -> dict[bytes, Any]:
     del group[b"lag"]
     group.pop(b"nacked-count", None)
     consumers = [fields_of(consumer) for consumer in group[b"consumers"]]
-    # In Eir, released entries belong to the consumer without a name. Redis lists them under that
-    # name in the group's entries too, but has no such consumer.
+    # In Eir, pending stream entries that their consumer has released belong to a consumer with an
+    # empty name. Redis shows that name in the group's pending entries too, but lists no such
+    # consumer.
     group[b"consumers"] = [consumer for consumer in consumers if consumer[b"name"] != b""]
     if not has_times:
         for consumer in consumers:
@@ -245,7 +246,8 @@ def state_of(server: Any, has_times: bool = True) -> State:
 
 
 def differences(wanted: State, found: State) -> list[str]:
-    """A short line for each part that differs."""
+    """Compares two states of a server's data, and returns a short line for each entry that
+    differs."""
     def first(one: Any, other: Any) -> str:
         if isinstance(one, list) and isinstance(other, list) and len(one) == len(other):
             one, other = next(pair for pair in zip(one, other) if pair[0] != pair[1])

@@ -1,5 +1,5 @@
-"""The files that real Redis servers wrote (tests/data/redis), and a server's contents in the form
-in which those of the samples are recorded."""
+"""The sample files that real Redis servers wrote (tests/data/redis). Also reads a running server's
+contents, in the form in which the samples' contents are recorded."""
 import json
 import os
 from typing import Any
@@ -46,8 +46,9 @@ def stream_of(client: Any, key: bytes) -> dict[str, Any]:
     stream["groups"] = [named(group, "name", "last-delivered-id", "entries-read", "pending",
                               "consumers") for group in stream["groups"]]
     for group in stream["groups"]:
-        # Both servers list released entries under the empty name; only Eir has such a consumer.
-        # No AOF of commands says when a consumer was last seen.
+        # Leave out the consumer with the empty name: both servers list released entries under that
+        # name, but only Eir has such a consumer. Also leave out when a consumer was last seen,
+        # which an AOF of commands does not record.
         group["consumers"] = [named(consumer, "name", "pending")
                               for consumer in group["consumers"] if consumer[1] != ""]
     return stream
@@ -69,7 +70,8 @@ def value_of(client: Any, key: bytes) -> dict[str, Any]:
 
 
 def contents(server: Any) -> dict[str, Any]:
-    """{"database key": value}, and the code of the libraries."""
+    """Returns a dict of the server's data: each value under "<database> <key>", and the code of the
+    function libraries under "libraries"."""
     with server.client() as client:
         found = {"libraries": [text(library[-1])
                                for library in client.call("FUNCTION", "LIST", "WITHCODE")]}

@@ -76,7 +76,8 @@ def unpack(archive, root):
 
 
 class Container:
-    """An image under crun, with a read-only root. `borrowed` are directories of the host."""
+    """A container image that is run by crun, with a read-only root. `borrowed` lists the host's
+    directories that the container uses."""
 
     # Docker's default capabilities, without those that the images do not use.
     CAPABILITIES = ["CAP_CHOWN", "CAP_DAC_OVERRIDE", "CAP_KILL", "CAP_SETGID", "CAP_SETUID"]
@@ -131,7 +132,7 @@ class Container:
         return b'"running"' in state.stdout
 
     def stop(self, signal="TERM"):
-        """Returns the exit status."""
+        """Sends the container a signal, and returns its exit status; None if it was not started."""
         if self.process is None:
             return None
         subprocess.run([*self.crun, "kill", "eir", signal], capture_output=True, check=False)

@@ -39,7 +39,8 @@ EVERYTHING = {
     "affinity": {"nodeAffinity": {}}, "podAnnotations": {"a": "b"},
     "podLabels": {"team": "shop", "eir/role": "other"}}
 
-# In place of Kubernetes' DNS: the files in PORTS have the pods' names, and hold their ports.
+# A wrapper of the command-line client that stands in for Kubernetes' DNS. The directory $PORTS has
+# a file named after each pod, which holds that pod's port.
 CLI = r"""#!/bin/bash
 words=()
 for word; do
@@ -77,7 +78,8 @@ def render(**values):
 
 
 def empty_kubernetes(objects):
-    """The replies, by path, of an API server that knows the kinds of these objects and has none."""
+    """Returns the replies, by URL path, of a fake Kubernetes API server that knows the kinds of
+    `objects` but stores no object."""
     replies = {"/version": {"major": "1", "minor": "33", "gitVersion": "v1.33.0"},
                "/api": {"versions": ["v1"]}, "/apis": {"groups": []}}
     for version, kind in {(item["apiVersion"], item["kind"]) for item in objects}:
@@ -94,7 +96,8 @@ def empty_kubernetes(objects):
 
 
 def render_in_cluster(**values):
-    """As `helm install` renders: with answers to `lookup`."""
+    """Renders the chart as `helm install` does: a mock Kubernetes API answers the templates'
+    `lookup` calls."""
     replies = empty_kubernetes(render(**values).values())
 
     class Handler(http.server.BaseHTTPRequestHandler):

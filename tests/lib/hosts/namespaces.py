@@ -22,7 +22,7 @@ class NamespaceError(Exception):
 
 
 class Unavailable(NamespaceError):
-    """This machine or user cannot make the network."""
+    """The test's network namespaces cannot be set up on this machine, or by this user."""
 
 
 def _in_new_thread(function: Callable[[], Result]) -> Result:
@@ -50,7 +50,7 @@ class Namespace:
         os.close(self.descriptor)
 
     def enter(self) -> None:
-        """Moves the calling thread into the namespace."""
+        """Moves the calling thread into this network namespace."""
         if _libc.setns(self.descriptor, CLONE_NEWNET) != 0:
             raise NamespaceError("cannot enter a network namespace: "
                                  + os.strerror(ctypes.get_errno()))

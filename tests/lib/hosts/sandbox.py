@@ -26,7 +26,7 @@ except ImportError:
 
 
 def calls_of(group, known):
-    """The system calls of a group, including those of nested groups."""
+    """Returns the system calls in one of systemd's filter groups, including nested groups."""
     calls = set()
     for word in known.get(group, []):
         calls |= calls_of(word, known) if word.startswith("@") else {word}
@@ -81,7 +81,8 @@ def enter_unit(path):
             refuse(name, "EPERM", seccomp.Arg(2, seccomp.MASKED_EQ, 4, 4))
         refuse("mmap", "EPERM", seccomp.Arg(2, seccomp.MASKED_EQ, 6, 6))
     if "RestrictAddressFamilies=" in text:
-        refuse("socket", "EAFNOSUPPORT", seccomp.Arg(0, seccomp.GT, 10))  # families above AF_INET6
+        # Refuse sockets of all address families above AF_INET6, which is 10.
+        refuse("socket", "EAFNOSUPPORT", seccomp.Arg(0, seccomp.GT, 10))
     allow_only(re.findall(r"^SystemCallFilter=(.*)$", text, re.M))
 
 

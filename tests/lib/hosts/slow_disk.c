@@ -19,7 +19,7 @@
 /* The slow disk's settings and counters, which the test shares through a mapped file. */
 static volatile struct {
     int64_t delay_us;
-    int64_t failures;    /* still to come */
+    int64_t failures;    /* how many more syncs are to fail */
     int64_t synced_size; /* the file's size when the last completed sync began */
     int64_t holds_writes;
     int64_t held_writes; /* how many writes have been blocked so far */

@@ -7,12 +7,13 @@ import re
 import eirtest
 from eirtest import wait_until
 
-# Without this header, a page counts as overdue after two seconds, which a loaded machine may take.
+# An HTTP header that gives the server more time to build a page. The default is two seconds, which
+# a loaded machine may exceed.
 PATIENT = {"X-Prometheus-Scrape-Timeout-Seconds": "50"}
 
 
 def ask(port, path, method="GET", headers=None):
-    """(status, text) of a page."""
+    """Sends an HTTP request to a local port. Returns the response's status code and body."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=30)
     try:
         connection.request(method, path, headers=headers or {})

@@ -7,7 +7,7 @@
 #define ACTIONS      400
 #define HEALING_MS   (20 * SILENCE_MS)
 #define ROUND_MS     20
-#define HEALED_PROOF 3 /* values that must commit after healing */
+#define HEALED_PROOF 3 /* how many proposals must commit after all faults have ended */
 
 static unsigned draw_node(struct world *world)
 {
@@ -65,8 +65,8 @@ static void partition(struct world *world)
     split(world, (unsigned)prng_below(&world->prng, 1u << world->node_count));
 }
 
-/* A leader is cut off just as it proposes, alone or with one other node. That leaves the most
- * uncommitted values behind. */
+/* Cuts a leader off, alone or with one other node, just as it makes a proposal. That timing leaves
+ * the most uncommitted proposals behind. */
 static void cut_leader(struct world *world)
 {
     unsigned first = draw_node(world);
@@ -116,7 +116,8 @@ static void hand_over(struct world *world)
 
 static void lose_store(struct world *world)
 {
-    /* Lose stores rarely, or few groups would survive to be healed. */
+    /* Destroy a node's metadata file only rarely; otherwise few consensus groups would survive
+     * until the faults end. */
     if (!prng_chance(&world->prng, 1, 3)) return;
     unsigned index = draw_node(world);
     struct buffer *disk = &world->nodes[index].disk;
@@ -181,9 +182,10 @@ static bool has_majority_left(const struct world *world, const struct voter_conf
     return left >= voter_config_majority(config);
 }
 
-/* Whether the group can still commit. It may be stuck for good if the lost stores were a majority
- * of voters that may have to decide, or the only stores with a value that one of two voters had
- * committed alone. */
+/* Whether the consensus group can still commit after nodes have lost their metadata files. It may
+ * be stuck for good if those nodes were a majority of a set of voters that may have to decide. It
+ * may also be stuck if only their files had a version that one of two voters had committed
+ * alone. */
 static bool can_progress(const struct world *world)
 {
     const struct proposal *committed = world_proposal(world, world->newest_committed);
@@ -206,8 +208,8 @@ static bool can_progress(const struct world *world)
     return known.term > 0;
 }
 
-/* Runs one round of what gossip and failure detection do all the time: nodes pass values on, and
- * update their suspicions. */
+/* Simulates one round of gossip and failure detection: each node sends its committed metadata to a
+ * random node, and updates which voters it suspects. */
 static void run_round(struct world *world)
 {
     for (unsigned i = 0; i < world->node_count; i++) world_relay(world, i, draw_node(world));
@@ -227,7 +229,8 @@ static void check_progress(struct world *world)
         propose(world);
         run_round(world);
     }
-    for (int i = 0; i < 6 * SILENCE_MS / ROUND_MS; i++) run_round(world); /* stragglers arrive */
+    /* Let delayed messages arrive. */
+    for (int i = 0; i < 6 * SILENCE_MS / ROUND_MS; i++) run_round(world);
     for (unsigned i = 0; i < world->node_count * world->node_count; i++)
         world_relay(world, i / world->node_count, i % world->node_count);
     world_run(world, SILENCE_MS);

@@ -19,7 +19,8 @@ static const char *const invariant_names[INVARIANT_COUNT] = {
 
 struct plant {
     const char *name;
-    enum consensus_plant plant; /* none: the bug is in the shell */
+    /* The bug to plant in the consensus core; none if the bug is in the simulated shell. */
+    enum consensus_plant plant;
     enum invariant caught_by;
 };
 
@@ -35,7 +36,7 @@ static const struct plant plants[] = {
 
 struct arguments {
     uint64_t seed, histories;
-    const struct plant *plant; /* NULL: none */
+    const struct plant *plant; /* the deliberate bug to switch on, or NULL */
     bool is_traced;
 };
 

@@ -1,4 +1,5 @@
-/* Single stories of the consensus core. Messages and saves take a millisecond each. */
+/* Hand-written test scenarios for the consensus core. Each simulated message and save takes a
+ * millisecond. */
 #include "world.h"
 
 #include "lib/suite.h"
@@ -42,7 +43,7 @@ START_TEST(the_first_voter_replaces_a_crashed_leader_without_waiting)
     begin(3, 3);
     world_crash(world, 0);
     detect_all();
-    world_run(world, 10); /* three round trips and four saves */
+    world_run(world, 10); /* enough time for an election: three round trips and four saves */
     ck_assert(view_of(1).is_leader);
     ck_assert_uint_eq(view_of(1).store->committed->stamp.term, 2);
 }
@@ -107,7 +108,8 @@ static void run_with_slow_disks(unsigned slow_nodes, time_ms save_ms, time_ms fo
     }
 }
 
-/* Every choice of slow disks among five voters, with a leader that stays away or returns. */
+/* Runs with every combination of slow disks among five voters. The crashed leader either stays down
+ * or restarts. */
 START_TEST(a_leader_is_elected_and_stays_however_slow_the_disks_are)
 {
     const time_ms save_ms = _i & 64 ? 5 * SILENCE_MS : SILENCE_MS / 2;
@@ -182,7 +184,8 @@ START_TEST(a_store_that_was_restored_from_a_copy_stops_its_node)
     world_start(world, 1);
     world_run(world, 10);
     ck_assert(view_of(1).has_stopped);
-    /* The checker reports a false alarm, but here the node is right to stop. */
+    /* The simulator's checker reports the node's stop as a false alarm. Expect and clear that
+     * report, because in this test the node is right to stop. */
     ck_assert_int_eq(world->violated, INVARIANT_NO_FALSE_ALARM);
     world->violated = INVARIANT_NONE;
 }

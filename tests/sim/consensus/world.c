@@ -145,8 +145,9 @@ static void perform(struct world *world, unsigned index, struct consensus_effect
         case CONSENSUS_COMMITTED: check_commit(world, index, effect->value); break;
         case CONSENSUS_STORE_IS_STALE:
         case CONSENSUS_FORKED:
-            /* The core rightly stops after the planted loss of a store. Do not report that as a
-             * false alarm, which would hide the planted bug. */
+            /* With the planted bug that lets a node keep its identity after losing its metadata
+             * file, the consensus core is right to stop. Reporting that as a false alarm would hide
+             * the planted bug. */
             if (!world->keeps_lost_identity)
                 world_violate(world, INVARIANT_NO_FALSE_ALARM, "n%u has stopped", index);
             break;
@@ -285,8 +286,8 @@ void world_start(struct world *world, unsigned index)
     world_trace(world, "n%u starts%s", index, err ? " with a new store" : "");
     node->identity = store.me;
     node->saved_ms = TIME_NEVER;
-    /* Write a new store to the disk at once: a real node creates the metadata file before
-     * nodes.conf refers to it. */
+    /* Write a newly created metadata file to the simulated disk at once: a real node creates that
+     * file before nodes.conf refers to it. */
     if (err) {
         buffer_clear(&node->disk);
         consensus_store_write(&store, &node->disk);
@@ -340,7 +341,8 @@ static void deliver(struct world *world, size_t at)
     buffer_fini(&packet.bytes);
 }
 
-/* Does the earliest thing that is due until `end_ms`. False: there is none. */
+/* Runs the earliest simulated event (a packet, a save or a timer) that is due by `end_ms`. Returns
+ * false if there is none. */
 static bool do_next(struct world *world, time_ms end_ms)
 {
     enum { NOTHING, PACKET, SAVE, TIMER } kind = NOTHING;
@@ -394,7 +396,8 @@ struct world *world_create(uint64_t seed, unsigned node_count, unsigned voter_co
                     &effects);
     record_proposal(world, 0, 0);
     perform(world, 0, &effects);
-    world_run(world, 2); /* the founder's save; until then there is no group */
+    /* Let the first node save its state: the consensus group exists only after that. */
+    world_run(world, 2);
     return world;
 }
 

@@ -11,21 +11,24 @@
 
 enum invariant {
     INVARIANT_NONE,
-    INVARIANT_ONE_CHAIN, /* of any two committed values, one was made from the other */
+    /* Commits never fork: of any two committed consensus values, one descends from the other. */
+    INVARIANT_ONE_CHAIN,
     INVARIANT_ONE_LEADER_A_TERM,
-    /* Terms, votes and acceptances are saved before others see them. */
+    /* A node saves its term, its vote and each value that it accepts before other nodes learn of
+     * them. */
     INVARIANT_SAVED_BEFORE_SHOWN,
-    INVARIANT_NO_FALSE_ALARM, /* no core stops while the protocol's assumptions hold */
-    INVARIANT_PROGRESS,       /* after healing, new values commit and reach every node */
-    INVARIANT_QUIET,          /* once the healed cluster is at rest, nothing is sent or saved */
+    /* No consensus core halts itself as long as the protocol's assumptions hold. */
+    INVARIANT_NO_FALSE_ALARM,
+    INVARIANT_PROGRESS, /* after healing, new values commit and reach every node */
+    INVARIANT_QUIET,    /* once the healed cluster is at rest, nothing is sent or saved */
     INVARIANT_COUNT
 };
 
 struct world_node {
-    struct consensus *core;         /* NULL: down */
-    struct voter_identity identity; /* as the node's nodes.conf records it */
-    struct buffer disk;             /* the store's file */
-    struct buffer saving;           /* what the save under way writes */
+    struct consensus *core;         /* the node's consensus core; NULL while the node is down */
+    struct voter_identity identity; /* the node's identity as a voter, as in its nodes.conf */
+    struct buffer disk;             /* the saved contents of the node's metadata file */
+    struct buffer saving;           /* the file content that the save in progress is writing */
     time_ms saved_ms;               /* when the current save ends; TIME_NEVER: there is none */
     time_ms save_takes_ms;          /* the longest time that a save takes */
     unsigned unreachable;           /* a bit for each node that this node's messages do not reach */
@@ -38,9 +41,11 @@ struct packet {
     struct buffer bytes;
 };
 
-/* Every value that was ever proposed. Its data are its index here. */
+/* An entry in the simulator's list of all values ever proposed for consensus. The payload of each
+ * value is its index in that list. */
 struct proposal {
-    /* The index of the proposal that this was made from; the first is its own parent. */
+    /* The index of the proposal from which this proposal was derived. The first proposal is its own
+     * parent. */
     size_t parent;
     struct stamp stamp;
     struct voter_config config;
@@ -51,19 +56,19 @@ struct world {
     time_ms now_ms;
     bool is_traced;
     enum consensus_plant plant;
-    /* A planted bug: a node that has lost its store keeps its voter identity. */
+    /* A deliberate bug: a node that has lost its saved consensus state keeps its voter identity. */
     bool keeps_lost_identity;
 
     struct world_node nodes[NODES_MAX];
     unsigned node_count;
-    struct buffer packets; /* of struct packet */
+    struct buffer packets; /* the messages in transit, as an array of struct packet */
     /* The share of messages that are lost, of messages that are repeated, and of saves that
      * fail. */
     unsigned loss_percent;
-    time_ms delay_ms;        /* of a message, at most */
+    time_ms delay_ms;        /* the maximum delay of a message */
     unsigned change_percent; /* the percentage of proposals that try to change the voters */
 
-    struct buffer proposals; /* of struct proposal */
+    struct buffer proposals; /* the proposals so far, as an array of struct proposal */
     struct buffer leaders;   /* the leader of each term, as a struct voter_identity */
     size_t newest_committed; /* the index in `proposals` of the newest committed proposal */
     uint64_t commits, activity, digest;
@@ -88,7 +93,8 @@ void world_crash(struct world *world, unsigned index);
 void world_start(struct world *world, unsigned index);
 /* Tells the node which voters it should suspect now. */
 void world_detect_failures(struct world *world, unsigned index);
-/* If the node leads and may: proposes a value, perhaps with other voters. */
+/* If the node is the leader and is allowed to, it makes a proposal, which may also change the
+ * voters. */
 void world_propose(struct world *world, unsigned index);
 enum proposal_verdict world_propose_config(struct world *world, unsigned index,
                                            const struct voter_config *config);

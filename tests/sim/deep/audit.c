@@ -1,4 +1,5 @@
-/* The audit: compares the ledger with the nodes' data while the cluster is at rest. */
+/* The audit: compares the simulator's record of all client writes (the ledger) with the nodes'
+ * data, while the cluster is at rest. */
 #include "ledger.h"
 
 #include "keyspace/hidden.h"
@@ -40,8 +41,9 @@ static void audit_node(struct deep *deep, unsigned who)
 
 /* ---- values ---- */
 
-/* Checks that each write appears once, at the position that its reply gave, and after all writes
- * that were acknowledged before it was sent. Sets `found` to the nodes of the shard. */
+/* Checks that each write to the key appears once in its value, at the position that the write's
+ * reply gave, and after all writes that were acknowledged before it was sent. Sets the write's
+ * `found` field to the nodes of the key's shard. */
 static void audit_value(struct deep *deep, unsigned key)
 {
     struct ledger *ledger = deep->ledger;
@@ -133,7 +135,8 @@ static void audit_missing(struct deep *deep, unsigned number)
     case WRITE_GONE: break;
     case WRITE_ACKNOWLEDGED:
         if (may_be_lost(ledger, write)) ledger->counts.lost_unconfirmed++;
-        /* Its slot moved, and all copies in the new shard restarted. */
+        /* No node has the write any more: its slot moved, and all nodes of the new shard
+         * restarted. */
         else if (write->holders == 0)
             ledger->counts.lost_in_restarts++;
         else
@@ -178,7 +181,8 @@ static void audit_writes(struct deep *deep)
  * them. */
 static void close_period(struct deep *deep)
 {
-    const time_ms slow_disk_ms = 2500; /* above the longest delay of job_later in node.c */
+    /* A time longer than any delay of a simulated background job (job_later in node.c). */
+    const time_ms slow_disk_ms = 2500;
     struct ledger *ledger = deep->ledger;
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);

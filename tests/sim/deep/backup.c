@@ -22,7 +22,8 @@ struct shard {
     struct buffer file;
 };
 
-/* A write that is missing from a backup's valid cut, although the cut contains a later write. */
+/* A write that is missing from a backup, although the backup claims to show all shards at one
+ * moment and contains a later write. */
 struct gap {
     unsigned missing, later;
     time_ms cut_ms;
@@ -33,10 +34,11 @@ struct backup_tool {
     time_ms since_ms;
     node_set asked;
     struct shard shards[DEEP_NODES_MAX];
-    /* For each slot, 1 + the number of the node that has claimed it in this cut; 0: none has. */
+    /* For each slot, 1 + the number of the node that has claimed it in the current backup attempt;
+     * 0: none has. */
     uint8_t named_by[SLOT_COUNT];
     unsigned named_count;
-    struct buffer gaps; /* writes that cuts were found to lack since the last audit */
+    struct buffer gaps; /* writes found missing from backups since the last check of all data */
 };
 
 void backup_tool_create(struct deep *deep)
@@ -78,7 +80,7 @@ struct check {
     struct deep *deep;
     unsigned who;
     int64_t key_count;
-    bool *has; /* whether the cut has each write, indexed by the write's number */
+    bool *has; /* whether the backup contains each write, indexed by the write's number */
 };
 
 static void see_record(void *context, const struct snapshot_sighting *sighting)

@@ -1,8 +1,8 @@
-/* A simulated backup tool, which takes cuts all the time, through all faults.
+/* A simulated backup tool, which keeps taking backups of all shards ("cuts"), through all faults.
  *
- * A cut that the nodes call valid must be causally closed: with a write, it has every write that
- * was acknowledged before that one was sent. Only writes that the cluster itself has lost are
- * excused, which the next audit shows. */
+ * A backup that the nodes call valid must be causally consistent: if it has a write W, it has every
+ * write that was acknowledged before W was sent. It may lack only writes that the cluster itself
+ * has lost, which the next check of all data shows. */
 #ifndef EIR_TESTS_DEEP_BACKUP_H
 #define EIR_TESTS_DEEP_BACKUP_H
 
@@ -12,7 +12,8 @@
 #define DEEP_BACKUP_TOOL DEEP_CLIENTS
 
 void backup_tool_create(struct deep *deep);
-void backup_tool_destroy(struct deep *deep); /* safe even if the tool was never created */
+/* Frees the simulated backup tool, if it was ever created. */
+void backup_tool_destroy(struct deep *deep);
 void backup_tool_turn(struct deep *deep);
 void backup_tool_received(struct deep *deep, const struct deep_event *event);
 /* Call backup_tool_audit after ledger_audit. */

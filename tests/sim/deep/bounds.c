@@ -1,6 +1,6 @@
-/* Times a restarted primary's wait for the absent nodes of its shard. In this wait, only rows 5 and
- * 6 of the table of recovery (docs/internals/elections.md) can lose a confirmed write, and only
- * without an eligible replica, which would have that write. */
+/* Measures how long a restarted primary waits for the absent nodes of its shard. When this wait
+ * ends, only recovery rules 5 and 6 (docs/internals/elections.md) can lose a confirmed write, and
+ * only if no replica is eligible for promotion: an eligible replica would have that write. */
 #include "bounds.h"
 
 #include "cluster/recovery_view.h"

@@ -39,12 +39,12 @@ struct client {
     unsigned routes[GROUP_COUNT];
     struct buffer input;
 
-    /* The current request. */
+    /* The following fields describe the simulated client's current request. */
     enum phase phase;
     enum request_type type;
     unsigned key, target;
     bool is_asking;       /* the request follows an ASK redirect */
-    unsigned ask_target;  /* where the next request must go, or DEEP_NOBODY */
+    unsigned ask_target;  /* the node that an ASK has named for the next request, or DEEP_NOBODY */
     unsigned ask_count;   /* ASK redirects among the request's replies so far */
     unsigned write;       /* the number of the request's first write */
     unsigned replies_due; /* outstanding replies, up to and including that to the main command */
@@ -256,7 +256,8 @@ void client_turn(struct deep *deep, unsigned who)
     } else if (!is_open || deep->now_ms - client->since_ms > ANSWER_TIMEOUT_MS) {
         give_up(deep, client, wire);
     } else if (client->phase == CONNECTING && wire->ends[1].is_open) {
-        /* Another cluster has its own keys, which the ledger would confuse with this cluster's. */
+        /* Give up if the client has reached a node of another cluster. The test's record of writes
+         * would confuse that cluster's keys with this one's. */
         if (deep->nodes[wire->ends[1].who].membership == FOREIGNER)
             give_up(deep, client, wire);
         else
@@ -347,8 +348,8 @@ static void take_reply(struct deep *deep, struct client *client, struct author a
     if (head.type == RESP_ERROR) take_error(deep, client, head.text);
     client->ask_count += head.type == RESP_ERROR && bytes_starts_with(head.text, BYTES("ASK "));
     if (--client->replies_due > 0) return;
-    /* The target may hold copies of the keys that are still at the source. So a transaction follows
-     * ASK only if each of its commands got one. */
+    /* Follow an ASK redirect for a transaction only if each of its commands got ASK. The
+     * migration's target may hold copies of keys that are still at the source. */
     if (client->ask_count < write_count(client) && bytes_starts_with(head.text, BYTES("EXECABORT")))
         client->ask_target = DEEP_NOBODY;
     take_result(deep, client, author, head, bytes_from(reply, head.consumed));

@@ -8,7 +8,8 @@
 
 void clients_create(struct deep *deep);
 void clients_destroy(struct deep *deep);
-/* Paused clients finish their request and send no other. */
+/* Pauses or resumes the simulated clients. A paused client finishes its current request and sends
+ * no more. */
 void clients_pause(struct deep *deep, bool is_paused);
 bool clients_are_idle(struct deep *deep);
 /* Most requests go to this group of keys from now on. */
@@ -18,7 +19,8 @@ unsigned clients_focused(const struct deep *deep);
  * milliseconds. */
 void clients_hurry(struct deep *deep, time_ms duration_ms);
 bool clients_are_paused(const struct deep *deep);
-/* These draw the group of keys for a client's next request, and the time until its next turn. */
+/* The next two functions pick at random the group of keys for a client's next request, and the
+ * pause until the client acts again. */
 unsigned clients_draw_group(struct deep *deep);
 time_ms clients_draw_pause(struct deep *deep);
 

@@ -1,4 +1,4 @@
-/* The observer of commits (commits.h). */
+/* Watches the metadata commits of all simulated nodes, and checks their invariants (commits.h). */
 #include "commits.h"
 
 #include "cluster/consensus/in_sync_set.h"
@@ -12,7 +12,7 @@
 
 struct commit {
     struct metadata_group group;
-    struct consensus_value *value; /* owned */
+    struct consensus_value *value; /* owned; the committed metadata and voters */
 };
 
 /* The shard and the primary that own a group of keys. */
@@ -28,11 +28,11 @@ struct commits {
     struct sighting {
         uint32_t incarnation;
         uint64_t group_number, version;
-        struct consensus_value *accepted; /* owned */
-    } seen[DEEP_NODES_MAX];               /* what each node had after its last iteration */
+        struct consensus_value *accepted; /* owned; the proposal that the node has accepted */
+    } seen[DEEP_NODES_MAX];               /* each node's consensus state after its last turn */
 
     /* These fields describe the newest commit. */
-    struct commit newest; /* the newest commit; its data belong to its entry in `all` */
+    struct commit newest; /* a shallow copy of the newest commit, whose data `all` owns */
     uint64_t highest_epoch;
     unsigned leader;
     struct holding holdings[GROUP_COUNT];
@@ -98,8 +98,9 @@ static bool has_majority(const struct deep *deep, const struct consensus_value *
            voter_config_majority(&value->config);
 }
 
-/* Whether too few voters still have their stores to form a majority. Accepted proposals are checked
- * too: a proposal cannot be withdrawn, so its voters may be the ones that count. */
+/* Whether so many voters have lost their saved consensus state that the rest are no majority. The
+ * voters listed in accepted but uncommitted proposals are checked too: a proposal cannot be
+ * withdrawn, so its list may still take effect. */
 bool commits_have_lost_majority(const struct deep *deep)
 {
     const struct commits *commits = deep->commits;
@@ -223,9 +224,9 @@ static void take_commit(struct deep *deep, unsigned who, struct consensus_value 
     situations_note_commit(deep);
 }
 
-/* Records an accepted value as committed if it ends the group. A node leaves the group in the same
- * iteration in which it learns of that commit, but the first node to leave has accepted the value
- * before. */
+/* Records accepted metadata as committed if they switch consensus mode off. That commit cannot be
+ * observed directly, because a node leaves consensus mode in the same turn in which it learns of
+ * it. But the first node to leave has accepted those metadata before. */
 static void take_end(struct deep *deep, unsigned who, struct consensus_value *accepted)
 {
     struct metadata *metadata;
@@ -235,7 +236,8 @@ static void take_end(struct deep *deep, unsigned who, struct consensus_value *ac
     metadata_destroy(metadata);
 }
 
-/* Without a commit, a group ends only if too many voters have lost their stores. */
+/* Handles a node that leaves consensus mode without a commit. That is allowed only if too many
+ * voters have lost their metadata files. */
 static void take_abandonment(struct deep *deep, unsigned who, uint64_t group_number)
 {
     struct commits *commits = deep->commits;

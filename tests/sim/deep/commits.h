@@ -11,7 +11,7 @@ void commits_destroy(struct deep *deep);
 void commits_observe(struct deep *deep, unsigned who);
 /* Called before a node loses its metadata file. */
 void commits_note_lost_store(struct deep *deep, unsigned who);
-/* Called before an operator ends the group. */
+/* Called before an operator ends consensus mode without a commit. */
 void commits_note_abandonment(struct deep *deep);
 
 /* Whether consensus is on in the newest commit. The functions below describe that commit, and
@@ -19,16 +19,17 @@ void commits_note_abandonment(struct deep *deep);
 bool commits_are_on(const struct deep *deep);
 uint64_t commits_version(const struct deep *deep);
 uint64_t commits_highest_epoch(const struct deep *deep);
-unsigned commits_leader(const struct deep *deep); /* DEEP_NOBODY if there is no leader */
+/* Returns the node number of the consensus leader, or DEEP_NOBODY if there is none. */
+unsigned commits_leader(const struct deep *deep);
 node_set commits_voters(const struct deep *deep);
 /* The members of the shard that owns this group of keys. */
 node_set commits_shard(const struct deep *deep, unsigned group);
 /* Returns the primary that owns this group of keys in the newest commit, or DEEP_NOBODY. */
 unsigned commits_primary(const struct deep *deep, unsigned group);
-/* Whether the voters are a majority without these nodes. */
+/* Whether a majority of the voters remains if the nodes in `away` are gone. */
 bool commits_survive(const struct deep *deep, node_set away);
-/* Whether lost stores leave no majority among the voters of the newest consensus value, or of any
- * value that a node holds. */
+/* Whether so many voters have lost their metadata files that the rest are no majority. This is
+ * checked for the voters named in the newest metadata, and in any version that a node holds. */
 bool commits_have_lost_majority(const struct deep *deep);
 
 #endif

@@ -1,4 +1,5 @@
-/* The observer of the in-sync sets (copies.h). */
+/* Checks that the members of each in-sync set hold the data that synchronous clients have seen
+ * (copies.h). */
 #include "copies.h"
 
 #include "cluster/consensus/in_sync_set.h"
@@ -11,7 +12,8 @@
  * nodes' copies. After a commit, the whole value is compared. */
 #define COMPARED_BYTES (8 * TOKEN_SIZE)
 
-/* Which process of the simulation a process of the metadata is. */
+/* Maps a process, as the cluster's metadata identify it, to a simulated node and one run of that
+ * node. */
 struct run {
     struct process process;
     unsigned who;
@@ -21,7 +23,8 @@ struct run {
 struct copies {
     struct buffer runs; /* a struct run for each node process seen so far */
     uint32_t observed[DEEP_NODES_MAX];
-    /* By node: the files of its processes up to this incarnation are gone. */
+    /* For each node, the incarnation (process number) up to which the data files of its processes
+     * are lost. */
     uint32_t lost_until[DEEP_NODES_MAX];
     struct {
         unsigned count;
@@ -67,7 +70,8 @@ bool copies_are_enough(struct deep *deep, unsigned primary)
     return (unsigned)__builtin_popcount(look_shard(deep, primary)) >= deep->options.sync_copies;
 }
 
-/* The members that still have the files which they synced. */
+/* Returns the members of the in-sync set that have synced every write to disk and have not lost
+ * those files since. */
 static node_set with_disk(const struct deep *deep, unsigned group)
 {
     node_set nodes = 0;
@@ -80,9 +84,10 @@ static node_set with_disk(const struct deep *deep, unsigned group)
 
 /* ---- what members hold ---- */
 
-/* Checks that the in-sync nodes hold all data of this group of keys that replies have shown. No
- * barrier completes while an ended process is in the in-sync set. So a node that has restarted with
- * its disk must hold those data too, until the set drops or replaces its old process. */
+/* Checks that the in-sync nodes hold all data of this group of keys that clients have seen in
+ * replies. No synchronous command is confirmed while a dead process is in the in-sync set. So a
+ * node that has restarted with its disk must hold those data too, until the set drops or replaces
+ * its old process. */
 static void check_group(struct deep *deep, unsigned group, node_set among, size_t compared_max)
 {
     node_set members = copies_living(deep, group) | with_disk(deep, group);

@@ -8,18 +8,19 @@
 #include "internal.h"
 
 void copies_init(struct deep *deep);
-void copies_fini(struct deep *deep); /* also safe without copies_init */
+void copies_fini(struct deep *deep); /* may be called even if copies_init was not */
 
-/* Called after each iteration of a node, before its commits are looked at. */
+/* Lets the checker of in-sync sets inspect a node. Call it after each turn of the node, before its
+ * metadata commits are checked. */
 void copies_observe(struct deep *deep, unsigned who);
 void copies_take_commit(struct deep *deep, const struct metadata *metadata);
 /* Call this after a node's process has ended. It exempts keys from the linearizability check if no
- * member of their in-sync set has kept a copy. */
+ * node in their shard's in-sync set has kept its data. */
 void copies_note_end(struct deep *deep);
 /* Called after a node that is down has lost its data files. */
 void copies_note_lost_disk(struct deep *deep, unsigned who);
-/* Reports a violation unless every living member of the in-sync set has the last bytes that replies
- * have shown of this group's keys. */
+/* Checks one group of keys: every running member of the in-sync set must have the last bytes of
+ * their values that clients have seen in replies. Reports a violation otherwise. */
 void copies_check(struct deep *deep, unsigned group);
 
 /* The nodes whose present process is in the in-sync set of the shard that owns this group of

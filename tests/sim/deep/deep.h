@@ -31,43 +31,44 @@ struct wire;
 
 enum deep_trace {
     TRACE_NOTHING,
-    TRACE_NODES,   /* faults, the operator's commands, the logs of the nodes */
+    TRACE_NODES,   /* print the faults, the operator's commands, and the nodes' logs */
     TRACE_CLIENTS, /* as TRACE_NODES, plus every request of a client */
 };
 
 struct deep_options {
     uint64_t seed;
     unsigned shards;
-    unsigned replicas; /* per shard */
+    unsigned replicas; /* the number of replicas of each shard */
     time_ms node_timeout_ms;
     time_ms silence_timeout_ms;
     bool has_consensus;
     bool has_witness;
-    bool has_seeds;     /* the cluster forms by itself; otherwise the operator builds it */
-    bool has_names;     /* every node has a cluster-member-name */
-    bool saves;         /* nodes have a save point, and save at shutdown */
-    bool has_aof;       /* appendonly yes, with a rewrite every few seconds */
-    bool shares;        /* cluster-share, and administrators who change the shared settings */
-    bool has_documents; /* the last key of each group is a JSON document with one string */
+    bool has_seeds; /* the cluster forms by itself; otherwise the operator builds it */
+    bool has_names; /* every node has a cluster-member-name */
+    bool saves;     /* nodes have a save point, and save at shutdown */
+    bool has_aof;   /* appendonly yes, with a rewrite every few seconds */
+    bool shares; /* nodes use cluster-share, and simulated administrators change shared settings */
+    bool has_documents; /* in each group of test keys, the last is a JSON document of one string */
     /* Nodes have an optional cluster-secret, so bus links wait for the proof of a member key, as
      * they do with a password. */
     bool has_credential;
-    bool hides_cluster; /* cluster-client-mode standalone */
+    bool hides_cluster; /* the nodes run with `cluster-client-mode standalone` */
     bool pins;          /* every other group of keys is in a pinned database */
     /* Nodes have a proxy-port with clients. Odd-numbered nodes set proxy-split-databases to 0. */
     bool has_proxy;
-    bool restores;         /* backups are restored, and the clients stay paused */
+    bool restores;         /* the simulation restores backups, and its clients stay paused */
     bool reads_when_down;  /* cluster-allow-reads-when-down: reads may be stale */
     bool has_sync_clients; /* synchronous clients run, and their replies are checked */
-    unsigned sync_copies;  /* cluster-sync-copies */
-    bool syncs_always;     /* appendfsync always */
+    unsigned sync_copies;  /* the nodes' value of the option cluster-sync-copies */
+    bool syncs_always;     /* the nodes run with appendfsync always */
     /* No background job takes longer than 20 ms, so that the events of a scripted scenario happen
      * in the intended order. */
     bool has_quick_disks;
     bool stays_asynchronous;      /* a planted bug: synchronous clients do not send CLIENT SYNC */
     bool snapshot_iterators_miss; /* a planted bug: the snapshots of migrations miss changes */
-    bool keeps_id;            /* a planted bug: a restarted primary continues its replication id */
-    bool counts_expired_hold; /* a planted bug: a hold that has expired counts for a cut */
+    bool keeps_id; /* a planted bug: a restarted primary continues its replication id */
+    /* A deliberate bug: a backup counts as consistent although its pause of writes has expired. */
+    bool counts_expired_hold;
     enum loss_policy accept_loss;
     enum cluster_plant cluster_plant;
     enum proxy_plant proxy_plant;
@@ -86,7 +87,7 @@ bool deep_run_until(struct deep *deep, bool (*holds)(struct deep *deep), time_ms
 /* Like deep_run_until, for a condition on one node or slot. */
 bool deep_await(struct deep *deep, bool (*holds)(struct deep *deep, unsigned which), unsigned which,
                 time_ms duration_ms);
-/* NULL: no invariant was violated. */
+/* Returns a description of the violated invariant, or NULL if none was violated. */
 const char *deep_violation(const struct deep *deep);
 
 /* ---- nodes and their faults (node.c, wire.c) ---- */
@@ -100,23 +101,27 @@ void deep_kill(struct deep *deep, unsigned who); /* kill -9: the host closes its
 void deep_crash(struct deep *deep, unsigned who);
 /* Cuts the node's power: its process ends, and its disk loses what was not synced. */
 void deep_power_off(struct deep *deep, unsigned who);
-void deep_terminate(struct deep *deep, unsigned who); /* SIGTERM */
+void deep_terminate(struct deep *deep, unsigned who); /* sends SIGTERM to the simulated node */
 void deep_start(struct deep *deep, unsigned who);
 void deep_start_later(struct deep *deep, unsigned who, time_ms in_ms);
-void deep_stop(struct deep *deep, unsigned who, time_ms duration_ms); /* SIGSTOP, SIGCONT */
-void deep_resume(struct deep *deep, unsigned who);                    /* ends a deep_stop early */
+/* Pauses the node for `duration_ms`, like SIGSTOP followed by SIGCONT. */
+void deep_stop(struct deep *deep, unsigned who, time_ms duration_ms);
+void deep_resume(struct deep *deep, unsigned who); /* ends a deep_stop early */
 /* Makes one event loop iteration of the node take `duration_ms`. */
 void deep_slow(struct deep *deep, unsigned who, time_ms duration_ms);
 /* From now on, the clocks of `nodes` run at `percent` of the true speed; 0 stops them. */
 void deep_set_clocks(struct deep *deep, node_set nodes, unsigned percent);
 struct memory_disk *deep_disk(struct deep *deep, unsigned who);
-void deep_wipe_disk(struct deep *deep, unsigned who); /* the node must be down */
+/* Erases the disk of node `who`, which must be down. */
+void deep_wipe_disk(struct deep *deep, unsigned who);
 
-/* The traffic that a cut from one node to another blocks. Clients always reach every node. */
+/* The kinds of traffic that a simulated network cut from one node to another can block. Clients
+ * always reach every node. */
 enum deep_cut {
     CUT_BUS = 1,  /* blocks the cluster bus in one direction */
-    CUT_DATA = 2, /* bytes in this direction on the client port: replication, migration */
-    /* Bytes in both directions, on bus links that the node in `from` opens or has opened. */
+    CUT_DATA = 2, /* blocks replication and migration (the client port) in one direction */
+    /* Blocks both directions of the bus links that a node in deep_cut's `from` opens or has
+     * opened. */
     CUT_DIALS = 4,
     CUT_REJECTS = 8, /* added to another CUT_ flag: a connect fails as if nobody listened */
 };

@@ -18,7 +18,9 @@ enum mishap {
     DEAF, /* on the bus, the node can send but not receive */
     MUTE, /* on the bus, the node can receive, but what it sends arrives only when it is healed */
     RESTARTS,
-    ABANDONS, /* like MUTE, and then an operator ends consensus mode at all nodes */
+    /* The node's outgoing bus messages are held back, and then an operator ends consensus mode at
+     * all nodes. */
+    ABANDONS,
 };
 
 /* The faults that strike the source and the target of a slot move, just before the target asks the
@@ -79,7 +81,8 @@ void fault_move_in_doubt(struct deep *deep, struct episode *episode)
     size_t drawn = prng_below(&deep->prng, COUNT_OF(scripts));
     struct doubt doubt = { &scripts[episode->point < COUNT_OF(scripts) ? episode->point : drawn],
                            episode->slot, episode->primary, fault_draw_target(deep, episode) };
-    /* Skips the script that abandons consensus mode, since that would end synchronous writes. */
+    /* With synchronous writes on, skip the scenario that abandons consensus mode, since they need
+     * that mode. */
     if (doubt.script->target == ABANDONS && deep->options.sync_copies > 0) return;
     /* Forbid a failover of the source, which would decide the slot move that this scenario needs to
      * stay in doubt. */
@@ -98,7 +101,8 @@ void fault_move_in_doubt(struct deep *deep, struct episode *episode)
     allow_failover(deep, replicas, true);
 }
 
-/* The target's replicas are away during the move, and return when the target stands still. */
+/* Moves a slot while the target's replicas are cut off. The replicas return when the target stands
+ * still. */
 void fault_move_unreplicated(struct deep *deep, struct episode *episode)
 {
     unsigned target = fault_draw_target(deep, episode);

@@ -59,7 +59,7 @@ static void force_failover(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
-/* A slow command, possibly longer than the lease. */
+/* The primary runs a slow command, which may outlast its lease. */
 static void slow_command(struct deep *deep, struct episode *episode)
 {
     time_ms duration_ms = harm_draw_duration(deep);
@@ -68,7 +68,7 @@ static void slow_command(struct deep *deep, struct episode *episode)
     deep_run(deep, duration_ms + 500);
 }
 
-/* Delays that grow a hundredfold within two seconds. */
+/* Injects network delays that grow a hundredfold within two seconds. */
 static void lag(struct deep *deep, struct episode *episode)
 {
     (void)episode;
@@ -110,7 +110,8 @@ static void restart_shard(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
-/* A new harm strikes before the cluster has recovered from the last, mostly in the same shard. */
+/* Injects two or three faults, mostly in one shard, each before the cluster has recovered from the
+ * previous one. */
 static void overlap(struct deep *deep, struct episode *episode)
 {
     node_set shard = look_shard(deep, episode->primary);

@@ -14,32 +14,38 @@
 struct episode {
     const struct fault *fault;
     unsigned group, slot; /* the group of keys that gets most requests, and its slot */
-    unsigned primary;     /* the owner of `slot` when the episode begins */
-    /* For a slot move: which harm hits which node at which step. POINT_ANY: chosen at random. */
+    unsigned primary;     /* the node that owns `slot` when the fault begins */
+    /* Selects which fault hits which node at which step of a slot move. POINT_ANY: chosen at
+     * random. */
     unsigned point;
-    /* Set by the episode: the move ended before the step that `point` names. */
+    /* Set by the fault: the slot move ended before step number `point`, at which the fault was to
+     * strike. */
     bool is_past_last_step;
-    struct outage_counts outage; /* set by the episode */
+    struct outage_counts outage; /* counts of simulated outages; set by the fault's code */
 };
 
 /* What a kind of fault requires of the simulated run in which it occurs. */
 enum fault_need {
     NEEDS_AOF = 1,
     NEEDS_TWO_REPLICAS = 2,
-    NEEDS_FOUR_SHARDS = 4,   /* applies in classic mode, where three shards must remain */
+    NEEDS_FOUR_SHARDS = 4,   /* in classic mode the fault needs four shards, so that three remain */
     NEEDS_SHORT_SILENCE = 8, /* a silence timeout far below the node timeout */
-    NEEDS_TO_BE_ALONE = 16,  /* the run may have no other fault */
+    NEEDS_TO_BE_ALONE = 16,  /* this fault must be the only one in its simulator run */
     NEEDS_TWO_SHARDS = 32,
     NEEDS_CONSENSUS = 64,
-    NEEDS_LONG_LEASE = 128,   /* the fault also needs so many voters that two may be cut off */
-    NEEDS_NAMES = 512,        /* without --names, the fault is drawn only if no other is allowed */
+    NEEDS_LONG_LEASE = 128, /* the fault also needs so many voters that two may be cut off */
+    /* The fault needs cluster-member-name. Without --names, it is chosen only if no other fault is
+     * allowed. */
+    NEEDS_NAMES = 512,
     NEEDS_ITS_KEYS = 1 << 14, /* the fault checks keys of its own, which a restore would flush */
     /* The fault moves slots even with one shard, so it cannot run in standalone client mode. */
     NEEDS_SLOT_MOVES = 1 << 20,
-    NEEDS_FIXED_ROLES = 1024,  /* the planner would upset the fault's fixed sequence */
-    NEEDS_SYNC = 1 << 15,      /* the run must have clients that send synchronous commands */
-    NEEDS_NO_BACKUP = 1 << 17, /* the fault breaks leases, on which a backup's cut relies */
-    NEEDS_NO_SYNC = 1 << 16,   /* cluster-sync-copies and proxy-port forbid what the fault does */
+    NEEDS_FIXED_ROLES = 1024, /* the planner would upset the fault's fixed sequence */
+    NEEDS_SYNC = 1 << 15,     /* the run must have clients that send synchronous commands */
+    /* The simulated run must take no backups: the fault breaks leases, and a consistent backup of
+     * all shards relies on them. */
+    NEEDS_NO_BACKUP = 1 << 17,
+    NEEDS_NO_SYNC = 1 << 16, /* the fault is not allowed with cluster-sync-copies or proxy-port */
     NEEDS_PROXY = 1 << 21,
     /* For a scripted scenario: the clients are paused, and have written nothing. */
     NEEDS_NO_KEYS = 1 << 22,
@@ -50,14 +56,14 @@ struct fault {
     void (*play)(struct deep *deep, struct episode *episode);
     unsigned weight; /* the relative frequency of this kind of fault */
     unsigned needs;
-    enum harm harm;  /* what is done to the primary, if the fault consists of just that */
+    enum harm harm;  /* for a fault that is a single failure of the primary: which failure */
     bool has_points; /* this kind of fault supports --sweep */
     /* The fault is planned maintenance, so clients of proxy-port may notice nothing but a delay. */
     bool is_planned;
 };
 
-extern const struct fault faults[];     /* ends with a row without a name */
-extern const struct fault fault_outage; /* this fault takes up a whole history */
+extern const struct fault faults[]; /* the kinds of fault; a row without a name ends the table */
+extern const struct fault fault_outage; /* an outage, the only fault of its simulated run */
 
 /* Reports a violation unless the slot is served again within the time that an election may take.
  * In consensus mode, nothing is expected if too many voters are among the nodes that are `away`. */
@@ -82,7 +88,7 @@ void fault_crossing_moves(struct deep *deep, struct episode *episode);
 void fault_first_slot(struct deep *deep, struct episode *episode);
 void fault_first_keys(struct deep *deep, struct episode *episode);
 void fault_scale_in(struct deep *deep, struct episode *episode);
-/* Another owner that may take the episode's slot, or DEEP_NOBODY. */
+/* Returns another slot owner to which `episode->slot` may be migrated, or DEEP_NOBODY. */
 unsigned fault_draw_target(struct deep *deep, const struct episode *episode);
 /* Orders a migration of `episode->slot` to `target`, unless that is DEEP_NOBODY. Does not wait for
  * the migration. */
@@ -100,9 +106,10 @@ void fault_lost_promotion(struct deep *deep, struct episode *episode);
 void fault_lost_voters(struct deep *deep, struct episode *episode);
 void fault_lost_shard(struct deep *deep, struct episode *episode);
 void fault_switch(struct deep *deep, struct episode *episode);
-/* Ends the process, and removes or damages its metadata file. */
+/* Ends the process of node `who`, and removes or damages its metadata file. */
 void fault_lose_store(struct deep *deep, unsigned who);
-void fault_lose_data_files(struct deep *deep, unsigned who); /* the node must be down */
+/* Removes the data files of a node, which must be down. */
+void fault_lose_data_files(struct deep *deep, unsigned who);
 /* fences.c: faults against which only synchronous clients are protected. */
 void fault_stopped_clock(struct deep *deep, struct episode *episode);
 void fault_false_evidence(struct deep *deep, struct episode *episode);

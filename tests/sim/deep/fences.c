@@ -89,7 +89,7 @@ void fault_stopped_clock(struct deep *deep, struct episode *episode)
     deep_set_clocks(deep, ALL_NODES, 100);
 }
 
-/* A firewall rejects what is sent to a primary, which looks like its crash. */
+/* A firewall rejects connections to a running primary, so other nodes see the signs of a crash. */
 void fault_false_evidence(struct deep *deep, struct episode *episode)
 {
     node_set side = draw_side(deep, episode->primary);
@@ -168,9 +168,9 @@ void fault_outsider(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * deep->options.node_timeout_ms + 2000);
 }
 
-/* Leaves a change of the in-sync set in doubt. A replica loses its replication stream while the
- * primary can commit nothing. Or the replica returns, and loses the stream again while the primary
- * cannot hear what is committed. */
+/* Keeps a primary from learning the outcome of its change of the in-sync set. Either a replica
+ * loses its replication stream while the primary can commit no metadata. Or the replica returns,
+ * and loses the stream again while the primary cannot hear what is committed. */
 void fault_set_in_doubt(struct deep *deep, struct episode *episode)
 {
     unsigned replica, other;
@@ -210,7 +210,7 @@ static void replace_unawares(struct deep *deep, const struct episode *episode, u
     sync_clients_await_write(deep, episode->group, limit_ms);
 }
 
-/* A node that is down returns, and reaches only the former primary. */
+/* Restarts the node `who`, with the network cut so that it reaches only the former primary. */
 static void return_to_former(struct deep *deep, const struct episode *episode, unsigned who)
 {
     ensure(who != DEEP_NOBODY);
@@ -243,8 +243,9 @@ void fault_restored_successor(struct deep *deep, struct episode *episode)
 {
     unsigned replica, successor;
     if (!draw_replicas(deep, episode, &replica, &successor)) return;
-    /* Go on only if the other voters are a majority. Otherwise the successor, which forgets its
-     * votes, and the former primary could commit another history. */
+    /* Inject this fault only if the voters other than the primary and its successor are a majority.
+     * The successor forgets its votes here, so otherwise those two could commit conflicting
+     * metadata. */
     if (!commits_survive(deep, NODE_BIT(episode->primary) | NODE_BIT(successor))) return;
     struct memory_disk *volume = memory_disk_snapshot(deep_disk(deep, successor));
     replace_unawares(deep, episode, replica, DEEP_NOBODY);

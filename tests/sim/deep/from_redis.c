@@ -25,7 +25,8 @@ enum { REDIS, FIRST, SECOND, CHAINED, OLDER, NODE_COUNT };
 
 #define LOG_COUNT 8
 #define STOP_MS   2000
-/* Above the longest pause between full syncs of an older release's replica. */
+/* The time allowed for replicas to get in sync. It exceeds the longest pause that a replica of an
+ * older release makes between full syncs. */
 #define SETTLE_MS 400000
 
 struct move {
@@ -197,8 +198,9 @@ static void take_over(struct move *move)
     struct deep *deep = move->deep;
     unsigned heir = FIRST + draw(move, OLDER - FIRST);
     deep_kill(deep, REDIS);
-    deep_run(deep, STOP_MS); /* a stopped node would not hear the operator */
-    /* Point OLDER at the dead Redis, so that its full sync is not counted below. */
+    deep_run(deep, STOP_MS); /* let paused nodes resume, so that they get the next commands */
+    /* Make the node OLDER replicate the dead Redis, so that it adds nothing to the full syncs that
+     * are counted after the takeover. */
     follow(move, OLDER, REDIS);
     deep_run(deep, 100);
     if (draw(move, 2) == 0) restart(move, heir);

@@ -1,4 +1,5 @@
-/* Histories in which a replica of Redis takes over, beside siblings and an older node. */
+/* Simulated runs in which an Eir replica takes over from a Redis primary. There are other replicas
+ * too, one of which acts as an older release. */
 #ifndef EIR_TESTS_DEEP_FROM_REDIS_H
 #define EIR_TESTS_DEEP_FROM_REDIS_H
 

@@ -10,7 +10,7 @@
 
 #define METADATA_FILE "nodes.conf.meta"
 /* How long to wait for the consensus step that triggers a scheduled fault. A switch to consensus
- * mode may first wait ten seconds because of an earlier group. */
+ * mode may first wait ten seconds if the cluster has just left that mode. */
 #define TRAP_MS 15000
 
 /* Draws a fault that strikes the leader after a random number of state changes, within about
@@ -154,7 +154,7 @@ void fault_lost_promotion(struct deep *deep, struct episode *episode)
     operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
     for (int ms = 0; ms < 3000 && commits_version(deep) == version; ms++) deep_run(deep, 1);
     harm_apply(deep, HARM_CUT, primary);
-    deep_run(deep, 2500); /* nodes.conf is saved */
+    deep_run(deep, 2500); /* give the node time to save nodes.conf */
     fault_lose_store(deep, primary);
     wires_drop_held(deep, primary);
 }
@@ -193,7 +193,9 @@ void fault_lost_voters(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
-/* A shard with files or an in-sync set takes no write until the operator has accepted the loss. */
+/* A fault in which all nodes of a shard lose their disks. If the shard uses snapshots, an AOF or
+ * synchronous writes, it must accept no write until the operator has accepted the loss of its
+ * data. */
 void fault_lost_shard(struct deep *deep, struct episode *episode)
 {
     if (!commits_are_on(deep)) return;

@@ -96,7 +96,8 @@ const char *harm_name(enum harm harm)
     return harms[harm].name;
 }
 
-/* A planned failover loses nothing. Nor does a shutdown, if a replica or a file keeps the data. */
+/* Whether this fault on node `who` must lose no write. That holds for any fault on a replica, for a
+ * planned failover, and for a shutdown if a replica or a file keeps the data. */
 static bool is_lossless(struct deep *deep, enum harm harm, unsigned who)
 {
     if (!look_is_primary(deep, who) || harm == HARM_FAILOVER) return true;

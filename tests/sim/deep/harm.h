@@ -9,21 +9,22 @@ enum harm {
     HARM_KILL,
     /* The node is killed after it has saved a change, but before it has told other nodes. */
     HARM_CRASH,
-    HARM_RESTART, /* killed, and restarted before any node notices */
+    HARM_RESTART, /* the node is killed, and restarted before any other node notices */
     HARM_POWER_OFF,
     HARM_PAUSE,
     HARM_CUT,
     HARM_CUT_BUS,     /* only bus links are cut; replication and migration continue */
     HARM_CUT_ONE_WAY, /* the node can receive but not send, or the reverse */
     HARM_NO_DIAL,     /* the node's bus links can be opened in one direction only */
-    HARM_SHUTDOWN,    /* SIGTERM */
+    HARM_SHUTDOWN,    /* the node gets SIGTERM, and shuts down */
     HARM_FAILOVER,    /* CLUSTER FAILOVER at the node, or at one of its replicas */
     HARM_COUNT,
 };
 
 const char *harm_name(enum harm harm);
-/* Applies a harm without advancing time, and tells the ledger which writes may be lost. All harms
- * except a pause and a restart last until operator_heal. */
+/* Injects a failure into node `who` without advancing time, and tells the ledger of client writes
+ * which of them may be lost. Every failure except a pause and a restart lasts until
+ * operator_heal. */
 void harm_apply(struct deep *deep, enum harm harm, unsigned who);
 enum harm harm_draw(struct deep *deep);
 /* A random duration, from 10 ms to well beyond the node timeout. */

@@ -1,5 +1,5 @@
-/* Runs one history: creates a cluster, writes its first keys, then repeats fault, healing and
- * audit. */
+/* Runs one simulation (a history): creates a cluster and writes its first keys, then repeatedly
+ * injects a fault, heals it, and audits the data. */
 #include "history.h"
 
 #include "backup.h"
@@ -42,15 +42,15 @@ static uint64_t kinds_without(uint64_t kinds, unsigned needs)
     return kinds & rest;
 }
 
-/* The shapes for runs with synchronous clients. Most shards have a copy more than synchronous
- * writes need. */
+/* The cluster sizes for runs with synchronous clients. Most shards have one node more than
+ * synchronous writes need. */
 static const struct shape sync_shapes[COUNT_OF(shapes)] = {
     { 1, 1, false }, { 1, 2, false }, { 1, 2, false }, { 1, 1, true },
     { 2, 1, false }, { 2, 2, false }, { 3, 1, false }, { 3, 2, false },
 };
 
-/* Draws the cluster's shape, or returns NULL for classic mode. Sets `kinds` to the kinds of fault
- * that fit the result. */
+/* Picks random numbers of shards and replicas for a run in consensus mode, or returns NULL for
+ * classic mode. Sets `kinds` to the kinds of fault that fit the choice. */
 static const struct shape *draw_shape(const struct history_plan *plan, uint64_t *kinds)
 {
     struct prng prng;
@@ -115,8 +115,8 @@ static void draw_sync_options(struct prng *prng, const struct history_plan *plan
     options->stays_asynchronous = plan->stays_asynchronous;
     options->syncs_always = options->has_aof && prng_chance(prng, 5, 6);
     options->sync_copies = 2;
-    /* Keep two copies if the history changes the shape, since it may ask for shards of two
-     * nodes. */
+    /* Leave cluster-sync-copies at 2 if the run scales the cluster, since it may ask for shards of
+     * two nodes. */
     if (prng_chance(prng, 1, 3) && !plan->reshapes)
         options->sync_copies = (unsigned)prng_between(prng, 1, options->replicas + 1);
     if (plan->stays_asynchronous) options->sync_copies = 0;
@@ -195,9 +195,9 @@ static void write_first_keys(struct deep *deep)
     if (deep->options.has_proxy) scans_write_fillers(deep);
 }
 
-/* Whether a proxy still holds requests to forward. It runs them even if their client has closed at
- * once, as `nc` does. To a node with a slow clock, every client that gives up seems to close at
- * once. */
+/* Whether a proxy still holds requests to forward. A proxy runs the requests of a client that
+ * closes right after sending them, as `nc` does. If the node's clock is slow, every client that
+ * gives up waiting looks like such a client. */
 static bool has_unsent_requests(const struct deep *deep)
 {
     for (unsigned who = 0; deep->options.has_proxy && who < deep->node_count; who++) {

@@ -16,13 +16,13 @@ struct history_plan {
     const struct script *script;
     enum history_mode mode;
     uint64_t kinds; /* a bit for each row of `faults` that may be chosen */
-    /* Unless POINT_ANY, the run has a single fault, and this number selects what happens to which
-     * node at which step. */
+    /* Selects the single fault of a simulated run: what happens to which node at which step.
+     * POINT_ANY: the run is not limited in this way. */
     unsigned point;
     bool reshapes;        /* the faults happen while the planner changes the cluster's shape */
     bool has_outage;      /* the run's only fault is an outage */
     bool draws_outages;   /* one seed in eight has an outage */
-    bool takes_backups;   /* a tool takes cuts meanwhile */
+    bool takes_backups;   /* a simulated tool takes backups during the faults */
     bool reads_when_down; /* this field and the following are explained in deep_options */
     bool has_names;
     bool hides_cluster;
@@ -36,7 +36,9 @@ struct history_plan {
     /* The run moves a standalone server's data into a cluster (way_in.c). Of the other fields, only
      * the seed and the trace apply. */
     bool moves_in;
-    bool is_from_redis; /* a history of from_redis.c; only the seed and the trace apply */
+    /* The run simulates a migration from Redis (from_redis.c). Of the other fields, only the seed
+     * and the trace apply. */
+    bool is_from_redis;
     bool shares;
     bool snapshot_iterators_miss;
     bool keeps_id;
@@ -47,11 +49,13 @@ struct history_plan {
 };
 
 struct history_result {
-    char why[600];      /* empty: no invariant was violated */
+    char why[600];      /* describes the violated invariant; empty if none was violated */
     char invariant[64]; /* the violated invariant's name: `why` up to its first colon */
     uint64_t digest;
     unsigned episodes;
-    bool is_past_last_step; /* the fault has no later step at which it could be injected */
+    /* When runs inject a fault at each step of an operation in turn: no later step is left to
+     * try. */
+    bool is_past_last_step;
     struct ledger_counts counts;
     struct outage_counts outage;
     uint64_t restores, failed_restores;

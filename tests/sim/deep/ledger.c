@@ -14,7 +14,7 @@ struct ledger *ledger_create(bool pins)
 {
     struct ledger *ledger = memory_alloc_zero(sizeof(*ledger));
     ledger->forced_group = GROUP_COUNT;
-    /* A tag for each part of the slot range, so that every shard has keys. */
+    /* Find a hash tag in each equal part of the slot range, so that every shard gets keys. */
     for (unsigned tag = 0, group = 0; group < GROUP_COUNT; tag++) {
         char text[12];
         snprintf(text, sizeof(text), "%u", tag);
@@ -210,7 +210,8 @@ void ledger_protect(struct deep *deep, node_set nodes)
     }
 }
 
-/* The target must have all that the source acknowledged, whatever happens to the source now. */
+/* Records that a group of keys has moved to another shard. The target must now have all their
+ * writes that the source acknowledged, whatever happens to the source. */
 void ledger_group_moved(struct deep *deep, unsigned group, struct author source, unsigned target,
                         node_set shard)
 {
@@ -266,8 +267,8 @@ void ledger_node_loaded(struct deep *deep, unsigned who)
     struct ledger *ledger = deep->ledger;
     unsigned missing = 0;
     if (deep->nodes[who].node->cluster == NULL) return;
-    /* Files from before the node changed its shard do not count as a copy of the new shard,
-     * whatever keys they have. */
+    /* A node that loads data files from its previous shard holds no write of its new shard,
+     * whatever keys the files have. */
     bool is_foreign = look_has_foreign_data(deep, who);
     search(deep, NODE_BIT(who));
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {

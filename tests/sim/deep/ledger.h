@@ -16,9 +16,9 @@
 
 enum write_state {
     WRITE_SENT,         /* no reply: the write may or may not be applied */
-    WRITE_REFUSED,      /* the write must not be applied */
+    WRITE_REFUSED,      /* the server refused the write, so it must not appear in the data */
     WRITE_ACKNOWLEDGED, /* the client has the reply, but the write may be lost with its primary */
-    WRITE_CONFIRMED,    /* WAIT counted every replica of its shard */
+    WRITE_CONFIRMED,    /* WAIT reported that every replica of the shard has the write */
     WRITE_OLD,  /* An earlier check of all data found the write on every node of its shard. */
     WRITE_GONE, /* an earlier audit did not find the write, and its loss was allowed */
 };
@@ -32,14 +32,19 @@ struct write {
     bool is_moved;
     struct author author; /* the node that acknowledged the write */
     size_t end;           /* the value's size after this write, from the reply; 0: unknown */
-    size_t floor;  /* the value's size that synchronous replies had shown when the write was sent */
-    bool is_shown; /* a synchronous reply has shown the write */
+    /* The size of the key's value that replies to synchronous commands had already shown when this
+     * write was sent. The write must not appear before this offset. */
+    size_t floor;
+    bool is_shown; /* a reply to a synchronous client has shown this write's effect */
     time_ms sent_ms, acknowledged_ms, given_up_ms;
-    /* Nodes that had the write, unless they restarted without it or lost the slot. */
+    /* The nodes that have held this write. A node is taken out when it restarts without the write,
+     * or loses the write's slot. */
     node_set holders;
-    /* Nodes with the write that were given up by a recovery's timeout, or by an operator. */
+    /* Nodes that held this write when their shard went on without them, after a recovery's timeout
+     * or on an operator's command. */
     node_set given_up;
-    /* Nodes that have restarted without the write, perhaps before a late reply to WAIT. */
+    /* Nodes that have lost this write in a restart. A reply to WAIT that confirms the write may
+     * still arrive after that. */
     node_set lacking;
     node_set former; /* the nodes that held the write before any slot move */
     node_set found;  /* scratch: the nodes on which the last search has found the write */
@@ -54,7 +59,8 @@ struct read {
 
 struct ledger_counts {
     uint64_t acknowledged, confirmed, reads;
-    /* Backup cuts that were attempted; cuts that were valid, and checked. */
+    /* How many backups tried to capture all shards at one moment (a cut), and how many of these
+     * cuts were valid and checked. */
     uint64_t cut_attempts, cuts;
     uint64_t lost_unconfirmed; /* unconfirmed writes that were lost when their primary failed */
     /* Writes lost because every node that had them restarted without them. */
@@ -66,19 +72,22 @@ struct ledger_counts {
      * for synchronous writes did not cover it. */
     uint64_t sync_excuses;
     uint64_t proxy_replies, proxy_scans;
-    /* Messages that have arrived; cached values that audits have checked. */
+    /* How many Pub/Sub messages the proxy's clients have received, and how many of their cached
+     * values the audits have checked. */
     uint64_t proxy_messages, proxy_cached;
-    /* Counts of MASTERDOWN replies, and of connections that a running node closed. */
+    /* How many MASTERDOWN replies the proxy's clients got, and how many of their connections a
+     * running node closed. */
     uint64_t proxy_timeouts, proxy_closed;
 };
 
 struct ledger {
     char keys[KEY_COUNT][16];
     unsigned slots[GROUP_COUNT];
-    struct buffer writes;             /* an array of struct write, indexed by write number */
-    struct buffer reads, read_values; /* the reads since the last audit, and their values */
+    struct buffer writes; /* an array of struct write, indexed by write number */
+    /* Clients' reads that have not been checked yet, and the values that they returned. */
+    struct buffer reads, read_values;
     struct {
-        struct author author; /* the latest owner that has acknowledged a write */
+        struct author author; /* the slot's latest owner that has acknowledged a write */
         time_ms since_ms;
     } writers[GROUP_COUNT];
     /* Nodes that have failed since the last audit; their unconfirmed writes may be lost. */
@@ -86,15 +95,17 @@ struct ledger {
     node_set ended; /* nodes of which a process has ended since the last audit */
     /* For each group of keys: its keys have at some time been migrated one by one. */
     bool was_split[GROUP_COUNT];
-    /* The following facts hold until the next audit. */
+    /* The following fields are reset by each audit, the simulator's check of the nodes' keys. */
     /* A slot is migrated key by key, so the guarantees of a move by a metadata commit do not
      * apply. */
     bool moves_by_keys;
-    /* The group of keys whose slot an operator has moved without the keys; GROUP_COUNT: none. */
+    /* The index of the group of test keys whose slot an operator has reassigned without moving the
+     * keys. GROUP_COUNT if there is none. */
     unsigned forced_group;
-    bool has_void_leases; /* clocks or evidence are false, so two primaries may serve */
+    /* A fault has falsified clocks or crash detection, so two primaries may serve the same slot. */
+    bool has_void_leases;
     bool has_lost_voters; /* most voters are lost, and maybe the newest in-sync sets with them */
-    bool is_rolling;      /* nodes restart one by one, which excuses no loss */
+    bool is_rolling;      /* a rolling restart is under way, which is no excuse for a lost write */
     /* For each group of keys, the nodes that were outside the in-sync set when a recovery replaced
      * that set. */
     node_set unawaited[GROUP_COUNT];
@@ -128,7 +139,8 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
 
 /* ---- what happens to nodes ---- */
 
-/* Allows these nodes to lose writes that they acknowledged but that were not confirmed. */
+/* Allows these nodes to lose writes that they have acknowledged to clients, unless the writes were
+ * also confirmed, as by WAIT. */
 void ledger_excuse(struct deep *deep, node_set nodes);
 /* Allows the loss of the writes so far that only these nodes hold, confirmed or not. */
 void ledger_give_up(struct deep *deep, node_set nodes);
@@ -144,7 +156,8 @@ void ledger_note_holders(struct deep *deep);
 /* Called when a process has loaded its files. */
 void ledger_node_loaded(struct deep *deep, unsigned who);
 
-/* With the cluster at rest: checks all that happened since the last audit (audit.c). */
+/* Checks everything that has happened since the last call (audit.c). The simulated cluster must be
+ * at rest. */
 void ledger_audit(struct deep *deep);
 
 #endif

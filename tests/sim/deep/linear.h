@@ -13,8 +13,8 @@
 
 #include "ledger.h"
 
-/* The keys of a group of keys: ordinary and synchronous clients share the first two, and only
- * synchronous clients use the others. */
+/* Indexes of the keys within each group of test keys. Ordinary and synchronous clients share the
+ * first two keys, and only synchronous clients use the others. */
 #define SHARED_KEYS  2
 #define OWN_KEY      2
 #define LOG_KEY      3
@@ -36,13 +36,13 @@ struct linear_reply {
 };
 
 void linear_create(struct deep *deep);
-void linear_destroy(struct deep *deep); /* safe without linear_create */
+void linear_destroy(struct deep *deep); /* may be called even if linear_create was not */
 struct linear_floor linear_floor(const struct deep *deep, unsigned group);
 /* Returns the key's value, at the greatest length that any reply has shown. Bytes whose content no
  * reply has revealed yet are zero. */
 struct bytes linear_shown(const struct deep *deep, unsigned key);
-/* Whether `copy` has all of the key's value that replies have shown. Only the last `compared_max`
- * bytes of that value are compared. */
+/* Whether `copy`, one node's value of the key, contains all that clients have seen of that key in
+ * replies. Only the last `compared_max` bytes of what they have seen are compared. */
 bool linear_is_held(const struct deep *deep, unsigned key, struct bytes copy, size_t compared_max);
 
 void linear_read(struct deep *deep, const struct linear_reply *reply, struct bytes value);
@@ -65,7 +65,8 @@ void linear_found_empty(struct deep *deep, const struct linear_reply *reply);
  * not cover. The exemption lasts until the next audit, when the group's history begins anew. */
 void linear_excuse(struct deep *deep, unsigned group, const char *why);
 bool linear_is_excused(const struct deep *deep, unsigned group);
-/* With the cluster at rest: a last read of every key and queue. */
+/* Reads every key and queue a last time, for the linearizability check. The cluster must be at
+ * rest. */
 void linear_audit(struct deep *deep);
 
 #endif

@@ -25,7 +25,9 @@ static const char *const greetings[ROLE_COUNT] = {
 
 struct message {
     enum role subscriber;
-    uint64_t wire; /* the subscriber's connection, if subscribed when this was sent; else 0 */
+    /* The subscriber's connection when this message was published; 0 if it was not subscribed
+     * then. */
+    uint64_t wire;
     bool is_accepted, has_arrived;
 };
 
@@ -33,9 +35,9 @@ struct listener {
     enum role role;
     uint64_t wire; /* the listener's connection; 0: not connected */
     unsigned target;
-    uint32_t incarnation;       /* the incarnation of the node `target` */
-    struct resp_reader *reader; /* owned; NULL until the connection is open */
-    bool is_ready;              /* the listener's opening commands are answered */
+    uint32_t incarnation; /* identifies the process of node `target`, so that a restart shows */
+    struct resp_reader *reader; /* owned; the reply parser; NULL until the connection is open */
+    bool is_ready; /* this simulated client has the replies to its connection setup commands */
     unsigned database;
     /* The requests that await a reply, oldest first. Each is the number of a key or of a published
      * message, or KEY_COUNT for a SELECT. */
@@ -123,8 +125,8 @@ static void publish(struct deep *deep, struct listener *publisher, struct buffer
     buffer_printf(text, "%s news %zu\r\n", role == SUBSCRIBER ? "PUBLISH" : "SPUBLISH", number);
 }
 
-/* Requests only keys that the cache lacks, as a real cache does. Values only grow, so a size
- * identifies a value. */
+/* Requests only keys that the simulated client-side cache lacks, as a real cache does. The
+ * simulator's values only grow, so the size of a value identifies its version. */
 static void read_missing(struct deep *deep, struct listener *cache, struct buffer *text)
 {
     for (int left = 2; left > 0 && cache->count < WINDOW; left--) {
@@ -241,7 +243,7 @@ void listener_received(struct deep *deep, unsigned who, const struct deep_event 
         stays = take_value(deep, listener, value);
         resp_value_destroy(value);
     }
-    if (!stays) listener->incarnation = 0; /* so the listener disconnects in its next turn */
+    if (!stays) listener->incarnation = 0; /* makes the client disconnect in its next turn */
 }
 
 /* ---- the audit ---- */

@@ -10,7 +10,7 @@
 #define FIRST_LISTENER (FIRST_PROXY_CLIENT + PROXY_CLIENTS)
 
 void listeners_create(struct deep *deep);
-void listeners_destroy(struct deep *deep); /* safe even if no listeners were created */
+void listeners_destroy(struct deep *deep); /* may be called without listeners_create */
 /* Call listeners_audit only while the cluster is at rest. */
 void listeners_audit(struct deep *deep);
 

@@ -357,7 +357,9 @@ struct bytes look_value(struct deep *deep, unsigned who, const char *key)
     const struct entry *entry = peek(deep, who, key);
     if (entry == NULL) return BYTES_EMPTY;
     if (entry_type(entry) == VALUE_JSON) return look_in_document(entry_value(entry));
-    ensure(!entry_is_integer(entry)); /* an integer's text would lie in the local `scratch` */
+    /* An integer value cannot be returned: its text would point into the local variable
+     * `scratch`. */
+    ensure(!entry_is_integer(entry));
     struct scratch scratch;
     return entry_string(entry, &scratch);
 }

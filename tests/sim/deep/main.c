@@ -101,12 +101,12 @@ struct run {
     bool has_seed, repeats;
     const char *expected;
     const char *mark;          /* the coverage mark that a history must reach; NULL: none */
-    const struct plant *plant; /* NULL: none */
+    const struct plant *plant; /* the deliberate bug to switch on; NULL: none */
 
     uint64_t histories, episodes, failed, shared_changes;
     uint64_t restores, failed_restores;
-    uint64_t reached; /* the histories that have reached the mark */
-    uint64_t digest;  /* of all events of all histories: a refactoring must not change it */
+    uint64_t reached; /* how many simulation runs have reached the coverage mark `mark` */
+    uint64_t digest;  /* a hash of the events of all runs; a refactoring must not change it */
     bool has_found_expected;
     struct ledger_counts counts;
     struct outage_counts outages;
@@ -241,7 +241,8 @@ static bool settle_script(struct run *run)
     return true;
 }
 
-/* Derives the mode and the kinds from the options. False if they contradict each other. */
+/* Derives the cluster's mode and the kinds of faults from the command-line options. Returns false
+ * if the options contradict each other. */
 static bool settle_plan(struct run *run)
 {
     const struct history_plan *plan = &run->plan;
@@ -541,7 +542,7 @@ int main(int count, char **words)
     }
     if (run.minutes > 0 && !run.has_seed) run.plan.seed = (uint64_t)clock_wall_ms();
     signal(SIGABRT, on_crash);
-#ifndef __SANITIZE_ADDRESS__ /* ASan reports SIGSEGV better, and then aborts or exits */
+#ifndef __SANITIZE_ADDRESS__ /* leave SIGSEGV to ASan, which reports it better and ends the run */
     signal(SIGSEGV, on_crash);
 #endif
     run_seeds(&run);

@@ -39,7 +39,8 @@ static void set_removal_timeout(struct deep *deep, time_ms timeout_ms)
     }
 }
 
-/* A node stays down until it has been removed, and then returns with its disk. */
+/* Keeps a node down until the cluster has removed it as dead. The node then returns with its old
+ * files. */
 static void outstay_removal(struct deep *deep, struct episode *episode, unsigned who)
 {
     set_removal_timeout(deep, 2 * deep->options.node_timeout_ms);
@@ -66,8 +67,9 @@ void fault_wipe(struct deep *deep, struct episode *episode)
     deep_wipe_disk(deep, who);
     deep_run(deep, harm_draw_duration(deep) / 4);
     deep_start(deep, who);
-    /* Without cluster-member-name, the wiped node does not succeed its former self. If it was the
-     * sole voter, only an operator can replace it. */
+    /* Without cluster-member-name, a node whose disk was wiped does not take the place of the
+     * member that it was before. If that member was the sole voter, only an operator can replace
+     * it. */
     if (!has_successor && commits_are_on(deep) && !commits_survive(deep, 0)) {
         /* With cluster-sync-copies, a takeover is refused unless the group is abandoned first. */
         if (deep->options.sync_copies > 0) operator_abandon(deep);
@@ -151,8 +153,8 @@ void fault_fresh_nodes(struct deep *deep, struct episode *episode)
     node_set owners = look_owners(deep) & fresh;
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (!(fresh & NODE_BIT(who))) continue;
-        /* Fresh nodes that have joined may own slots: if they are most of the members, their
-         * options may have made the cluster grow. */
+        /* Newly started nodes may own slots if they have joined the cluster: if they are most of
+         * its members, their options may have made it add shards. */
         bool has_joined = commits_are_on(deep) && look_is_known(deep, who);
         if (owners & NODE_BIT(who) && (look_shard(deep, who) & ~fresh) == 0 && !has_joined)
             deep_violate(deep, "second cluster: the fresh node n%u has given itself slots", who);
@@ -180,8 +182,9 @@ static void expect_apart(struct deep *deep, node_set foreigners)
         }
 }
 
-/* A cluster of another name forms with a member among its seeds. Then one of its nodes takes the
- * address of a primary. */
+/* A second cluster, with another name, forms while one of its seed addresses leads to a member of
+ * the tested cluster. Then one of its nodes takes over the address of a primary of the tested
+ * cluster. */
 void fault_foreign_cluster(struct deep *deep, struct episode *episode)
 {
     node_set foreigners = start_strangers(deep, episode->primary, 3, FOREIGNER);

@@ -1,6 +1,8 @@
-/* Faults during slot migration: a harm hits one of the nodes involved at one step of the move.
+/* Faults during slot migration: one of the nodes involved suffers a failure, such as a kill or a
+ * network cut, at one step of the move.
  *
- * A *point* encodes a step (trap.h), a victim and a harm; a sweep tries all points. */
+ * A *point* is a number that encodes the step (trap.h), the node and the kind of failure. A sweep
+ * tries all points. */
 #include "faults.h"
 
 #include "client.h"
@@ -48,8 +50,9 @@ static void set_trap(struct deep *deep, struct move *move, unsigned point)
                            .steps_left = point / HARM_COUNT / victims,
                            .harm = (enum harm)(point % HARM_COUNT),
                            .victim = move->nodes[move->victim] };
-    /* A write that one end of the slot move acknowledged may exist only at the other end by now, so
-     * a fault at either end may lose it. Only a commit protects such writes. */
+    /* A write acknowledged by the source or the target of a slot move may by now exist only on the
+     * other of the two, so a fault on either may lose it. Such writes are safe only if a consensus
+     * commit decides the move. */
     if (!has_consensus || move->is_by_keys)
         trap->partners = NODE_BIT(move->nodes[SOURCE]) | NODE_BIT(move->nodes[TARGET]);
     trace_note(deep, "slot %u moves from n%u to n%u; %s of n%d at step %u", move->slot,
@@ -74,7 +77,8 @@ static bool order_migration(struct deep *deep, const struct move *move)
         slot = move->takes_all ? end : SLOT_COUNT;
     }
     node->debug->slot_iterators_miss = deep->options.snapshot_iterators_miss;
-    /* Virtual work takes no time: without a delay no write would ever meet an open snapshot. */
+    /* Slow the snapshot down. Simulated work takes no time, so otherwise no write would ever arrive
+     * while a snapshot is being taken. */
     operator_ask(deep, source, "CONFIG SET rdb-key-save-delay 3000 repl-compression %s",
                  prng_chance(&deep->prng, 1, 2) ? "yes" : "no");
     const char *reply =
@@ -150,10 +154,11 @@ static void repair_open_slot(struct deep *deep, const struct move *move)
         unsigned owner = look_owner(deep, move->slot);
         unsigned source = primary_now(deep, move->nodes[SOURCE]);
         unsigned target = primary_now(deep, move->nodes[TARGET]);
-        /* Move no keys if a restore is due: it waits for the slot to be closed, and will replace
-         * its keys. */
+        /* Move no keys if the restore of a backup is due. The restore waits until the slot is no
+         * longer migrating, and will replace the slot's keys. */
         if (owner == source && source != target && !restoring_is_due(deep)) {
-            /* A node that has just returned may be FAIL at the target for a moment more. */
+            /* Wait before a retry: the migration's target may still mark a node that has just
+             * returned as FAIL. */
             if (tries > 0) deep_run(deep, 100);
             migrate_keys(deep, move, source, target, true);
             continue;

@@ -191,9 +191,9 @@ void operator_create_cluster(struct deep *deep)
             deep_violate(deep, "no join: n%u does not become a replica", who);
 }
 
-/* Sends CLUSTER SERVE-EMPTY to the node with the best position, as the nodes advise, once all nodes
- * of the shard report lost data. A shard that reports this while its synchronous writes are still
- * guaranteed gets no command, and fails to recover. */
+/* Once all nodes of a shard report lost data, sends CLUSTER SERVE-EMPTY to the one with the newest
+ * data, as the nodes advise. If the shard's synchronous writes should have survived, no command is
+ * sent, so the shard fails to recover. */
 static void accept_sync_loss(struct deep *deep, unsigned group)
 {
     unsigned best = DEEP_NOBODY;
@@ -216,9 +216,9 @@ static void accept_sync_loss(struct deep *deep, unsigned group)
     if (linear_is_excused(deep, group)) operator_ask(deep, best, "CLUSTER SERVE-EMPTY");
 }
 
-/* Sends CLUSTER SERVE-EMPTY if the node waits after a known loss. That is row 2 of the recovery
- * table (docs/internals/elections.md), the only row that waits while all nodes run. The audit shows
- * whether all copies were indeed lost. */
+/* Sends CLUSTER SERVE-EMPTY if the node waits because its shard's data are known to be lost. That
+ * is row 2 of the recovery table (docs/internals/elections.md), the only case that waits while all
+ * nodes run. The later check of all writes shows whether every node had indeed lost the data. */
 static void accept_known_loss(struct deep *deep, unsigned who)
 {
     const struct deep_options *options = &deep->options;
@@ -252,8 +252,9 @@ void operator_abandon(struct deep *deep)
         operator_ask(deep, who, "CLUSTER ABANDON");
 }
 
-/* The operator abandons the group if most voters are lost and no rescue has succeeded. With
- * cluster-sync-copies no group ends by itself, not even if a rescue is impossible. */
+/* The operator sends CLUSTER ABANDON if most voters are lost, and the remaining members have not
+ * managed to go on without them. With cluster-sync-copies, consensus mode never ends by itself, not
+ * even if they cannot go on. */
 static void abandon_unless_rescued(struct deep *deep)
 {
     if (deep->options.sync_copies == 0 || !deep->ledger->has_lost_voters) return;

@@ -30,12 +30,12 @@ unsigned operator_start_node(struct deep *deep);
 /* Makes an empty node a member: by MEET, unless it has seeds. */
 void operator_introduce(struct deep *deep, unsigned who);
 bool operator_replicate(struct deep *deep, unsigned who, unsigned primary);
-/* All members forget this id. */
+/* Makes all cluster members forget the node `id`. */
 void operator_forget(struct deep *deep, struct node_id id);
-/* CLUSTER ABANDON at all nodes. */
+/* Sends CLUSTER ABANDON to all nodes. */
 void operator_abandon(struct deep *deep);
-/* Removes every cut, starts every node, and waits until the cluster is healthy. On a timeout,
- * reports a violation and returns false. */
+/* Ends every network partition, starts every node, and waits until the cluster is healthy. On a
+ * timeout, reports a violation and returns false. */
 bool operator_heal(struct deep *deep);
 /* Moves a replica that another shard can spare to a primary that has slots but no replicas. Returns
  * false if there is nothing to do. */

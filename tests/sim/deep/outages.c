@@ -1,5 +1,6 @@
-/* Outages (sim/outage/outage.h) in the deep simulator. The audit that follows excuses a confirmed
- * write only if the table of recovery, or the operator, has given up all nodes that held it. */
+/* Outages (sim/outage/outage.h) in the deep simulator. The check of the data afterwards allows the
+ * loss of a confirmed write only if the recovery rules, or the operator, have given up all nodes
+ * that held it. */
 #include "faults.h"
 
 #include "bounds.h"

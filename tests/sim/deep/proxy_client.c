@@ -1,5 +1,5 @@
-/* The clients of proxy-port (proxy_client.h). runs.c checks how their writes run, and this file
- * what they are told. */
+/* Simulated clients of proxy-port (proxy_client.h). This file checks the replies that they get;
+ * runs.c checks how their writes are executed. */
 #include "proxy_client.h"
 
 #include "client.h"
@@ -10,7 +10,7 @@
 #include "trace.h"
 #include <stdio.h>
 
-#define WINDOW       24 /* requests on their way */
+#define WINDOW       24 /* the maximum number of unanswered requests of a client */
 #define UNWAITED_MAX 16
 #define JOBS_FORMAT  "%s:jobs" /* %s is the first key of a group of keys */
 /* How long a client may wait for a reply: twice what the longest fault, a failure detection and
@@ -73,14 +73,15 @@ struct proxy_client {
     unsigned target;
     uint32_t incarnation; /* the incarnation of the node `target` */
     unsigned database;
-    struct resp_reader *reader;                /* owned; NULL until the connection is open */
-    struct plain_request requests[WINDOW + 1]; /* oldest first; one more for a SELECT */
+    struct resp_reader *reader; /* owned; the reply parser; NULL until the connection is open */
+    /* The unanswered requests, oldest first. The extra element is for a SELECT. */
+    struct plain_request requests[WINDOW + 1];
     unsigned count;
     time_ms heard_ms; /* since when the client has waited for a reply from a running node */
     struct {
         unsigned number;
         node_set shard;       /* the shard of the node that ran the write */
-    } unwaited[UNWAITED_MAX]; /* the latest writes that the next WAIT is about */
+    } unwaited[UNWAITED_MAX]; /* the latest writes, which the client's next WAIT covers */
     unsigned unwaited_count;
 };
 
@@ -223,9 +224,9 @@ static unsigned draw_key(struct deep *deep, const struct proxy_client *client,
     return key;
 }
 
-/* One client sends WAIT only when a primary that it wrote to has been replaced, and all replicas
- * are back: the moment at which a naive WAIT would confirm a lost write. False: it sends nothing.
- */
+/* Chooses the type of the client's next request; returns false if the client is to send nothing.
+ * LATE_CLIENT sends WAIT only when a primary that it wrote to has been replaced, and all replicas
+ * are back: the moment at which a naive WAIT would confirm a lost write. */
 static bool draw_type(struct deep *deep, const struct proxy_client *client, enum request_type *type)
 {
     const struct habit *habit = &habits[client->number];
@@ -239,8 +240,8 @@ static bool draw_type(struct deep *deep, const struct proxy_client *client, enum
     return true;
 }
 
-/* Sends more requests at random. The longer the client's requests wait, the fewer it adds, so that
- * it is still sending when the wait ends. */
+/* Sends more requests at random. The more requests are unanswered, the fewer the client adds, so
+ * that it is still sending when a long wait for replies ends. */
 static void send_requests(struct deep *deep, struct proxy_client *client, struct wire *wire)
 {
     const struct habit *habit = &habits[client->number];

@@ -10,7 +10,7 @@
 #define FIRST_PROXY_CLIENT (FIRST_SYNC_CLIENT + SYNC_CLIENTS)
 
 void proxy_clients_create(struct deep *deep);
-void proxy_clients_destroy(struct deep *deep); /* safe even if no clients were created */
+void proxy_clients_destroy(struct deep *deep); /* may be called even if no clients were created */
 bool proxy_clients_are_idle(const struct deep *deep);
 /* Until the next audit only planned changes happen. They may close no connection to a node that
  * keeps running, and may lose no element of a queue. */

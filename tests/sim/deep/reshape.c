@@ -1,5 +1,6 @@
-/* Orders that change the shape (reshape.h). The audit checks the data; the shape is checked here
- * against what the nodes do, not against what the planner says. */
+/* Simulated operator commands that change the cluster's shape, such as its number of shards
+ * (reshape.h). This file checks the result against what the nodes do, not against what the planner
+ * says. The data are checked by audit.c. */
 #include "reshape.h"
 
 #include "client.h"
@@ -60,8 +61,8 @@ __attribute__((format(printf, 2, 3))) static void order(struct deep *deep, const
 
 /* ---- orders ---- */
 
-/* Orders a random shape. The nodes that the shape needs start before the order, or after it, or
- * when the episode ends. */
+/* Sends CLUSTER SCALE with random numbers of shards and replicas. The nodes needed for that start
+ * before the command, or after it, or when the episode ends. */
 static void scale(struct deep *deep, const struct episode *episode)
 {
     (void)episode;

@@ -1,4 +1,5 @@
-/* Histories with a declared shape: the operator's orders, and what must come of them. */
+/* Simulated runs in which the operator declares how many shards and replicas the cluster should
+ * have: the operator's commands, and the results that they must have. */
 #ifndef EIR_TESTS_DEEP_RESHAPE_H
 #define EIR_TESTS_DEEP_RESHAPE_H
 
@@ -8,8 +9,8 @@
  * Returns without waiting for the planner to finish. */
 void reshape_begin(struct deep *deep, const struct episode *episode);
 /* Call this when the cluster is healed. Removes the obstacles that the planner must not overcome by
- * itself: pinned slots and a lack of nodes. Reports a violation unless the cluster then takes its
- * shape. */
+ * itself: pinned slots and a lack of nodes. Reports a violation unless the cluster then reaches the
+ * wanted numbers of shards and replicas. */
 void reshape_finish(struct deep *deep);
 
 #endif

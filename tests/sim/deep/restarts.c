@@ -1,7 +1,9 @@
-/* Series of restarts: of all nodes in turn, and three in one shard, each after a power cut.
+/* Two faults that are series of restarts. One restarts all nodes in turn. The other makes three
+ * restarts in one shard, each after a power cut.
  *
- * The latter makes its own writes, all of the same size. A replica that resumed in the wrong
- * history would then still find whole commands, and only its data would reveal the error. */
+ * The second fault makes its own writes, all of the same size. A replica that resumed in the wrong
+ * replication history would then still find whole commands, and only its data would reveal the
+ * error. */
 #include "base/digest.h"
 #include "client.h"
 #include "commits.h"
@@ -36,7 +38,8 @@ static bool is_ready(struct deep *deep, unsigned who)
     return deep_is_up(deep, who) && node_why_not_ready(deep->nodes[who].node) == NULL;
 }
 
-/* As an orchestrator does it: the next node stops the moment that the last one is ready. */
+/* Restarts the nodes one by one, as an orchestrator does: each node is stopped as soon as the
+ * previous one is ready. */
 void fault_rolling_restart(struct deep *deep, struct episode *episode)
 {
     (void)episode;
@@ -114,9 +117,9 @@ static void write_keys(struct deep *deep, unsigned who, char name, int64_t count
     deep_run(deep, 100);
 }
 
-/* Whether commands from the node's replication stream have failed. A replica that wrongly continues
- * in another history may meet half a command, and repair itself by a full sync before its data are
- * compared. */
+/* Whether commands from the node's replication stream have failed. Comparing data is not enough to
+ * detect a wrong partial sync: the replica may resume in the middle of a command, fail, and repair
+ * itself by a full sync before the comparison. */
 static bool had_stream_errors(struct deep *deep, unsigned who)
 {
     return strstr(operator_ask(deep, who, "INFO stats"), "unexpected_error_replies:0\r") == NULL;

@@ -23,7 +23,7 @@
 #define PATIENCE_MS 8000
 #define FINISH_MS   120000
 
-/* Each step is taken at every primary before the next begins. */
+/* The steps of a restore. Each is taken at every primary before the next begins. */
 enum step {
     STEP_CLOSE,
     STEP_FLUSH,
@@ -47,13 +47,16 @@ struct target {
 struct restoring {
     unsigned wanted; /* how many more restores must succeed */
     unsigned run_count;
-    unsigned run, step, at; /* `at` indexes the target whose turn it is */
-    bool is_waiting;        /* the restore waits for the current target's reply */
+    /* The restore's run number, its current step, and the index of the target node whose turn it
+     * is. */
+    unsigned run, step, at;
+    bool is_waiting; /* the restore waits for the current target's reply */
     time_ms deadline_ms;
     struct target targets[DEEP_NODES_MAX];
     unsigned target_count;
     struct buffer parts[PARTS];
-    bool is_committed[RUNS_MAX]; /* by run: the restore has begun to open the shards to clients */
+    /* For each run of the restore: whether it has begun to open the shards to clients. */
+    bool is_committed[RUNS_MAX];
     uint64_t finished, failed;
 };
 
@@ -316,7 +319,7 @@ static void write_request(const struct restoring *restoring, const struct target
         argv[1] = BYTES("CLOSE");
         argc = 5;
     } else if (step == STEP_FLUSH && restoring->run % 2 == 0) {
-        argv[0] = BYTES("FLUSHALL"); /* as eir-cli 0.3 does in a restore */
+        argv[0] = BYTES("FLUSHALL"); /* eir-cli 0.3 empties a node for a restore with FLUSHALL */
         argc = 1;
     } else if (step == STEP_FLUSH) {
         argv[1] = BYTES("FLUSH");

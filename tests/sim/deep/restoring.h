@@ -15,8 +15,8 @@ void restoring_begin(struct deep *deep);
  * restores. */
 bool restoring_is_due(const struct deep *deep);
 void restoring_turn(struct deep *deep);
-/* In a healed cluster, waits for the requested restores, and checks that all copies have the data
- * of the last one. */
+/* After all faults have ended, waits for the requested restores, and checks that primaries and
+ * replicas have the data of the last restore. */
 void restoring_audit(struct deep *deep);
 uint64_t restoring_finished(const struct deep *deep);
 uint64_t restoring_failed(const struct deep *deep);

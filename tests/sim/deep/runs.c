@@ -33,8 +33,8 @@ void runs_expect(struct deep *deep, unsigned number, const struct wire *wire)
     buffer_append(&deep->runs, bytes_of(&run, sizeof(run)));
 }
 
-/* Stops tracking this write. Also drops the writes of closed connections, which are left to the
- * audit. */
+/* Stops searching the nodes for the write with this number. Also stops searching for the writes of
+ * closed connections, which the later audit of the data checks. */
 void runs_forget(struct deep *deep, unsigned number)
 {
     size_t count, kept = 0;

@@ -11,7 +11,7 @@
 /* Whether the key's database is in this node's proxy-split-databases, where requests keep their
  * order only per key. */
 bool runs_are_split(const struct deep *deep, unsigned who, unsigned key);
-/* A client is sending the write on this wire. */
+/* Records that a client is sending the write `number` on the simulated connection `wire`. */
 void runs_expect(struct deep *deep, unsigned number, const struct wire *wire);
 /* After a turn of the node: no write may run twice, or after a later one of its connection. */
 void runs_observe(struct deep *deep, unsigned who);

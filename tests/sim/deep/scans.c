@@ -31,8 +31,8 @@ void scans_write_fillers(struct deep *deep)
         operator_call(deep, owner_of(deep, key), "SET %s filler,", name_of(deep, key, name));
 }
 
-/* Returns a number that identifies the key by the first write in its value, to tell it from a key
- * that was lost and created again. Returns 0 if the key counts as absent. */
+/* Returns a number derived from the first write in the key's value. The number changes if the key
+ * is lost and created again. Returns 0 if the key counts as absent. */
 static uint64_t mark_of(struct deep *deep, unsigned key)
 {
     char name[NAME_SIZE];

@@ -15,13 +15,14 @@
 struct scan {
     unsigned database;
     uint64_t cursor;
-    /* For each key that the scan must still return, its mark_of(); otherwise 0. */
+    /* For each key that the SCAN must still return, a number that tells it from a later key of the
+     * same name (mark_of); 0 for other keys. */
     uint64_t marks[SCANNED_KEYS];
 };
 
 void scans_write_fillers(struct deep *deep);
 void scan_begin(struct deep *deep, struct scan *scan, unsigned database);
-/* The cursor is 0 afterwards if the scan has ended. */
+/* Processes a reply to SCAN. The scan's cursor is 0 afterwards if the scan has ended. */
 void scan_take(struct deep *deep, struct scan *scan, const struct resp_value *reply);
 
 #endif

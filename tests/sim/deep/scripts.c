@@ -1,5 +1,5 @@
-/* The scripts (scripts.h). Each builds a situation in which a random history has once found a bug.
- * The usual audit then judges the outcome. */
+/* Scripted scenarios for the simulator (scripts.h). Each builds a situation in which a random run
+ * once found a bug. The outcome is checked like that of a random run. */
 #include "scripts.h"
 
 #include "client.h"
@@ -15,7 +15,7 @@
 #include "trace.h"
 #include <stdio.h>
 
-#define STEP_MS       20000 /* no step of a script takes so long */
+#define STEP_MS       20000 /* the timeout for one step of a scripted scenario; none needs it all */
 #define CUT_ALL       (CUT_BUS | CUT_DATA)
 #define AOF_DIRECTORY "appendonlydir/"
 #define PATH_SIZE     128
@@ -90,7 +90,7 @@ static void avoid_leader(struct deep *deep, struct episode *episode)
 static void pause_clients(struct deep *deep)
 {
     clients_pause(deep, true);
-    deep_run(deep, 400); /* longer than the timeout of the clients' WAIT */
+    deep_run(deep, 400); /* run long enough for any WAIT of the clients to time out */
 }
 
 /* Sends one write directly to node `who`, so that it does not depend on what the simulated clients
@@ -106,7 +106,8 @@ static void write_at(struct deep *deep, const struct episode *episode, unsigned 
     ledger_acknowledged(deep, number, look_author(deep, who), size);
 }
 
-/* The audit insists on this write, since the replica has it too. */
+/* Writes at the primary, and lets the write reach the replica. Since both nodes have it, the check
+ * for lost writes requires it to survive. */
 static void write_at_both(struct deep *deep, const struct episode *episode, unsigned primary,
                           unsigned replica)
 {
@@ -150,7 +151,8 @@ static void find_increment(struct memory_disk *disk, char path[PATH_SIZE])
     ensure(strstr(path, ".incr.") != NULL);
 }
 
-/* The last increment of the node's AOF. Borrowed until the disk changes. */
+/* Returns the content of the node's last incremental AOF file. It is borrowed until the disk
+ * changes. */
 static struct bytes increment_of(struct deep *deep, unsigned who)
 {
     char path[PATH_SIZE];
@@ -180,8 +182,9 @@ void script_tear_increment(struct deep *deep, unsigned who)
 
 /* ---- restarts ---- */
 
-/* Only one AOF has the last write, and its increment is torn, so only its base records the data
- * epoch. It must still outrank the AOF of a replica that has missed a failover. */
+/* Only one node's AOF has the last write. Its incremental file is torn, so only its base file
+ * records the config epoch under which the data were written. Recovery must still prefer it to the
+ * AOF of a replica that has missed a failover. */
 static void torn_increment(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -236,8 +239,9 @@ static void lost_first_record(struct deep *deep, struct episode *episode)
     deep_run(deep, 5000);
 }
 
-/* A replica's acknowledgements arrive after it has restarted empty. Then the primary dies, and the
- * audit must not take the replica for a holder of what WAIT has confirmed. */
+/* A replica's acknowledgements reach the primary after the replica has restarted empty. Then the
+ * primary dies. The check for lost writes must not assume that the replica still has the writes
+ * that WAIT has confirmed. */
 static void late_wait(struct deep *deep, struct episode *episode)
 {
     unsigned primary = episode->primary, replica = draw_replica(deep, primary, 0);
@@ -326,8 +330,9 @@ static void former_without_quorum(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * deep->options.node_timeout_ms);
 }
 
-/* The primary stops while one replica, just after a full sync, writes the base of its AOF. That
- * replica has shown the highest offset, but its writers would wait for the base. */
+/* The primary stops while one replica, just after a full sync, writes the base file of its AOF.
+ * That replica has reported the highest offset, but if it were promoted, clients' writes would wait
+ * until the base file is complete. */
 static void stop_beside_unfinished_base(struct deep *deep, struct episode *episode,
                                         bool sibling_lags)
 {
@@ -401,7 +406,9 @@ static void end_ahead_of_set(struct deep *deep, struct episode *episode, const c
         deep_kill(deep, primary);
     await(deep, has_exited, primary);
     wires_drop_held(deep, primary);
-    deep_run(deep, 20); /* incarnations from the same millisecond have no order */
+    /* Wait before the restart: two processes of a node that start in the same millisecond cannot be
+     * ordered by their incarnation numbers. */
+    deep_run(deep, 20);
     cut_between(deep, NODE_BIT(primary), NODE_BIT(replica), CUT_BUS);
     deep_start(deep, primary);
     deep_run(deep, 500); /* let the restarted primary find the voters */
@@ -425,7 +432,8 @@ static void crash_ahead_of_set(struct deep *deep, struct episode *episode)
     end_ahead_of_set(deep, episode, NULL);
 }
 
-/* After a power cut, the node with the newest copy reaches the voters later than the other. */
+/* A primary and its replica lose power. Afterwards, the one with the newer data reaches the voters
+ * later than the other. */
 static void newest_without_quorum(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -436,7 +444,8 @@ static void newest_without_quorum(struct deep *deep, struct episode *episode)
     write_at(deep, episode, primary);
     ledger_protect(deep, NODE_BIT(primary));
     cut_power(deep, shard);
-    deep_run(deep, 2 * deep->options.node_timeout_ms); /* the others give up the old links */
+    /* Wait until the other nodes have dropped their links to the powered-off shard. */
+    deep_run(deep, 2 * deep->options.node_timeout_ms);
     deep_heal(deep);
     cut_between(deep, NODE_BIT(primary), ~shard, CUT_BUS);
     deep_start(deep, primary);
@@ -479,8 +488,8 @@ static void deposed_returns(struct deep *deep, struct episode *episode)
     unsigned deposed = episode->primary, successor = draw_replica(deep, deposed, 0);
     unsigned sibling = draw_replica(deep, deposed, NODE_BIT(successor));
     pause_clients(deep);
-    /* Without this setting, the deposed primary would stand for election only if it had been a
-     * replica not long before. */
+    /* Turn off the limit on the age of a replica's data. Otherwise the deposed primary would stand
+     * for election only if it had been a replica not long before. */
     operator_ask(deep, deposed, "CONFIG SET cluster-replica-validity-factor 0");
     harm_apply(deep, HARM_CUT, deposed);
     operator_ask(deep, successor, "CLUSTER FAILOVER FORCE");
@@ -590,7 +599,7 @@ static void late_hand_over(struct deep *deep, struct episode *episode)
     deep_cut(deep, NODE_BIT(successor), ALL_NODES, CUT_BUS);
     harm_apply(deep, HARM_SHUTDOWN, primary);
     deep_run(deep, 900);
-    /* Otherwise the successor would cancel its request for promotion. */
+    /* Pause the successor, which would otherwise cancel its request for promotion. */
     deep_stop(deep, successor, 500);
     deep_run(deep, 200);
     deep_cut(deep, ALL_NODES, NODE_BIT(primary), CUT_BUS);
@@ -609,8 +618,9 @@ static void stall_disks(struct deep *deep, node_set nodes, bool is_stalled)
         if (nodes & NODE_BIT(who)) memory_disk_set_stalled(deep_disk(deep, who), is_stalled);
 }
 
-/* Shared storage stalls. Each primary asks for a successor every ten seconds, and no voter can save
- * that. Later only the disk of one primary stalls, and its replica must take over. */
+/* All disks stall, as when shared storage hangs. Each primary asks to be replaced every ten
+ * seconds, but no voter can save that change. Later only the disk of one primary stalls, and its
+ * replica must take over. */
 static void stalled_disks(struct deep *deep, struct episode *episode)
 {
     const char *key = deep->ledger->keys[episode->group * KEYS_A_GROUP];
@@ -696,9 +706,9 @@ static bool is_in_classic_mode(struct deep *deep, unsigned who)
     return mode_of(deep, who) == MODE_CLASSIC;
 }
 
-/* Two of three voters act on a commit, and lose their stores. They do not hear each other, so only
- * the third voter knows that no majority is left. It asks for a rescue, although it lacks that
- * commit. */
+/* Two of three voters act on a commit, and then lose their metadata files. They do not hear each
+ * other, so only the third voter knows that no majority is left. It asks the members to continue
+ * from its own metadata (a rescue), although it lacks that commit. */
 static void lost_commit(struct deep *deep, struct episode *episode)
 {
     unsigned former = episode->primary, leader = commits_leader(deep);
@@ -708,7 +718,7 @@ static void lost_commit(struct deep *deep, struct episode *episode)
     harm_apply(deep, HARM_CUT_BUS, third);
     operator_ask(deep, successor, "CLUSTER FAILOVER");
     await(deep, is_replica, former);
-    deep_run(deep, 1500); /* nodes.conf is saved */
+    deep_run(deep, 1500); /* give the nodes time to save nodes.conf */
     fault_lose_store(deep, former);
     fault_lose_store(deep, successor);
     wires_drop_held(deep, former);

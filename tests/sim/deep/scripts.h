@@ -10,11 +10,12 @@
 
 struct script {
     struct fault fault;
-    struct deep_options options; /* what differs from script_options' defaults */
-    bool moves_in;               /* way_in.c plays this script, in its own cluster */
+    /* The scenario's simulator options, where they differ from the defaults in script_options. */
+    struct deep_options options;
+    bool moves_in; /* way_in.c runs this scenario, on a cluster that it builds itself */
 };
 
-extern const struct script scripts[]; /* ends with a row without a name */
+extern const struct script scripts[]; /* all scripted scenarios; a row without a name ends them */
 
 /* Returns the script with this name, or NULL. */
 const struct script *script_find(const char *name);
@@ -23,7 +24,8 @@ struct deep_options script_options(const struct script *script, uint64_t seed,
 
 /* Orders a rewrite, and waits until the node's AOF has a new base. */
 void script_rewrite_aof(struct deep *deep, unsigned who);
-/* Leaves only the first line of the last increment, as a power cut just after a rewrite may. */
+/* Truncates the node's last incremental AOF file to its first line, as a power cut just after a
+ * rewrite may do. */
 void script_tear_increment(struct deep *deep, unsigned who);
 
 #endif

@@ -20,8 +20,8 @@
 
 #define ADMINISTRATORS 3
 #define RECORDS_MAX    600
-/* The first of the numbers that commands store in shared settings. It is above all values in the
- * nodes' configuration files. */
+/* The test's commands set shared options to numbers from this one upwards. It is above all values
+ * in the nodes' configuration files. */
 #define FIRST_NUMBER 1000
 #define THINK_MS_MAX 600
 #define POLL_MS      10
@@ -41,7 +41,9 @@ struct record {
     enum subject subject;
     unsigned administrator;
     enum result result;
-    uint64_t group_number; /* the group of the node that acknowledged the change */
+    /* The number of the consensus group that the answering node was in when it acknowledged this
+     * change of a shared setting. */
+    uint64_t group_number;
 };
 
 struct administrator {
@@ -233,8 +235,8 @@ static bool are_all_equal(struct deep *deep)
     return find_unequal(deep) == DEEP_NOBODY;
 }
 
-/* Returns the number that `text` shows in the option or function library of the record's
- * administrator; 0 if there is none. */
+/* Each simulated administrator writes command numbers to its own option and function library.
+ * Returns the number that `text` shows in the one that `record` changes, or 0 if there is none. */
 static unsigned number_held(const char *text, const struct record *record)
 {
     char before[64];

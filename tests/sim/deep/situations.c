@@ -82,9 +82,9 @@ static bool runs_alone_in_shard(struct deep *deep, unsigned who)
     return true;
 }
 
-/* Sets a coverage mark if a power cut hits the last running process of a shard, whose AOF has ended
- * in annotations that needed no sync for so long that nodes.conf could have recorded their
- * offset. */
+/* Sets a coverage mark if a power cut hits the last running process of a shard long after its last
+ * AOF sync. The AOF then ends in annotations, which need no sync, and nodes.conf has had time to
+ * record their replication offset. */
 void situations_note_power_cut(struct deep *deep, unsigned who)
 {
     bool is_old = deep->now_ms - deep->nodes[who].past.synced_ms > RECORD_MS;

@@ -7,13 +7,15 @@
 
 /* Called when a process has loaded its files. */
 void situations_note_load(struct deep *deep, unsigned who);
-/* Called after each iteration of a node. */
+/* Call this after each turn of a simulated node, to record the rare situations (coverage marks)
+ * that it has reached. */
 void situations_observe(struct deep *deep, unsigned who);
 /* Call this after each new commit of the metadata, to record the coverage marks that it reaches. */
 void situations_note_commit(struct deep *deep);
 /* Called before a running node loses power. */
 void situations_note_power_cut(struct deep *deep, unsigned who);
-/* Call this before a node's process ends, to record the coverage marks that its end reaches. */
+/* Call this before a node's process ends. It records the rare situations (coverage marks) that
+ * arise if the process ends now. */
 void situations_note_end(struct deep *deep, unsigned who);
 
 #endif

@@ -1,5 +1,5 @@
-/* The fault storm: many harms, repairs and commands in a row, with no rest between them. It lasts
- * long enough for the voters to change several times. */
+/* The fault storm: many faults, repairs and operator commands in a row, with no time for the
+ * cluster to recover between them. It lasts long enough for the voters to change several times. */
 #include "faults.h"
 
 #include "commits.h"
@@ -9,8 +9,8 @@
 #include "trace.h"
 #include "trap.h"
 
-/* Draws a node, mostly among those that matter for the episode's slot: its shard, the voters and
- * the leader. */
+/* Picks a random node, mostly among those that matter for the slot under test: the nodes of its
+ * shard, the voters and their leader. */
 static unsigned draw_node(struct deep *deep, const struct episode *episode)
 {
     node_set among = commits_shard(deep, episode->group);

@@ -25,7 +25,7 @@ enum command_type {
     POP,
     BLOCKING_POP,
     WATCH_AND_GET,
-    /* The remaining command types are never drawn at random. */
+    /* The command types below are never chosen at random. */
     SET_IF_UNCHANGED, /* a transaction that writes the key watched by WATCH_AND_GET */
     GREET,
 };
@@ -35,15 +35,16 @@ struct command {
     enum command_type type;
     struct linear_reply reply;
     unsigned write;       /* the number of the command's first write in the ledger */
-    unsigned replies_due; /* outstanding replies; the last is the command's result */
+    unsigned replies_due; /* the number of replies still due; the last is the command's result */
     bool has_failed;      /* a reply before the command's last one was an error */
 };
 
 struct sync_client {
     unsigned number;
     unsigned routes[GROUP_COUNT];
-    uint64_t wires[DEEP_NODES_MAX];   /* the connection to each node; 0: none */
-    uint64_t greeted[DEEP_NODES_MAX]; /* the wire on which CLIENT SYNC has succeeded */
+    uint64_t wires[DEEP_NODES_MAX]; /* the connection to each node; 0: none */
+    /* For each node, the connection on which CLIENT SYNC has succeeded. */
+    uint64_t greeted[DEEP_NODES_MAX];
     struct buffer input;
 
     bool is_connecting;
@@ -310,7 +311,7 @@ static void send_pipeline(struct deep *deep, struct sync_client *client)
     client->sent = client->answered = 0;
     while (client->sent < count) {
         enum command_type type = (enum command_type)prng_below(prng, types);
-        if (type == SET_IF_UNCHANGED) type = PUSH; /* as many pushes as pops */
+        if (type == SET_IF_UNCHANGED) type = PUSH; /* make list pushes as frequent as pops */
         unsigned key = client->group * KEYS_A_GROUP + draw_key(prng, forms[type].keys);
         add_command(deep, client, type, key, &text);
         if (type == WATCH_AND_GET) break;

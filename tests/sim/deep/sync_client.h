@@ -14,7 +14,7 @@
 #define SYNC_SERVICE_MS 30000
 
 void sync_clients_create(struct deep *deep);
-void sync_clients_destroy(struct deep *deep); /* also if there are none */
+void sync_clients_destroy(struct deep *deep); /* safe even if no clients were created */
 bool sync_clients_are_idle(const struct deep *deep);
 /* Makes the first two clients send all requests to node `who`, and the other clients none. A call
  * with DEEP_NOBODY ends that. */

@@ -19,7 +19,8 @@ static void set_sync_speed(struct deep *deep, node_set nodes, bool is_slow)
             operator_ask(deep, who, "CONFIG SET rdb-key-save-delay %d", is_slow ? SLOW_KEY_US : 0);
 }
 
-/* Writes more than the backlog holds, and leaves no key. */
+/* Overflows the primary's replication backlog with writes to a filler key, then deletes that
+ * key. */
 static void overrun_backlog(struct deep *deep, unsigned primary, unsigned group)
 {
     const char *key = deep->ledger->keys[group * KEYS_A_GROUP];
@@ -35,7 +36,8 @@ void fault_force_full_syncs(struct deep *deep, unsigned primary, unsigned group)
     overrun_backlog(deep, primary, group);
 }
 
-/* These replicas miss so much that they will need a full sync, once the cut is healed. */
+/* Cuts `replicas` off from their primary and overruns its backlog, so that they need a full sync
+ * when they reconnect. */
 static void leave_behind(struct deep *deep, const struct episode *episode, node_set replicas)
 {
     deep_cut(deep, NODE_BIT(episode->primary), replicas, CUT_DATA);
@@ -60,7 +62,7 @@ static void harm_during_sync(struct deep *deep, unsigned primary, node_set slowe
     set_sync_speed(deep, slowed, false);
 }
 
-/* A group of keys that this primary does not own, if there is one. */
+/* Picks a random group of test keys, if possible one whose slot `primary` does not own. */
 static unsigned draw_other_group(struct deep *deep, unsigned primary)
 {
     unsigned group = (unsigned)prng_below(&deep->prng, GROUP_COUNT);
@@ -100,7 +102,7 @@ void fault_files_of_two_shards(struct deep *deep, struct episode *episode)
     if (former == episode->primary || newcomer == DEEP_NOBODY) return;
     set_sync_speed(deep, NODE_BIT(episode->primary), true);
     operator_replicate(deep, newcomer, episode->primary);
-    deep_run(deep, 2500); /* nodes.conf is saved */
+    deep_run(deep, 2500); /* give the replica time to save its new primary in nodes.conf */
     set_sync_speed(deep, NODE_BIT(newcomer), true);
     set_sync_speed(deep, NODE_BIT(episode->primary), false);
     deep_await(deep, has_own_data, newcomer, SYNC_MS);
@@ -122,8 +124,9 @@ void fault_slow_sync(struct deep *deep, struct episode *episode)
     harm_during_sync(deep, episode->primary, NODE_BIT(episode->primary));
 }
 
-/* The primary and maybe one replica get ahead, and are away while another replica takes over. They
- * return with the higher offset of an abandoned history, and then the successor is harmed. */
+/* The primary and maybe one replica get writes that the other replicas lack, and are cut off while
+ * one of those takes over. They return with a higher offset from an abandoned replication history.
+ * Then a fault hits the new primary. */
 void fault_old_history(struct deep *deep, struct episode *episode)
 {
     node_set shard = look_shard(deep, episode->primary);
@@ -164,7 +167,7 @@ void fault_short_pause(struct deep *deep, struct episode *episode)
     deep_stop(deep, episode->primary, pause_ms);
     deep_run(deep, pause_ms - 1);
     struct cluster_status status = { .is_ok = true };
-    if (others != 0) /* the planner may have left a single shard */
+    if (others != 0) /* there is no other shard if the planner has scaled down to one */
         cluster_status(deep->nodes[harm_draw_node(deep, others)].node->cluster, &status);
     if (must_stay && !status.is_ok)
         deep_violate(deep, "no service: a pause of n%u below the node timeout stops the cluster",

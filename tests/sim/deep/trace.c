@@ -1,4 +1,4 @@
-/* Printing the trace: see trace.h. */
+/* Prints the trace of a simulated run, one line per event (trace.h). */
 #include "trace.h"
 
 #include "base/log.h"
@@ -38,7 +38,7 @@ static void print_line(const struct deep *deep, const char *text)
         text += MAX(length, 1);
     }
     putchar('\n');
-    fflush(stdout); /* a failed assertion may follow */
+    fflush(stdout); /* flush now, or a failed assertion could abort before the line is written */
 }
 
 static void on_log(void *context, enum log_level level, const char *message)

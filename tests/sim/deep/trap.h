@@ -17,7 +17,9 @@ struct trap {
     unsigned steps_left;
     enum harm harm;
     unsigned victim;
-    node_set partners; /* if the injected fault lets one of these nodes lose writes, all may */
+    /* A set of nodes that share a fate: if the injected fault allows one of them to lose writes,
+     * all of them may. */
+    node_set partners;
 
     uint64_t signature;
     bool has_struck;

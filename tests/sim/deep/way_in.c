@@ -21,19 +21,20 @@
 #include <stdio.h>
 
 #define OLD     0
-#define HEAL_MS 90000 /* above repl-timeout */
+#define HEAL_MS 90000 /* the time that nodes get to settle after faults; exceeds repl-timeout */
 #define MEMBER_CONFIG                                                                              \
     "cluster-client-mode standalone\ncluster-seeds node%u:7000 node%u:7000 node%u:7000\n"
 
 struct way_in {
     struct deep *deep;
     struct prng prng;
-    unsigned first;         /* the node number of the first of the three members */
+    unsigned first;         /* the lowest node number of the three nodes that form the cluster */
     struct buffer expected; /* the value that the test's key must have after the writes so far */
     unsigned token;
     uint64_t write_count;
     unsigned fault_count;
-    /* A fixed scenario: the data move online, and the first fault is tear_increments. */
+    /* Whether this run follows a fixed scenario: the cluster takes over a standalone server's data
+     * by replication, and the first fault is tear_increments. */
     bool is_scripted;
 };
 
@@ -105,7 +106,8 @@ static void append(struct way_in *way, unsigned who)
     way->write_count++;
 }
 
-/* Runs the world while the client writes to the source. */
+/* Runs the simulation while a client writes to the stand-alone server that the cluster is to
+ * replace. */
 static void run(struct way_in *way, time_ms duration_ms)
 {
     struct deep *deep = way->deep;
@@ -222,8 +224,8 @@ static void move_online(struct way_in *way)
         time_ms timeout_ms = draw(way, 3) == 0 ? 1 + draw(way, 1000) : 5000;
         (void)operator_ask(deep, look_owner(deep, 0), "CLUSTER CUTOVER %lld",
                            (long long)timeout_ms);
-        /* Sometimes wait until the source refuses writes, so that the fault can hit the cut-over's
-         * remaining steps, which take only milliseconds. */
+        /* Sometimes wait until the old server refuses writes, so that the next fault can hit the
+         * remaining steps of CLUSTER CUTOVER, which take only milliseconds. */
         if (draw(way, 2) == 0)
             for (time_ms ms = 0; ms < timeout_ms && would_write(deep, OLD); ms++) run(way, 1);
         run(way, draw(way, 2) == 0 ? draw(way, 40) : draw(way, 1500));

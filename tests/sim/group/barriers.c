@@ -1,11 +1,14 @@
-/* Synchronous commands, as a node shows them to the cluster core: barriers, acknowledgements, and
- * the primary's orders that change the in-sync set.
+/* Simulates what the cluster core sees of synchronous commands: barriers (points in the replication
+ * stream that the in-sync set must acknowledge), the acknowledgements, and the primary's orders
+ * that change the in-sync set.
  *
- * A primary has one barrier at a time. It stands for a read of all its sample slots, so its reply
- * shows the last write to each. */
+ * A simulated primary has one barrier at a time. The barrier stands for a synchronous read of all
+ * the primary's sample slots, whose reply shows the last write to each. */
 #include "sim/world.h"
 
-#define BARRIER_SIZE 10 /* bytes that a barrier takes in the replication stream */
+/* The size in bytes of a barrier: a mark in the replication stream that the in-sync replicas must
+ * acknowledge. */
+#define BARRIER_SIZE 10
 
 bool sim_set_copies(struct sim *sim, sim_who who, unsigned copies)
 {
@@ -46,8 +49,8 @@ void barriers_acknowledge(const struct sim *sim, struct sim_node *replica)
     memcpy(replica->sync.ack.history, replica->data.replid.hex, sizeof(replica->data.replid));
 }
 
-/* Returns the last acknowledgement from `process` in the primary's present replication history, or
- * NULL. */
+/* Returns the last acknowledgement that the replica `process` has sent, if it is for the primary's
+ * present replication id; else NULL. */
 static const struct sim_ack *find_ack(const struct sim *sim, const struct sim_node *primary,
                                       const struct process *process)
 {
@@ -155,8 +158,8 @@ static void review_set(struct sim *sim, struct sim_node *node, const struct in_s
             processes_remove_node(&wanted, &process.node);
     }
     if (processes_equal(&wanted, &view->committed)) return;
-    /* Clears the list of joining replicas: after ORDER_SET_IN_SYNC, the core says which processes a
-     * barrier waits for. */
+    /* Forget the replicas that were joining the in-sync set. After ORDER_SET_IN_SYNC, the cluster
+     * core says which processes must acknowledge synchronous writes. */
     if (have_joined) joining->count = 0;
     if (view->committed.count == 0 && wanted.count < view->copies) return;
     struct cluster_answer kept = node->group.answer, answer;

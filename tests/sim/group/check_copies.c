@@ -118,8 +118,8 @@ static bool check_promotion(struct sim *sim, const struct metadata *before,
     if (node == NULL || node->sync.copy.consent == winner->incarnation) return true;
     if (metadata_accepts_loss(before)) return true;
     sim->sync.recovery_count++;
-    /* A recovery waits for all nodes of the in-sync set. The invariant in-sync-has-writes checks
-     * the node that it promotes. */
+    /* Check that the promoted node was in the in-sync set. Recovering a shard waits for all nodes
+     * of that set; the invariant in-sync-has-writes checks the promoted node's data. */
     if (member == NULL || (member->in_sync_incarnation == 0 && !has_running_node(sim, before, old)))
         sim_fail(sim, "only-members-promoted", "node %u is not in the in-sync set", node->index);
     return false;
@@ -144,7 +144,8 @@ static void check_leaving(struct sim *sim, const struct metadata *before,
     }
 }
 
-/* An import sets the minimum position of its target. */
+/* Whether a slot has kept its keys across a commit: it stayed in its shard, or another shard
+ * imported it. An import shows as a change of the target shard's `minimum` position. */
 static bool has_kept_keys(const struct metadata *before, const struct metadata *after,
                           unsigned slot)
 {

@@ -1,5 +1,6 @@
-/* What holds in a world that uses consensus once everything is healed: all nodes are in one mode
- * and have one value, and nothing is prepared, pending or in doubt. */
+/* Checks a simulated cluster that uses consensus, after all faults have healed: all nodes must be
+ * in the same mode and have the same metadata, and no change may still be prepared, pending or in
+ * doubt. */
 #include "cluster/consensus/voter_choice.h"
 #include "sim/world.h"
 
@@ -22,7 +23,8 @@ static bool holds_nothing_back(struct sim *sim, struct sim_node *node)
     return node->group.mode != MODE_PREPARING || complain(sim, node, "it is prepared");
 }
 
-/* Spares are a minority of the voters. */
+/* Counts the members of shards with slots. This count limits the number of voters, because spare
+ * nodes must be a minority of the voters. */
 static unsigned count_with_data(const struct metadata *metadata)
 {
     unsigned count = 0;

@@ -79,15 +79,16 @@ static bool has_quorum(const struct sim *sim, const struct group_record *record,
     return true;
 }
 
-/* Whether the node has all that the slot's last writer had before its last write, or lags by no
- * more than is allowed. */
+/* Whether the node's data are recent enough to serve the slot. The node must have everything that
+ * the slot's last writing primary had before its last write, or lag by no more than is allowed. */
 static bool is_fit(const struct sim *sim, const struct sim_node *node, unsigned sample)
 {
     const struct writer_record *writer = &sim->group.writers[sample];
     if (!writer->is_set) return false;
     if (writer->node == node->index) {
-        /* A last writer that has become a replica is not fit to serve unless it handed over itself,
-         * because it cannot know that its successor has written nothing. */
+        /* If the primary that last wrote the slot has become a replica, its data count as recent
+         * enough only if it handed over its role itself. Otherwise it cannot know that its
+         * successor has written nothing. */
         bool is_deposed = node->data.follows_ip != NOBODY && node->data.active_ms == 0 &&
                           node->core->positions.handed_over_ms == 0;
         COVERAGE_MARK("last-writer-is-deposed", is_deposed &&

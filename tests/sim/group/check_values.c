@@ -53,8 +53,8 @@ static bool has_lost_majority(const struct sim *sim, const struct voter_config *
     unsigned left = 0;
     for (unsigned i = 0; i < config->count; i++) {
         const struct sim_node *node = group_node_of(sim, &config->voters[i]);
-        /* A voter counts only while it has the same store id. A node that restarts before it has
-         * prepared for consensus mode draws a new id. */
+        /* A voter counts as lost once the id of its metadata file (its store id) has changed. A
+         * node that restarts before it has prepared for consensus mode gets a new random id. */
         left += node != NULL && (node->core == NULL || node->is_classic ||
                                  node->core->group->store_id == config->voters[i].store_id);
     }
@@ -140,9 +140,10 @@ static bool has_on_disk(const struct sim_node *node, const struct consensus_valu
     return has;
 }
 
-/* Checks that enough voters have a committed value on disk. A voter that has lost its store, or has
- * left the group since its answer, may have had the value. One save is enough in two cases: the
- * founder's for the first value, and the leader's if the previous value had one or two voters. */
+/* Checks that enough voters have saved a committed version of the metadata. A voter that has since
+ * lost its metadata file or left consensus mode may have saved it too. One save is enough in two
+ * cases: the founding node's for the first version, and the leader's if the previous version had
+ * one or two voters. */
 static void check_on_disk(struct sim *sim, const struct group_record *record,
                           const struct sim_node *node, const struct consensus_value *value)
 {
@@ -179,8 +180,9 @@ static void note_last_value(struct sim *sim, struct group_record *record, struct
                             const struct consensus_value *value)
 {
     check_on_disk(sim, record, node, value);
-    /* A rescue may undo commits, so its value is not checked as an ordinary successor of the last
-     * one. After a rescue the group must work again, unless it was abandoned meanwhile. */
+    /* A rescue (recovery from the loss of most voters) may undo commits, so the metadata that it
+     * commits are not checked against the previous version. After a rescue the consensus group must
+     * work again, unless it was abandoned meanwhile. */
     const struct consensus_value *last = group_last_value(record);
     bool is_rescue = last != NULL && last->stamp.version < record->rescue_ballot &&
                      value->stamp.version >= record->rescue_ballot;
@@ -259,8 +261,9 @@ static void check_rescue(struct sim *sim, const struct sim_node *node,
                  (unsigned long long)record->rescue_base.version);
 }
 
-/* Looks for GROUP_OFF in the node's accepted value. The committed value cannot be used: by then the
- * node is in classic mode, and shows no value. */
+/* Notes that consensus mode may have been switched off, if the metadata that the node has accepted
+ * say GROUP_OFF. The committed metadata cannot be checked instead: after that commit the node is in
+ * classic mode and shows none. */
 static void look_for_off(struct sim *sim, struct sim_node *node, const struct group_view *view)
 {
     const struct consensus_value *accepted = view->store->accepted;
@@ -291,8 +294,8 @@ static void check_stays(struct sim *sim, const struct sim_node *node)
              node->index);
 }
 
-/* Whether this store id belongs to a member of the current group, and is not yet recorded as
- * lost. */
+/* Whether `store_id`, which identifies a node's saved consensus state, belongs to a current member
+ * of the cluster, and is not yet recorded as lost. */
 static bool is_store_admitted(const struct sim *sim, uint64_t store_id)
 {
     for (size_t i = 0; i < sim->group.lost_store_count; i++)
@@ -308,9 +311,9 @@ void check_group_step(struct sim *sim, struct sim_node *node)
     struct group_view view;
     cluster_group_view(node->core, &view);
     struct group_node *seen = &node->group;
-    /* A node that crashes before it first saves its metadata file returns with a new store id.
-     * Count the old store as lost, because the group may already have admitted the node under that
-     * id. */
+    /* A node that crashes before it first saves its metadata file returns with a new store id, the
+     * id of that file. Count the unsaved file as lost, because the consensus group may already have
+     * admitted the node under the old id. */
     if (view.store != NULL && view.store->me.store_id != seen->store_id && seen->lacks_file) {
         COVERAGE_MARK("admitted-store-was-never-saved", is_store_admitted(sim, seen->store_id));
         check_store_lost(sim, node);
@@ -329,8 +332,8 @@ void check_group_step(struct sim *sim, struct sim_node *node)
         seen->left_number = seen->group_number;
         check_stays(sim, node);
     }
-    /* Preparing again does not count as having left the group: a node that crashes before it has
-     * answered yes forgets that it was prepared. */
+    /* A node that prepares for consensus mode again no longer counts as having left it: if it
+     * crashed before it agreed to the switch, it has only forgotten that it was prepared. */
     if (view.mode == MODE_PREPARING) seen->left_number = 0;
     if (is_new && view.mode == MODE_CONSENSUS && seen->mode != MODE_CONSENSUS)
         for (uint32_t i = 0; i < sim->node_count; i++) check_stays(sim, &sim->nodes[i]);

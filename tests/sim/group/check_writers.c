@@ -39,8 +39,9 @@ static bool are_of_one_group(const struct writer_record *a, const struct writer_
     return a->group_number != 0 && a->group_number == b->group_number;
 }
 
-/* Valkey drops the group from nodes.conf. Two primaries that have both run as Valkey give each
- * other classic leases until they are admitted again: docs/upgrade.md says to downgrade none. */
+/* Notes when two primaries have both forgotten their consensus group, because they ran as Valkey,
+ * which drops it from nodes.conf. They grant each other leases as in classic mode until the group
+ * admits them again. docs/upgrade.md says not to downgrade such nodes. */
 static void note_forgetful(struct sim *sim, struct sim_node *node)
 {
     for (uint32_t i = 0; i < sim->node_count && node->group.has_lost_group; i++) {

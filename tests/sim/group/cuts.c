@@ -59,9 +59,9 @@ static bool are_linked(const struct sim *sim, uint32_t a, uint32_t b)
     return net_reaches(sim, a, b) && net_reaches(sim, b, a);
 }
 
-/* Whether a failover must wait for the node timeout. That is so if a primary is cut off from the
- * majority and from its replica, but still reaches a voter: it tells that voter that it has no
- * successor. */
+/* Whether a failover must wait for the node timeout. That is so if a primary is cut off from most
+ * voters and from its replica, but still reaches another voter. The primary then tells that voter
+ * that no replica can take over. */
 static bool needs_node_timeout(struct sim *sim, const struct shape *shape)
 {
     const struct voter_config *config = &group_last_value(group_in_force(sim))->config;
@@ -116,7 +116,7 @@ static bool survives(size_t index, uint64_t seed, bool is_verbose)
                                                         .is_verbose = is_verbose });
     if (!sim_run_until(sim, sim_has_consensus, 60000))
         sim_fail(sim, "convergence", "%s", sim_complaint(sim));
-    sim_run(sim, 3000 + (time_ms)(seed * 97 % 1000)); /* replicas are in sync by then */
+    sim_run(sim, 3000 + (time_ms)(seed * 97 % 1000)); /* give the replicas time to get in sync */
     sim->group.service_bound_ms = 3 * SILENCE_MS;
     /* A replica that lags by this much still counts as fit to take over, because a primary that is
      * cut off goes on writing until its lease ends. */

@@ -1,5 +1,5 @@
-/* Saves that run beside the loop: the metadata file, and nodes.conf where nothing waits for it.
- * They take time, may fail, and replace a file whole or not at all. */
+/* Simulated background saves: those of the metadata file, and those of nodes.conf that nothing
+ * waits for. They take time, may fail, and replace a file atomically. */
 #include "cluster/codec/conf.h"
 #include "sim/world.h"
 
@@ -50,7 +50,8 @@ void disk_on_metadata_saved(struct sim *sim, struct sim_node *node)
         put_end_of_save(sim, node, EVENT_METADATA_SAVED);
         return;
     }
-    /* A save that fails may do so after the rename. */
+    /* A failed save sometimes replaces the file anyway, because a real save can fail after its
+     * rename. */
     bool has_failed = node->disk_fails;
     end_oldest_save(node, !has_failed || prng_chance(&sim->prng, 1, 4));
     if (!list_is_empty(&node->group.saves)) put_end_of_save(sim, node, EVENT_METADATA_SAVED);

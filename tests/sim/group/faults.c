@@ -81,7 +81,8 @@ void step_trap_count(struct sim *sim, struct sim_node *node)
     if (trap->fault == STEP_LOSE_STORE) sim_lose_store(sim, node->index, false);
 }
 
-/* Any graph: each pair is cut with the same chance, in both directions or in one. */
+/* Cuts random network links: each pair of nodes is cut with the same probability, in both
+ * directions or in one. */
 void fault_cut_pairs(struct sim *sim, const struct fault *fault)
 {
     struct prng prng;
@@ -168,8 +169,8 @@ static uint32_t target_of(struct sim *sim, const struct fault *fault)
     return sim_owner_of(sim, (unsigned)((fault->mask >> 8) % SLOT_COUNT));
 }
 
-/* Begins to move a slot key by key, as the tools do. Half of the faults move no keys, so that
- * SETSLOT NODE races with the clients. */
+/* Begins to move a slot key by key, as the cluster tools do. In half of the cases no keys are
+ * moved, so that SETSLOT NODE races with the clients. */
 void fault_begin_move(struct sim *sim, const struct fault *fault)
 {
     unsigned sample = sample_of(fault), slot = sample * SAMPLE_STRIDE;

@@ -1,4 +1,5 @@
-/* Faults and operators of histories that use consensus; history.c has their table. */
+/* The faults and operator actions of random simulator runs in consensus mode. history.c lists them
+ * in a table. */
 #ifndef EIR_TESTS_SIM_GROUP_FAULTS_H
 #define EIR_TESTS_SIM_GROUP_FAULTS_H
 
@@ -32,12 +33,13 @@ void fault_end_stall(struct sim *sim, const struct fault *fault);
 
 /* history.c: choosing a run's faults, and checking its outcome. */
 void group_history_draw(struct history *history, uint64_t seed);
-/* Gives some seeds cluster-sync-copies. Call it after the history's options and faults are
- * drawn. */
+/* Turns on cluster-sync-copies in some simulation runs, depending on the seed. Call it after the
+ * run's options and faults have been chosen. */
 void group_history_draw_copies(struct history *history);
 /* Adds a disk stall for some seeds; call it after the other faults are drawn. */
 void group_history_draw_stall(struct history *history);
-/* Sets cluster-sync-copies if this history uses it. Call it before the first fault. */
+/* Sets cluster-sync-copies if this simulated run uses that option. Call it before the first
+ * fault. */
 void group_history_set_copies(struct sim *sim);
 struct fault *group_history_draw_fault(struct history *history, struct prng *prng,
                                        enum fault_kind kind, time_ms at_ms);

@@ -15,7 +15,7 @@
 #include "sim/model.h"
 
 /* disk.c: simulated saves of the metadata file and nodes.conf. */
-/* Takes ownership of the content of `file`. */
+/* Starts a simulated save of the node's metadata file. Takes ownership of the content of `file`. */
 void disk_save_metadata(struct sim *sim, struct sim_node *node, struct buffer *file);
 void disk_on_metadata_saved(struct sim *sim, struct sim_node *node);
 void disk_save_conf_later(struct sim *sim, struct sim_node *node);
@@ -29,7 +29,8 @@ void disk_roll_back_metadata(struct sim *sim, struct sim_node *node);
 void disk_downgrade(struct sim *sim, struct sim_node *node);
 
 /* stalls.c: many disks stall at once, and reads must go on. */
-/* Until sim_set_disk, no save ends; or, with `fails`, each one fails at once. */
+/* Makes every save on the node's disk hang or, with `fails`, fail at once. This lasts until
+ * sim_set_disk is called. */
 void stall_disk(struct sim *sim, struct sim_node *node, bool fails);
 /* Stalls the disks of a majority of the voters. */
 void stall_majority(struct sim *sim, unsigned first, bool fails);
@@ -47,18 +48,22 @@ void check_group_second(struct sim *sim);
 void check_store_lost(struct sim *sim, struct sim_node *node);
 void check_abandon_ordered(struct sim *sim);
 void check_group_fini(struct sim *sim);
-/* The newest group, if it is on and nothing may have ended it; else NULL. */
+/* Returns the newest consensus group that has been switched on. Returns NULL if there is none, or
+ * if that group may have been ended or abandoned. */
 struct group_record *group_in_force(const struct sim *sim);
 const struct consensus_value *group_last_value(const struct group_record *record);
-/* The node that has this store, running or not; NULL: it is lost. */
+/* Returns the node, running or not, that has this voter's metadata file, or NULL if the file is
+ * lost. */
 struct sim_node *group_node_of(const struct sim *sim, const struct voter_identity *identity);
 /* Whether the group with this number has permanently lost its majority of voters. */
 bool group_is_without_majority(const struct sim *sim, uint64_t number);
 
 /* Checks of which nodes may write to each slot (check_writers.c). */
-/* Notes the node as the writer of each sample slot to which a client could write now. */
+/* Records the node as a writer of each slot, among those that the simulator samples, for which it
+ * would accept a write now. */
 void check_writer(struct sim *sim, struct sim_node *node);
-/* A client writes to the slot, or deletes its keys. False: the node does not take that. */
+/* Simulates a client that writes to a sample slot, or deletes its keys. Returns false if the node
+ * refuses the write. */
 bool group_write(struct sim *sim, struct sim_node *node, unsigned sample);
 void check_moved_slots(struct sim *sim, const struct metadata *before,
                        const struct metadata *after);
@@ -70,7 +75,8 @@ bool barriers_have_passed(const struct sim *sim, const struct sim_node *node, ui
 
 /* check_copies.c: checks synchronous writes and in-sync sets. */
 bool copies_has_process(const struct metadata *metadata, const struct sim_node *node);
-/* Call this when the node's barrier has completed. */
+/* Call this when a barrier of the node has completed: its in-sync replicas have acknowledged the
+ * offset that synchronous commands wait for. */
 void check_barrier(struct sim *sim, struct sim_node *node);
 void check_copies_commit(struct sim *sim, const struct metadata *before,
                          const struct metadata *after, bool is_rescue);
@@ -87,7 +93,7 @@ void check_service(struct sim *sim);
 /* check_rest.c: checks of the cluster after all faults have ended. */
 void group_print_nodes(struct sim *sim); /* prints one line for each node */
 
-/* faults.c: faults at a chosen step of the protocol. */
+/* faults.c: injects faults at a chosen message or save of the consensus protocol. */
 /* Counts a consensus message or save of this node. If a fault was scheduled for that step, it hits
  * the node. */
 void step_trap_count(struct sim *sim, struct sim_node *node);

@@ -88,7 +88,8 @@ struct fault *group_history_draw_fault(struct history *history, struct prng *prn
     return draw_fault(history, prng, kind, at_ms);
 }
 
-/* Most faults follow the one before closely: its consequences are then under way. */
+/* Chooses the time of the next fault. Half of the faults closely follow the previous one, so that
+ * they strike while the cluster is still reacting to it. */
 static time_ms draw_moment(const struct history *history, struct prng *prng)
 {
     time_ms anywhen_ms = prng_between(prng, 0, history->active_ms - 1000);
@@ -102,7 +103,8 @@ static time_ms draw_moment(const struct history *history, struct prng *prng)
     }
 }
 
-/* A rescue begins a heartbeat timeout after the loss, or when the voters return. */
+/* Draws random faults in which voters are lost. A rescue, in which the remaining members agree to
+ * go on without them, begins a heartbeat timeout after the loss, or when the voters return. */
 static void draw_lost_voters(struct history *history, struct prng *prng)
 {
     const struct sim_options *options = &history->options;
@@ -129,8 +131,9 @@ void group_history_draw(struct history *history, uint64_t seed)
     history->roll = (enum sim_roll)prng_below(&prng, ROLL_COUNT);
     if (!prng_chance(&prng, 1, 10) || only > 0 || history->options.replicas == 0)
         history->roll = ROLL_NONE;
-    /* Do not upgrade again if only witnesses and spares would keep the cluster's id: the upgraded
-     * nodes would take them for strangers. */
+    /* Do not upgrade the nodes again after the downgrade if the cluster has witnesses or spare
+     * nodes. Only those would keep the cluster's id, so the upgraded nodes would treat them as
+     * nodes of another cluster. */
     const struct sim_options *options = &history->options;
     bool has_bystanders = options->by_formation && options->witnesses + options->spares > 0;
     if (history->roll == ROLL_DOWN_AND_UP && has_bystanders) history->roll = ROLL_DOWNGRADE;
@@ -232,8 +235,8 @@ static bool has_owner_that_is_gone(struct sim *sim, unsigned slot)
     return false;
 }
 
-/* Gives an owner its slots back if it was reset, and consensus mode ended before the owner had
- * learned of them again. */
+/* Gives a primary its slots back if it forgot them in a reset, and consensus mode ended before it
+ * had learned of them again. */
 static void assign_slots_of_reset_owner(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->member_count; i++) {
@@ -251,8 +254,8 @@ static void assign_slots_of_reset_owner(struct sim *sim)
     }
 }
 
-/* Assigns the slots that have no owner. It checks only every SAMPLE_STRIDE-th slot, because orders
- * give up no others. */
+/* Assigns the slots that have no owner. It checks only every SAMPLE_STRIDE-th slot, because the
+ * simulated operator unassigns no other slots. */
 static void assign_free_slots(struct sim *sim)
 {
     uint32_t taker = sim_owner_of(sim, 1);
@@ -348,9 +351,9 @@ static unsigned count_saying(const struct sim *sim, enum consensus_setting setti
     return count;
 }
 
-/* Whether a node with cluster-member-name can no longer replace its former id. That takes the
- * metadata of a running group, and either all nodes have lost them or the group was switched
- * off. */
+/* Whether a node that returns under its cluster-member-name can no longer replace its former node
+ * id. Replacing needs the metadata of a running consensus group. It is impossible once all nodes
+ * have lost the metadata, or consensus mode was switched off. */
 static bool is_succession_impossible(const struct sim *sim)
 {
     if (!sim->options.loses_voters || sim->group.group_count == 0) return false;
@@ -380,8 +383,9 @@ static bool is_required(const struct sim *sim)
     return count_saying(sim, CONSENSUS_YES) > 0 || has_copies(sim);
 }
 
-/* With cluster-sync-copies, no node abandons a group by itself, even if the group cannot be
- * rescued. So the operator has to order that. */
+/* Whether the simulated operator should order the nodes to abandon consensus mode. With
+ * cluster-sync-copies they never do so by themselves, even if the voters' quorum cannot be
+ * restored. */
 static bool awaits_abandon(const struct sim *sim)
 {
     return sim->now_us - sim->group.operated_us > 8000 * MS && has_copies(sim);
@@ -428,8 +432,8 @@ void group_history_operate(struct sim *sim)
         introduce(sim, node);
         close_open_slots(sim, node);
         consent_to_loss(sim, node);
-        /* While all nodes run, a shard waits for the operator only if none of its nodes has data
-         * (row 2 of the table of recovery), and only if members have names. */
+        /* While all nodes run, a shard needs the operator's CLUSTER SERVE-EMPTY only if none of its
+         * nodes has data (recovery rule 2), and only if the members have a cluster-member-name. */
         bool may_wait = sim->options.has_names || sim->members_may_change;
         if (may_wait && node->status.needs_operator && node->group.orders_pending == 0 &&
             node->group.mode == MODE_CONSENSUS && has_lost_all(sim, node)) {
@@ -503,7 +507,8 @@ void group_history_judge(const struct history *history, struct sim *sim)
 {
     /* A group is founded ten seconds after the last one has ended. */
     time_ms bound_ms = 10 * history->options.node_timeout_ms + 25000;
-    /* Better voters are chosen after a minute: one history in eight waits for that. */
+    /* The leader switches to better voters only after a minute. One simulated run in eight waits
+     * long enough to see that. */
     time_ms quiet_ms = history->seed / 2 % 8 == 0 ? 70000 : history->options.node_timeout_ms * 2;
     time_us until_us = sim->now_us + (bound_ms + 4 * quiet_ms) * MS;
     for (;;) {

@@ -11,11 +11,12 @@
 #define SAMPLE_SLOTS  64 /* writers touch these slots only: every 256th */
 #define SAMPLE_STRIDE (SLOT_COUNT / SAMPLE_SLOTS)
 
-/* What a node holds in the sample slots. */
+/* A model of a node's keys. It covers only the sample slots, the few that simulated clients write
+ * to. */
 struct sim_keys {
     /* The number of the last write, or deletion, in each sample slot. */
     uint32_t writes[SAMPLE_SLOTS];
-    uint64_t filled; /* a bit for each sample slot that has keys */
+    uint64_t filled; /* a bitmap of the slots used by the simulation; set if the slot has keys */
 };
 
 struct group_node {
@@ -24,7 +25,7 @@ struct group_node {
     struct list saves;        /* pending saves of the metadata file, oldest first; owned */
     struct buffer conf_next;  /* nodes.conf on its way to the disk; empty: none is */
     bool gets_no_writes;      /* the replication link is up, but too slow to deliver any write */
-    bool disk_hangs;          /* no save ends */
+    bool disk_hangs;          /* the node's saves to disk never finish */
     time_us stalled_us;       /* since when the disk raises alarms (stalls.c); 0: it does not */
     bool wants_successor;     /* a replica is to take over, to undo a half-done Lua script */
 
@@ -32,11 +33,13 @@ struct group_node {
     uint64_t key_answers;
     unsigned key_answer_count;
 
-    uint64_t ticket;              /* identifies the last order */
-    unsigned orders_pending;      /* orders that the node's current process has not answered yet */
-    time_us order_turn_us;        /* when the oldest pending order became first in line */
-    struct cluster_answer answer; /* the answer to the last order that was answered */
-    struct buffer change; /* the change of the last ORDER_SHARE, which borrows this buffer */
+    uint64_t ticket;         /* identifies the operator's last command to this node */
+    unsigned orders_pending; /* orders that the node's current process has not answered yet */
+    time_us order_turn_us;   /* when the oldest pending operator command became first in line */
+    struct cluster_answer answer; /* the node's latest answer to an operator's order */
+    /* The change of the shared settings that the last ORDER_SHARE asked for. The order borrows this
+     * buffer. */
+    struct buffer change;
 
     bool may_have_begun; /* the node may have begun to accept writes in its last steps */
 
@@ -44,14 +47,19 @@ struct group_node {
     enum cluster_mode mode;
     uint64_t group_number, version;
     struct stamp accepted;
-    uint64_t left_number; /* the number of the last group that the node left for classic mode */
-    uint64_t store_id;    /* the last store id that the node has shown */
-    bool lacks_file;      /* the node has lost its store, and no new one has reached the disk */
-    bool has_lost_group;  /* since a downgrade, its nodes.conf has not named a group */
-    time_us forgetful_us; /* when this node and another primary last both had `has_lost_group` */
+    /* The `group_number` that the node had when it last left consensus mode for classic mode. */
+    uint64_t left_number;
+    uint64_t store_id; /* the id of the node's saved consensus state, as last observed */
+    bool lacks_file;   /* the node has lost its metadata file, and has not yet saved a new one */
+    /* Since a downgrade to Valkey, the node's nodes.conf has not recorded a consensus group. */
+    bool has_lost_group;
+    /* The last time at which this node and another primary had both forgotten their consensus group
+     * in a downgrade (`has_lost_group`). */
+    time_us forgetful_us;
 };
 
-/* A replica's last acknowledgement. It may arrive after its process has died. */
+/* A replica's last acknowledgement of its replication offset. It may reach the primary after the
+ * replica's process has died. */
 struct sim_ack {
     struct process process;
     char history[40];
@@ -60,8 +68,10 @@ struct sim_ack {
 };
 
 struct sim_barrier {
-    uint64_t offset;  /* 0: no barrier is pending */
-    uint64_t samples; /* a bit for each sample slot that the reply shows, as it is in `keys` */
+    uint64_t offset; /* the replication offset that a synchronous reply waits for; 0: none waits */
+    /* A bit for each sample slot whose data the simulated reply shows to the client. `keys` holds
+     * those data. */
+    uint64_t samples;
     struct sim_keys keys;
     uint32_t shown_before[SAMPLE_SLOTS];
 };
@@ -76,33 +86,45 @@ struct sim_copy {
 struct sync_node {
     struct sim_ack ack;
     struct sim_copy copy;
-    uint64_t tenure; /* the tenure to which `barrier` and `joining` belong */
+    uint64_t tenure; /* the node's period as primary to which `barrier` and `joining` belong */
     struct sim_barrier barrier;
     struct processes joining;
     uint64_t joining_offset;
-    time_us served_us, synced_us; /* the last barrier that completed; the last fsync */
+    /* When the in-sync replicas last acknowledged a barrier (a mark in the replication stream), and
+     * when the node last ran fsync. */
+    time_us served_us, synced_us;
     bool has_stopped_cleanly;
 };
 
 struct sync_world {
-    uint64_t group_number;          /* the newest group, which the writes below belong to */
-    uint32_t shown[SAMPLE_SLOTS];   /* the last write that a synchronous reply has shown */
-    uint32_t excused[SAMPLE_SLOTS]; /* writes up to this one may be lost */
+    /* The number of the latest period in consensus mode. The writes that this struct tracks belong
+     * to it. */
+    uint64_t group_number;
+    /* For each sampled slot, the last write that a client has seen in the reply to a synchronous
+     * command. */
+    uint32_t shown[SAMPLE_SLOTS];
+    /* For each sampled slot, the number of the last write whose loss the checker tolerates. */
+    uint32_t excused[SAMPLE_SLOTS];
     uint64_t change_count, barrier_count, recovery_count;
 };
 
 /* What the simulator has observed of one consensus group, on all nodes together. */
 struct group_record {
     struct metadata_group group;
-    struct consensus_value **values; /* owned; the committed ones, sorted by version */
+    struct consensus_value **values; /* owned; the committed metadata versions, oldest first */
     size_t value_count;
-    struct metadata *metadata; /* owned; decoded from the last committed value */
-    bool may_be_off;           /* a node has accepted a value that ends the group */
-    /* The group may be abandoned, by order or because most voters have lost their stores. */
+    struct metadata *metadata; /* owned; the metadata of the last commit, decoded */
+    bool may_be_off;           /* some node has accepted a proposal to end this consensus group */
+    /* Consensus mode may end without a commit, because an operator has ordered that, or because
+     * most voters have lost their metadata files. */
     bool may_be_abandoned;
     bool is_abandon_ordered;
-    uint64_t rescue_ballot;   /* of the last rescue; 0: there was none */
-    struct stamp rescue_base; /* the stamp of the value from which the last rescue continues */
+    /* The ballot number of the last rescue (the election held when no majority of voters remains);
+     * 0 if there was none. */
+    uint64_t rescue_ballot;
+    /* The term and version of the metadata from which the cluster went on in its last rescue, after
+     * losing most voters. */
+    struct stamp rescue_base;
 };
 
 /* The process that could last acknowledge writes to one of the slots that the simulator checks,
@@ -111,7 +133,9 @@ struct writer_record {
     bool is_set;
     uint32_t node, process;
     uint64_t epoch;
-    uint64_t group_number, version; /* the writer's group and metadata version; 0 in classic mode */
+    /* The consensus group number and metadata version of the node that ran the write; 0 in classic
+     * mode. */
+    uint64_t group_number, version;
     time_us at_us;
 };
 
@@ -126,11 +150,11 @@ struct step_trap {
 };
 
 struct group_world {
-    struct group_record *groups; /* owned; in the order in which they were first seen */
+    struct group_record *groups; /* owned; the consensus groups, in order of first appearance */
     size_t group_count;
-    uint64_t *lost_stores; /* owned; the ids of the stores that were lost */
+    uint64_t *lost_stores; /* owned; the ids of the metadata files that nodes have lost */
     size_t lost_store_count;
-    time_us committed_us; /* when a new value was last seen */
+    time_us committed_us; /* when a new commit of the metadata was last seen */
     uint64_t commits;
 
     struct writer_record writers[SAMPLE_SLOTS];
@@ -146,14 +170,16 @@ struct group_world {
     time_ms service_lag_ms;
     time_us operated_us;       /* when the operator began its repairs; 0: not yet */
     time_us changed_us;        /* when a fault last began or ended */
-    time_us changed_before_us; /* the previous value of `changed_us` */
+    time_us changed_before_us; /* the time of the second most recent start or end of a fault */
     time_us died_us;           /* when a process last died */
     bool death_is_evident;     /* all processes that died at `died_us` closed their links cleanly */
     /* For each sample slot, since when a node could have accepted its writes and none has; 0 while
      * one does. */
     time_us unserved_us[SAMPLE_SLOTS];
-    time_us stall_us; /* when the voters last ceased to be able to save */
-    uint64_t readers; /* a bit for each primary that has had to serve reads since `stall_us` */
+    time_us stall_us; /* when the voters last became unable to save to their disks */
+    /* A bit for each primary that was required to keep serving reads since the voters' disks
+     * stalled (`stall_us`). */
+    uint64_t readers;
     struct step_trap trap;
     uint64_t doomed; /* a bit for each voter that FAULT_VOTERS_LOST has crashed */
 };

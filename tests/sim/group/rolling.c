@@ -42,7 +42,8 @@ static void await(struct sim *sim, struct sim_node *node,
     }
 }
 
-/* Only Eir hands over when it stops, and only to Eir. Else the operator orders a failover first. */
+/* Orders a failover before a primary is stopped, as an operator would. That is not needed if
+ * primary and replica both run Eir, because the primary then hands over by itself. */
 static void fail_over(struct sim *sim, struct sim_node *primary)
 {
     for (uint32_t i = 0; i < sim->node_count && sim_is_primary(sim, primary->index); i++) {

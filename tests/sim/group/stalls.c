@@ -31,8 +31,8 @@ void stall_majority(struct sim *sim, unsigned first, bool fails)
     if (record == NULL) return;
     const struct voter_config *config = &group_last_value(record)->config;
     for (unsigned i = 0; i < voter_config_majority(config); i++) {
-        /* Find the voter by its node id alone: a store that counts as lost may have been named as a
-         * voter again, and then votes. */
+        /* Find the voter by its node id alone, not by the id of its saved consensus state. A node
+         * whose saved state counts as lost may have been made a voter again, and then votes. */
         const struct node_id *id = &config->voters[(first + i) % config->count].node;
         struct sim_node *voter = sim_find_node(sim, id);
         if (voter != NULL) stall_disk(sim, voter, fails);

@@ -31,7 +31,7 @@ static inline struct sim *world_in_consensus(struct sim_options options)
     options.has_consensus = true;
     struct sim *sim = sim_create(&options);
     wait_for(sim, sim_has_consensus, 20000, PRIMARY(0));
-    sim_run(sim, 3000); /* replicas are in sync, links have carried packets */
+    sim_run(sim, 3000); /* let the replicas sync, and the links carry their first packets */
     sim_expect_no_violation(sim);
     sim_mark(sim);
     return sim;
@@ -80,7 +80,7 @@ static inline const struct metadata *metadata_of(struct sim *sim, sim_who who)
     return metadata;
 }
 
-/* Whether the voters in the accepted value of `viewer` include the node `who`. */
+/* Whether node `who` is a voter, according to the metadata that node `viewer` has last accepted. */
 static inline bool is_voter(struct sim *sim, sim_who viewer, sim_who who)
 {
     struct group_view view = view_of(sim, viewer);

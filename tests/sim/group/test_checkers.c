@@ -1,5 +1,5 @@
-/* Scenarios that are correct, although a checker once took them for violations. Each coverage mark
- * stands where the checker makes its exception. */
+/* Correct scenarios that the simulator's checkers could mistake for violations. Each test's
+ * coverage mark is at the place where a checker allows that case. */
 #include "sim/group/story_test.h"
 
 #include "cluster/state/rules.h"

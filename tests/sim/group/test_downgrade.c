@@ -1,5 +1,6 @@
-/* Scenarios in which nodes run Valkey for a while, and forget what only Eir keeps in nodes.conf.
- * Random histories have found each of them, and a coverage mark proves that the script meets it. */
+/* Scenarios in which nodes run Valkey for a while, and so lose Eir's additions to nodes.conf. Each
+ * was first found by a random simulation. A COVERAGE_MARK proves that the scripted version still
+ * reaches the same situation. */
 #include "sim/group/story_test.h"
 
 #include "cluster/state/rules.h"

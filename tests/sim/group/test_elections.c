@@ -55,7 +55,8 @@ START_TEST(a_primary_takes_its_slots_back_if_its_successor_dies_before_the_first
 }
 END_TEST
 
-/* If both replicas won, each would replace the only voter, and grant itself the lease. */
+/* If both replicas won the election, each would replace its primary as the only voter, and grant
+ * itself a lease. */
 START_TEST(a_restarted_primary_votes_for_only_one_of_its_replicas)
 {
     struct sim *sim = shape_in_classic(1, 2, _i);
@@ -99,8 +100,8 @@ START_TEST(three_replicas_do_not_pass_a_late_fail_around)
 }
 END_TEST
 
-/* After the leader becomes the sole voter, no further failure report arrives that would make it
- * count the reports again. */
+/* A leader that becomes the sole voter must mark the primary that it suspects as failed by itself:
+ * no further failure report will arrive to make it count the reports again. */
 START_TEST(a_leader_that_becomes_the_sole_voter_fails_the_primary_that_it_suspects)
 {
     struct sim *sim = shape_in_consensus(1, 2, _i);

@@ -163,7 +163,8 @@ START_TEST(a_replica_that_is_behind_waits_for_a_current_one_that_hangs_at_a_cras
 }
 END_TEST
 
-/* The writes are so recent that no header of the primary has shown them to the paused replica. */
+/* In this test the lost writes are so recent that the paused replica has not seen their offset in
+ * any bus message of the primary. */
 START_TEST(a_classic_replica_reports_the_loss_if_primary_and_sibling_fall_silent)
 {
     struct sim *sim =
@@ -306,8 +307,8 @@ START_TEST(a_crash_with_an_aof_fails_over_at_once_only_without_a_loss)
     const struct node_id id = sim_id(sim, 0);
     cut_both_ways(sim, 0, replica);
     sim_run(sim, 1000);
-    /* Crash the primary twice. The voters must still know its offset after the second process,
-     * which has never served. */
+    /* Crash the primary twice. Its second process never serves, yet the voters must still know the
+     * primary's replication offset after the second crash. */
     for (int crash = 0; crash < 2; crash++) {
         sim_crash(sim, 0);
         expect_throughout(sim, !sim_is_primary(sim, replica), 4000);
@@ -357,7 +358,7 @@ START_TEST(a_pair_that_is_stopped_before_its_witness_starts_without_it)
     struct sim *sim = world_in_consensus((struct sim_options){
         .primaries = 1, .replicas = 1, .witnesses = 1, .seed = (uint64_t)_i });
     for (unsigned i = 1; i <= 3; i++) {
-        unsigned node = i == 3 ? 2 : i % 2; /* the replica, the primary, the witness */
+        unsigned node = i == 3 ? 2 : i % 2; /* stop the replica, then primary, then witness */
         sim_stop(sim, node);
         expect_within(sim, sim_core(sim, node) == NULL, 4000);
     }
@@ -379,7 +380,8 @@ START_TEST(a_restarted_primary_waits_briefly_for_one_replica_when_the_other_is_b
     sim_stop(sim, 0);
     expect_within(sim, sim_core(sim, 0) == NULL, 12000);
     sim_restart(sim, back, RESTART_EMPTY);
-    /* So that the primary is connected to the replica before the replica answers. */
+    /* Freeze the replica briefly, so that the restarted primary is connected to it before it
+     * answers. */
     sim_freeze(sim, back, 200);
     sim_restart(sim, 0, RESTART_WITH_DATA);
     expect_within(sim, writer_of(sim, 0) == 0, 4000);
@@ -465,7 +467,8 @@ static bool has_three_living_voters(struct sim *sim, sim_who viewer)
            is_voter(sim, viewer, viewer);
 }
 
-/* Each node comes back under a new id, and takes the vote of the old one when that has failed. */
+/* Each node restarts under a new id. The new id replaces the old one as a voter once the old one
+ * counts as failed. */
 START_TEST(a_rolling_restart_without_disks_keeps_the_data_if_it_waits_for_the_voters)
 {
     struct sim *sim = world_in_consensus((struct sim_options){
@@ -572,8 +575,8 @@ START_TEST(a_zone_that_returns_has_its_share_of_the_votes_at_once)
 }
 END_TEST
 
-/* Adding the new voter as a fourth, beside the dead voter, would raise the quorum to three, and
- * that proposal could not be withdrawn. */
+/* The new voter must not be added as a fourth beside the dead one. That would raise the quorum to
+ * three, and the proposal could not be withdrawn if the new voter died too. */
 START_TEST(a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing)
 {
     struct sim *sim = shape_in_consensus(1, 3, _i);
@@ -616,8 +619,8 @@ START_TEST(a_sole_voter_goes_on_whenever_a_returning_node_dies)
 END_TEST
 
 /* The leader proposes a new set of voters that has no majority without the leader. Only one of the
- * two other voters accepts that before the leader loses its store, so neither of them can be
- * elected. */
+ * two other voters accepts the proposal before the leader loses its metadata file, so neither of
+ * the two can be elected. */
 START_TEST(a_leader_that_loses_its_store_amid_a_change_of_voters_does_not_stop_the_cluster)
 {
     struct sim *sim = shape_in_consensus(1, 2, _i);

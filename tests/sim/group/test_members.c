@@ -1,5 +1,6 @@
-/* Scenarios in which the group admits or places a node that is in a rare state. Random histories
- * have found each of them, and a coverage mark proves that the script still brings that state. */
+/* Scenarios in which a node in a rare state is admitted to the consensus group or assigned to a
+ * shard. Random simulator runs have found each state, and a coverage mark proves that the scenario
+ * still reaches it. */
 #include "sim/group/story_test.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
-/* Scenarios of members' names: successors, dead ids, and the formation of named nodes. */
+/* Test scenarios for cluster-member-name: fresh nodes that replace the member with their name, the
+ * ids of dead members, and forming a cluster of named nodes. */
 #include "sim/group/story_test.h"
 
 #include <stdio.h>
@@ -243,8 +244,8 @@ START_TEST(a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again)
 }
 END_TEST
 
-/* Odd runs give up the primary, even runs the replica. In runs 0 and 1 the given-up node crashes;
- * in later runs it is only cut off. */
+/* A shard goes on without the data of an absent node: the primary in odd runs, the replica in even
+ * runs. In runs 0 and 1 that node crashes; in later runs it is only cut off. */
 START_TEST(a_node_that_was_given_up_sets_its_data_aside_before_it_syncs)
 {
     struct sim *sim = named_world(3, 1, _i + 1);
@@ -300,8 +301,8 @@ static bool has_slots_of_its_own(struct sim *sim, unsigned who)
     return cluster_peer_slot_count(sim_core(sim, who), 0) > 0;
 }
 
-/* The second run plants a bug, to show that waiting for every seed is what prevents the second
- * cluster. */
+/* Nodes that have lost their files must not form a second cluster while a seed is down. The second
+ * run plants a bug, to show that waiting for every seed is what prevents it. */
 START_TEST(named_nodes_form_no_second_cluster_while_a_seed_is_down)
 {
     bool is_planted = _i == 1;

@@ -1,6 +1,7 @@
-/* Scenarios in which one rule of the leases or of the switch is all that prevents two writers. Each
- * is played with that rule, where a replica must take over, and with the planted bug that breaks
- * it, which the named invariant must catch. Each returns the replica. */
+/* Scenarios in which a single rule, about leases or about switching the cluster's mode, keeps two
+ * primaries from writing at once. Each scenario runs twice. With the rule, a replica must take
+ * over. With a planted bug that breaks the rule, the named invariant must catch the bug. Each
+ * scenario's function returns that replica. */
 #include "sim/group/story_test.h"
 
 static void force(struct sim *sim, unsigned replica)
@@ -11,7 +12,8 @@ static void force(struct sim *sim, unsigned replica)
 
 /* --- one shard --- */
 
-/* The voters forget their grants in a restart. */
+/* A scenario in which the voters restart, and so forget the lease that they have granted to an
+ * isolated primary. */
 static unsigned voters_restart_during_a_lease(struct sim *sim)
 {
     sim_isolate(sim, PRIMARY(0));
@@ -22,8 +24,9 @@ static unsigned voters_restart_during_a_lease(struct sim *sim)
     return 1;
 }
 
-/* A restarted primary must not go on serving in its old tenure: voters that know of the restart
- * confirm that tenure's fence at once, without waiting for a lease to end. */
+/* A restarted primary must not go on serving in its old tenure (its term as primary). Voters that
+ * know of the restart let a successor start at once, without waiting for that tenure's lease to
+ * end. */
 static unsigned a_restarted_primary_is_cut_off(struct sim *sim)
 {
     sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
@@ -73,8 +76,8 @@ static unsigned a_prepared_primary_misses_the_outcome(struct sim *sim)
     return sim_is_primary(sim, 1) ? 1 : 2;
 }
 
-/* Node 4 agrees to the group, forgets that in a downgrade, and refuses when the primary asks it
- * again. */
+/* Node 4 agrees to switch to consensus mode, forgets that in a downgrade, and refuses when the
+ * primary asks it again. */
 static unsigned a_prepared_primary_hears_only_a_node_with_a_new_store(struct sim *sim)
 {
     cut_off_prepared_primary(sim);

@@ -1,10 +1,12 @@
 /* Scenarios of a primary that stays away: when its shard goes on without it, and when it must not.
- * Those with a planted bug run twice, and the second run shows that the rule is what decides. */
+ * Some run a second time with a deliberate bug that breaks the rule under test, to show that this
+ * rule decides the outcome. */
 #include "cluster/loss_view.h"
 #include "sim/group/story_test.h"
 
 #define MINUTE_MS 60000
-/* The time to elect a leader, mark FAIL and fence, on top of any recovery wait. */
+/* The time allowed for a failover: to elect a leader of the voters, mark the primary FAIL, and wait
+ * out its lease. Any wait that the recovery rules require comes on top. */
 #define HEALS_MS 15000
 #define AGE_MS   30000 /* the maximum age of a replica's data, at a node timeout of 2 s */
 
@@ -115,8 +117,8 @@ START_TEST(a_primary_that_was_stopped_is_awaited)
 }
 END_TEST
 
-/* If the primary crashes instead of stopping, the replica takes over by the rule for lagging
- * replicas. */
+/* A lagging replica waits for a primary that was shut down. If the primary crashes instead, the
+ * replica takes over, by the recovery rule for lagging replicas. */
 START_TEST(a_replica_that_is_still_catching_up_awaits_a_primary_that_was_stopped)
 {
     struct sim *sim = world_of(3, 1, PLANT_NONE);
@@ -135,8 +137,8 @@ START_TEST(a_replica_that_is_still_catching_up_awaits_a_primary_that_was_stopped
 }
 END_TEST
 
-/* As a voter, the replica remembers an offset of its primary from before its pause. Its own data
- * reach that outdated offset. */
+/* A replica that is also a voter is paused, so the offset that it remembers of its primary becomes
+ * outdated. Its own data reach that offset, but this must not make it count as up to date. */
 START_TEST(a_replica_that_was_paused_does_not_vouch_for_itself)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
@@ -288,8 +290,8 @@ START_TEST(a_primary_of_an_earlier_release_counts_as_stopped)
 }
 END_TEST
 
-/* One voter is cut off, sees the primary fall silent, and is stopped. The primary serves on, and is
- * stopped last. */
+/* One voter is cut off, so that the primary seems silent to it, and is then stopped. The primary
+ * keeps serving, and is the last node to be stopped. */
 START_TEST(a_lease_after_the_silence_shows_that_the_primary_has_not_failed)
 {
     struct sim *sim = world_of(3, 1, PLANT_NONE);
@@ -320,7 +322,7 @@ START_TEST(a_copy_that_has_missed_too_much_replaces_no_failed_primary)
 }
 END_TEST
 
-/* When a member is removed, the voters forget the age that they have counted for its data. */
+/* When a member is removed, the voters forget their measure of how far out of date its data are. */
 START_TEST(a_copy_that_returns_after_its_removal_is_too_old)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
@@ -456,8 +458,8 @@ START_TEST(a_replica_replaces_the_sole_voter_whose_load_keeps_crashing)
 }
 END_TEST
 
-/* The replica is needed for the quorum, but always crashes before its primary's wait of a minute is
- * over. */
+/* A restarted primary waits a minute for its replica. That replica is needed for the quorum, but
+ * keeps crashing while it loads, each time before the minute is over. */
 START_TEST(a_replica_whose_load_keeps_crashing_holds_its_primary_up_for_a_minute)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,

@@ -141,7 +141,8 @@ static const struct {
     unsigned primaries, replicas;
 } shapes[] = { { 1, 1 }, { 1, 2 }, { 1, 4 }, { 2, 1 }, { 3, 1 }, { 3, 2 } };
 
-/* With the first shape, one primary and one replica, this tests the successor of a sole voter. */
+/* In the first cluster, of one primary and one replica, this tests that a fresh node can replace
+ * the only voter. */
 START_TEST(a_cluster_whose_voters_are_gone_goes_on_with_its_data)
 {
     size_t row = (size_t)_i / 2;
@@ -162,7 +163,8 @@ START_TEST(a_cluster_whose_voters_are_gone_goes_on_with_its_data)
 }
 END_TEST
 
-/* Each successor restarts with a nodes.conf that shows a primary without replicas. */
+/* The wiped nodes that replace the lost members restart once more, each with a nodes.conf that
+ * shows a primary without replicas. */
 START_TEST(successors_that_restart_before_the_rescue_stay_fresh)
 {
     struct sim *sim = named_world(1, 2, _i, PLANT_NONE);
@@ -177,8 +179,8 @@ START_TEST(successors_that_restart_before_the_rescue_stay_fresh)
 }
 END_TEST
 
-/* The leader's last proposal admits a fresh node in place of a wiped member. It is never committed,
- * because the only other voter cannot save it. */
+/* The leader's last proposal admits a new node in place of a member whose disk was wiped. The
+ * proposal is never committed, because the only other voter cannot save it. */
 START_TEST(a_rescue_does_not_wait_for_a_successor_whose_admission_is_not_committed)
 {
     struct sim *sim = named_world(1, 2, 1, PLANT_NONE);
@@ -274,7 +276,8 @@ static bool has_anybody_voted(struct sim *sim)
     return false;
 }
 
-/* The fault hits the node that takes the n-th protocol step after the first vote. */
+/* Injects a fault into the rescue of a cluster that has lost most voters. For various n, it hits
+ * the node that takes the n-th protocol step after the first vote. */
 START_TEST(a_rescue_survives_a_fault_at_each_step)
 {
     bool has_names = _i / STEP_FAULTS % 2 == 0;
@@ -282,8 +285,8 @@ START_TEST(a_rescue_survives_a_fault_at_each_step)
         struct sim *sim = has_names ? named_world(1, 4, (int)step, PLANT_NONE)
                                     : shape_in_consensus(1, 4, (int)step);
         uint64_t lost = most_voters(sim);
-        /* Expect only the survivors' lowest offset, because the fault may hit the survivor with
-         * more data. */
+        /* Expect only the data up to the lowest replication offset among the surviving nodes,
+         * because the injected fault may hit a survivor with more data. */
         uint64_t offset = UINT64_MAX;
         for (uint64_t left = all_but(sim, lost); left != 0; left &= left - 1)
             offset = MIN(offset, sim_offset(sim, first_of(left)));
@@ -466,8 +469,8 @@ START_TEST(a_cache_serves_such_a_shard_by_itself)
 }
 END_TEST
 
-/* Only a node that is heard is known to have no data. So the shard waits for an absent replica;
- * even a cluster that is declared a cache waits for a minute. */
+/* An absent replica may still have the data that its primary has lost, so the shard waits for it.
+ * Even a cluster that is declared a cache waits for a minute. */
 START_TEST(a_replica_that_is_away_is_no_known_loss)
 {
     struct sim *sim = named_world(3, 1, _i, PLANT_NONE);

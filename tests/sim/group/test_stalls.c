@@ -28,11 +28,11 @@ static void ask_for_failover(struct sim *sim, enum cause cause)
     if (cause != BY_CANCELLED_STOP) return;
     sim_stop(sim, PRIMARY(0));
     sim_run(sim, 500);
-    primary->data.is_stopping = false; /* as when the final save of SHUTDOWN fails */
+    primary->data.is_stopping = false; /* cancel the stop, as when SHUTDOWN's final save fails */
 }
 
-/* Asks for a failover while most voters cannot save. Their disks raise no alarms, so the cause that
- * `index` selects is the only reason for a failover. */
+/* Provokes a failover while most voters cannot write to disk. `index` selects its cause. The bad
+ * disks raise no alarms, so they cause no failover themselves. */
 static struct sim *play(int index, enum cluster_plant plant)
 {
     enum cause cause = (enum cause)(index % CAUSE_COUNT);

@@ -32,8 +32,8 @@ START_TEST(a_dead_node_without_slots_does_not_keep_consensus_off)
 }
 END_TEST
 
-/* The other nodes found their own group, whose number is by chance above or below that of the
- * cut-off founder's group. */
+/* A node is cut off just after founding a consensus group. The other nodes create their own group,
+ * whose number is by chance above or below that of the first group. */
 START_TEST(a_founder_that_was_cut_off_at_once_joins_the_group_of_the_others)
 {
     struct sim *sim = shape_in_classic(3, 1, _i);
@@ -54,8 +54,8 @@ END_TEST
 
 /* --- off --- */
 
-/* The group's last commit raises the primary's config epoch, but the primary runs Valkey then, and
- * does not hear of it. */
+/* The last commit before consensus mode ends raises the primary's config epoch. But the primary has
+ * been downgraded to Valkey by then, and does not learn of that commit. */
 START_TEST(consensus_returns_after_a_primary_was_downgraded_and_upgraded)
 {
     struct sim *sim = shape_that_may_switch_off(3, 1, _i);
@@ -111,7 +111,8 @@ START_TEST(a_replica_that_forgets_the_group_before_it_hears_of_its_promotion_tak
 {
     struct sim *sim = shape_that_may_switch_off(1, 2, _i);
     ck_assert_uint_eq(sim_leader(sim), 0);
-    /* A planned failover first commits an empty request. */
+    /* Add one to the metadata version, because a planned failover first commits a request that
+     * changes nothing. */
     uint64_t version = view_of(sim, 0).version + 1;
     sim_failover(sim, 1, FAILOVER_PLAIN);
     expect_within(sim, store_of(sim, 0)->accepted->stamp.version > version, 1000);

@@ -40,7 +40,8 @@ static struct sim *one_shard(unsigned replicas, unsigned witnesses, uint64_t alw
                                                    .always_sync = always_sync });
 }
 
-/* Whether the node has completed a barrier within the last half second. */
+/* Whether the node serves synchronous commands: its in-sync replicas have acknowledged a barrier in
+ * its replication stream within the last half second. */
 static bool serves(struct sim *sim, sim_who who)
 {
     const struct sim_node *node = sim_node(sim, who);
@@ -134,8 +135,8 @@ START_TEST(takeover_without_a_quorum_is_refused)
 }
 END_TEST
 
-/* Node 1 takes over and writes, and node 2 has never had its stream. Node 1 is then stopped, and an
- * operator does not even wait for FAIL; or it crashes. */
+/* Node 1 takes over and accepts writes, and node 2 never replicates from it. Then node 1 either
+ * crashes, or is stopped and replaced by an operator before it is even marked FAIL. */
 START_TEST(a_member_that_replaces_a_primary_without_having_had_its_stream_records_the_loss)
 {
     struct sim *sim = world_with_copies((struct sim_options){ .primaries = 1,
@@ -164,8 +165,9 @@ START_TEST(a_member_that_replaces_a_primary_without_having_had_its_stream_record
 }
 END_TEST
 
-/* The paused primary's asynchronous writes are worth waiting a node timeout for. The lagging
- * replica stays in the in-sync set, which cannot do without it. */
+/* A lagging replica must wait a node timeout before it replaces a paused primary, whose
+ * asynchronous writes would be lost. The replica stays in the in-sync set, which would be too small
+ * without it. */
 START_TEST(a_member_that_is_far_behind_does_not_win_by_a_short_pause)
 {
     struct sim *sim = world_with_copies((struct sim_options){ .primaries = 1,
@@ -252,7 +254,7 @@ START_TEST(a_clean_stop_of_all_heals_by_itself)
 END_TEST
 
 /* Stops the writes before the power cut, so that all nodes have equal data. A node accepts an
- * operator's consent to a loss only if no other node has more. */
+ * operator's consent to lose writes only if no other node has more data. */
 static void cut_power_of_equal_copies(struct sim *sim)
 {
     sim->options.no_writes = true;
@@ -294,8 +296,8 @@ START_TEST(consent_at_every_node_promotes_only_one)
 }
 END_TEST
 
-/* Each node's latest process has synced every write, but its earlier process, which is the one in
- * the in-sync set, has not. */
+/* The nodes sync every write to disk only since a power cut. The in-sync set names their processes
+ * from before it, which did not, so the shard must still wait for the operator's consent. */
 START_TEST(a_later_process_does_not_vouch_for_an_earlier_one)
 {
     struct sim *sim = one_shard(2, 0, 0);
@@ -365,7 +367,8 @@ START_TEST(an_outsider_is_not_elected_when_the_set_runs_empty)
 }
 END_TEST
 
-/* The node outside the in-sync set is ahead by asynchronous writes, which WAIT may have counted. */
+/* A node outside the in-sync set has asynchronous writes that the set's members lack. Recovery must
+ * promote that node, because WAIT may have confirmed those writes. */
 START_TEST(a_recovery_promotes_an_outsider_that_has_more)
 {
     struct sim *sim = one_shard(2, 0, ALL_NODES);

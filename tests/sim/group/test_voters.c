@@ -1,5 +1,5 @@
-/* Scenarios of one shard of three in which a node stays away, and the vote is with one node for a
- * while. */
+/* Scenarios with one shard of three nodes, in which one node stays down, and another is the only
+ * voter for a while. */
 #include "sim/group/story_test.h"
 
 #define REMOVAL_MS 20000
@@ -84,8 +84,9 @@ START_TEST(the_voters_get_over_a_heartbeat_timeout_of_a_millisecond)
 }
 END_TEST
 
-/* The leader removes a paused voter, so that it can do without a stopping one. The pause ends at
- * each moment of that change, which slow disks draw out. */
+/* One voter is paused, and another is stopping. The leader removes the paused voter, so that it can
+ * do without the stopping voter. The runs end the pause at different moments of that removal, which
+ * slow disks prolong. */
 START_TEST(a_stopping_voter_stays_for_a_change_that_needs_it)
 {
     struct sim *sim = world_in_consensus((struct sim_options){

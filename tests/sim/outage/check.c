@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #define DRIFT_PERCENT 6    /* clocks run up to 5 % fast or slow */
-#define CONNECT_MS    1500 /* until the others hear a node that has returned */
+#define CONNECT_MS    1500 /* the time allowed for other nodes to hear a node that has returned */
 
 void outage_fail(struct outage *outage, const char *invariant, const char *format, ...)
 {
@@ -34,8 +34,9 @@ bool outage_is_over(struct outage *outage)
 
 /* --- not too late --- */
 
-/* The time that a recovery may take beyond the wait that its rule prescribes: connecting links,
- * electing a leader and a fence each take up to about one lease. */
+/* Returns the time that a recovery may take beyond the wait that its rule prescribes. Connecting
+ * links, electing a leader and waiting out the old primary's lease each take up to about the length
+ * of one lease. */
 static time_ms overhead_ms(const struct outage *outage, const struct oracle_shard *facts)
 {
     const struct outage_settings *settings = outage->settings;
@@ -43,7 +44,7 @@ static time_ms overhead_ms(const struct outage *outage, const struct oracle_shar
     time_ms sum_ms = 3 * (silence_ms > 0 ? silence_ms : timeout_ms) + 4000 + settings->disk_ms;
     /* The time until the primary is marked FAIL. */
     if (facts->primary != ORACLE_HEARD) sum_ms += timeout_ms * 3 / 2;
-    if (!settings->has_consensus) sum_ms += 2 * timeout_ms; /* votes may split */
+    if (!settings->has_consensus) sum_ms += 2 * timeout_ms; /* allow time for a split vote */
     return sum_ms;
 }
 
@@ -61,7 +62,8 @@ static bool lacks_voters_with_lease(struct outage *outage)
     return barred > 0 && able <= outage->shard_count / 2;
 }
 
-/* The primary is absent, or has restarted with less than a replica. */
+/* Whether the shard needs an election: its primary is absent, or has restarted with less data than
+ * a replica has. */
 static bool needs_election(struct outage *outage, const struct outage_shard *shard)
 {
     const struct outage_node *primary = truth_find_node(outage, &shard->primary);
@@ -98,11 +100,13 @@ static void check_deadline(struct outage *outage, struct outage_shard *shard, bo
         shard->overhead_ms = 0;
     }
     if (due.wait_ms == TIME_NEVER) return;
-    /* Keep the highest overhead so far: the time limit must not shrink when the election's winner
-     * becomes the primary, a moment before it serves. */
+    /* The shard's time limit for serving again includes an overhead. Keep the highest overhead so
+     * far: the limit must not shrink when the election's winner becomes the primary, a moment
+     * before it serves. */
     shard->overhead_ms = MAX(shard->overhead_ms, overhead_ms(outage, &facts));
     time_ms bound_ms = (due.wait_ms + shard->overhead_ms) * (100 + DRIFT_PERCENT) / 100;
-    /* Each restart of a voter costs an election, and perhaps a fence. */
+    /* Double the time allowed for each node that has crashed while loading. Each restart of a voter
+     * costs an election, and perhaps a wait for the old primary's lease to end. */
     NODES_EACH(outage, node) if (knowledge_has_crashed_load(outage, node, false)) bound_ms *= 2;
     time_ms since_ms = MAX(shard->due_since_ms, outage->changed_ms);
     NODES_EACH(outage, node) if (node->is_heard) since_ms = MAX(since_ms, node->doubted_until_ms);
@@ -140,8 +144,8 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
     const struct outage_settings *settings = outage->settings;
     struct oracle_shard facts = truth_of_shard(outage, shard, true);
     struct oracle_answer answer = oracle_ask(settings, &facts);
-    /* The wait for a failover may run even without a quorum, because a failure is timed from the
-     * primary's last message. */
+    /* Time may count towards the wait for a failover even without a quorum, because a failure is
+     * timed from the primary's last message. */
     bool is_timed = has_quorum || facts.has_eligible || settings->accept_loss == LOSS_YES;
     /* In classic mode a voter that hangs counts for the quorum until it is suspected. */
     if (has_quorum) shard->quorum_ms = outage->now_ms;
@@ -176,9 +180,9 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
 static bool was_heard_in_time(struct outage *outage, const struct outage_node *node,
                               const struct outage_node *winner)
 {
-    /* A node does not count as heard in time if a restarted node was still being ignored. A replica
-     * that ignores a restarted node misses that node's question or FAIL message, and another
-     * replica that is eligible does not wait for it. */
+    /* Do not require the new primary to have heard `node` if some restarted node was still being
+     * ignored. A replica that ignores a restarted node misses that node's question or FAIL message,
+     * and another eligible replica does not wait for it. */
     NODES_EACH(outage, other)
     {
         bool was_ignored =
@@ -297,8 +301,8 @@ void outage_act(struct outage *outage, struct outage_node *node, enum outage_act
     char text[64];
     snprintf(text, sizeof(text), "node %u: %s", node->who, names[action]);
     outage->world->note(outage->world->context, text);
-    /* The restarts of a node that keeps crashing while it loads do not count as a change, because
-     * they must not restart any wait. */
+    /* Record when a node last came or went. Ignore a node that keeps crashing while it loads its
+     * data, because its restarts must not prolong any wait for recovery. */
     if (!knowledge_has_crashed_load(outage, node, false)) outage->changed_ms = outage->now_ms;
     knowledge_note_action(outage, node, action);
     outage->world->act(outage->world->context, node->who, action);

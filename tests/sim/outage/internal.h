@@ -1,4 +1,5 @@
-/* What the files of an outage share. Its times count from its beginning. */
+/* Declarations shared by the source files of the outage simulation. All times count from the start
+ * of the outage. */
 #ifndef EIR_TESTS_SIM_OUTAGE_INTERNAL_H
 #define EIR_TESTS_SIM_OUTAGE_INTERNAL_H
 
@@ -23,7 +24,7 @@ struct outage_copy {
     uint64_t offset, writes;
 };
 
-/* What a node has seen of the process of a shard's last tenure. */
+/* What a node has observed of the process that was last a shard's primary. */
 enum sight { SIGHT_NONE, SIGHT_RUNS, SIGHT_RAN_UNTIL_CRASH, SIGHT_FAILED };
 
 /* What the outage checker knows of one node. While the node is down, its last observed state is
@@ -32,9 +33,10 @@ struct outage_node {
     unsigned who;
     struct node_id id;
     const struct cluster *core; /* the node's cluster core; borrowed; NULL: the node is down */
-    struct outage_shard *shard; /* borrowed; NULL: the node is in no shard that has slots */
+    struct outage_shard *shard; /* the node's shard; borrowed; NULL: it is in none with slots */
     struct outage_copy copy;
-    /* The node is in `shard` in its own view too; a successor only after its admission. */
+    /* The node itself knows that it is in `shard`. A node that replaces a lost member knows that
+     * only after it is admitted. */
     bool is_placed;
     bool hangs, is_powered_off, is_heard, serves, was_struck;
     time_ms heard_ms; /* when `is_heard` last changed */
@@ -51,39 +53,47 @@ struct outage_node {
     time_ms struck_ms;
     /* A process of the node has crashed while loading its data, and no process has finished loading
      * since. */
-    /* has_marked_load: nodes.conf surely records the crash. */
+    /* `has_marked_load` is set if nodes.conf is certain to record that the node crashed while
+     * loading. */
     bool has_crashed_load, has_marked_load;
-    time_ms highest_age_ms; /* no voter has counted a higher age for this node's data */
-    /* For each node's copy, a lower bound of the age that this node has counted as a voter. */
+    time_ms highest_age_ms; /* upper bound of the age that any voter gives this node's data */
+    /* As a voter, this node counts how outdated each node's data are. This is a lower bound on that
+     * count, for each node. */
     time_ms counted_ms[OUTAGE_NODES_MAX];
     struct {
         time_ms started_ms, unstreamed_ms;
         bool has_loaded, has_streamed, is_stopping;
-        bool was_replica; /* the process has been a replica since it last served */
+        bool was_replica; /* the process has been a replica since it last served as a primary */
         /* When the process last had the replication stream of a serving primary. */
         time_ms streamed_ms;
-        time_ms hung_link_ms; /* the process's link_active_ms when it last hung */
+        /* When the replication stream had last flowed, as of the moment at which the process last
+         * hung. */
+        time_ms hung_link_ms;
         /* The tenure of the primary that this process last replicated from; 0: none. */
         unsigned tenure;
-        /* Since when the table of recovery may let the node serve; 0: it does not. */
+        /* Since when the rules of the recovery table (enum outage_row) may allow this node to
+         * serve; 0: they do not. */
         time_ms allowed_ms;
         enum outage_row allowed_row;
-        /* A bit for each node of the shard that was unheard at some time since `allowed_ms`. */
+        /* A bit for each node of the shard that was silent at some time since the recovery rules
+         * began to allow this node to serve (`allowed_ms`). */
         uint32_t unheard;
     } process;
 };
 
 struct outage_shard {
     unsigned slot;          /* one of the shard's slots */
-    struct node_id primary; /* the owner with the highest epoch that any node has seen */
+    struct node_id primary; /* the shard's primary with the highest epoch that any node has seen */
     uint64_t epoch;
     struct {
         uint64_t version, incarnation;
-        time_ms began_ms, ran_ms; /* when the tenure began; when its process last ran */
+        /* When the primary's tenure began, and when that primary's process last ran. */
+        time_ms began_ms, ran_ms;
         enum sight sights[OUTAGE_NODES_MAX];
     } last; /* the shard's latest tenure in the metadata */
     bool has_in_sync_set;
-    /* A member of the in-sync set has lost its files, and no successor for it is admitted yet. */
+    /* A member of the in-sync set has lost its files, and the cluster has not yet admitted the
+     * fresh node that replaces it. */
     bool has_wiped_member;
     bool is_served;
     /* Borrowed; the node that last served the shard. NULL: its process has ended. */
@@ -91,7 +101,8 @@ struct outage_shard {
     struct node_id server_id;
     unsigned tenure;           /* counts the changes of the process that serves the shard */
     struct outage_copy served; /* the final data of the last node that served the shard */
-    /* The serving primary's data some seconds before `served`; the second entry is the older. */
+    /* Two earlier values of `served`, the data of the shard's primary, taken some seconds apart.
+     * The second entry is the older. */
     struct outage_copy earlier[2];
     time_ms earlier_ms;
     time_ms began_ms; /* when the shard's latest primary began to serve */
@@ -105,18 +116,18 @@ struct outage_shard {
 };
 
 struct outage {
-    const struct outage_world *world;       /* borrowed */
-    const struct outage_settings *settings; /* borrowed */
+    const struct outage_world *world;       /* borrowed; the interface to the simulated cluster */
+    const struct outage_settings *settings; /* borrowed; the simulated cluster's settings */
     struct outage_node nodes[OUTAGE_NODES_MAX];
     struct outage_shard shards[OUTAGE_NODES_MAX];
     unsigned shard_count;
     time_ms now_ms;
     time_ms changed_ms; /* when a node last came or went */
     uint64_t group_number, version;
-    struct voter_config voters; /* the voters of `version`, the newest committed version */
+    struct voter_config voters; /* the voters in the newest committed metadata (`version`) */
     /* A bit for each kind of action, such as a stop or a power cut, that this outage has used. */
     unsigned actions;
-    bool shuffles; /* nodes return at each other's addresses */
+    bool shuffles; /* after this outage, the nodes restart at each other's addresses */
     bool is_operated, has_failed;
     struct outage_result result;
 };
@@ -140,9 +151,9 @@ bool truth_has_more(const struct outage_copy *a, const struct outage_copy *b);
 /* Whether `node` has already synced from `winner`, the shard's new primary. A replica can sync, and
  * get that primary's first writes, between two of the simulator's polls of the nodes. */
 bool truth_has_synced_from(const struct outage_node *node, const struct outage_node *winner);
-/* Returns the shard's facts in the best or the worst case, since some depend on which packet or
- * save came first. A shard must serve by the time that the worst case gives, and must not serve
- * before the best case allows it. */
+/* Returns the facts that decide a shard's recovery, for the best or the worst case: some facts
+ * depend on which packet or save came first. A shard must serve by the time that the worst case
+ * gives, and must not serve before the best case allows it. */
 struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_shard *shard,
                                    bool at_best);
 
@@ -161,12 +172,14 @@ bool knowledge_has_crashed_load(const struct outage *outage, const struct outage
 /* Runs the simulation for OUTAGE_POLL_MS, and checks the invariants. */
 void outage_step(struct outage *outage);
 void outage_act(struct outage *outage, struct outage_node *node, enum outage_action action);
-bool outage_is_over(struct outage *outage); /* all shards are served */
+bool outage_is_over(struct outage *outage); /* whether all shards serve requests again */
 void outage_fail(struct outage *outage, const char *invariant, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* The simulated steps of `eir-cli --cluster recover` (recover.c). */
-bool outage_can_recover(struct outage *outage); /* each shard has a member that is heard */
+/* Whether recovery is possible: each shard has a reachable node that knows its replication
+ * position. */
+bool outage_can_recover(struct outage *outage);
 void outage_recover(struct outage *outage);
 
 #endif

@@ -34,7 +34,8 @@ static time_ms detection_ms(const struct outage *outage)
     return 2 * outage->settings->node_timeout_ms + SETTLE_MS;
 }
 
-/* The process of the last tenure, if it runs. */
+/* Returns the shard's last primary if it still runs and has not restarted since its tenure began;
+ * otherwise NULL. */
 static struct outage_node *find_process(struct outage *outage, const struct outage_shard *shard)
 {
     struct outage_node *primary = truth_find_node(outage, &shard->primary);
@@ -67,8 +68,8 @@ static void refresh_age(struct outage *outage, struct outage_node *node, bool ha
     bool is_primary = node_id_equal(&node->id, &shard->primary);
     bool has_stream = node->core != NULL && node->core->facts.link_is_up;
     if (!has_stream || node->hangs) node->process.unstreamed_ms = outage->now_ms;
-    /* Update the upper bound on the age that voters have counted for this node's data. An absent
-     * voter keeps its count, and the age grows until the primary's absence is noticed. */
+    /* Voters count how outdated this node's data are; update the upper bound on their counts. An
+     * absent voter keeps its count, and the counts grow until the primary's absence is noticed. */
     bool is_known = is_primary || outage->now_ms - node->process.unstreamed_ms >= SETTLE_MS;
     if (is_known && have_all_settled)
         node->highest_age_ms = 0;

@@ -1,4 +1,5 @@
-/* Which row of the table of recovery a shard is in, and how long that row waits. */
+/* Predicts which recovery rule (docs/internals/elections.md) applies to a shard that no node
+ * serves, and how long the shard waits under that rule. */
 #include "sim/outage/oracle.h"
 
 #include "base/test_hooks.h"
@@ -6,8 +7,8 @@
 static enum outage_row row_of(const struct outage_settings *settings,
                               const struct oracle_shard *shard)
 {
-    /* A rescue empties the in-sync set, since the gone nodes may have confirmed writes by
-     * themselves. */
+    /* A rescue (going on without a majority of voters) empties the in-sync set, because the nodes
+     * that are gone may have acknowledged writes without the others. */
     bool is_set_emptied = shard->in_sync.exists && !shard->in_sync.has_process;
     COVERAGE_MARK("rescue-doubts-running-primary", shard->has_same_primary && is_set_emptied);
     if (shard->has_same_primary && !is_set_emptied) return TABLE_SAME_PRIMARY;

@@ -9,26 +9,27 @@
 
 enum oracle_presence {
     ORACLE_UNHEARD,
-    ORACLE_REFUSES, /* not heard, and its host refuses connections: the process has ended */
+    ORACLE_REFUSES, /* the node is silent, and its host refuses connections: its process ended */
     ORACLE_HEARD,
     ORACLE_GONE
 };
 
-/* The facts about a shard that no node serves. All fields but `primary`, `has_unheard` and
- * `has_loading` describe only nodes that are heard. */
+/* The facts that decide the recovery of a shard that no node serves. All fields but `primary`,
+ * `has_unheard` and `has_loading` describe only the shard's reachable nodes. */
 struct oracle_shard {
     enum oracle_presence primary;
-    /* Whether some node is not heard, and whether some node is loading. A loading node sets both,
-     * but only `has_unheard` if its loading has crashed before. */
+    /* Whether some node of the shard does not answer, and whether some node is loading its data. A
+     * loading node sets both flags. If it has crashed during an earlier load, it sets only
+     * `has_unheard`. */
     bool has_unheard, has_loading;
     bool has_heard, has_copy;
-    bool has_same_primary; /* the primary is still the process that served last */
+    bool has_same_primary; /* the shard's primary is the same process that last served the shard */
     bool is_primary_complete;
     bool has_primary_aof;
     bool has_eligible, has_up_to_date;
     bool is_best_eligible; /* an eligible replica has more data than every restarted node */
     bool has_failed;       /* the voters know that the absent primary failed and was not stopped */
-    bool is_recent;        /* the best copy is recent, by the age that the voters have counted */
+    bool is_recent; /* the shard's newest available data are recent, as voters count their age */
     struct {
         bool exists, has_process, has_unheard, has_complete;
     } in_sync;

@@ -7,7 +7,9 @@
 
 #include <stdio.h>
 
-#define LASTS_MAX_MS 540000 /* below the ten minutes after which members are removed */
+/* The longest simulated time of one run. It is below the ten minutes after which dead members are
+ * removed from the cluster. */
+#define LASTS_MAX_MS 540000
 
 /* What one wave of faults does to a node. A time is TIME_NEVER if its event does not happen, or has
  * happened already. */
@@ -71,8 +73,8 @@ static struct outage_node *draw_victim(struct outage *outage, struct prng *prng,
     return victim;
 }
 
-/* Draws a time that can exceed the age limit for a replica's data, or at least the minute for which
- * a recovery waits. */
+/* Returns a long random duration. It can exceed the age limit for a replica's data, or at least the
+ * minute for which a shard's recovery waits for absent nodes. */
 static time_ms draw_long_ms(const struct outage *outage, struct prng *prng)
 {
     time_ms timeout_ms = MIN(outage->settings->node_timeout_ms, 5000);
@@ -178,7 +180,7 @@ static void let_return(struct outage *outage, struct prng *prng, struct outage_n
     }
     bring_back(outage, node, OUTAGE_START_LOADING);
     /* Let the loading node run for longer than a lease before its next restart. A voter that never
-     * runs that long could not confirm a fence. */
+     * runs that long could not confirm that an old primary's lease has ended. */
     time_ms lease_ms =
         settings->silence_timeout_ms > 0 ? settings->silence_timeout_ms : settings->node_timeout_ms;
     fate->returns_ms = outage->now_ms + 2 * lease_ms + prng_between(prng, 3000, 6000);
@@ -206,7 +208,8 @@ static void play_wave(struct outage *outage, struct prng *prng, bool only_stops,
     }
 }
 
-/* A primary goes for a moment, and its successor dies just after it has begun to serve. */
+/* A primary fails briefly, and the replica that replaces it dies just after it has begun to
+ * serve. */
 static void let_successor_die(struct outage *outage, struct prng *prng)
 {
     struct outage_shard *shard = &outage->shards[prng_below(prng, outage->shard_count)];
@@ -254,8 +257,8 @@ static bool is_anything_due(struct outage *outage)
     return false;
 }
 
-/* Runs until the shards that must serve do so. Any other shard is watched for `patience_ms`, since
- * it may be a violation if that shard serves. */
+/* Runs the simulation until every shard that must recover serves again. Any other shard is watched
+ * for `patience_ms`, to catch a shard that serves when it must not. */
 static void await_healing(struct outage *outage, time_ms patience_ms)
 {
     do {

@@ -33,7 +33,7 @@ enum outage_row {
 struct outage_settings {
     unsigned node_count;
     time_ms node_timeout_ms, silence_timeout_ms;
-    time_ms disk_ms; /* what slow saves may add to a recovery */
+    time_ms disk_ms; /* the extra time that a recovery may take because of slow saves */
     enum loss_policy accept_loss;
     bool has_consensus, has_names;
     bool keeps_files, has_aof, syncs_every_write;
@@ -50,7 +50,7 @@ enum outage_action {
     OUTAGE_START,
     OUTAGE_START_LOADING, /* the node starts, but does not finish loading */
     OUTAGE_START_EMPTY,   /* the node starts without its data files */
-    OUTAGE_START_WIPED,   /* without any file */
+    OUTAGE_START_WIPED,   /* the node starts after losing all its files */
     OUTAGE_ABANDON,
     OUTAGE_SERVE_EMPTY,
     OUTAGE_TAKEOVER,
@@ -63,7 +63,7 @@ enum outage_action {
 const struct node_id *outage_primary_id(const struct cluster *core);
 
 struct outage_process {
-    const struct cluster *core; /* borrowed; NULL: the node is down */
+    const struct cluster *core; /* borrowed; the node's cluster core, or NULL if it is down */
     time_ms local_ms;
 };
 
@@ -72,7 +72,8 @@ struct outage_process {
 struct outage_world {
     struct outage_settings settings;
     void *context;
-    bool (*run)(void *context, time_ms duration_ms); /* false: an invariant is violated */
+    /* Runs the simulation for `duration_ms`. Returns false if an invariant is violated. */
+    bool (*run)(void *context, time_ms duration_ms);
     struct outage_process (*look)(void *context, unsigned who);
     /* Counts the writes in the node's memory, in any unit. */
     uint64_t (*count_writes)(void *context, unsigned who);
@@ -81,7 +82,7 @@ struct outage_world {
     /* Called when the rules of recovery or the operator have given up the writes that only this
      * node has. May be NULL. */
     void (*give_up)(void *context, unsigned who);
-    /* Two nodes that are down get each other's address. May be NULL. */
+    /* Swaps the addresses of two nodes that are down. This callback may be NULL. */
     void (*swap)(void *context, unsigned a, unsigned b);
     void (*note)(void *context, const char *text);
     void (*fail)(void *context, const char *invariant, const char *text);
@@ -96,7 +97,7 @@ struct outage_result {
     struct outage_counts counts;
     /* A bit for each forgotten node, which must not return. All other nodes have returned. */
     uint32_t forgotten;
-    bool is_alone; /* one node is left, which need not found a group */
+    bool is_alone; /* only one node is left, so it need not return to consensus mode */
     bool has_only_stops;
 };
 

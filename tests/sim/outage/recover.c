@@ -83,7 +83,8 @@ static void promote_best_copies(struct outage *outage)
         if (is_classic(outage) && (!can_vote || outage->settings->has_consensus))
             outage_act(outage, best, OUTAGE_RECOVER);
         else if (can_vote && peer_is_owner(best->core->me) && lineage_serves(best->core))
-            forget_absent_of(outage, shard); /* the best node lacks only its lease */
+            /* The node with the best data is already the primary, and lacks only its lease. */
+            forget_absent_of(outage, shard);
         else if (cluster_peer_slot_count(best->core, 0) > 0)
             outage_act(outage, best, OUTAGE_SERVE_EMPTY);
         else

@@ -73,8 +73,8 @@ static void refresh_copy(struct outage *outage, struct outage_node *node)
     if (is_new || facts->offset != node->copy.offset || facts->is_in_full_sync)
         node->copy.writes = outage->world->count_writes(outage->world->context, node->who);
     node->copy.offset = facts->offset;
-    /* A running primary's data epoch is not refreshed: the winner of a failover is judged by the
-     * epoch that its data had before. */
+    /* Do not update the data epoch recorded for a running primary: the checker judges the winner of
+     * a failover by the epoch that its data had before the promotion. */
     if (is_new || is_replica) {
         node->copy.exists = position_exists(node->core);
         node->copy.epoch = facts->epoch;
@@ -218,8 +218,9 @@ bool truth_has_quorum(struct outage *outage)
         }
         return count > outage->shard_count / 2;
     }
-    /* A quorum is also needed among the voters of the newest value that a running node holds: a
-     * proposal cannot be withdrawn, and a sole voter's last commit may have reached nobody. */
+    /* Also require a majority of the voters named in the newest proposal that a running node has
+     * accepted. A proposal cannot be withdrawn, and a sole voter's last commit may have reached
+     * nobody. */
     const struct consensus_value *newest = NULL;
     NODES_EACH(outage, node)
     {
@@ -269,8 +270,8 @@ static void add_primary(const struct outage *outage, const struct outage_node *n
     facts->has_primary_aof = settings->has_aof && has_files;
     /* An AOF may lack writes that were not acknowledged. A crash may come before the node has
      * recorded which data it has. */
-    /* The node must have served the shard last. If it was promoted just as it ended, its files
-     * still record it as a replica. */
+    /* The node counts as having all data only if it was the last to serve the shard. If its process
+     * ended just as it was promoted, its files still record it as a replica. */
     has_all &= node_id_equal(&node->id, &shard->server_id);
     if (at_best)
         has_all = facts->has_primary_aof || !truth_has_more(&shard->served, &node->copy);
@@ -317,16 +318,16 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
     /* A successor that failed right after its promotion has not told the voters any offset. */
     is_offset_known &=
         shard->tenure == 1 || node->process.streamed_ms - shard->began_ms >= UP_TO_DATE_MS;
-    /* Without an AOF, a lagging replica may count as up to date, because the primary's heartbeats
-     * then name an offset that any replica without a fault has reached. */
+    /* Without an AOF, a lagging replica may count as up to date. The primary's heartbeats then
+     * require only a replication offset that every healthy replica has reached. */
     bool may_lag = outage->settings->silence_timeout_ms > 0 && !outage->settings->has_aof &&
                    shard->tenure == 1;
     facts->has_up_to_date |=
         is_offset_known && (may_lag || node->copy.offset >= shard->served.offset);
 }
 
-/* Whether the node has missed the replication stream of a primary that was stopped cleanly, and
- * that has its writes in files. */
+/* Whether the node lacks the replication stream of its shard's primary, where that primary was
+ * stopped cleanly and still has its writes on disk. */
 static bool is_behind_stop(struct outage *outage, const struct outage_node *node)
 {
     const struct outage_shard *shard = node->shard;
@@ -357,8 +358,8 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
                                   .is_recent = !at_best };
     NODES_EACH(outage, node)
     {
-        /* That a wiped member of the in-sync set is gone shows only when its successor is heard,
-         * and any absent node may be that successor. */
+        /* The cluster learns that a member of the in-sync set was wiped only when it hears from the
+         * fresh node that replaces the member. Any absent node may be that replacement. */
         bool hides_loss = shard->has_wiped_member && !node->is_heard && !at_best;
         COVERAGE_MARK("successor-of-set-member-is-absent", hides_loss);
         facts.in_sync.has_unheard |= hides_loss;
@@ -378,8 +379,9 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
         if (!node->is_heard) continue;
         facts.has_heard = true;
         facts.has_copy |= node->copy.exists && (at_best || node->copy.writes > 0);
-        /* This checker does not know which copy is the best. So the best case needs one recent
-         * copy, and the worst case needs all copies to be recent. */
+        /* This checker does not know which node has the best data. So the shard's data count as
+         * recent in the best case if any node's data are, and in the worst case only if those of
+         * all nodes are. */
         if (node->copy.exists && knowledge_is_recent(outage, node, at_best) == at_best)
             facts.is_recent = at_best;
         if (is_primary) add_primary(outage, node, at_best, &facts);

@@ -41,8 +41,8 @@ static void check_not_paused(struct sim *sim, const struct sim_node *node)
         sim_fail(sim, "rests-while-paused", "node %u begins a step", node->index);
 }
 
-/* Whether the planner must have current facts about the node. It may use a node's report of its
- * memory and replication stream for REPORT_AGE_US. */
+/* Whether the planner's facts about the node must be up to date by now. The planner may rely on an
+ * old report of the node's memory and replication stream for up to REPORT_AGE_US. */
 static bool is_well_known(const struct sim *sim, const struct sim_node *node)
 {
     time_us since_us = MAX(node->disturbed_us, sim->shape.load_changed_us);
@@ -182,8 +182,8 @@ static void check_slots(struct sim *sim, const struct metadata *before,
 
 /* --- commits: members and marks --- */
 
-/* Whether the shard has a replica that is in sync. Also true where the planner cannot know
- * otherwise, as just after a fault. */
+/* Whether the shard has a replica that is in sync. Also true if the planner may still believe so,
+ * as it may just after a fault. */
 static bool has_synced_replica(const struct sim *sim, const struct metadata *metadata,
                                const struct metadata_shard *shard)
 {
@@ -261,8 +261,8 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
                         const struct metadata *after, uint64_t version)
 {
     struct shape_world *world = &sim->shape;
-    /* A group that follows an abandoned group inherits that group's shape, as of any of its
-     * commits. */
+    /* When consensus mode starts again after it was abandoned, the wanted numbers of shards and
+     * replicas may come from any commit of the abandoned period. */
     if (before->group.phase == GROUP_PREPARING && before->shape.wanted.shards > 0) {
         check_shape_rescued(sim);
         world->goal = world->pause_version = 0;
@@ -275,8 +275,8 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
     }
     if (before->shape.wanted.shards == 0) {
         world->began_us = sim->now_us;
-        /* Slot exports before a shape is declared mean that an earlier group ended halfway through
-         * its plan. */
+        /* If slots have moved before a number of shards was declared, an earlier consensus group
+         * ended halfway through its plan. */
         world->was_hindered |= world->exports > 0;
     }
     if (after->shape.wanted.shards == 0 || sim->group.was_rolled_back) return;
@@ -289,8 +289,9 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
         check_member(sim, before, after, &after->members[i].identity.node);
 }
 
-/* Relaxes the checks of the planner after a rescue, which may undo commits, or commit a proposal
- * that the checks have not seen. */
+/* Relaxes the checks of the planner after a rescue, in which members go on without the lost
+ * majority of voters. A rescue may undo commits, or commit a proposal that the checks have not
+ * seen. */
 void check_shape_rescued(struct sim *sim)
 {
     struct shape_world *world = &sim->shape;

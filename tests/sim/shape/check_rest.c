@@ -1,11 +1,12 @@
-/* What holds when a cluster has its shape. It is judged by the leader's metadata and by what the
- * nodes do, not by what the planner says. */
+/* Checks a cluster that has reached its wanted numbers of shards and replicas. The checks use the
+ * leader's metadata and what the nodes do, not what the planner says. */
 #include "sim/world.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-#define UNEVEN_BYTES (256 * KIB) /* the planner ignores a smaller imbalance as noise */
+/* The planner ignores a memory imbalance between shards below this size, as noise. */
+#define UNEVEN_BYTES (256 * KIB)
 
 __attribute__((format(printf, 2, 3))) static bool complain(struct sim *sim, const char *format, ...)
 {

@@ -3,10 +3,11 @@
  * either can stand still, die or be cut off between any two steps. */
 #include "sim/world.h"
 
-#define SILENCE_US        (10000 * MS) /* repl-timeout of the model */
-#define BARRIER_US        (1000 * MS)
-#define BYTES_PER_US      200
-#define IMPORT_WRITE_SIZE 1000 /* bytes that an import's write adds to the target's stream */
+#define SILENCE_US   (10000 * MS) /* the repl-timeout of simulated slot migrations */
+#define BARRIER_US   (1000 * MS)
+#define BYTES_PER_US 200
+/* The bytes that one write of a slot import adds to the target's replication stream. */
+#define IMPORT_WRITE_SIZE 1000
 
 static bool is_in_transfer(const struct sim_node *node)
 {
@@ -45,7 +46,8 @@ static unsigned count_owned(const struct sim_node *node, const struct slot_set *
     return count;
 }
 
-/* Gives the node an order, without overwriting the stored answer to an operator's last order. */
+/* Gives a command to the node's cluster core, without overwriting the stored answer to the
+ * simulated operator's last command. */
 static void give_order(struct sim *sim, struct sim_node *node, struct cluster_order order)
 {
     struct cluster_answer kept = node->group.answer, answer;
@@ -214,8 +216,8 @@ static bool advance_import(struct sim *sim, struct sim_node *node)
         return false;
     }
     if (!is_primary_in_group(node, import->group_number)) return false;
-    /* Once the source has sent its grant of the slots, the grant arrives whatever has become of the
-     * source. */
+    /* Once the source has sent the message that grants the slots to the target, that message
+     * arrives even if the source has failed since. */
     if (import->state == IMPORT_GRANTED && net_reaches(sim, source->index, node->index)) {
         if (!is_confirmed_primary(sim, node) || count_owned(node, &import->slots) > 0) return false;
         take_keys(node);

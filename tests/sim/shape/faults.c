@@ -1,4 +1,5 @@
-/* Operator commands and faults that the simulator picks only if the cluster has a shape. */
+/* Operator commands and faults that the simulator picks only if the cluster has a shape: a declared
+ * number of shards and replicas. */
 #include "sim/shape/faults.h"
 
 #include "sim/world.h"
@@ -24,7 +25,8 @@ void fault_scale(struct sim *sim, const struct fault *fault)
     sim_scale(sim, fault->a, size.shards, fault->b % 3 == 0 ? -1 : size.replicas);
 }
 
-/* Changes the nodes' options for the shape. In a real cluster this takes a restart of each node. */
+/* Changes the nodes' options for the numbers of shards and replicas. In a real cluster this takes a
+ * restart of each node. */
 void fault_raise_options(struct sim *sim, const struct fault *fault)
 {
     struct shape_size size = size_of(sim, fault);

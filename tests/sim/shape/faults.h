@@ -22,8 +22,9 @@ void fault_lose_zone(struct sim *sim, const struct fault *fault);
 /* history.c: choosing a run's options and operator commands, and checking its outcome. */
 void shape_history_draw_options(struct sim_options *options, uint64_t seed);
 void shape_history_draw_orders(struct history *history);
-/* Checks, after all faults are healed, that the planner stops taking steps, and reaches the shape
- * once nothing hinders it. `has_settled` makes the other repairs that need an operator. */
+/* Checks, after all faults are healed, that the planner stops taking steps, and reaches the wanted
+ * numbers of shards and replicas once nothing hinders it. The callback `has_settled` makes any
+ * other repairs that need an operator. */
 void shape_history_judge(const struct history *history, struct sim *sim, sim_condition has_settled);
 
 #endif

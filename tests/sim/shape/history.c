@@ -48,8 +48,8 @@ static enum fault_kind draw_order(struct prng *prng)
     return kinds[prng_below(prng, COUNT_OF(kinds))];
 }
 
-/* Picks a random time for an order. Most orders come shortly before a fault or another order, so
- * that the planner is at work when that happens. */
+/* Picks a random time for an operator's command. Most commands come shortly before a fault or
+ * another command, so that the latter finds the planner at work. */
 static time_ms draw_moment(const struct history *history, struct prng *prng)
 {
     if (history->fault_count == 0 || prng_chance(prng, 1, 4))
@@ -85,7 +85,8 @@ void shape_history_draw_orders(struct history *history)
         history->options.nodes_per_host = history->options.rebalances ? 3 : 2;
     history->roll = ROLL_NONE;
     history->active_ms = MAX(history->active_ms, 5000);
-    /* Half of the histories have few faults, so that the planner gets far between them. */
+    /* Give half of the simulation runs only a few faults, so that the planner can make much
+     * progress between faults. */
     if (prng_chance(&prng, 1, 2)) thin_out(history);
     if (history->options.rebalances) group_history_draw_fault(history, &prng, FAULT_SKEW, 0);
     for (int left = 2; left > 0 && prng_chance(&prng, 1, 3); left--)
@@ -109,8 +110,8 @@ static bool is_anything_pending(const struct sim *sim)
     return false;
 }
 
-/* Gives at most one operator's command to remove what keeps the planner from reaching the shape.
- * Returns false if there is no such obstacle. */
+/* Gives at most one operator's command, to remove an obstacle that keeps the planner from reaching
+ * the wanted numbers of shards and replicas. Returns false if there is no such obstacle. */
 static bool remove_obstacle(struct sim *sim, const struct metadata *metadata, unsigned leader)
 {
     const struct metadata_shape *shape = &metadata->shape;
@@ -171,8 +172,8 @@ static void await(struct sim *sim, sim_condition condition, const char *invarian
         sim_fail(sim, invariant, "not within %d ms: %s", PLAN_MS, sim->complaint);
 }
 
-/* Changes the number of shards once more. Any such change must give all shards equal parts,
- * whatever has happened before. */
+/* Changes the number of shards once more. Any such change must divide the slots evenly among the
+ * shards, whatever has happened before. */
 static void scale_once_more(struct sim *sim, const struct metadata *metadata)
 {
     unsigned shards = metadata->shape.wanted.shards;
@@ -214,8 +215,8 @@ void shape_history_judge(const struct history *history, struct sim *sim, sim_con
     sim->members_may_change = history->members_may_change;
     sim->shape.has_settled = has_settled;
     await(sim, has_planner_ended, "planner-ends");
-    /* Do not expect the wanted shape after destructive faults: shards may have lost all their nodes
-     * or data, which only an operator can repair. */
+    /* Do not expect the wanted numbers of shards and replicas after destructive faults: shards may
+     * have lost all their nodes or data, which only an operator can repair. */
     if (sim->violation != NULL || history->members_may_change) return;
     for (uint32_t i = 0; i < sim->node_count; i++) load_set_limit(sim, &sim->nodes[i], 0);
     await(sim, has_reached_shape, "reaches-shape");

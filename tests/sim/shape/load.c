@@ -1,5 +1,5 @@
-/* Memory in the simulated world. Each slot has a size, and a node uses what the slots of its shard
- * take in its own view, and those that it imports. */
+/* Simulates the nodes' memory use. Each slot has a size. A node uses the total size of the slots
+ * that it believes its shard owns, and of the slots that it imports. */
 #include "sim/world.h"
 
 #define PLENTY_BYTES ((uint64_t)1 << 40)

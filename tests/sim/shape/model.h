@@ -5,7 +5,7 @@
 #include "sim/group/model.h"
 
 #define SLOT_BYTES   10000        /* the memory of each slot, unless a test sets another */
-#define BASE_BYTES   (2000000ull) /* of a node without keys */
+#define BASE_BYTES   (2000000ull) /* the memory use of a node without keys */
 #define SLOT_REST_MS 600000       /* how long a slot stays in place after a move for balance */
 
 enum export_state {
@@ -18,7 +18,7 @@ enum export_state {
 
 struct sim_export {
     enum export_state state;
-    uint64_t number; /* counted from 1; the matching import has the same number */
+    uint64_t number; /* the export's number, from 1 on; the matching import has the same */
     struct node_id target;
     struct slot_set slots;
     time_us until_us; /* when the export times out */
@@ -27,8 +27,10 @@ struct sim_export {
 enum import_state {
     IMPORT_NONE,
     IMPORT_COPYING,
-    IMPORT_GRANTED,  /* the source's grant is on its way */
-    IMPORT_WAITING,  /* the target waits for a barrier that follows the imported keys */
+    IMPORT_GRANTED, /* the source's permission to claim the slots is on its way to the target */
+    /* The slot migration's target waits until its in-sync replicas acknowledge a barrier: a mark in
+     * the replication stream, after the imported keys. */
+    IMPORT_WAITING,
     IMPORT_CLAIMING, /* the target has ordered its cluster core to claim the slots */
 };
 
@@ -40,9 +42,9 @@ struct sim_import {
     uint64_t group_number;
     struct slot_set slots;
     time_us copied_us;    /* when the snapshot will have arrived */
-    time_us heard_us;     /* when the source was last heard */
+    time_us heard_us;     /* when the importing node last heard from the slots' source */
     uint64_t epoch;       /* the source's config epoch when it granted the slots */
-    struct sim_keys keys; /* the source's keys when it granted the slots */
+    struct sim_keys keys; /* the keys that the source node had when it handed the slots over */
     uint64_t offset;      /* where the imported keys end in the target's replication stream */
 };
 
@@ -53,10 +55,11 @@ struct shape_node {
     struct sim_import import;
 
     /* The remaining fields are for the checkers, and survive a restart of the node. */
-    /* `shape_world.goal` at the planner's last slot move for this node, and at the move whose slots
-     * the node last granted. */
+    /* Each of these identifies the planner's goal (`shape_world.goal`) during one slot move: the
+     * last move that the planner ordered for this node, and the last move in which this node let
+     * the target take the slots. */
     uint64_t step_goal, granted_goal;
-    bool moves_for_balance;  /* the leader's last step for this node moves slots for balance */
+    bool moves_for_balance;  /* the planner's last step for this node moves slots to balance load */
     struct slot_set granted; /* slots granted to the target by an export that has not ended */
     bool has_granted_for_balance;
     bool is_placed_by_plan;   /* a planner step has told this node to change its shard */
@@ -69,21 +72,24 @@ struct shape_world {
     uint64_t *slot_bytes;
     uint64_t exports;  /* the number of slot exports ordered so far */
     uint64_t exported; /* a bit for each sample slot that an export has granted to its target */
-    /* Each sample slot's last write at the time when an export granted the slot. */
+    /* For each slot that the simulation writes to, its last write at the time when a migration
+     * granted the slot to the target. */
     uint32_t exported_writes[SAMPLE_SLOTS];
     uint64_t steps, slots_moved;
     uint64_t spreads;  /* how many of `steps` were failovers that spread the primaries */
     time_us spread_us; /* the time of the last failover that spread the primaries */
 
     /* The remaining fields are for the invariant checkers. */
-    time_us began_us; /* when the shape was declared */
+    time_us began_us; /* when the wanted numbers of shards and replicas were declared */
     /* The last change of a slot's owner, a node's role, or a shard's mark as filling or leaving. */
     time_us changed_us;
     time_us load_changed_us; /* when a slot's size or a memory limit last changed */
-    time_us unreplicated_us; /* the last time that the shape asked for zero replicas */
+    time_us unreplicated_us; /* the last time at which the wanted number of replicas was zero */
     uint64_t pause_version;
     time_us paused_us;
-    time_us *balanced_us; /* owned; by slot, when it last moved for balance; NULL: none has */
+    /* Owned; for each slot, when it last moved to balance the shards. NULL: no slot has moved for
+     * that reason. */
+    time_us *balanced_us;
     /* The metadata version that last changed the wanted number of shards, or began a new shard. */
     uint64_t goal;
     struct slot_set moved; /* the slots that have moved since `goal` last changed */
@@ -93,7 +99,8 @@ struct shape_world {
     bool may_shrink;
     bool has_measured; /* some node has measured its load */
     bool is_judged;    /* this run has checked that the cluster reaches its shape */
-    /* Tests whether the cluster has settled; set when a history is judged. */
+    /* The function that tests whether the cluster has settled. It is set when the outcome of a
+     * simulation run is checked. */
     sim_condition has_settled;
 };
 

@@ -16,7 +16,7 @@ uint64_t load_set_bytes(const struct sim *sim, const struct slot_set *slots);
 void load_set_slot_bytes(struct sim *sim, unsigned first, unsigned last, uint64_t bytes);
 /* Sets the node's memory limit; 0 means a limit too high to matter. */
 void load_set_limit(struct sim *sim, struct sim_node *node, uint64_t bytes);
-/* The node must be running. */
+/* Returns the simulated memory use of a node, which must be running. */
 uint64_t load_used_bytes(const struct sim *sim, const struct sim_node *node);
 uint64_t load_limit_bytes(const struct sim_node *node);
 /* Returns the node's simulated load. `slot_bytes` must have an element for the size of each slot;
@@ -45,7 +45,8 @@ unsigned shape_count_primaries_at(struct sim *sim, const char *ip);
 /* True if no failover could move a primary to a host with at least two fewer primaries than its
  * present host. */
 bool sim_are_primaries_spread(struct sim *sim);
-const struct metadata *shape_leaders_metadata(struct sim *sim); /* NULL: there is no leader */
+/* Returns the metadata that the consensus leader has, or NULL if there is no leader. */
+const struct metadata *shape_leaders_metadata(struct sim *sim);
 bool shape_member_runs(const struct sim *sim, const struct metadata_member *member);
 
 #endif

@@ -1,4 +1,5 @@
-/* On a node that is alone: the commands of the shape, and what its load report is made of. */
+/* Tests, on a single node, the commands for the cluster's shape (its numbers of shards and
+ * replicas), and the contents of the node's load report. */
 #include "base/memory.h"
 #include "cluster/state/effects.h"
 #include "engine/builtin/slot_samples.h"
@@ -9,7 +10,7 @@
 #include "node/bus/load_report.h"
 #include <stdio.h>
 
-#define SLOT_OF_A 15495 /* of the tag {a} */
+#define SLOT_OF_A 15495 /* the hash slot of keys with the tag {a} */
 #define SLOT_OF_B 3300
 
 static struct memory_disk *disk;

@@ -1,4 +1,5 @@
-/* Events: every row of the table prints, a copy owns its texts, and users' text stays text. */
+/* Tests events: every kind can be printed, a copied event owns its strings, and text from users is
+ * never interpreted. */
 #include "base/event.h"
 
 #include "base/memory.h"

@@ -33,7 +33,9 @@ static void work(void *context)
 {
     struct steps *steps = context;
     while (steps->done < steps->wanted) {
-        double part = 0.5 + steps->done; /* may stay in a register across a fiber switch */
+        /* The compiler may keep this value in a register, which a fiber switch must then
+         * preserve. */
+        double part = 0.5 + steps->done;
         expect(descend(steps, 100) == 5050);
         steps->sum += part;
     }

@@ -10,9 +10,11 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#define AREA_SIZE  (64 * KIB) /* a multiple of every page size */
+#define AREA_SIZE  (64 * KIB) /* the size of a test buffer; a multiple of every memory page size */
 #define ALIGNMENTS 32
-#define SIZE_LIMIT 1100 /* more than two rounds of the widest loop */
+/* The limit of the tested input sizes: enough for more than two iterations of the widest vector
+ * loop. */
+#define SIZE_LIMIT 1100
 
 #define expect(condition) ((condition) ? (void)0 : give_up(#condition, __LINE__))
 

@@ -1,4 +1,4 @@
-/* Subnets: what is one, and which addresses it holds. */
+/* Tests which texts parse as subnets, and which addresses a subnet contains. */
 #include "base/subnet.h"
 #include "lib/unit.h"
 

@@ -1,4 +1,5 @@
-/* An epoch that the rules cannot take is refused where it comes in, from a file or from a peer. */
+/* An epoch that is out of range is refused as soon as it is read, from nodes.conf or from a
+ * peer. */
 #include "cluster/cluster.h"
 #include "cluster/codec/eir_messages.h"
 #include "lib/unit.h"

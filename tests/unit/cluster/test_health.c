@@ -10,7 +10,7 @@ enum { A, B, B1, B2, NODE_COUNT };
 
 enum condition {
     BRIEF = 1,   /* all problems began less than a heartbeat timeout ago */
-    PARTIAL = 2, /* cluster-require-full-coverage no */
+    PARTIAL = 2, /* the cluster runs with `cluster-require-full-coverage no` */
     REFUSING = 4,
     NO_QUORUM = 8,
     STARTING = 16,
@@ -25,7 +25,9 @@ enum condition {
 };
 
 static const struct situation {
-    const char *verdict; /* state, cluster_state, refused/fail/pfail slots, and the problems */
+    /* The expected health as text: the state, cluster_state, the counts of refused/fail/pfail
+     * slots, and the problems. */
+    const char *verdict;
     unsigned conditions;
     enum health_contact contacts[NODE_COUNT];
     enum problem_kind reports[NODE_COUNT];
@@ -33,7 +35,7 @@ static const struct situation {
     /* clang-format off */
     { "serving ok 0/0/0" },
 
-    /* Risks. */
+    /* Situations in which the cluster serves, but is reported as at risk. */
     { "at-risk ok 0/0/0 node-down", 0, { [B1] = CONTACT_FAILED } },
     { "at-risk ok 0/0/0 node-suspected", 0, { [B] = CONTACT_SILENT } },
     { "at-risk ok 0/0/8192 node-suspected", 0, { [B] = CONTACT_SUSPECTED } },
@@ -60,7 +62,7 @@ static const struct situation {
     { "down fail 16384/16384/0 loading no-lease", PARTIAL,
       .reports = { PROBLEM_NO_LEASE, PROBLEM_LOADING } },
 
-    /* A primary is away. */
+    /* In the following cases a primary has crashed or is marked FAIL. */
     { "partly-down ok 8192/0/0 primary-down", BRIEF, { [B] = CONTACT_CRASHED } },
     { "partly-down fail 8192/8192/0 primary-down", 0, { [B] = CONTACT_CRASHED } },
     { "partly-down ok 8192/8192/0 primary-down", BRIEF | PARTIAL, { [B] = CONTACT_FAILED } },

@@ -4,13 +4,14 @@
 #include "unit/engine/runner.h"
 #include <stdio.h>
 
-#define NOW "1700000000000" /* WORLD_WALL_MS */
+#define NOW "1700000000000" /* the tests' wall-clock time, WORLD_WALL_MS, as text */
 
 static struct world *world;
 static struct session *primary;
 static struct buffer shown;
 
-/* Six entries in nodes of two. Group g has 1 to 4 pending and h has 2 and 3; both have read 5. */
+/* Creates a stream with entries 1 to 6, two in each stream node. Consumer group g has entries 1 to
+ * 4 pending, and group h has 2 and 3. Both have read up to entry 5. */
 static void set_up(void)
 {
     static const char *const lines[] = {
@@ -268,7 +269,8 @@ TEST(only_a_client_deletes_released_entries_with_their_consumer)
     EXPECT("XPENDING s h", "0");
 }
 
-/* Each group has two ids pending, in another order than that of the groups' names. */
+/* Each consumer group has two pending entries. The order of their ids differs from the order of the
+ * groups' names. */
 TEST(many_groups_each_hold_their_own_entries)
 {
     enum { GROUP_COUNT = 101 };

@@ -1,5 +1,6 @@
-/* Synchronous sessions in the engine. The test takes the node's place: it writes the permit, and
- * closes and passes barriers. */
+/* Tests the engine's synchronous sessions, whose replies wait until the in-sync set acknowledges a
+ * barrier in the replication stream. The test acts as the node: it sets the permit, issues the
+ * barriers, and reports them as acknowledged. */
 #include "commands/commands.h"
 #include "engine/wait/migration_locks.h"
 #include "engine/wait/synchronous.h"

@@ -33,7 +33,7 @@ TEST_FIXTURE(set_up, tear_down);
 
 static struct key key_of(uint32_t db, uint64_t number)
 {
-    static char name[24]; /* borrowed by the key */
+    static char name[24]; /* static, because the returned key points into it */
     snprintf(name, sizeof(name), "%llu", (unsigned long long)number);
     return keyspace_key(keyspace, db, bytes_text(name));
 }

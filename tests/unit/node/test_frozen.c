@@ -6,8 +6,10 @@
 #include "node/migrate/migrate.h"
 
 #define FROZEN_MS 120000
-#define STEP_MS   40 /* so that the cron of each node runs during the exchange, too */
-#define STEPS     24
+/* The time that passes in each step of a test: long enough that each node's cron also runs while
+ * the nodes exchange messages. */
+#define STEP_MS 40
+#define STEPS   24
 
 #define SECRET   "cluster-secret 0123456789abcdef0123456789abcdef\nprotected-mode no\n"
 #define MEET     "CLUSTER MEET 127.0.0.1 7001\r\n"

@@ -1,4 +1,5 @@
-/* The verdict on a member, for each kind of silence. */
+/* Tests how a proxy or relay judges a cluster member that has stopped answering
+ * (relay/verdict.h). */
 #include "lib/unit.h"
 #include "node/relay/verdict.h"
 

@@ -33,7 +33,7 @@ TEST(it_wakes_a_loop_each_time_and_never_early)
         wait_for_alarm(loop);
         ck_assert_uint_ge(clock_ticks(), at_ns);
     }
-    alarm_set(fd, clock_ticks() - 1); /* a moment that is over */
+    alarm_set(fd, clock_ticks() - 1); /* set the alarm for a time in the past */
     wait_for_alarm(loop);
     loop_destroy(loop);
 }

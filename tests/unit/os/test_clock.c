@@ -1,4 +1,4 @@
-/* Entropy and CPU time where a sandbox refuses their system calls. */
+/* Tests getting entropy and CPU time when a seccomp filter refuses the system calls for them. */
 #include "lib/unit.h"
 #include "os/clock.h"
 #include <errno.h>

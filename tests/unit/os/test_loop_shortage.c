@@ -14,7 +14,7 @@
 
 #define EVENTS 64
 
-static int epoll_refusal; /* an errno for every new descriptor; 0: none */
+static int epoll_refusal; /* the errno with which every EPOLL_CTL_ADD fails; 0: none fails */
 
 int epoll_ctl(int epfd, int op, int fd, struct epoll_event *event)
 {

@@ -207,7 +207,7 @@ TEST(hashes_with_field_expiry_are_checked)
     expect(BYTES("REDIS0012\x17" KEY "\x0b\x0b\0\0\0\x02\0\x01\x01\x01\x01\xff"), ERR_MALFORMED,
            "invalid listpack");
     expect(BYTES("REDIS0012\x17" KEY "\x0e\x0e\0\0\0\x03\0\x01\x01\x01\x01\x81x\x02\xff"),
-           ERR_MALFORMED, "invalid expiry time"); /* the time is a string, not a number */
+           ERR_MALFORMED, "invalid expiry time"); /* the expiry time is a string, not a number */
     expect(BYTES("REDIS0012\x17" KEY "\x0e\x0e\0\0\0\x03\0\x01\x01\x01\x01\xdf\xfe\x02\xff"),
            ERR_MALFORMED, "invalid expiry time"); /* the expiry time is -2 */
     expect(BYTES("REDIS0012\x18" KEY "\xfe\xff\xff\xff\xff\xff\xff\xff\x01\x01\x01x\x01v"),

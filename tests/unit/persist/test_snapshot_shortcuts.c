@@ -42,7 +42,7 @@ TEST(compressing_pauses_behind_much_noise_and_comes_back_when_it_pays)
     ck_assert(gets_shorter(&writer, bytes_of(zeros, sizeof(zeros))));
     unsigned missed = 0;
     for (; missed < 100 && !gets_shorter(&writer, plain); missed++)
-        put_noise(&writer, &prng, 1); /* stands for the key between two values */
+        put_noise(&writer, &prng, 1); /* imitates the key name between two values of a snapshot */
     ck_assert(missed > 0 && missed < 13);
     for (int i = 0; i < 20; i++) {
         put_noise(&writer, &prng, 200);
@@ -57,7 +57,7 @@ TEST(compressing_pauses_behind_much_noise_and_comes_back_when_it_pays)
     "\0\1a\2hi"                  /* a string */                                                    \
     "\37412345678\0\1b\301\1\1"  /* with an expiry, as an integer */                               \
     "\370\5\0\300\7\303\3\50???" /* with an idle time; compressed, and never unpacked */           \
-    "\371\5\20\1c\3???"          /* a small hash with a frequency */
+    "\371\5\20\1c\3???"          /* a small hash with an LFU counter */
 #define A_LARGE_SET "\2\1d"
 
 TEST_LOOP(prefetching_steps_over_single_strings_and_stays_within_its_input, 0, 2)

@@ -68,7 +68,7 @@ TEST_LOOP(under_any_limit_there_is_the_result_or_an_error, 0, COUNT_OF(hungry))
 static const char *const sorted[] = {
     "math.random(-50, 50) / 4",
     "({ 1/0, -1/0, 0, 2^-1074, -2^-1074, 2^53, -1e300 })[math.random(7)]",
-    "math.random(3) == 1 and 0 * -i or math.random(0, 1)", /* both zeros */
+    "math.random(3) == 1 and 0 * -i or math.random(0, 1)", /* includes both 0 and -0 */
     "i == 9 and 0/0 or math.random(9)",
     "'job:' .. math.random(1e6)",
     "('\\0'):rep(math.random(0, 10)) .. ('\\255'):rep(math.random(0, 2)) .. ('\\0a'):rep(i % 3)",

@@ -56,7 +56,8 @@ static size_t places_of_jobs(lua_State *lua)
     return count;
 }
 
-/* A random hash takes 1.5 comparisons a string in a full table, and fills 64 % of the places. */
+/* For comparison with this test's limits: with a truly random hash, a lookup in a full table takes
+ * 1.5 comparisons on average, and 64 % of the buckets are in use. */
 TEST_LOOP(similar_strings_are_found_with_few_comparisons, 0, COUNT_OF(shapes))
 {
     for (size_t i = 0; i < COUNT_OF(makers); i++) {

@@ -13,7 +13,7 @@ TEST_LOOP(the_wanted_limit_has_room_for_all_clients_and_all_links, 0, COUNT_OF(p
     struct budget_needs needs = { .maxclients = 10000, .has_bus = true, .peer_count = peers };
     struct budget budget = budget_divide(&needs, budget_wanted(&needs));
     const size_t *ceilings = budget.ceilings;
-    /* maxclients includes two of the four links of each peer. */
+    /* Each peer has four bus links, and two of them count towards maxclients. */
     ck_assert_uint_gt(ceilings[BUDGET_CLIENT], needs.maxclients + 2 * peers + 100);
     ck_assert_uint_gt(ceilings[BUDGET_CALLER] - ceilings[BUDGET_CLIENT], 2 * peers);
     ck_assert_uint_gt(ceilings[BUDGET_LINK] - ceilings[BUDGET_CALLER], 2 * peers);

@@ -292,7 +292,8 @@ TEST_LOOP(random_edits_agree_with_a_plain_text, 0, SEED_COUNT)
 
 /* ---- Cost ---- */
 
-/* Applies the plan, and counts its allocations and the runs of the root that it has written to. */
+/* Applies the planned JSON edits and returns their cost: the number of allocations, plus the number
+ * of changed runs (pieces of text) in the document's root. */
 static size_t apply_counted(void)
 {
     const struct json_tree *tree = &json_root(document).node->tree;

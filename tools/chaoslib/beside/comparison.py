@@ -22,7 +22,7 @@ from .schedule import Round
 from .trial import run_trial
 
 PR_SET_PDEATHSIG = 1
-START_SECONDS = 0.5  # between two trials, so that not all clusters form at once
+START_SECONDS = 0.5  # the delay between starting two trials, so that not all clusters form at once
 Result = dict[str, Any]
 FAILURES = Failure, NamespaceError
 
@@ -116,7 +116,8 @@ def compare(eir: Setup, valkey: Setup, plans: list[Round], jobs: int, directory:
 
 
 def totals(pairs: list[tuple[Outcome, Outcome]]) -> dict[str, int]:
-    """Sums up the outcomes of the first server of each pair."""
+    """Returns one server's totals over all rounds. Each pair has that server's outcome of a round
+    first, and then the outcome of the server that it is compared with."""
     every = [one for one, _ in pairs]
     healed = [one for one in every if not one.needs_operator]
     both = [one for one, other in pairs if not one.needs_operator and not other.needs_operator]

@@ -18,7 +18,8 @@ from .schedule import (AOF, CRASH, CUT, HANG, NO_FILES, POWER, SNAPSHOTS, STOP, 
 
 SERVICE = "mymaster"
 VOTERS_MAX = 7
-UNSYNCED_TICKS = ticks(0.5)  # what `appendfsync everysec` loses on average
+# A power cut under `appendfsync everysec` loses the writes of this many ticks on average.
+UNSYNCED_TICKS = ticks(0.5)
 OPTIONS = {NO_FILES: ["--save", ""],
            SNAPSHOTS: ["--save", "3600", "1"],
            AOF: ["--save", "", "--appendonly", "yes"],
@@ -30,11 +31,11 @@ WITH_BOOT_ID = ["unshare", "--mount", "sh", "-c",
 class Setup(NamedTuple):
     """How to run one of the two systems that are compared, Eir or Valkey."""
     program: str
-    cli: str | None  # eir-cli; None for Valkey
+    cli: str | None  # the eir-cli program; None if the system under test is Valkey
     shards: int
     replicas: int
-    options: list[str]  # words of a command line
-    node_timeout: int  # seconds
+    options: list[str]  # extra command-line arguments for each server
+    node_timeout: int  # cluster-node-timeout, in seconds
     form_seconds: float
 
     @property
@@ -77,7 +78,8 @@ class Host:
             maxlen=UNSYNCED_TICKS + 1)
 
     def install(self) -> None:
-        """Leaves only the files of a new host. Sentinel keeps its state by rewriting them."""
+        """Resets the host to its initial files. That also resets Sentinel, which keeps its state by
+        rewriting its configuration file."""
         for process in self.processes:
             process.wipe()
         if not self.setup.has_sentinels:
@@ -176,7 +178,7 @@ def check_all_vote(nodes: list[Node]) -> None:
 def form(hosts: list[Host], setup: Setup) -> dict[Role, Host]:
     nodes = [host.node for host in hosts]
     cluster = Cluster(nodes, setup.shards, setup.replicas, setup.form_seconds)
-    cluster.poll_seconds = 0.5  # many clusters form side by side
+    cluster.poll_seconds = 0.5  # poll rarely, because many clusters are forming at the same time
     for host in hosts:
         host.install()
         host.node.start()

@@ -1,7 +1,8 @@
-"""Where Eir did worse than Valkey in a round, and if docs/internals/guarantees.md names the price.
+"""Finds where Eir did worse than Valkey under the same faults, and checks whether
+docs/internals/guarantees.md names that case as a known trade-off (a "price").
 
-A price is recognised by the faults and by what clients saw, never by the reason that Eir gives: a
-server must not excuse itself. Whatever no row explains is a violation."""
+A trade-off is recognised by the faults and by what clients saw, never by the reason that Eir gives:
+a server must not excuse itself. Whatever no known trade-off explains is a violation."""
 import itertools
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
@@ -16,9 +17,9 @@ SUCCESSOR_LOST = "the successor is lost before the former primary has synced"
 HEARTBEAT_TICKS = ticks(0.5)
 SILENCE_TICKS = ticks(2)
 SYNC_TICKS = ticks(1)  # the time that a replica needs to start and attach to its primary
-VOTER_TICKS = ticks(3)  # for a replica to start, sync, be seen healthy and become a voter
-# The recovery's one-minute wait, counted from the fault: the primary was last heard up to two
-# seconds before the fault.
+VOTER_TICKS = ticks(3)  # the time for a replica to start, sync, be seen healthy and become a voter
+# How long after a fault a shard's recovery stops waiting for the primary. The wait is one minute
+# from when the primary was last heard, which is up to two seconds before the fault.
 MINUTE_SECONDS = 58
 
 
@@ -41,14 +42,14 @@ class Case(NamedTuple):
         return next((hit for hit in self.plan.hits if hit.role == role), None)
 
     def others(self, role: Role) -> list[Hit | None]:
-        """What happened to each other node in the shard of `role`."""
+        """Returns, for each other node in the shard of `role`, the fault that hits it, or None."""
         return [self.hit_of(Role(role.shard, rank))
                 for rank in range(1 + self.replicas) if rank != role.rank]
 
     def cut_around(self, role: Role) -> Hit | None:
-        """Returns a network cut of other hosts that in effect isolates this node, or None. Half of
-        the hosts may be most of the voters, so cutting them off together amounts to cutting off the
-        rest."""
+        """Returns a fault that cuts off other hosts and so in effect isolates this node, or None.
+        Half of the hosts may hold most of the voters, so cutting them off together amounts to
+        isolating the remaining hosts."""
         cuts = [hit for hit in self.plan.hits if hit.kind == CUT and hit.role != role]
         is_half = 2 * len(cuts) >= self.shards * (1 + self.replicas)
         return cuts[0] if is_half and cuts[0].start == cuts[-1].start else None
@@ -100,16 +101,16 @@ def all_replicas_lost(case: Case) -> bool:
 
 
 def most_voters_lost(case: Case) -> bool:
-    """Whether Eir lost most voters, although most primaries are left. That excuses the outage only
-    if every primary was a voter."""
+    """Whether Eir has lost most of its voters, although most primaries are left. True only if every
+    primary was a voter, since otherwise the lost quorum is no excuse for an outage."""
     primaries = {Role(shard, 0) for shard in range(case.shards)}
     return (case.lacks_quorum() and primaries.issubset(case.eir.voters)
             and 2 * len(primaries & case.lost_nodes()) < case.shards)
 
 
 def has_no_live_replica(case: Case, primary: Role) -> bool:
-    """Whether each replica has lost its process, and had no time to sync before the primary's
-    fault."""
+    """Whether every replica of this primary had its process ended by a fault, and was not back in
+    time to sync before the primary's own fault."""
     failure = case.hit_of(primary)
     assert failure
     return all(hit and hit.kind in ENDING and (not hit.end or hit.end > failure.start - SYNC_TICKS)
@@ -209,8 +210,8 @@ def needs_last_resort(case: Case, failure: Hit, successor: Acknowledged) -> bool
 
 
 def bound_has_passed(case: Case, write: Acknowledged) -> bool:
-    """Whether, after two faults, the shard has waited and then served without a node that had the
-    write."""
+    """Whether a recovery's timeout explains the loss of `write`: after two faults, the shard waited
+    for a node that had the write, and then served without it."""
     successor = successor_of(case, write)
     hits = [hit for hit in case.plan.hits if hit.role.shard == write.shard]
     if not successor or sum(hit.start <= successor.tick for hit in hits) < 2:
@@ -242,7 +243,8 @@ def kept_only_by_valkey(case: Case) -> list[Acknowledged]:
     acknowledged it, for the same shard in the same tick. A write that Valkey has refused shows only
     in the totals."""
     kept = {(write.shard, write.tick) for write in case.valkey.writes if write.is_kept}
-    # With two primaries at once, Valkey may have both kept and lost writes in one tick.
+    # Ignore a time step (tick) in which Valkey also lost writes of the shard. With two primaries at
+    # once, it may both keep and lose some.
     kept -= {(write.shard, write.tick) for write in case.valkey.lost()}
     return [write for write in case.eir.lost() if (write.shard, write.tick) in kept]
 

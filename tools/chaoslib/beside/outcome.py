@@ -1,4 +1,5 @@
-"""What one round did to one server. Nodes are named by their roles, which both servers share."""
+"""The outcome of one round of faults for either Eir or Valkey. Nodes are named by their roles,
+which are the same for both."""
 import dataclasses
 from typing import NamedTuple
 
@@ -17,12 +18,14 @@ class Acknowledged(NamedTuple):
 @dataclasses.dataclass
 class Outcome:
     needs_operator: bool = False
-    # The time in which at least one shard took no write, up to the operator's command.
+    # How long at least one shard accepted no write, counted until an operator intervened.
     seconds_without_service: float = 0.0
-    # The acknowledged writes by tick, up to the operator's command.
+    # The acknowledged writes by time step (tick), until an operator had to intervene, if at all.
     writes: list[Acknowledged] = dataclasses.field(default_factory=list)
-    anomalies: dict[str, str] = dataclasses.field(default_factory=dict)  # the first of each kind
-    times: list[float] = dataclasses.field(default_factory=list)  # the start time of each tick
+    # For each kind of anomaly that was found, the description of its first occurrence.
+    anomalies: dict[str, str] = dataclasses.field(default_factory=dict)
+    # The start time of each tick, one step of the fault schedule.
+    times: list[float] = dataclasses.field(default_factory=list)
     # The remaining fields are set only if Eir needs an operator.
     voters: list[Role] = dataclasses.field(default_factory=list)
     refusals: list[str] = dataclasses.field(default_factory=list)

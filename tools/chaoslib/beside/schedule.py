@@ -7,7 +7,9 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 TICK_SECONDS = 0.25
-SNAPSHOT_TICK = 6  # with save points, every node saves now, so its snapshot is old at any fault
+# The tick at which every node with save points saves, so that its snapshot is out of date at any
+# fault.
+SNAPSHOT_TICK = 6
 FIRST_TICK = 16  # the earliest tick of any fault
 
 CRASH, STOP, POWER, HANG, CUT = "crash", "stop", "power loss", "hang", "cut"
@@ -25,7 +27,7 @@ def ticks(seconds: float) -> int:
 class Role(NamedTuple):
     """A node's shard and rank, as they were before the round's first fault."""
     shard: int
-    rank: int  # 0: the primary
+    rank: int  # the node's number within its shard; 0 is the primary
 
     def __str__(self) -> str:
         return "replica %d.%d" % self if self.rank else "primary %d" % self.shard
@@ -36,7 +38,7 @@ class Hit(NamedTuple):
     role: Role
     kind: str
     start: int
-    end: int | None  # None: the host never returns
+    end: int | None  # the tick at which the fault ends; None: the host never returns
     is_emptied: bool = False  # the host returns without any file
 
     @property

@@ -1,4 +1,5 @@
-"""One round on one server. It has a new cluster, so that no round depends on an earlier one."""
+"""Runs one round of the comparison with Valkey on one of the two servers. Each run gets a new
+cluster, so that no round depends on an earlier one."""
 import collections
 import contextlib
 import os
@@ -40,7 +41,7 @@ class Trial:
         self.ids: dict[Host, str] = {}  # the ids of Eir's nodes, before any fault
         self.writers: list[Writer] = []
         self.began = 0.0
-        self.times: list[float] = []  # at which each tick began
+        self.times: list[float] = []  # the time at which each tick began
         self.writes: dict[tuple[str, int], Write] = {}
         # By key and tick: the nodes that have acknowledged the write.
         self.takers: dict[tuple[str, int], set[int]] = collections.defaultdict(set)
@@ -61,9 +62,9 @@ class Trial:
         return {node for tick in range(end - count, end) for node in self.takers[key, tick]}
 
     def rank_successors(self, tick: int) -> None:
-        """Eir and Valkey may elect different replicas. Among the replicas that no fault has hit
-        yet, the elected one gets the lowest rank, so that a later fault hits it in both clusters or
-        in neither."""
+        """Renumbers each shard's replicas, because Eir and Valkey may elect different ones and
+        faults pick their targets by rank. Among the replicas that no fault has hit yet, the elected
+        one gets the lowest rank, so that a later fault hits it in both clusters or in neither."""
         hit = {hit.role for hit in self.plan.hits if hit.start < tick}
         for shard, key in enumerate(self.keys):
             roles = [role for role in self.host_of

@@ -1,7 +1,8 @@
-"""A pinned writer for each node: in each tick it offers the node one write for every shard.
+"""One writing client for each node. In each tick it sends its node one write for every shard.
 
-No cut separates a writer from its node. All run in one thread, one after another, which costs
-little and orders the writes of different nodes, as the check for two writers needs."""
+No network partition separates a writer from its node. All writers run in one thread, one after
+another. That costs little, and puts the writes to different nodes in a known order, which is needed
+to detect two primaries that accept writes at once."""
 import time
 from collections.abc import Iterator
 from typing import Any
@@ -28,7 +29,8 @@ def tick_of(write: Write) -> int:
 
 
 class Connection:
-    """Has at most one pipeline under way, and never waits long for it."""
+    """A client connection that sends one pipeline of requests at a time, and never blocks long for
+    the replies."""
 
     def __init__(self, address: str, port: int) -> None:
         self.address, self.port = address, port

@@ -38,14 +38,14 @@ def main():
     client = redis.cluster.RedisCluster("127.0.0.1", int(sys.argv[1]))
     subscriber = client.pubsub()
     subscriber.ssubscribe(CHANNEL)
-    while not subscriber.get_sharded_message(timeout=1):  # the confirmation
+    while not subscriber.get_sharded_message(timeout=1):  # wait until SSUBSCRIBE is confirmed
         pass
     for number in itertools.count():
         report("wrote", number, client.set, "redis-py:%d" % number, number)
         report("published", number, client.spublish, CHANNEL, number)
         listen(subscriber)
         if select.select([sys.stdin], [], [], 0.005)[0]:
-            input()  # raises at the end of the input
+            input()  # raises EOFError when standard input is closed
             scan(client)
             print("scanned", number + 1, flush=True)
 

@@ -1,4 +1,5 @@
-"""What the drivers in Python share. frameworks.py says how a driver is called, and what it says."""
+"""Common code of the Python drivers, the programs that exercise each job framework. frameworks.py
+describes a driver's arguments and output."""
 import ctypes
 import itertools
 import os

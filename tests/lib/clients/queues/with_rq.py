@@ -31,6 +31,6 @@ def release():
 
 
 start_apart(send, release)
-# The worker empties its first queue first. That must be `held`, or live jobs could starve the
-# released jobs.
+# List the queue `held` first, because the worker empties its first queue first. Otherwise the jobs
+# in `live` could starve those in `held`.
 rq.Worker([held, live], connection=client).work(logging_level="WARNING")

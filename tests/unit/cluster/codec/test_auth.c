@@ -1,4 +1,5 @@
-/* Proofs of the secret: who is believed, and that nothing which was overheard is good again. */
+/* Tests authentication by the cluster secret: which peers are accepted, and that overheard messages
+ * cannot be replayed. */
 #include "cluster/codec/auth.h"
 
 #include "lib/unit.h"

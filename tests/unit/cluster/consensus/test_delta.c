@@ -1,4 +1,6 @@
-/* Deltas: they give the value back, are small for a small commit, and fit one base only. */
+/* Tests deltas, which encode metadata as differences from an earlier version. A delta must
+ * reproduce the new version, be small for a small change, and apply only to the version that it was
+ * made from. */
 #include "cluster/consensus/delta.h"
 
 #include "base/prng.h"
@@ -38,7 +40,8 @@ static struct consensus_value *value_of(uint64_t version, struct bytes data)
     return consensus_value_create((struct stamp){ 1, version }, &config, data);
 }
 
-/* Leaves the delta in `delta`. */
+/* Checks that `value`, encoded as a delta against `base`, decodes to the same value. Leaves the
+ * encoding in the global `delta`. */
 static void expect_round_trip(const struct consensus_value *base,
                               const struct consensus_value *value)
 {

@@ -29,7 +29,8 @@ static struct shard_revision named(char digit)
     return (struct shard_revision){ shard->id, shard->revision };
 }
 
-/* Builds a request with the current revisions. A request to move slots moves slot 0. */
+/* Builds a request to change the metadata, with the current revision numbers of its shards and of
+ * the member list. A request to move slots moves slot 0. */
 static struct metadata_request request_of(enum metadata_request_type type, char shard, char target,
                                           char node)
 {
@@ -251,7 +252,8 @@ TEST(a_replica_becomes_the_primary_of_a_new_shard_without_slots)
     ck_assert_int_eq(APPLY(NEW_SHARD, 'a', 0, '2'), REQUEST_APPLIED);
     expect_shard('c', SHARD_SERVING, '2', 0);
     ck_assert(!metadata_shard_has_slots(metadata, shard_of('c')));
-    ck_assert_int_eq(APPLY(NEW_SHARD, 'b', 0, '4'), REQUEST_IMPOSSIBLE); /* that id is taken */
+    /* A second new shard is refused, because it asks for the same shard id as the first. */
+    ck_assert_int_eq(APPLY(NEW_SHARD, 'b', 0, '4'), REQUEST_IMPOSSIBLE);
 }
 
 TEST(a_request_that_is_repeated_applies_once)
@@ -285,7 +287,8 @@ TEST_LOOP(the_end_of_the_group_settles_every_request, 0, 2)
 TEST(a_shard_loses_its_slots_with_its_last_member_after_the_fence)
 {
     struct metadata_request cancellation = request_of(REQUEST_CANCEL, 'a', 0, '0');
-    ck_assert_int_eq(APPLY(REMOVE_MEMBER, 0, 0, '1'), REQUEST_IMPOSSIBLE); /* must name its shard */
+    /* A request to remove a member must name that member's shard. */
+    ck_assert_int_eq(APPLY(REMOVE_MEMBER, 0, 0, '1'), REQUEST_IMPOSSIBLE);
     ck_assert_int_eq(APPLY(REMOVE_MEMBER, 'a', 0, '1'), REQUEST_IMPOSSIBLE);
     ck_assert_int_eq(APPLY(END_TENURE, 'a', 0, '0'), REQUEST_APPLIED);
     ck_assert_int_eq(APPLY(REMOVE_MEMBER, 'a', 0, '1'), REQUEST_IMPOSSIBLE);

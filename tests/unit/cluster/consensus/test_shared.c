@@ -1,5 +1,6 @@
-/* The shared settings in the metadata of five members: changes, their outcome, and the notes of
- * files. After every request the metadata are encoded and read again. */
+/* Tests the shared settings in the metadata of five members: changes, their outcome, and the notes
+ * of what each member's configuration files say. After every request the metadata are encoded and
+ * read again. */
 #include "cluster/consensus/requests.h"
 #include "cluster/consensus/shared_files.h"
 
@@ -63,7 +64,7 @@ static enum request_verdict apply(struct metadata_request request)
     return verdict;
 }
 
-/* Requests `change`, and empties it. */
+/* Requests the changes of shared settings that are collected in `change`, and empties it. */
 static enum request_verdict share(uint64_t revision, uint64_t change_id)
 {
     struct buffer bytes = { 0 };
@@ -151,7 +152,7 @@ TEST_LOOP(random_changes_give_what_a_table_gives, 0, 3)
 {
     struct prng prng;
     prng_init(&prng, (uint64_t)_i);
-    char table[3][8] = { { 0 } }; /* the expected values, by kind and name; 0: absent */
+    char table[3][8] = { { 0 } }; /* the expected shared settings, by kind and name; 0: not set */
     for (int round = 0; round < 100; round++) {
         for (uint64_t left = prng_below(&prng, 6); left > 0; left--) {
             enum shared_kind kind = (enum shared_kind)prng_below(&prng, 3);
@@ -201,7 +202,7 @@ TEST(a_malformed_change_or_note_is_impossible)
         BYTES("\0\0\0\2" ITEM("\0", "\0", "b") ITEM("\0", "\0", "a")),
         BYTES("\0\0\0\2" ITEM("\0", "\0", "a") ITEM("\0", "\0", "a")),
         BYTES("\0\0\0\1" ITEM("\0", "\1", "a")), /* a removed item that still has a value */
-        BYTES("\0\0\0\1" ITEM("\4", "\0", "a")), /* a change of settings may not contain a note */
+        BYTES("\0\0\0\1" ITEM("\4", "\0", "a")), /* SHARED_NOTE is not allowed in a change */
         BYTES("\0\0\0\1" ITEM("\5", "\0", "a")),
     };
     struct metadata_request request = { .type = REQUEST_SHARE, .change_id = 1 };
@@ -265,7 +266,7 @@ TEST(files_that_the_nodes_have_rewritten_undo_no_later_command)
     begin_with_equal_files();
     note_entry("12345", SETTING, "by command", true);
     expect_due(SETTING, NULL);
-    note("12345", "by command"); /* the members note their files again after a restart */
+    note("12345", "by command"); /* after a restart, members report their files' settings again */
     expect_due(SETTING, NULL);
 }
 

@@ -1,4 +1,5 @@
-/* The choice of voters: every step is one that the consensus core allows, and the steps end. */
+/* Tests the choice of voters: each change of the voters must be one that the consensus core allows,
+ * and the changes must come to an end. */
 #include "cluster/consensus/voter_choice.h"
 
 #include "base/prng.h"
@@ -84,24 +85,26 @@ static const struct {
     unsigned primaries;
     const char *before, *after;
 } floor_cases[] = {
-    { 0x1, "HHF", "HHF" },       /* no member can replace the failed voter */
-    { 0x1, "HHFf", "HHFf" },     /* a failed member cannot replace a failed voter */
-    { 0x1, "HHFh", "HHfH" },     /* a healthy member replaces the failed voter */
-    { 0x1, "HHSh", "HHSh" },     /* the running voters are a majority */
-    { 0x1, "HSF", "Hsf" },       /* no majority will run, and the primary can serve alone */
+    { 0x1, "HHF", "HHF" },   /* no member can replace the failed voter */
+    { 0x1, "HHFf", "HHFf" }, /* a failed member cannot replace a failed voter */
+    { 0x1, "HHFh", "HHfH" }, /* a healthy member replaces the failed voter */
+    { 0x1, "HHSh", "HHSh" }, /* the running voters are a majority */
+    /* Most voters are stopping or have failed, so the primary becomes the sole voter and can serve
+     * alone. */
+    { 0x1, "HSF", "Hsf" },
     { 0x2, "SHF", "sHf" },       /* the primary becomes the sole voter even if it does not lead */
     { 0x3, "HSFf", "HSFf" },     /* with two primaries, neither may become the sole voter */
     { 0x1, "HSFh", "HSfH" },     /* two healthy members remain, so no sole voter is needed */
     { 0x7, "HHSFFf", "HHSfff" }, /* five voters become three */
-    { 0x2, "HHR", "hHr" },       /* two members remain */
-    { 0x3, "HHRf", "HHrF" },     /* three members remain */
-    { 0x3, "HRFf", "Hrff" },     /* three members remain, of which no majority would run */
-    { 0x3, "HHf", "HHF" }, /* two voters are a passing state: add a third, even a failed one */
-    { 0x1, "Hhf", "HHF" }, /* one other healthy member lets a sole voter grow to three voters */
-    { 0x1, "Hsf", "Hsf" }, /* a sole voter adds no voter that is stopping */
-    { 0x1, "Hff", "Hff" }, /* a sole voter adds no voter if the others have failed */
-    { 0x1, "Hhr", "Hhr" }, /* a sole voter stays alone without a third member that may return */
-    { 0x1, "Shf", "sHf" }, /* a sole voter that stops passes its vote on */
+    { 0x2, "HHR", "hHr" },   /* with only two members left, the primary becomes the sole voter */
+    { 0x3, "HHRf", "HHrF" }, /* three members remain after the one marked R is removed */
+    { 0x3, "HRFf", "Hrff" }, /* three members remain, of which no majority would run */
+    { 0x3, "HHf", "HHF" },   /* two voters are a passing state: add a third, even a failed one */
+    { 0x1, "Hhf", "HHF" },   /* one other healthy member lets a sole voter grow to three voters */
+    { 0x1, "Hsf", "Hsf" },   /* a sole voter adds no voter that is stopping */
+    { 0x1, "Hff", "Hff" },   /* a sole voter adds no voter if the others have failed */
+    { 0x1, "Hhr", "Hhr" },   /* a sole voter adds no voters if no third member can return */
+    { 0x1, "Shf", "sHf" },   /* a sole voter that stops passes its vote on */
     { 0x1, "Hhh", "HHH" },
 };
 

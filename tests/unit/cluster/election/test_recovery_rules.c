@@ -1,4 +1,5 @@
-/* The table of recovery, row by row. */
+/* Tests each of the rules that decide which node serves a shard after its primary's process was
+ * lost. */
 #include "cluster/election/recovery_rules.h"
 #include "lib/unit.h"
 #include <stdlib.h>
@@ -19,7 +20,7 @@
 static const struct {
     const char *nodes, *settings;
     enum recovery_row row;
-    enum recovery_reason reason; /* the reason expected before `bound_ms` has passed */
+    enum recovery_reason reason; /* the expected reason for waiting, until `bound_ms` passes */
     int node;
     time_ms bound_ms;
     int winner; /* the node expected to serve after `bound_ms` */
@@ -207,7 +208,8 @@ TEST_LOOP(each_case_has_its_row_its_bound_and_its_winner, 0, COUNT_OF(cases))
         TENURE_RAN_UNTIL_CRASH                                                                     \
     }
 
-/* Three of five voters are heard. The heartbeat timeout is two seconds. */
+/* Cases of what voters report about an absent primary, and whether it then counts as failed. In
+ * each, three of five voters answer, and the heartbeat timeout is two seconds. */
 static const struct {
     struct tenure_report reports[3];
     bool has_failed;

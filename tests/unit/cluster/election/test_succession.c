@@ -34,8 +34,8 @@ TEST(reads_need_the_lease_before_the_former_primary_has_become_a_replica)
     struct toy *toy = toy_settled(6, 3, 1);
     toy_crash(toy, 0);
     ck_assert_int_ge(toy_await(toy, FIRST, 0, 1000), 0);
-    /* The successor's reads need the lease although it has no replica now: node 0 can return, hear
-     * of its successor from others, and be elected in its place. */
+    /* The new primary needs a lease for reads although it has no replica now: the crashed node 0
+     * can return, learn of the new primary from others, and be elected in its place. */
     ck_assert(toy_status(toy, FIRST).reads_need_lease);
     toy_destroy(toy);
 
@@ -97,7 +97,7 @@ TEST(a_restarted_replica_does_not_take_over_while_another_one_is_absent)
 TEST_LOOP(a_replica_that_is_connected_and_slow_to_answer_is_waited_for, 0, 2)
 {
     struct toy *toy = toy_settled(9, 3, 1);
-    toy->nodes[SECOND].facts.is_loading = true; /* so this replica does not report its position */
+    toy->nodes[SECOND].facts.is_loading = true; /* a loading replica reports no position */
     toy_set_offset(toy, SECOND, 1100);
     toy_run(toy, 2000);
     toy_crash(toy, 0);
@@ -108,7 +108,7 @@ TEST_LOOP(a_replica_that_is_connected_and_slow_to_answer_is_waited_for, 0, 2)
         toy->nodes[SECOND].facts.is_loading = false;
         toy_facts(toy, SECOND);
     } else {
-        /* The wait has no time limit while SECOND loads. */
+        /* While the replica SECOND is loading, FIRST waits for it without a time limit. */
         ck_assert_int_eq(toy_await(toy, FIRST, 0, 10000), -1);
         toy->nodes[SECOND].is_cut = true;
     }
@@ -151,7 +151,7 @@ TEST_LOOP(a_replica_that_missed_the_failure_of_a_replaced_primary_is_told_of_it,
     toy_crash(toy, 0);
     buffer_clear(&toy->nodes[0].disk);
     toy->nodes[0].facts = (struct cluster_facts){ 0 };
-    toy_restart(toy, 0); /* another node at that address */
+    toy_restart(toy, 0); /* with an empty disk, this is a new node at node 0's address */
     toy_run(toy, 40000);
     toy->nodes[FIRST].is_cut = false;
     toy_set_offset(toy, FIRST, 1000);

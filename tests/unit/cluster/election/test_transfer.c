@@ -7,7 +7,7 @@
 enum { SOURCE, TARGET, VOTER, SOURCE_REPLICA, TARGET_REPLICA, VOTER_REPLICA, NODES };
 #define MOVED       100  /* a slot of the source */
 #define OF_TARGET   6000 /* a slot of the target that never moves */
-#define STEPS       7    /* milliseconds: a transfer without a fault is over by then */
+#define STEPS       7    /* a slot transfer without a fault ends within this many steps of 1 ms */
 #define REPAIRED_MS 7000
 
 enum fault { CRASH, QUICK_RESTART, CUT, PLANNED_FAILOVER, FAULTS };
@@ -36,7 +36,8 @@ static void decide(struct story *story, int shard)
     ck_assert_int_eq(story->winner, shard);
 }
 
-/* Once one shard has served the slot, the other never does; nor does a replaced primary. */
+/* Runs the cluster, and checks two rules: once one shard has served the transferred slot, no other
+ * shard does; and a replaced primary never serves again. */
 static void watch(struct story *story, time_ms for_ms)
 {
     for (time_ms end_ms = story->toy->now_ms + for_ms; story->toy->now_ms < end_ms;) {
@@ -134,7 +135,7 @@ TEST_LOOP(a_claim_that_comes_after_the_source_has_resumed_loses, 0, 10)
                                   .id = toy_id(toy, SOURCE),
                                   .slots = &slots,
                                   .epoch = toy_self(toy, SOURCE).config_epoch };
-    watch(&story, 2400 + 20 * _i); /* around the end of the source's timeout */
+    watch(&story, 2400 + 20 * _i); /* run until about when the slot move's source times out */
     toy_do(toy, TARGET, late);
     watch(&story, 3000);
     if (_i == 0) ck_assert_int_eq(story.winner, TARGET);
@@ -403,7 +404,8 @@ TEST_LOOP(a_replaced_node_does_not_finish_the_import_that_its_nodes_conf_remembe
     set.id = toy_id(toy, TARGET_REPLICA);
     ck_assert_str_eq(toy_do(toy, TARGET_REPLICA, set), "OK");
     toy_run(toy, 100);
-    toy->nodes[TARGET_REPLICA].is_cut = true; /* so that it hears the source first */
+    /* Cut off the target's replica, so that the restarted target hears from the source first. */
+    toy->nodes[TARGET_REPLICA].is_cut = true;
     toy_restart(toy, TARGET);
     watch(&story, 100);
     toy->nodes[TARGET_REPLICA].is_cut = false;

@@ -1,5 +1,6 @@
-/* Announced addresses: a change reaches all nodes at once, at a bounded cost, and also when it
- * comes with a restart. Every loop runs in classic mode and in consensus mode. */
+/* Tests that a change of a node's announced addresses reaches all nodes at once and at a bounded
+ * cost, even if it comes with a restart. Every TEST_LOOP runs in classic mode and in consensus
+ * mode. */
 #include "lib/unit.h"
 #include "unit/cluster/toy_group.h"
 
@@ -96,7 +97,8 @@ TEST_LOOP(changes_in_a_loop_are_told_ten_times_a_second, 0, 2)
     toy_destroy(toy);
 }
 
-/* The second change comes too soon after the first for an ordinary save. */
+/* Two nodes change their announced ports. The second change follows the first so soon that an
+ * ordinary save of nodes.conf would not have recorded it before the crash. */
 TEST_LOOP(a_node_that_crashes_right_after_a_change_remembers_it, 0, 2)
 {
     struct toy *toy = formed(_i);

@@ -5,7 +5,8 @@
 
 #define COPY 6
 
-/* Six nodes; the seventh process is to start from a copy of one's files, on another address. */
+/* Forms a cluster of six nodes. A seventh process stays down, so that a test can start it at
+ * another address from a copy of one node's files. */
 static struct toy *formed(uint64_t seed)
 {
     struct toy *toy = toy_create(7, seed);
@@ -48,7 +49,7 @@ static void check_is_at(struct toy *toy, int node, int process)
 
 TEST(of_a_node_and_its_copy_only_the_first_serves)
 {
-    for (int of = 1; of < 6; of += 3) { /* a primary, and a replica */
+    for (int of = 1; of < 6; of += 3) { /* duplicate a primary first, then a replica */
         struct toy *toy = formed(1 + (uint64_t)of);
         copy_directory(toy, of);
         toy_restart(toy, COPY);
@@ -86,8 +87,8 @@ TEST(a_copy_stays_out_when_the_first_ends_and_counts_after_a_restart)
     toy_destroy(toy);
 }
 
-/* The directory moves to another machine: the old process ends, the new one starts in the same
- * moment. Nobody waits for anything. */
+/* A node's directory moves to another machine, where a new process starts just as the old one ends.
+ * The cluster must accept the new address without delay. */
 TEST(a_node_that_moves_is_no_copy)
 {
     struct toy *toy = formed(4);
@@ -116,7 +117,8 @@ TEST(a_node_whose_machine_is_unreachable_may_start_elsewhere)
     toy_run(toy, 6000);
     ck_assert(serves_writes(toy, COPY));
     check_is_at(toy, 1, COPY);
-    /* The network is back, and with it the old process. */
+    /* Reconnect the node's old process, while its replacement runs elsewhere with the same node
+     * id. */
     toy->nodes[1].is_cut = false;
     for (int step = 0; step < 100; step++) {
         toy_run(toy, 100);

@@ -1,4 +1,5 @@
-/* Records of losses. Nodes 0 to 2 are primaries; 3 and 6 are the replicas of node 0. */
+/* Tests the records that nodes keep when a shard may have lost data. Nodes 0 to 2 are primaries; 3
+ * and 6 are the replicas of node 0. */
 #include "unit/cluster/toy_story.h"
 
 #include "cluster/loss_view.h"
@@ -158,7 +159,7 @@ TEST(stored_records_are_read_again)
     buffer_clear(&toy->nodes[0].disk);
     buffer_append(&toy->nodes[0].disk, bytes_of(text, size));
     toy_restart(toy, 0);
-    /* The file has a second loss, which is acknowledged and so not counted. */
+    /* nodes.conf also records a second data loss, which is acknowledged and so not counted. */
     ck_assert_uint_eq(cluster_loss_count(toy->nodes[0].core), 1);
     const struct loss_record *loss = cluster_loss_at(toy->nodes[0].core, 0);
     ck_assert_int_eq(loss->wall_ms, TOY_WALL_MS);

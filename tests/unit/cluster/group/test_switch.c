@@ -1,4 +1,5 @@
-/* Switching consensus on and off, and what a node makes of its files afterwards. */
+/* Tests switching consensus mode on and off, and how a node interprets its saved files
+ * afterwards. */
 #include "lib/unit.h"
 #include "unit/cluster/toy_group.h"
 
@@ -53,7 +54,8 @@ TEST_LOOP(a_node_may_crash_at_any_moment_of_the_switch, 0, 48)
     toy_destroy(toy);
 }
 
-/* A core that starts from the nodes.conf of this node and this metadata file. */
+/* Starts a cluster core from the node's nodes.conf and the metadata file `file`. Returns whether
+ * the core has loaded the metadata. */
 static bool finds_store(struct toy *toy, int index, struct bytes file)
 {
     const struct toy_node *node = &toy->nodes[index];

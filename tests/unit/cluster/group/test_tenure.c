@@ -50,7 +50,7 @@ TEST_LOOP(a_forced_successor_waits_for_the_lease_of_a_primary_that_has_not_heard
 TEST_LOOP(hard_evidence_completes_the_fence_without_waiting_for_the_lease, 0, 3)
 {
     struct toy *toy = toy_in_group(6, 3, 3);
-    toy_crash(toy, _i); /* in one of the three runs, this node is the leader */
+    toy_crash(toy, _i); /* in one of the three runs, the crashed node is the consensus leader */
     unsigned slot = (unsigned)(SLOT_COUNT * _i / 3);
     ck_assert_int_ge(toy_await(toy, 3 + _i, slot, TIMEOUT_MS / 4), 0);
     toy_destroy(toy);
@@ -96,8 +96,8 @@ TEST(a_sole_voter_needs_nobody)
     toy_destroy(toy);
 }
 
-/* A voter that confirmed a fence without saving would, after a restart, grant leases to the ended
- * tenure again. */
+/* A voter must save the end of a primary's tenure before it confirms that the primary's leases are
+ * over (the fence). Otherwise it would grant that primary leases again after a restart. */
 TEST_LOOP(a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved, 0, 2)
 {
     bool can_save = _i == 1;
@@ -115,8 +115,8 @@ TEST_LOOP(a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved, 0, 2)
     toy_destroy(toy);
 }
 
-/* In a planned failover the replica may have been promoted without a fence. So the primary must not
- * resume writes just because its pause has ended. */
+/* In a planned failover the replica may have been promoted without waiting for the primary's lease
+ * to end. So the primary must not resume writes just because its write pause has ended. */
 TEST(a_primary_that_has_offered_its_place_writes_again_only_after_a_commit)
 {
     struct toy *toy = toy_in_group(6, 3, 8);
@@ -130,8 +130,9 @@ TEST(a_primary_that_has_offered_its_place_writes_again_only_after_a_commit)
     toy_destroy(toy);
 }
 
-/* A copy of the replica's request may still get it promoted, and a full sync would discard the data
- * that it then needs. */
+/* A replica that has asked to be promoted must not start a sync until it knows the outcome. A
+ * duplicate of its request may still get it promoted, and a full sync would discard the data that
+ * it then needs. */
 TEST(a_replica_opens_no_stream_while_its_promotion_is_in_doubt)
 {
     struct toy *toy = toy_in_group(6, 3, 9);

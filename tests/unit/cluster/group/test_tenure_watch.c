@@ -1,4 +1,5 @@
-/* What voters remember of primaries and copies, as nodes.conf and group messages carry it. */
+/* Tests how nodes.conf and the messages of consensus mode encode what voters remember about
+ * primaries and about the nodes' data. */
 #include "base/crc32c.h"
 #include "cluster/cluster.h"
 #include "cluster/consensus/group_messages.h"
@@ -18,12 +19,13 @@ static const struct {
     { "eir-tenures 7," STRANGER ":3:4:0," OTHER ":3:0:0", true },
     { "eir-tenures x", false },
     { "eir-tenures -1", false },
-    { "eir-tenures " OTHER ":3:5:1000", false }, /* without the leading version */
+    { "eir-tenures " OTHER ":3:5:1000", false }, /* the line lacks its leading version number */
     { "eir-tenures 7,bbb:3:5:1000", false },
     { "eir-tenures 7,," OTHER ":3:5:1000", false },
     { "eir-tenures 7," OTHER ":3:5", false },
     { "eir-tenures 7," OTHER ":3:5:1000:1", false },
-    { "eir-tenures 7," OTHER ":3:1:1000", false }, /* a tenure that runs is not listed */
+    /* Invalid: state 1 means that the primary still runs, and such a tenure is never listed. */
+    { "eir-tenures 7," OTHER ":3:1:1000", false },
     { "eir-tenures 7," OTHER ":3:6:1000", false },
     { "eir-tenures 7," OTHER ":" HUGE ":5:1000", false },
     { "eir-tenures 7," OTHER ":3:5:" HUGE, false },
@@ -57,7 +59,7 @@ TEST_LOOP(a_node_starts_only_with_well_formed_variables, 0, COUNT_OF(variables))
 }
 
 #define CRC_SIZE       4
-#define HEADER_SIZE    25 /* type 1, incarnation 8, group 8, version 8 */
+#define HEADER_SIZE    25 /* header bytes: type 1, incarnation 8, group number 8, version 8 */
 #define STATUS_BITS_AT (HEADER_SIZE + 27)
 
 /* Parses a message after cutting it to `size` bytes and appending a valid checksum. */
@@ -103,7 +105,7 @@ TEST_LOOP(a_question_and_its_answer_name_a_whole_tenure, 0, 2)
     size_t body_at = bytes.size - CRC_SIZE - message.body.size;
     for (size_t size = 0; size < body_at; size++)
         ck_assert_int_ne(read_part(&bytes, size, &read), ERR_NONE);
-    memset(bytes.data + body_at - 8, 0xff, 8); /* no version is that high */
+    memset(bytes.data + body_at - 8, 0xff, 8); /* make the message's version impossibly high */
     ck_assert_int_eq(read_part(&bytes, bytes.size - CRC_SIZE, &read), ERR_MALFORMED);
     buffer_fini(&bytes);
 }

@@ -1,4 +1,4 @@
-/* The verdict on a primary, as a table. */
+/* Table-driven tests of failover_decide, which decides whether a primary should be replaced. */
 #include "cluster/liveness/verdict.h"
 
 #include "lib/unit.h"
@@ -23,8 +23,8 @@ static const struct row {
     /* clang-format off */
     { ANSWERS,   { 50, 0 },        0, OPEN,   50, FAILOVER_PRIMARY_ANSWERS, NEVER },
     { ANSWERS,   { UNNAMED, 90 },  0, ABSENT,  0, FAILOVER_PRIMARY_ANSWERS, NEVER },
-    /* If the primary is silent, a replica needs only the primary's offset of two seconds ago, even
-     * if the primary has an AOF. */
+    /* To replace a silent primary, a replica need only have reached the offset that the primary had
+     * two seconds ago, even if the primary has an AOF. */
     { LATE,      { 50, 0 },        0, OPEN,   50, FAILOVER_SILENCE_TIMEOUT, SILENCE_MS },
     { LATE,      { 50, 0 },        0, OPEN,   49, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { SILENT,    { 50, 0 },        0, OPEN,   50, FAILOVER_DUE,             NEVER },
@@ -36,7 +36,7 @@ static const struct row {
     { CRASHED,   { 50, 0 },        0, OPEN,   50, FAILOVER_DUE,             NEVER },
     { CRASHED,   { 50, 0 },        0, CLOSED, 49, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { CRASHED,   { 50, 0 },        0, ABSENT,  0, FAILOVER_NO_REPLICA,      NEVER },
-    /* A crash with an AOF, or of a primary that has named no successor. */
+    /* In these rows the crashed primary either has an AOF, or has named no successor. */
     { CRASHED,   { 50, 90 },       0, CLOSED, 90, FAILOVER_DUE,             NEVER },
     { CRASHED,   { 50, 90 },       0, CLOSED, 89, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { CRASHED,   { 50, 90 },       0, OPEN,   99, FAILOVER_LINK_OPEN,       TIMEOUT_MS },

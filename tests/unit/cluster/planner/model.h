@@ -22,7 +22,7 @@
 
 static struct model {
     struct metadata *metadata;
-    struct planner_member facts[NODES_MAX]; /* by the node's number */
+    struct planner_member facts[NODES_MAX]; /* what the planner knows of each node, by its number */
     uint32_t sizes[SLOT_COUNT];
     uint64_t version;
     unsigned next_slot, rotation;
@@ -227,7 +227,7 @@ static inline const char *model_text(void)
     return text;
 }
 
-/* Carries out all steps until there is none, and returns that last plan. */
+/* Runs the planner and performs its steps until a plan has no step. Returns that last plan. */
 static inline struct plan *model_settle(void)
 {
     for (unsigned round = 0; round < 5000; round++) {

@@ -16,9 +16,9 @@ static const struct {
     bool is_named;
 } rows[] = {
     /* clang-format off */
-    /* Without a shape nothing moves. */
+    /* Without a wanted number of shards and replicas, the planner moves nothing. */
     { "16384 a1 a2!, 0 a3", 0, 0, "16384 a1 a2, 0 a3", SHAPE_DEGRADED, "fewer working replicas" },
-    /* Growing and shrinking. */
+    /* Cases that add or remove shards and replicas. */
     { "16384 a1 a2, 0 a3, 0 a4", 2, 1, "8192 a1 a2, 8192 a3 a4", SHAPE_OK, "" },
     { "16384 a1, 0 a2, 0 a3", 3, 0, "5462 a1, 5461 a2, 5461 a3", SHAPE_OK, "" },
     { "16384 a1 a2, 0 a3", 2, 1, "16384 a1 a2, 0 a3", SHAPE_WAITING, "needs 1 more node" },
@@ -40,12 +40,12 @@ static const struct {
       SHAPE_DEGRADED, "needs 2" },
     { "16384 a1 a2~ a3", 1, 1, "16384 a1 a2 a3", SHAPE_CHANGING, "" },
     { "16384 a1 a2, 0 a3#", 1, 2, "16384 a1 a2, 0 a3", SHAPE_CHANGING, "" },
-    /* Draining. */
+    /* Cases in which a node is being drained. */
     { "16384 a1* a2, 0 a3", 1, 1, "0 a1, 16384 a3 a2", SHAPE_OK, "" },
     { "16384 a1*, 0 a2", 1, 0, "0 a1, 16384 a2", SHAPE_OK, "" },
     { "16384 a1* a2", 1, 1, "16384 a2 a1", SHAPE_WAITING, "needs 1 more node" },
     { "16384 a1 a2* a3", 1, 2, "16384 a1 a3, 0 a2", SHAPE_DEGRADED, "needs 1 more node" },
-    /* Zones. */
+    /* Cases in which the nodes are in several availability zones. */
     { "16384 a1 a2, 0 a3, 0 b4", 1, 1, "16384 a1 b4, 0 a2, 0 a3", SHAPE_OK, "" },
     { "16384 a1 a2 b3", 1, 1, "16384 a1 b3, 0 a2", SHAPE_OK, "" },
     { "8192 a1 a2 b3, 8192 b4 c5 c6", 2, 2, "8192 a1 b3 c5, 8192 b4 a2 c6", SHAPE_OK, "" },
@@ -268,7 +268,8 @@ TEST(balance_evens_out_memory_and_moves_no_slot_twice)
     settle_in(SHAPE_OK, "");
     uint64_t mean = (bytes_of_shard(0) + bytes_of_shard(1) + bytes_of_shard(2)) / 3;
     for (size_t i = 0; i < 3; i++) ck_assert_uint_le(bytes_of_shard(i), mean * 103 / 100);
-    /* The slots that have just moved become the large ones. */
+    /* Make the slots that have just moved the largest ones. The planner must still not move them
+     * again. */
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         model_fill(slot, slot + 1, model.moves[slot] > 0 ? 64000 : 640);
     settle_in(SHAPE_OK, "");

@@ -1,5 +1,6 @@
-/* The planner, by properties: in random histories every step is safe, and each history ends in the
- * shape, evenly, and at rest. EIR_HISTORIES sets their number. */
+/* Property tests of the planner. In random runs every step must be safe, and the cluster must end
+ * with the wanted shards and replicas, balanced, and with no step left to do. EIR_HISTORIES sets
+ * the number of runs. */
 #include "base/prng.h"
 #include "lib/unit.h"
 #include "model.h"

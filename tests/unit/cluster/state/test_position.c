@@ -297,7 +297,8 @@ TEST_LOOP(a_primary_that_imports_its_first_slot_is_replaced, 0, 6)
 TEST_LOOP(a_replica_that_has_not_heard_of_the_first_slot_is_elected_with_it, 0, 3)
 {
     struct toy *toy = importing_first_slot((uint64_t)_i);
-    toy->nodes[ITS_REPLICA].facts.imports_slots = true; /* as in CLUSTER MIGRATESLOTS */
+    /* The replica knows that slots are being imported, as it does during CLUSTER MIGRATESLOTS. */
+    toy->nodes[ITS_REPLICA].facts.imports_slots = true;
     open_slot(toy, ITS_REPLICA, SET_SLOT_STABLE, 0);
     /* Raises another node's epoch, so that the importer needs a new epoch to claim the slot. */
     toy_do(toy, 1, (struct cluster_order){ .type = ORDER_BUMP_EPOCH });

@@ -26,7 +26,7 @@ static const struct command rows[] = {
 };
 /* clang-format on */
 
-#define SLOT_A 15495 /* of the key "a" */
+#define SLOT_A 15495 /* the slot of the key "a" */
 
 static const struct endpoint endpoints[] = { { .texts = { "10.0.0.1:7001" } } };
 
@@ -265,8 +265,8 @@ TEST(a_request_counts_once_however_often_it_is_checked)
     WAITS("write a", "lease");
     check_totals(WAIT_LEASE, (struct wait_totals){ 1, 2, 50 });
 
-    /* The next request also counts as a new wait after a refusal, although a refusal does not count
-     * as a command. */
+    /* After a waiting request has ended in an error, the next request counts as a new wait too,
+     * although the refused request did not count as a command. */
     pass(949);
     HEARS("-CLUSTERDOWN The cluster is down");
     wait_set(engine, WAIT_LEASE, world->clock.now_ms + 1000);
@@ -326,7 +326,8 @@ TEST(a_refusal_reaches_requests_that_wait)
     HEARS("-LOADING Valkey is loading the dataset in memory");
 }
 
-/* Both requests are in one turn, so the mask of the fast path is already computed. */
+/* Both writes are in one turn, so the engine has already computed which commands may take the fast
+ * path when CLIENT PAUSE runs. */
 TEST(a_reason_that_is_set_within_a_turn_stops_the_next_request)
 {
     world_feed(world, world->me, BYTES("write a\r\nCLIENT PAUSE 10 WRITE\r\nwrite a\r\n"));

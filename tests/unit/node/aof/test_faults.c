@@ -168,8 +168,8 @@ static void write_next(void)
     story.acknowledged_ms[story.written++] = story.shell.now_ms;
 }
 
-/* Restarts the AOF, as a full sync does. The node writes a new first base, whose increment belongs
- * to no AOF until that base is committed. */
+/* Starts the AOF afresh, as a full sync does. The node writes a new base file. Until that is
+ * committed, the incremental file that follows it is not part of any AOF. */
 static void replace_data(struct shell *shell)
 {
     shell->node->effects = &shell->effects;
@@ -194,7 +194,8 @@ static unsigned tell_story(enum policy policy, enum fault fault, unsigned fault_
         if (at == 6) shell_say(&story.shell, 1, "BGREWRITEAOF\r\n");
         if (at == 16) replace_data(&story.shell);
         write_next();
-        /* The rewrite advances by two jobs a write, so that records come at each of its steps. */
+        /* Run only two jobs of the AOF rewrite after each write, so that writes arrive at every
+         * stage of the rewrite. */
         if (at >= 6 && at < 12)
             for (int jobs = 0; jobs < 2; jobs++) (void)shell_step(&story.shell);
         else

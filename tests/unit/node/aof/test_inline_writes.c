@@ -92,7 +92,8 @@ TEST(the_worker_appends_while_a_sync_runs)
     for (int i = 0; i < 3; i++) ck_assert(!writes_inline());
     shell.are_syncs_stalled = false;
     shell_pass(&shell, 5);
-    /* This write is not checked: it goes to the worker if the next sync is already due. */
+    /* Do not check which thread appends this write to the AOF: it is the worker thread if the next
+     * sync is already due. */
     (void)writes_inline();
     ck_assert(writes_inline());
 }

@@ -59,7 +59,7 @@ static bool holds(const char *name, const char *text)
     return content.size > 0 && memmem(content.data, content.size, text, strlen(text)) != NULL;
 }
 
-/* 10 KB that do not compress. */
+/* Sets a key to 10 KB of random text that does not compress, and returns the reply. */
 static const char *set_large(unsigned key)
 {
     static char line[10100];
@@ -301,8 +301,8 @@ TEST(a_kill_after_a_failed_sync_loses_no_acknowledged_write)
     ASK(READER, "GET a", "$1\r\n2\r\n");
 }
 
-/* The restarted node may append to the same increment: its records were written again after the
- * last failed sync, so the kernel cannot have dropped them. */
+/* The restarted node may append to the same incremental AOF file. The file's records were written
+ * again after the last failed fsync, so the kernel cannot have dropped them. */
 TEST(a_start_on_the_repaired_disk_continues_the_increment)
 {
     kill_while_syncs_fail();

@@ -1,4 +1,5 @@
-/* On a primary that is alone, in virtual time: the hold of a backup, and reading its snapshot. */
+/* Tests CLUSTER BACKUP-HOLD and the reading of the backup's snapshot, on a single primary in
+ * virtual time. */
 #include "lib/unit.h"
 #include "node/backup/cut.h"
 

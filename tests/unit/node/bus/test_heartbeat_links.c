@@ -32,7 +32,8 @@ TEST_LOOP(a_heartbeat_in_two_pieces_is_answered_with_its_own_time, 1, WIRE_QUEST
     ck_assert_int_eq(answer->heartbeat.promise_ms, 2000);
     ck_assert_int_eq(answer->heartbeat.busy_ms, 4000);
 
-    lease_grant_instruct(grant, 100, 5000); /* must not shorten the lease already granted */
+    /* A shorter lease time from now on must not shorten the lease that is already granted. */
+    lease_grant_instruct(grant, 100, 5000);
     ck_assert(heartbeat_link_serve(grant, &whole, 5001, &output));
     ck_assert_int_eq(lease_grant_stop_promising(grant), 7000);
     message_destroy(answer);

@@ -63,7 +63,9 @@ TEST(the_first_set_is_requested_only_with_enough_copies)
     ck_assert(decision.needs_barrier);
     answer_barrier(B, 1);
     ck_assert(decides("", "BC"));
-    answer_barrier(C, 5000); /* C is added however slow it is, since nobody waits for it yet */
+    /* Replica C joins the first in-sync set however slowly it acknowledges, since nobody waits for
+     * it yet. */
+    answer_barrier(C, 5000);
     ck_assert(decides("PBC", "BC"));
     ck_assert_uint_eq(in_sync_count_present(&facts), 0);
     facts.committed = set_of("PBC");
@@ -79,11 +81,11 @@ TEST(barriers_wait_for_a_replica_before_it_is_added)
     begin(2, "PB", "BC");
     ck_assert(decides("PB", ""));
     answer_barrier(C, 251);
-    ck_assert(decides("PB", "")); /* C was too slow, and gets another barrier */
+    ck_assert(decides("PB", "")); /* replica C acknowledged too late, and is tested again */
     ck_assert(decision.needs_barrier);
     answer_barrier(C, 250);
     ck_assert(decides("PB", "C"));
-    /* C's acknowledgements from before it was joining do not count. */
+    /* Acknowledgements that replica C sent before it began to join the in-sync set do not count. */
     ck_assert(decides("PB", "C"));
     answer_barrier(C, 1);
     ck_assert(decides("PBC", "C"));

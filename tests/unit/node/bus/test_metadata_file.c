@@ -7,7 +7,9 @@
 
 static struct memory_disk *disk;
 static struct shell shell;
-static struct buffer outcomes; /* for each answered save: what a power cut would leave, or "!" */
+/* For each answered save, the metadata file's content as a power cut at that moment would leave it,
+ * or "!" if the save has failed. */
+static struct buffer outcomes;
 static unsigned warning_count;
 static char why[256];
 
@@ -49,7 +51,7 @@ static void save(const char *text)
 {
     struct buffer content = { 0 };
     buffer_append_text(&content, text);
-    shell.node->effects = &shell.effects; /* as in a turn */
+    shell.node->effects = &shell.effects; /* let the node emit effects, as it can during a turn */
     metadata_file_save(shell.node, &content, on_saved);
     ck_assert_uint_eq(content.size, 0);
     ck_assert_int_eq(shell.effects.items[0].work->queue, QUEUE_METADATA);

@@ -5,7 +5,8 @@
 #define TIMEOUT_MS 5000
 #define STEP_MS    100
 
-/* This node is a primary with two replicas. A node's port is its number. */
+/* The test's nodes: ME is a primary, and FIRST and SECOND are its replicas. Each constant is also
+ * that node's port. */
 enum { ME, FIRST, SECOND, NODE_COUNT };
 
 static char ids[NODE_COUNT][NODE_ID_SIZE + 1];
@@ -52,7 +53,8 @@ static void set_up(void)
 
 TEST_FIXTURE(set_up, NULL);
 
-/* The first letters of the ids; in upper case if that replica syncs. */
+/* Returns the first letter of each reported replica's id, in upper case if that replica is
+ * syncing. */
 static const char *reported(void)
 {
     static char text[NODE_COUNT];

@@ -1,5 +1,6 @@
-/* Client buffers and other uncounted memory, on a whole node in virtual time: they evict no key and
- * refuse no write, and over their own bound stalled clients are closed. */
+/* Tests client buffers and other memory that does not count toward maxmemory, on a whole node in
+ * virtual time. Such memory must not cause evictions or refused writes. When it exceeds its own
+ * limit, stalled clients are closed. */
 #include "base/buffer.h"
 #include "base/ensure.h"
 #include "base/log.h"
@@ -12,7 +13,7 @@
 #include <string.h>
 
 #define ITEM_BYTES 1000
-#define LIST_BYTES (1000 * ITEM_BYTES) /* about what LRANGE of the list answers */
+#define LIST_BYTES (1000 * ITEM_BYTES) /* rough size of the LRANGE reply for the test's list */
 
 static struct memory_disk *disk;
 static struct shell shell;
@@ -129,7 +130,7 @@ static void tear_down(void)
 
 TEST_FIXTURE(set_up, tear_down);
 
-/* A list whose LRANGE answers LIST_BYTES. */
+/* Fills the list "l", so that an LRANGE of all its elements returns about LIST_BYTES bytes. */
 static void fill_list(connection_number client)
 {
     static char item[ITEM_BYTES + 16];
@@ -265,7 +266,7 @@ TEST(a_hanging_replica_evicts_nothing_and_is_cut_at_its_limit_at_once)
     ck_assert_int_lt(figure(client, "memory", "mem_clients_slaves"), 50 * MIB);
     ck_assert_ptr_nonnull(strstr(ask(client, "MEMORY DOCTOR\r\n"), "Large replica buffers"));
 
-    for (int i = 0; i < 6; i++) { /* no time passes */
+    for (int i = 0; i < 6; i++) { /* send these writes without advancing the clock */
         send(client, "*3\r\n$3\r\nSET\r\n$1\r\ny\r\n$1048576\r\n");
         send_text(client, bytes_of(part, sizeof(part)));
         ask(client, "\r\n");
@@ -320,7 +321,8 @@ static void keep_warning(void *context, enum log_level level, const char *messag
     if (level == LOG_LEVEL_WARNING) snprintf(warning, sizeof(warning), "%s", message);
 }
 
-/* The warning that is logged at startup with this much memory. */
+/* Starts a node on a machine with `memory_total` bytes of memory. Returns the last warning that it
+ * logs, or "". */
 static const char *warned(const char *options, size_t memory_total, bool is_contained)
 {
     if (shell.node != NULL) shell_kill(&shell);
@@ -339,7 +341,8 @@ TEST(the_start_warns_when_maxmemory_does_not_fit)
     ck_assert_str_eq(warned("maxmemory 3150mb\n", 4 * GIB, true), "");
     ck_assert_ptr_nonnull(strstr(warned("maxmemory 3151mb\n", 4 * GIB, true), "would fit"));
     ck_assert_ptr_nonnull(strstr(warned("maxmemory 4gb\n", 4 * GIB, false), "would fit"));
-    /* The advice allows 64 MiB for client buffers, however little memory there is. */
+    /* The maxmemory that the warning suggests allows 64 MiB for client buffers, however little
+     * memory there is. */
     ck_assert_ptr_nonnull(strstr(warned("", 256 * MIB, true), "'maxmemory 160mb'"));
     ck_assert_ptr_nonnull(strstr(warned("", 64 * MIB, true), "'maxmemory 32mb'"));
 }

@@ -37,7 +37,7 @@ TEST(in_a_full_queue_no_barrier_passes_early)
         barriers_add(&barriers, number, (int64_t)number);
     ck_assert_uint_eq(barriers.count, BARRIERS_MAX);
     ck_assert_uint_eq(barriers_take_until(&barriers, BARRIERS_MAX + 9), BARRIERS_MAX - 1);
-    barriers_add(&barriers, 5000, 5000); /* the ring wraps */
+    barriers_add(&barriers, 5000, 5000); /* this wraps around the end of the ring buffer */
     ck_assert_uint_eq(barriers_take_until(&barriers, 4999), BARRIERS_MAX + 10);
     ck_assert_uint_eq(barriers_take_until(&barriers, 5000), 5000);
     barriers_fini(&barriers);

@@ -49,7 +49,7 @@ static bool has_effect(enum node_effect_type type, connection_number connection)
     return false;
 }
 
-/* What this client receives from the last turn; NULL: nothing. */
+/* Returns the text that the node's last turn sends to this client, or NULL if it sends nothing. */
 static const char *heard(connection_number connection)
 {
     static char text[256];
@@ -81,7 +81,7 @@ TEST(a_reply_that_outlasts_the_lease_waits_for_the_next_one)
     turn(writer, "INCR a\r\n", 200);
     ck_assert_ptr_null(heard(writer));
     ck_assert(!has_effect(NODE_CLOSE, writer));
-    turn(writer, "GET a\r\n", 1); /* later replies wait too */
+    turn(writer, "GET a\r\n", 1); /* the client's later replies wait for the lease too */
     ck_assert_ptr_null(heard(writer));
     turn(reader, "GET a\r\n", 1);
     ck_assert_str_eq(heard(reader), "$1\r\n1\r\n");

@@ -1,5 +1,6 @@
-/* The marks of core/commit.c and the commands that wait for them, on a whole node in virtual time.
- * Two client connections act as replicas, so the test decides what is acknowledged and when. */
+/* Tests commit tracking (core/commit.c) and the commands that wait for it, on a whole node in
+ * virtual time. Two client connections act as replicas, so the test decides what is acknowledged
+ * and when. */
 #include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/core/commit.h"
@@ -37,7 +38,7 @@ static void acknowledge(int who, int64_t acked, int64_t synced)
     shell_pass(&shell, 1);
 }
 
-/* The offset at which the write ends. */
+/* Writes a key, and returns the replication offset after that write. */
 static int64_t write_key(int who)
 {
     ASK(who, "SET key value", "+OK\r\n");

@@ -1,5 +1,5 @@
-/* The table of services: which functions of the rows are called, in which order, and their state.
- */
+/* Tests the table of services: which callbacks are called, in which order, and the state of each
+ * service. */
 #include "base/memory.h"
 #include "lib/unit.h"
 #include "node/core/defrag.h"

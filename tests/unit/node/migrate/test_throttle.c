@@ -8,7 +8,7 @@
 struct outcome {
     time_ms ended_ms; /* when the migration's target had caught up; 0: never */
     time_ms longest_wait_ms;
-    time_ms last_wait_ms; /* when writers waited last */
+    time_ms last_wait_ms; /* the last time at which the throttle made writing clients wait */
 };
 
 static struct outcome run(uint64_t written_a_ms, uint64_t taken_a_ms)

@@ -1,4 +1,5 @@
-/* The bounds and pauses of a pipeline. The deep simulator checks its order. */
+/* Tests the limits and pauses of a proxy client's request pipeline. The order of its requests is
+ * checked by the deep simulator. */
 #include "lib/unit.h"
 #include "node/proxy/pipeline.h"
 

@@ -35,7 +35,8 @@ static void check_route(const struct command_entry *entry)
     bool is_shared = route.kind >= ROUTE_USERS && route.kind <= ROUTE_OPTIONS;
     bool is_forwarded = route.kind >= ROUTE_KEYS;
     uint32_t flags = entry->flags;
-    if (strcmp(entry->name, "lolwut") == 0) return; /* it is marked as a read, and reads nothing */
+    /* LOLWUT is flagged as a read command, but reads no data. */
+    if (strcmp(entry->name, "lolwut") == 0) return;
     ck_assert_msg(!(flags & (CMD_READ | CMD_WRITE | CMD_RUNS | CMD_BLOCKING)) || is_forwarded ||
                       is_refused || is_shared,
                   "%s would use the data of the node that was reached", entry->name);
@@ -68,7 +69,8 @@ TEST(every_row_names_a_command)
     const char *name;
     for (size_t i = 0; (name = route_row_name(i)) != NULL; i++) {
         bool is_of_roles = strncmp(name, "acl|", 4) == 0 && strstr(name, "role") != NULL;
-        if (is_of_roles && entry_of("acl|setrole") == NULL) continue; /* a server without roles */
+        /* Skip the commands for ACL roles if the server does not have them. */
+        if (is_of_roles && entry_of("acl|setrole") == NULL) continue;
         ck_assert_msg(entry_of(name) != NULL, "there is no command %s", name);
     }
 }

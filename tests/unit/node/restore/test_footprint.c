@@ -12,8 +12,8 @@ static const struct {
     enum footprint_eviction eviction;
     bool fits;
 } rows[] = {
-    /* The data may exceed the memory limit by the last write, which may have had many small keys,
-     * or the largest key. */
+    /* Restored data may exceed maxmemory by the size of one write. That write may have added many
+     * small keys, or the largest key. */
     { { 6100, 0, 10 }, 0, EVICTS_NO_KEY, true },
     { { 6101, 0, 10 }, 0, EVICTS_NO_KEY, false },
     { { 7000, 0, 1000 }, 0, EVICTS_NO_KEY, true },

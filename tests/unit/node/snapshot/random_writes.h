@@ -106,7 +106,8 @@ static inline void writes_begin(struct writes *writes, uint64_t seed)
 {
     writes->world = world_create_with(seed % 2 == 0);
     writes->defrag = (struct defrag_walk){ 0 };
-    engine_permit(writes->world->engine)->is_cluster = false; /* all slots are served */
+    /* Turn off the cluster's checks, so that commands may use keys in any slot. */
+    engine_permit(writes->world->engine)->is_cluster = false;
     commands_register(writes->world->engine);
     prng_init(&writes->prng, seed);
     struct value_rules rules = value_rules_preset;
@@ -197,7 +198,7 @@ static inline void writes_enlarge(struct writes *writes)
     buffer_fini(&form);
 }
 
-/* Many keys come or go, so that a table grows or shrinks by several levels. */
+/* Adds or deletes many keys, so that a hash table doubles or halves its size several times. */
 static inline void writes_tide(struct writes *writes, const struct access *access, bool rises)
 {
     struct keyspace *keyspace = writes->world->keyspace;
@@ -207,9 +208,10 @@ static inline void writes_tide(struct writes *writes, const struct access *acces
         char name[32];
         (void)snprintf(name, sizeof(name), "{%u}many%u", writes->tag, i);
         struct key key = keyspace_key(keyspace, db, bytes_text(name));
-        if (rises)
-            keyspace_put_integer(keyspace, access, &key, count);
-        else if (key.hash % 32 != spared) /* whole buckets stay unread while the table shrinks */
+        if (rises) keyspace_put_integer(keyspace, access, &key, count);
+        /* Spare keys by their hash, so that whole buckets stay unread by snapshots while the table
+         * shrinks. */
+        else if (key.hash % 32 != spared)
             keyspace_delete(keyspace, access, &key);
     }
 }

@@ -68,7 +68,7 @@ static struct data_epoch epoch_of(char shard, uint64_t config_epoch, uint64_t re
     return epoch;
 }
 
-/* The node is in shard 's'. */
+/* Chooses between an AOF and a snapshot, as a node of the shard 's' would. */
 static enum aof_age in_shard(struct data_epoch aof, struct data_epoch snapshot, bool is_replica)
 {
     return aof_age_in_shard(&aof, &snapshot, epoch_of('s', 0, 0).shard_id, is_replica);

@@ -15,7 +15,7 @@ static struct memory_disk *disk;
 static struct buffer text;
 static size_t last_batch_at;
 
-/* The last sync was begun, and no line says that it ended. */
+/* Builds an AOF whose last fsync was begun, but has no annotation that records its completion. */
 static void set_up(void)
 {
     char line[AOF_ANNOTATION_MAX];

@@ -7,7 +7,7 @@
 
 static int take(struct cluster_options *options, size_t argc, ...)
 {
-    static char words[8][64]; /* some of them are borrowed by the options */
+    static char words[8][64]; /* static, because the parsed options point into some of the words */
     static char *argv[8];
     va_list arguments;
     va_start(arguments, argc);
@@ -30,7 +30,8 @@ TEST(options_take_their_values)
     ck_assert(options.says_yes && !options.simulates);
     ck_assert_int_eq(take(&options, 2, "--cluster-threshold", "1.5"), 2);
     ck_assert_double_eq(options.threshold, 1.5);
-    ck_assert_int_eq(take(&options, 2, "--cluster-master-id", "abc"), 2); /* an older name */
+    /* --cluster-master-id is an older name of --cluster-primary-id. */
+    ck_assert_int_eq(take(&options, 2, "--cluster-master-id", "abc"), 2);
     ck_assert_str_eq(options.primary_id, "abc");
 }
 
@@ -53,7 +54,7 @@ TEST(wrong_values_are_refused)
     ck_assert_int_eq(take(&options, 2, "--cluster-pipeline", "0"), -1);
     ck_assert_int_eq(take(&options, 2, "--cluster-slots", "99999999999999999999"), -1);
     ck_assert_int_eq(take(&options, 2, "--cluster-threshold", "nan"), -1);
-    ck_assert_int_eq(take(&options, 1, "--cluster-replicas"), 0); /* it lacks its value */
+    ck_assert_int_eq(take(&options, 1, "--cluster-replicas"), 0); /* the option lacks its value */
     ck_assert_int_eq(take(&options, 2, "--cluster-bogus", "1"), 0);
 }
 

@@ -53,15 +53,15 @@ TEST(what_is_no_cluster_is_refused)
     static const char *const texts[] = {
         "",
         "hello\n",
-        ID_A " 10.0.0.1:7000@17000 master - 0 0 3\n",               /* a word is missing */
+        ID_A " 10.0.0.1:7000@17000 master - 0 0 3\n",               /* the link state is missing */
         "0123 10.0.0.1:7000@17000 master - 0 0 3 connected\n",      /* the id is short */
         "X" ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected\n", /* the id is malformed */
-        ID_A " 10.0.0.1@17000 master - 0 0 3 connected\n",          /* no port */
-        ID_A " 10.0.0.1:70000@17000 master - 0 0 3 connected\n",    /* no such port */
+        ID_A " 10.0.0.1@17000 master - 0 0 3 connected\n",          /* the client port is missing */
+        ID_A " 10.0.0.1:70000@17000 master - 0 0 3 connected\n",    /* the port is out of range */
         ID_A " 10.0.0.1:7000@99999 master - 0 0 3 connected\n",
         ID_A " \033[2J:7000@17000 master - 0 0 3 connected\n", /* a terminal escape sequence */
         ID_A " 10.0.0.1:7000@17000 master - 0 0 x connected\n",
-        ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected 16384\n", /* slot too high */
+        ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected 16384\n", /* slot number too high */
         ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected 0-16384\n",
         ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected 9-8\n",
         ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected [5->-" ID_B "\n",

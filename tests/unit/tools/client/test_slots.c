@@ -35,7 +35,7 @@ TEST(ranges_are_found_one_after_another)
     slot_set_add_range(&set, SLOT_COUNT - 2, SLOT_COUNT - 1);
 
     ck_assert(slot_set_find_range(&set, 3, &range));
-    ck_assert_uint_eq(range.first, 3); /* not before the slot that was asked for */
+    ck_assert_uint_eq(range.first, 3); /* the range found starts no earlier than the given slot */
     ck_assert_uint_eq(range.last, 9);
     ck_assert(slot_set_find_range(&set, 10, &range));
     ck_assert_uint_eq(range.first, SLOT_COUNT - 2);

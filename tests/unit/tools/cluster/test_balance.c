@@ -80,7 +80,8 @@ TEST(every_plan_ends_in_balance)
         }
         for (size_t i = 0; i < count; ++i) {
             double part = SLOT_COUNT * shares[i].weight / total;
-            /* The rounding remainder, at most one slot per primary, may stay with one of them. */
+            /* Rounding leaves over at most one slot per primary, and a single primary may keep all
+             * of those slots. */
             expect((double)shares[i].slot_count > part - 1);
             expect((double)shares[i].slot_count < part + (double)count);
         }
@@ -119,7 +120,7 @@ TEST(sources_give_by_what_they_have)
 TEST(all_wanted_slots_are_found_where_there_are_so_many)
 {
     static const size_t counts[] = { 8000, 8000, 384 };
-    /* valkey-cli finds only 99 of the 100 slots. */
+    /* Asked to take 100 slots from these nodes, valkey-cli takes only 99. */
     expect_taken(counts, 3, 100, (const size_t[]){ 49, 49, 2 });
     expect_taken(counts, 3, 16384, (const size_t[]){ 8000, 8000, 384 });
     expect_taken(counts, 3, 20000, (const size_t[]){ 8000, 8000, 384 });
