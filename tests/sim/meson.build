@@ -199,6 +199,8 @@ pinned_seeds = [
   [[], '94002760', 'sibling-has-missed-fail'],
   # In classic mode only the best replica lacks its link to a sibling that has just rebooted.
   [[], '96009968', 'candidate-lacks-link-to-sibling'],
+  # A successor crashes before its first write. Its predecessor has more, and a third node loads.
+  [[], '100000235', 'replica-has-more-of-predecessor'],
   # SETSLOT NODE waits for the owner when consensus mode ends.
   [['--consensus'], '22482733', 'setslot-outlives-group'],
   # A wiped member has met a spare, and nobody else.

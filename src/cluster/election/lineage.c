@@ -216,6 +216,7 @@ void lineage_init(struct cluster *cluster)
     struct lineage kept = *lineage;
     *lineage = (struct lineage){ .record = kept.record,
                                  .others_keep_files = kept.others_keep_files,
+                                 .start_epoch = cluster->me->config_epoch,
                                  .has_stopped_cleanly = kept.boot_id == 0,
                                  .boot_id = cluster->options.boot_id };
     if (peer_is_owner(cluster->me) && may_lack_writes(&cluster->options, kept.boot_id))

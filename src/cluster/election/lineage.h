@@ -28,6 +28,7 @@ struct lineage {
     bool has_stopped_cleanly;
     bool is_record_of_replica; /* this owner has recorded nothing since its promotion */
     uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */
+    uint64_t start_epoch; /* this node's config epoch in nodes.conf, when the process started */
     uint64_t loaded_offset; /* that of the files, if deletions have followed the load; else 0 */
     struct lineage_record record;
     time_ms recorded_ms; /* in this run */

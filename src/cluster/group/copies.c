@@ -167,6 +167,20 @@ void copies_exchange(struct cluster *cluster, const struct copy *mine)
     group_review_at(cluster, recovery->told_ms + pause_ms);
 }
 
+/* Whether a replica's position shows that this restarted primary lacks some of its own writes.
+ * Writes of an earlier primary show nothing: this node was promoted without them. */
+static bool shows_missing_writes(const struct cluster *cluster, const struct position *theirs)
+{
+    struct position mine = lineage_position(cluster);
+    if (position_compare(theirs, &mine) <= 0 || !theirs->has_keys) return false;
+    uint64_t epoch = theirs->epoch.config_epoch;
+    bool is_of_predecessor = group_is_active(cluster->group) && lineage_is_complete(cluster) &&
+                             epoch != 0 && epoch < cluster->lineage.start_epoch &&
+                             data_epoch_compare(&theirs->epoch, &mine.epoch) == 0;
+    COVERAGE_MARK("replica-has-more-of-predecessor", is_of_predecessor);
+    return !is_of_predecessor;
+}
+
 void group_on_position(struct cluster *cluster, struct peer *sender,
                        const struct eir_position *told)
 {
@@ -191,9 +205,7 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
     recovery->needed_offset = MAX(recovery->needed_offset, told->needed_offset);
     if (!is_of_shard) return;
     position_report_put(cluster, sender, told);
-    struct position mine = lineage_position(cluster);
-    if (position_compare(&told->position, &mine) > 0 && told->position.has_keys)
-        lineage_doubt(cluster);
+    if (shows_missing_writes(cluster, &told->position)) lineage_doubt(cluster);
 }
 
 bool copies_is_stopped(const struct peer *primary)
