@@ -260,7 +260,10 @@ void losses_review(struct cluster *cluster)
         effect->may_fail = true;
     }
     if (cluster->facts.set_aside_count < losses->set_aside_awaited) return;
-    if (losses->set_aside_awaited == 0) cluster_emit(cluster, EVENT_GIVEN_UP_NOTHING_TO_SAVE);
+    if (losses->set_aside_awaited == 0)
+        cluster_emit(cluster, EVENT_GIVEN_UP_NOTHING_TO_SAVE,
+                     .cause = cluster->facts.has_keys ? "it now has no writes that the shard lacks"
+                                                      : "it has no keys");
     losses->set_aside_awaited = 0;
     losses->is_given_up = false;
     for (uint32_t i = 0; i < losses->records.count; i++)

@@ -90,7 +90,8 @@ void voters_judge_survival(const struct node *node, struct survival *survival)
     for (size_t i = 0; i < count; i++) nodes[i] = describe(node, &group, &health, i);
     health_facts_fini(&health);
     for (size_t i = 0; i < count; i++) {
-        if (!(cluster_peer_flags(node->cluster, i) & NODE_NOFAILOVER)) continue;
+        /* A replica also sets the flag when it stops, so ignore replicas that are down. */
+        if (!nodes[i].is_up || !(cluster_peer_flags(node->cluster, i) & NODE_NOFAILOVER)) continue;
         ptrdiff_t primary = cluster_peer_primary(node->cluster, i);
         if (primary >= 0) nodes[primary].has_no_failover_replica = true;
     }

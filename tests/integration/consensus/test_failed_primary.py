@@ -106,6 +106,19 @@ class HungPrimary(voters.VotersCase):
         self.assertIn("has no writes that the shard lacks", primary.log())
 
 
+class Survival(voters.VotersCase):
+    def test_only_a_running_replica_is_said_to_refuse_failovers(self):
+        primary, replica = shard_of(self.form(1, 2))
+
+        def names_option():
+            return "cluster-replica-no-failover" in str(primary.call("CLUSTER", "CONSENSUS"))
+        self.assertFalse(names_option())
+        replica.call("CONFIG", "SET", "cluster-replica-no-failover", "yes")
+        wait_until(names_option)
+        replica.stop()
+        wait_until(lambda: not names_option())
+
+
 class CrashingLoad(voters.VotersCase):
     def test_a_replica_replaces_the_sole_voter_that_has_crashed_while_it_loaded(self):
         cluster = self.form(1, 2, appendonly="yes", node_timeout_ms=2000)

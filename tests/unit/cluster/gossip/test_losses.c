@@ -112,6 +112,8 @@ TEST_LOOP(a_node_that_may_have_more_saves_once_before_it_syncs, 0, COUNT_OF(copi
     struct toy *toy = given_up_at_offset_5000(0);
     bool syncs = returns_and_syncs(toy, copies[_i].history, copies[_i].offset, copies[_i].has_keys);
     ck_assert_int_eq(syncs, !copies[_i].saves);
+    /* A node without keys may have lost them, or have deletions that its shard lacks. */
+    ck_assert_int_eq(toy_trace_has(toy, ABSENT, "no writes"), syncs && copies[_i].has_keys);
     toy->nodes[ABSENT].facts.set_aside_count += copies[_i].saves;
     toy_facts(toy, ABSENT);
     ck_assert(cluster_primary_is_checked(toy->nodes[ABSENT].core, 1));
