@@ -375,9 +375,13 @@ static void begin_attempt(struct cluster *cluster)
     struct election *election = &cluster->election;
     bool is_slow = needs_classic_voters(cluster);
     time_ms attempt_ms = is_slow ? vote_classic_ms(cluster) : ATTEMPT_MS;
-    /* A voter saves too, and may first have to finish another save. */
-    attempt_ms = MAX(attempt_ms, MIN(3 * (cluster->now_ms - election->asked_ms),
-                                     vote_classic_ms(cluster)));
+    /* A voter saves too, and may first have to finish another save. Its disk is taken to be as slow
+     * as this node's, or slower if a vote has come too late. At first only the best replica waits
+     * for such votes, or a worse one might be the first whose attempt is long enough. */
+    time_ms saving_ms = cluster->now_ms - election->asked_ms;
+    if (election->voting_ms > saving_ms && (!may_promises_bind(cluster) || my_rank(cluster) == 0))
+        saving_ms = election->voting_ms;
+    attempt_ms = MAX(attempt_ms, MIN(3 * saving_ms, vote_classic_ms(cluster)));
     ensure(election->is_saving);
     election->is_saving = false;
     election->due_ms = MIN(cluster->now_ms + attempt_ms, election->until_ms);
@@ -738,6 +742,7 @@ void election_on_deadline(struct cluster *cluster)
             /* Spec 15: a new attempt when the previous one is older than two time-outs. */
             wait_for_retry(cluster, vote_classic_ms(cluster), "too few votes arrived");
         } else {
+            election->timed_out_ms = cluster->now_ms - election->asked_ms;
             wait_for_retry(cluster, retry_delay_ms(cluster), "too few votes arrived");
         }
         break;
@@ -750,9 +755,12 @@ void election_on_vote(struct cluster *cluster, struct peer *voter,
 {
     struct election *election = &cluster->election;
     ensure(voter != cluster->me);
-    if (election->state != ELECTION_STANDING || !peer_is_voter(voter)) return;
+    if (!peer_is_voter(voter)) return;
     /* A vote shows the epoch that it was cast in: an older attempt's counts no more. */
-    if (message->current_epoch < election->epoch) return;
+    if (election->state != ELECTION_STANDING || message->current_epoch < election->epoch) {
+        election->voting_ms = election->timed_out_ms;
+        return;
+    }
     COVERAGE_MARK("candidate-bumps-epoch", cluster->me->config_epoch > election->epoch);
     if (cluster->me->config_epoch > election->epoch) { /* CLUSTER BUMPEPOCH */
         wait_for_retry(cluster, RETRY_LOW_MS, "this node's config epoch was raised meanwhile");

@@ -25,7 +25,7 @@
 #define PARKED_MS    500 /* evidence that comes later than this belongs to another attempt */
 #define PROOF_EARLY_MS 100
 #define PROOF_LATE_MS  1000 /* between PINGs for a proof: see proof_period_ms */
-#define STANDING_MS  500 /* an Eir candidate's attempt is over by then, see election.c */
+#define STANDING_MS  500 /* an Eir candidate's attempt is over by then, unless disks are slow */
 
 const char *vote_text(enum vote vote)
 {
