@@ -349,6 +349,17 @@ static void note_early_takeover(struct cluster *cluster, const struct peer *prim
     recovery->given_up_count = 1;
 }
 
+/* Notes that this replica's promotion would lose data if it lacks writes that its failed primary
+ * has announced on the bus. The recovery rules do not show that if the replica still hears a
+ * primary that the voters cannot reach. */
+static void note_known_lag(struct cluster *cluster, const struct peer *primary)
+{
+    struct recovery *recovery = &cluster->group->recovery;
+    if (!peer_is_failed(primary) || cluster->facts.offset >= primary->offset) return;
+    recovery->is_loss = true;
+    if (recovery->given_up_count == 0) recovery->given_up[recovery->given_up_count++] = primary->id;
+}
+
 static void accept_loss(struct cluster *cluster, const char *cause)
 {
     const struct election *election = &cluster->election;
@@ -470,6 +481,7 @@ void recovery_review(struct cluster *cluster)
      * run out. The record of which data may be lost is kept until then. */
     if (!lacks_primary(cluster) && !has_successor) finish(cluster);
     if (peer_shard_primary(cluster->me) == primary) group->recovery.primary = primary->id;
+    if (primary == cluster->me->primary) note_known_lag(cluster, primary);
     if (cluster->now_ms >= group->consent_until_ms || has_successor) return;
     group->recovery.is_loss |= group->recovery.is_waiting;
     note_early_takeover(cluster, primary);

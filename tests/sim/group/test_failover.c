@@ -195,6 +195,54 @@ START_TEST(a_replica_that_has_waited_in_vain_for_a_current_one_reports_the_loss)
 }
 END_TEST
 
+/* The replica hears its primary on the bus until the voters mark it as failed, so the time of that
+ * FAIL does not show whether the replica is up to date. In odd runs it lags. */
+START_TEST(a_replica_that_still_hears_its_failed_primary_reports_a_loss_if_it_lags)
+{
+    struct sim *sim =
+        shape_at_default_timeouts((struct sim_options){ .primaries = 3, .replicas = 1 }, _i);
+    if (_i % 4 >= 2) {
+        all_say(sim, CONSENSUS_NO);
+        wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
+    }
+    /* With slow voters, the primary also answers its replica between the FAIL and the promotion. */
+    for (unsigned shard = 1; _i > 8 && shard < 3; shard++)
+        sim_set_disk(sim, PRIMARY(shard), false, 1500);
+    bool lags = _i % 2 == 1;
+    sim_node(sim, REPLICA(0, 0))->group.gets_no_writes = lags;
+    sim_run(sim, 10000);
+    for (unsigned who = 1; who < sim_node_count(sim); who++) {
+        if (who == sim_index(sim, REPLICA(0, 0))) continue;
+        sim_cut(sim, PRIMARY(0), who);
+        sim_cut(sim, who, PRIMARY(0));
+    }
+    expect_within(sim, sim_may_write(sim, REPLICA(0, 0)), 40000);
+    sim_run(sim, 1000);
+    ck_assert_uint_eq(cluster_loss_count(sim_core(sim, REPLICA(0, 0))), lags);
+    sim_destroy(sim);
+}
+END_TEST
+
+/* Each vote takes longer to save than the candidate's first attempts last. */
+START_TEST(the_best_replica_wins_although_classic_voters_have_slow_disks)
+{
+    struct sim *sim =
+        shape_at_default_timeouts((struct sim_options){ .primaries = 3, .replicas = 2 }, _i);
+    all_say(sim, CONSENSUS_NO);
+    wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
+    sim_run(sim, 20000);
+    const sim_who best = REPLICA(0, _i % 2), other = REPLICA(0, 1 - _i % 2);
+    sim_node(sim, other)->group.gets_no_writes = true;
+    sim_run(sim, 500);
+    for (unsigned shard = 1; shard < 3; shard++)
+        sim_set_disk(sim, PRIMARY(shard), false, 250 * (1 + _i % 5));
+    sim_crash(sim, PRIMARY(0));
+    expect_within(sim, sim_may_write(sim, best) || sim_may_write(sim, other), 30000);
+    expect_throughout(sim, !sim_is_primary(sim, other), 10000);
+    sim_destroy(sim);
+}
+END_TEST
+
 static const struct sim_options small_shapes[] = {
     { .primaries = 1, .replicas = 1, .witnesses = 1 },
     { .primaries = 1, .replicas = 2 },
@@ -710,6 +758,10 @@ int main(void)
     tcase_add_loop_test(
         tcase, a_leader_that_loses_its_store_amid_a_change_of_voters_does_not_stop_the_cluster, 1,
         3);
+    tcase_add_loop_test(
+        tcase, a_replica_that_still_hears_its_failed_primary_reports_a_loss_if_it_lags, 1, 13);
+    tcase_add_loop_test(tcase, the_best_replica_wins_although_classic_voters_have_slow_disks, 1,
+                        31);
     tcase_add_test(tcase, a_classic_primary_whose_disk_fails_still_stops);
     return run_stories(tcase, "group failover");
 }
