@@ -153,7 +153,7 @@ void data_facts(const struct sim *sim, const struct sim_node *node, struct clust
     facts->lost_lineage = data->lost_lineage;
     facts->has_data_files = data->has_keys;
     facts->is_stopping = data->is_stopping;
-    facts->is_aof_unusable = node->group.stalled_us != 0;
+    facts->cannot_persist = node->group.stalled_us != 0;
     facts->disk_alarms = stall_alarms(sim, node);
     facts->wants_successor = node->group.wants_successor;
     memcpy(facts->replication_id, data->replid.hex, sizeof(facts->replication_id));

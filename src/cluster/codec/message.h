@@ -90,7 +90,7 @@ enum eir_flag {
     EIR_PROMISE = 1, /* this PONG is a promise not to vote against you for so long */
     EIR_ELIGIBLE = 2, /* a replica that has completed a sync and may take over */
     EIR_HARD = 4, /* this FAIL rests on hard evidence */
-    EIR_NO_AOF = 4, /* in other messages: the sender's AOF cannot be written, or has no base yet */
+    EIR_NO_DISK = 4, /* in other messages: the sender's AOF or snapshots would stop its writes */
     EIR_FORCED = 8,   /* this AUTH_REQUEST was ordered by an operator, or by its own primary */
     EIR_LINK_UP = 8,  /* in other messages: the replication link of this replica is open */
     EIR_STANDING = 16, /* an election of the sender runs: it may still win */

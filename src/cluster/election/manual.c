@@ -319,7 +319,7 @@ static void handed_over(struct cluster *cluster, const char *failure)
 static bool is_more_ready(const struct peer *peer, const struct peer *other)
 {
     bool is_attached = peer->offset > 0 && (peer->eir_flags & EIR_LINK_UP);
-    return (other->eir_flags & EIR_NO_AOF) && !(peer->eir_flags & EIR_NO_AOF) && is_attached;
+    return (other->eir_flags & EIR_NO_DISK) && !(peer->eir_flags & EIR_NO_DISK) && is_attached;
 }
 
 /* A replica declines in silence if its disk fails too, so each alarm asks another one. */

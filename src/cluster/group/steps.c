@@ -48,11 +48,11 @@ static void fail_over(struct cluster *cluster, const struct step_message *step)
 {
     if (!member_reports_is_synced(cluster) || cluster->election.state != ELECTION_IDLE) return;
     struct cluster_answer answer = { 0 };
-    /* Refuse the planner's failover while this replica cannot write its AOF yet: after the
+    /* Refuse the planner's failover while this replica cannot write its files: after the
      * promotion, clients' writes would have to wait. The planner is in no hurry, and will ask
      * again. */
-    if (cluster->facts.is_aof_unusable && cluster->facts.disk_alarms == 0)
-        order_refuse(&answer, "this replica could not write to its AOF yet");
+    if (cluster->facts.cannot_persist && cluster->facts.disk_alarms == 0)
+        order_refuse(&answer, "this replica could not write to its AOF yet, or save a snapshot");
     else
         manual_on_order(cluster, &(struct cluster_order){ .type = ORDER_FAILOVER }, &answer);
     if (answer.is_error) cluster_emit(cluster, EVENT_PLAN_FAILOVER_REFUSED, .cause = answer.text);

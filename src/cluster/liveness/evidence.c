@@ -63,7 +63,7 @@ void evidence_on_message(struct cluster *cluster, struct peer *peer,
     peer->is_eir = true;
     if (is_first) peer->is_downgraded = false;
     peer->eir_capabilities = message->eir.capabilities;
-    unsigned kept = message->type == MESSAGE_FAIL ? EIR_NO_AOF : 0; /* the bit is EIR_HARD there */
+    unsigned kept = message->type == MESSAGE_FAIL ? EIR_NO_DISK : 0; /* it is EIR_HARD there */
     peer->eir_flags = (uint8_t)((message->eir.flags & ~kept) | (peer->eir_flags & kept));
     peer->cluster_id = message->eir.cluster_id;
     peer->incarnation = message->eir.incarnation;

@@ -153,8 +153,8 @@ struct cluster_message *message_start(const struct cluster *cluster, enum messag
     if (!IS_CLASSIC(cluster)) fill_eir_header(cluster, &message->eir);
     if (message->eir.is_present && cluster->facts.link_is_up && type != MESSAGE_AUTH_REQUEST)
         message->eir.flags |= EIR_LINK_UP;
-    if (message->eir.is_present && cluster->facts.is_aof_unusable && type != MESSAGE_FAIL)
-        message->eir.flags |= EIR_NO_AOF;
+    if (message->eir.is_present && cluster->facts.cannot_persist && type != MESSAGE_FAIL)
+        message->eir.flags |= EIR_NO_DISK;
     return message;
 }
 

@@ -137,7 +137,9 @@ struct cluster_facts {
     bool brings_data;    /* at startup: a newly formed cluster is to begin with this node's data */
     bool is_loading;  /* at startup: data are loading, so the facts about them are not valid yet */
     bool is_stopping; /* SIGTERM was received */
-    bool is_aof_unusable; /* the AOF cannot be written, or has no base yet */
+    /* As a primary this node would take no writes: its AOF cannot be written or has no base yet, or
+     * a snapshot has failed. */
+    bool cannot_persist;
     /* Incremented every 10 s while a disk problem keeps the node from taking writes; otherwise
      * 0. */
     unsigned disk_alarms;

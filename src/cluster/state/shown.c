@@ -67,7 +67,7 @@ bool election_is_eligible(const struct cluster *cluster)
  * otherwise the voters would see no replica that is up to date, and wait for the node timeout. */
 uint32_t position_priority(const struct cluster *cluster)
 {
-    bool is_failing = cluster->facts.is_aof_unusable || cluster->facts.disk_alarms > 0;
+    bool is_failing = cluster->facts.cannot_persist || cluster->facts.disk_alarms > 0;
     return is_failing ? UINT32_MAX : cluster->options.replica_priority;
 }
 

@@ -397,7 +397,7 @@ static void aof_add_facts(const struct node *node, struct cluster_facts *facts,
     (void)told;
     facts->lacks_aof = !aof->was_read;
     facts->has_torn_aof = aof->was_torn;
-    facts->is_aof_unusable = aof->failure != NULL || aof_needs_base(node);
+    facts->cannot_persist |= aof->failure != NULL || aof_needs_base(node);
     if (aof->state == AOF_ON) facts->aof_offset = (uint64_t)MAX(aof->status.loadable_offset, 0);
 }
 

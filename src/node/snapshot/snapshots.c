@@ -459,6 +459,7 @@ enum err snapshots_base_now(struct node *node, const char *path, bool is_rdb)
 static void snapshots_add_facts(const struct node *node, struct cluster_facts *facts,
                                 const struct cluster_facts *told)
 {
+    facts->cannot_persist |= node->snapshots->refuses_since_ms != 0;
     facts->saves_imports = has_unsaved_imports(node) && !node->snapshots->last_failed;
     uint64_t in_snapshot = MAX(node->snapshots->dirty_at_start, node->snapshots->dirty_saved);
     uint64_t dirty = keyspace_dirty(node->keyspace), switched = node->snapshots->aof_switched_at;

@@ -99,6 +99,25 @@ class UnfinishedAof(PlannerCase):
         self.assertEqual(voters.wait_writer([replica]).call("GET", "k"), b"v")
 
 
+class FailingSnapshots(PlannerCase):
+    def test_a_replica_that_would_refuse_writes_leaves_the_failover_to_its_sibling(self):
+        cluster = self.form(1, 3, save=("3600", "1"), repl_ping_replica_period=3600)
+        primary = voters.wait_writer(cluster.nodes)
+        failing, sibling = cluster.replicas_of(primary)
+        eirtest.wait_replicated(primary, 2)
+        sibling.call("CONFIG", "SET", "cluster-replica-priority", 200)
+        eirtest.save(failing)
+        snapshot = pathlib.Path(failing.folder, "dump.rdb")
+        snapshot.unlink()
+        snapshot.mkdir()
+        failing.call("BGSAVE")
+        wait_until(lambda: "cannot write its files" in str(primary.call("CLUSTER", "CONSENSUS")))
+        primary.kill()
+        self.assertIs(voters.wait_writer([failing, sibling]), sibling)
+        snapshot.rmdir()
+        self.assertNotIn("Failover election won", failing.log())
+
+
 class FullDisk(PlannerCase):
     def test_a_record_that_cannot_be_saved_ends_no_node(self):
         cluster = self.new_cluster(1, 3).start()
