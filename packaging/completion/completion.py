@@ -91,7 +91,8 @@ def read_grammar(program: str, reference: str | None) -> Grammar:
     text = output_of(program, "--help")
     grammar = Grammar(options_in(text))
     if reference:
-        # The server's help names its few flags in the lines of its usage.
+        # eir-server --help shows its few flags in the usage lines of its first paragraph, so take
+        # them from there.
         usage = text.split("\n\n")[0]
         grammar.options = dict.fromkeys(re.findall(r" (--[\w-]+)", usage), "")
         read_reference(reference, grammar)

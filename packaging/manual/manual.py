@@ -75,7 +75,8 @@ def program_page(program: str, purpose: str) -> Iterator[str]:
     blocks = read_help(program)
     first = next(index for index, block in enumerate(blocks) if block[0].startswith("Usage: "))
     usage = [line for line in blocks[first] if not OPTION.fullmatch(line)]
-    # Keep the rest of the block: options may follow the usage lines without an empty line.
+    # Remove only the usage lines from this paragraph of the help text, because options may follow
+    # them without an empty line.
     blocks[first] = blocks[first][len(usage):]
     yield '.TH %s 1 "" "Eir %s" "User Commands"' % (escape(name.upper()), project_version())
     yield from (".SH NAME", "%s \\- %s" % (escape(name), escape(purpose)), ".SH SYNOPSIS")
@@ -95,7 +96,8 @@ def program_page(program: str, purpose: str) -> Iterator[str]:
 
 
 def print_option(lines: list[str]) -> Iterator[str]:
-    """Formats one option. Its description precedes the bare "#", and its syntax follows."""
+    """Formats one option for the manual page. In `lines`, the option's description comes before the
+    line that is just "#", and its syntax comes after."""
     border = lines.index("#")
     yield ".TP"
     for number, line in enumerate(lines[border + 1:]):

@@ -146,7 +146,8 @@ static void reply_selector(struct call *call, const struct acl_selector *selecto
     buffer_fini(&text);
 }
 
-/* Writes a user's selectors as five pairs of a map. */
+/* Writes a user's ACL selectors as five entries of a map reply: four for the root selector, and
+ * "selectors" with all the others. */
 static void reply_selectors(struct call *call, const struct acl_user *user)
 {
     reply_selector(call, &user->selectors[0]);

@@ -11,8 +11,8 @@
 #include <stdio.h>
 
 static const struct {
-    const char *mode;  /* the name that CLUSTER CONSENSUS shows for the mode */
-    const char *state; /* the name that CLUSTER INFO shows for the mode */
+    const char *mode;  /* the name of this cluster mode in the reply to CLUSTER CONSENSUS */
+    const char *state; /* the name of this cluster mode in the reply to CLUSTER INFO */
 } mode_names[] = {
     [MODE_CLASSIC] = { "classic", "off" },
     [MODE_PREPARING] = { "preparing", "preparing" },

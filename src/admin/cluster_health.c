@@ -1,4 +1,4 @@
-/* CLUSTER HEALTH, and the verdict's fields in CLUSTER INFO. */
+/* CLUSTER HEALTH, and the fields of CLUSTER INFO that report the cluster's health. */
 #include "admin/cluster_health.h"
 
 #include "admin/info.h"

@@ -18,7 +18,7 @@ void change_slots(struct call *call, enum cluster_order_type type, bool is_range
 
 /* call_slot and call_node_id read an argument, or reply with the error and return false. */
 bool call_slot(struct call *call, uint32_t index, unsigned *slot);
-/* The argument must be the id of a known node. */
+/* Reads argument `index` of the command, which must be the id of a known node. */
 bool call_node_id(struct call *call, uint32_t index, struct node_id *id);
 void refuse_node(struct call *call, uint32_t index); /* the argument names no known node */
 

@@ -123,12 +123,14 @@ static void measure_latency(void *context, const char *name,
     histogram_counts_up_to(latencies, bounds_ns, counts, BOUNDS);
     double spread[BOUNDS + 3];
     for (unsigned i = 0; i < BOUNDS; i++) spread[i] = (double)counts[i];
-    spread[BOUNDS] = spread[BOUNDS + 2] = count; /* the "+Inf" bucket equals the total count */
+    /* The histogram's last bucket, "+Inf", counts all samples, so it equals the total count. */
+    spread[BOUNDS] = spread[BOUNDS + 2] = count;
     spread[BOUNDS + 1] = sum;
     metric_add_spread(page, &histogram, printing->bounds, spread);
 }
 
-/* The labels that all commands share. */
+/* Builds the quantile and bucket labels of the latency metrics, which are the same for all
+ * commands. */
 static void name_points(struct latency_printing *printing)
 {
     size_t count = printing->percentiles->count;

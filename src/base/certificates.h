@@ -20,7 +20,7 @@ struct certificate {
 
 struct certificates {
     struct certificate of[CERTIFICATE_USE_COUNT];
-    uint64_t reloads;  /* successful reloads of changed files */
+    uint64_t reloads;  /* how many times changed certificate files were reloaded successfully */
     char refusal[320]; /* why the current files were rejected; empty: they are loaded */
 };
 

@@ -6,7 +6,7 @@ enum close_cause {
     CLOSE_BY_PEER, /* the peer closed an established connection: FIN, or a reset after its close */
     CLOSE_RESET,
     CLOSE_REFUSED,     /* ECONNREFUSED: no process listens on the port */
-    CLOSE_UNREACHABLE, /* no route, or timed out while connecting */
+    CLOSE_UNREACHABLE, /* there is no route to the peer, or the attempt to connect timed out */
     CLOSE_LOCAL,       /* this node closed it: a protocol error, the send limit or a local error */
 };
 

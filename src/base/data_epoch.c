@@ -1,4 +1,5 @@
-/* The epoch of a data set, compared, printed and parsed. */
+/* Compares, prints and parses data epochs. A data epoch tells which primary last wrote to a data
+ * set. */
 #include "base/data_epoch.h"
 
 #include "base/ensure.h"

@@ -24,7 +24,7 @@ bool database_set_is_empty(const struct database_set *set);
 bool database_set_equal(const struct database_set *a, const struct database_set *b);
 /* Returns the highest database number in the set plus one, or 0 for the empty set. */
 uint32_t database_set_end(const struct database_set *set);
-/* The lowest number that is in both sets, or -1. */
+/* Returns the lowest database number that is in both sets, or -1 if there is none. */
 int32_t database_set_first_common(const struct database_set *a, const struct database_set *b);
 /* Returns the database numbers that are in exactly one of the two sets. */
 struct database_set database_set_differing(const struct database_set *a,

@@ -10,7 +10,7 @@
 
 static void discard(struct disk *disk, const char *name)
 {
-    enum err ignored = disk_remove(disk, name); /* the file may not exist */
+    enum err ignored = disk_remove(disk, name); /* ignore errors, as the file may not exist */
     (void)ignored;
 }
 

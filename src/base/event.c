@@ -87,7 +87,9 @@ struct event *event_copy(const struct event *event)
 
 struct event_line {
     struct buffer text;
-    int64_t last_number; /* the last number printed, which decides the plural ending {s} */
+    /* The last number printed in the event's message. It decides whether the placeholder {s} prints
+     * a plural ending. */
+    int64_t last_number;
 };
 
 /* Detects the control characters of ASCII and of Latin-1, because a terminal obeys both. */

@@ -50,7 +50,7 @@ struct event {
     struct event_slots slots;
     uint64_t epoch;
     uint64_t cluster_id;
-    int64_t offset, other_offset; /* offsets in the replication stream */
+    int64_t offset, other_offset; /* the replication offsets that the event reports */
     time_ms duration_ms;
     /* For EVENT_FAILOVER: how long the old primary had been silent when the failover began, which
      * was `duration_ms` ago. Negative if unknown. */
@@ -62,7 +62,7 @@ struct event {
     /* Text that a client may have chosen, such as a channel or user name. Stored event records
      * leave it out. */
     struct bytes quote;
-    bool is_cause_private; /* `cause` may hold text that clients chose */
+    bool is_cause_private; /* the event's `cause` may contain text supplied by a client */
 };
 
 /* Adds the range `first` to `last` to an event's slots. Ranges must be added in ascending order. */

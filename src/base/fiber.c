@@ -58,7 +58,7 @@ struct fiber {
     char *stack; /* owned; the fiber's stack, with a guard area below it */
     size_t size;
 
-    /* State of the address sanitizer. */
+    /* The following fields let AddressSanitizer follow the switches between stacks. */
     void *fake_stack;
     const void *outside_bottom;
     size_t outside_size;

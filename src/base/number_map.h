@@ -13,7 +13,7 @@ struct number_map_cell {
     void *value; /* the value stored for `key`; NULL: this cell is free */
 };
 
-/* All zero is an empty map. */
+/* A hash map from 64-bit numbers to pointers. A zeroed struct is an empty map. */
 struct number_map {
     struct number_map_cell *cells; /* owned; the hash table, with `capacity` cells */
     uint32_t count;
@@ -25,7 +25,8 @@ void number_map_fini(struct number_map *map);
 void number_map_put(struct number_map *map, uint64_t key, void *value);
 /* Returns the key's value, or NULL if the key is absent. */
 void *number_map_find(const struct number_map *map, uint64_t key);
-/* Prefetches the key's cell, for a look-up shortly afterwards. */
+/* Prefetches the key's place in the hash table into the CPU cache, for a look-up shortly
+ * afterwards. */
 void number_map_prefetch(const struct number_map *map, uint64_t key);
 /* Removes a key from the map. Does nothing if the key is absent. */
 void number_map_remove(struct number_map *map, uint64_t key);

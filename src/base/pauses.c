@@ -1,4 +1,4 @@
-/* Recording pauses, and subtracting them: see pauses.h. */
+/* Records the pauses of an event loop, and subtracts them from elapsed times: see pauses.h. */
 #include "base/pauses.h"
 
 #include "base/ensure.h"

@@ -35,7 +35,8 @@ static inline bool restore_mark_is_closed(const struct restore_mark *mark)
 }
 
 bool restore_mark_equal(const struct restore_mark *a, const struct restore_mark *b);
-/* Prints a restore mark as "none" or "STAGE:RUN:DIGEST". Returns `text`. */
+/* Prints a restore mark, which records how far the restore of a backup has come, as "none" or
+ * "STAGE:RUN:DIGEST". Returns `text`. */
 const char *restore_mark_print(const struct restore_mark *mark, char text[RESTORE_MARK_TEXT_MAX]);
 /* Prints a restore mark after RESTORE_MARK_PREFIX, as the argument of the PING that carries it. */
 struct bytes restore_mark_word(const struct restore_mark *mark, char text[RESTORE_MARK_TEXT_MAX]);

@@ -1,4 +1,4 @@
-/* Growing a table ahead of its entries. */
+/* Grows a hash table in advance, for entries that are about to be added. */
 #ifndef EIR_BASE_TABLE_RESERVE_H
 #define EIR_BASE_TABLE_RESERVE_H
 

@@ -41,8 +41,9 @@ struct group_view {
     /* The version of the paused primary's tenure, if this node's last request for promotion was a
      * planned failover; otherwise 0. The node then had all writes of that tenure. */
     uint64_t paused_tenure;
-    const struct consensus_store *store; /* the consensus store as it is in memory */
-    const struct metadata *metadata;     /* the committed metadata; NULL: none */
+    /* This node's Raft state (term, vote, accepted and committed metadata) as it is in memory. */
+    const struct consensus_store *store;
+    const struct metadata *metadata; /* the committed metadata; NULL: none */
 };
 
 void cluster_group_view(const struct cluster *cluster, struct group_view *view);

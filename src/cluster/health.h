@@ -34,7 +34,7 @@ struct health_node {
     const struct health_report *report; /* the node's health report; NULL: it reported no trouble */
 };
 
-/* A loss of data that nobody has acknowledged. */
+/* A loss of data in some slots, which no operator has acknowledged yet. */
 struct health_loss {
     const struct slot_set *slots;
     /* The node that alone may have the lost writes, and without which the shard has resumed. Its id
@@ -93,12 +93,15 @@ struct health {
     /* When the number of unserved slots took its current value. If all slots are served, when the
      * worst current problem began. */
     time_ms since_ms;
-    bool is_excluded; /* this node knows nothing current of the cluster */
+    /* This node was removed from the cluster or not admitted, so it has no current knowledge of the
+     * cluster. */
+    bool is_excluded;
     /* The slot counts of CLUSTER INFO. A slot that is not served counts in `slots_fail` after the
      * heartbeat timeout. */
     unsigned slots_assigned, slots_pfail, slots_fail;
     unsigned loss_count;
-    struct health_problem *problems; /* owned; problems for which requests are refused come first */
+    /* Owned; the cluster's problems. Those that make it refuse requests come first. */
+    struct health_problem *problems;
     size_t problem_count;
 };
 

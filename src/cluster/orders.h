@@ -9,7 +9,7 @@
  * set `answer` to OK. */
 void local_order(struct cluster *cluster, const struct cluster_order *order,
                  struct cluster_answer *answer);
-/* Whether the order may be answered before nodes.conf is saved. */
+/* Whether the operator's command `order` may be answered before nodes.conf is saved. */
 bool order_is_mere_news(const struct cluster *cluster, const struct cluster_order *order);
 /* Carries out CLUSTER RECOVER (recover_order.c). */
 void order_recover(struct cluster *cluster, const struct cluster_order *order,

@@ -29,7 +29,7 @@ union number {
 };
 
 struct increment {
-    uint32_t at[OPTION_COUNT]; /* index of each option among the arguments; 0: not given */
+    uint32_t at[OPTION_COUNT]; /* each INCREX option's index among the arguments; 0: not given */
     bool is_float;             /* the increment and its bounds are floats, not integers */
     bool persists;
     union number by, lower, upper;

@@ -50,7 +50,7 @@ static inline struct bytes json_path_argument(const struct call *call, uint32_t 
     return index < call->argc ? call_arg(call, index) : JSON_DEFAULT_PATH;
 }
 
-/* Compiles a path, and adds its matches to the selection. */
+/* Compiles a JSON path, and adds the values that it matches to the request's selection. */
 enum json_fault json_request_select(struct json_request *request, struct bytes path,
                                     enum json_purpose purpose);
 /* Like json_request_select, but reuses the path that was compiled last. */
@@ -66,7 +66,7 @@ void json_commit(struct json_request *request, const char *event);
 struct json_operation {
     enum json_fault misfit; /* the error for a match of the wrong type; JSON_OK: any type */
     const char *event;      /* the keyspace notification of a write; NULL for a read */
-    bool reports_last;      /* a legacy path reports its last match, not its first */
+    bool reports_last; /* with a legacy path (no `$`), reply for the last match, not the first */
     bool has_null_for_miss; /* a legacy path without a match gets null, not an error */
     enum json_fault (*plan)(struct json_request *request, const struct json_value *match);
     void (*reply)(struct json_request *request, const struct json_value *match);

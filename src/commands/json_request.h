@@ -12,7 +12,7 @@ enum json_writer {
     /* A JSON command replayed from a primary or an AOF, in the form that Eir writes. It is
      * interpreted by the rules of Eir 0.4. */
     JSON_BY_EIR,
-    JSON_BY_MODULE, /* a replayed command, spelled as a JSON module writes it */
+    JSON_BY_MODULE, /* a JSON command from a primary or AOF, in the form a JSON module writes */
 };
 
 /* The budget that all paths and keys of one JSON command share. It starts as all zero. */

@@ -22,12 +22,12 @@ struct acknowledgement {
 };
 
 struct deletion {
-    struct group_place place; /* the stream, and for XACKDEL the consumer group */
+    struct group_place place; /* the stream to delete from, and for XACKDEL its consumer group */
     enum stream_reference_mode mode;
     struct stream_id_list ids;
     struct delete_target *targets; /* owned; the ids to delete */
     size_t target_count;
-    int8_t *outcomes; /* owned; an enum outcome for each of `ids` */
+    int8_t *outcomes; /* owned; the deletion's result (enum outcome) for each entry id in `ids` */
     /* The pending entries that the option DELREF removes from consumer groups, as an array of
      * struct acknowledgement. */
     struct buffer other_acks;

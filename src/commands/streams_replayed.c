@@ -12,7 +12,7 @@ enum release_mode { RELEASE_SILENT, RELEASE_FAIL, RELEASE_FATAL };
 struct release {
     enum release_mode mode;
     struct stream_id_list ids;
-    int64_t retry_count; /* the delivery count to set; negative: XNACK's mode decides */
+    int64_t retry_count; /* the delivery count that XNACK sets; negative: it depends on `mode` */
     bool is_forced;
 };
 

@@ -7,7 +7,7 @@
 
 #define COLUMNS 80
 
-/* The head of valkey.conf is printed verbatim. */
+/* The opening text of the generated valkey.conf, which is printed verbatim. */
 static const char head[] =
     "# Configuration of eir-server\n"
     "\n"

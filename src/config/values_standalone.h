@@ -10,7 +10,7 @@ enum config_client_mode { CONFIG_CLIENTS_CLUSTER, CONFIG_CLIENTS_STANDALONE };
 struct config_address {
     char host[256]; /* a host name or IP address; an IPv6 address is stored without brackets */
     uint16_t port;  /* the TCP port; 0 if the option holds no address */
-    bool is_name;   /* the host is no IP address */
+    bool is_name;   /* `host` is a host name, not an IP address */
 };
 
 struct config_standalone {

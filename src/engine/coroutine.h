@@ -49,7 +49,7 @@ struct script_coroutine {
     bool began_paused;    /* writes were paused when the script began, so it cannot write */
     bool began_leased;
     uint64_t long_count;  /* counts the script requests that ran for more than one time slice */
-    uint64_t ended_count; /* scripts that were ended early */
+    uint64_t ended_count; /* counts the scripts that were stopped before they had finished */
 };
 
 /* True if the keyspace may hold a part of a script's writes, and the caller is not that script. */

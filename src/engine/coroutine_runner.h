@@ -29,23 +29,23 @@ struct coroutine_runner {
     struct fiber *fiber; /* owned; the fiber on which scripts run; NULL until the first script */
     struct batch_item item;
     struct buffer arguments;  /* a copy of the request's argv array, followed by its strings */
-    struct output_mark reply; /* where the reply of a transaction begins */
+    struct output_mark reply; /* where the reply to EXEC begins in the client's output */
     uint64_t reply_from;      /* the offset of the reply in the session's total output */
     bool must_wait;           /* the script's request has to wait, and has not run */
     const char *cancelled;    /* the error reply of a cancelled request; NULL: not cancelled */
-    bool is_orphan;           /* the caller has disconnected: destroy its session at the end */
+    bool is_orphan; /* the script's client has gone; its session is freed when the script ends */
     /* The swapped-out request state: the script's while it is suspended, otherwise the event
      * loop's. */
     struct saved_request other;
     /* Push messages for the caller of a suspended script, kept until its reply is complete. */
     struct resp_writer pushes;
     time_ms slice_ms;     /* when the running script's current time slice began */
-    uint64_t slice_ticks; /* when the current slice began, by engine->ticks */
+    uint64_t slice_ticks; /* when the script's time slice began, on the clock engine->ticks */
 
     uint64_t spent_ns;   /* time spent on scripts in this turn */
     uint64_t last_id;    /* the session whose script ran last */
     struct list waiting; /* sessions that wait for scripts to end, in the order of arrival */
-    struct key declared; /* the request's first key, as the batch looked it up */
+    struct key declared; /* the script request's first key, as looked up for its request batch */
     bool has_declared;
 };
 

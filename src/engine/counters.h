@@ -25,13 +25,13 @@ struct engine_counters {
     uint64_t rejected_calls;
     uint64_t clients_blocked;
     uint64_t clients_timed;    /* blocked clients that have a timeout */
-    uint64_t clients_watching; /* clients that WATCH keys, changed or not */
+    uint64_t clients_watching; /* clients that WATCH keys, whether or not those keys changed */
     uint64_t clients_pubsub;
     uint64_t clients_tracking;
     uint64_t keys_tracked;
     uint64_t items_tracked; /* (key, client) pairs recorded for CLIENT TRACKING */
     uint64_t prefixes_tracked;
-    uint64_t keys_awaited; /* keys on which clients are blocked */
+    uint64_t keys_awaited; /* the number of keys on which clients are blocked */
     /* The number of keys whose deletion must also wake a client that is blocked on them. */
     uint64_t keys_awaited_gone;
     uint64_t channels;

@@ -11,7 +11,7 @@
  * empty before more input can arrive. */
 #define UNREAD_FULL (64 * KIB)
 #define UNREAD_LOW  (16 * KIB)
-/* Memory that an empty buffer keeps. */
+/* The capacity that a client's input buffer may keep while it is empty. */
 #define INPUT_KEPT (16 * KIB)
 /* Memory that a partial request may reserve before its bytes have arrived. */
 #define AHEAD_MIN (256 * KIB)

@@ -8,7 +8,7 @@
 struct tracking_mode;
 
 enum offer {
-    OFFER_DECLINED, /* the request takes its usual course */
+    OFFER_DECLINED, /* the request is not intercepted, and the engine runs it as usual */
     /* The request runs whatever the node's state is, unless the interceptor has put an error in
      * `refusal`. */
     OFFER_UNCHECKED,
@@ -39,7 +39,7 @@ struct interceptor {
     void (*destroy)(struct engine *engine, struct session *session);
 };
 
-/* Makes the next request wait, unparsed, until session_unblock. */
+/* Blocks the session for the proxy: its next request stays unparsed until session_unblock. */
 void session_await_proxy(struct engine *engine, struct session *session);
 /* Counts a key that another node watches for the session, until UNWATCH or the end of a
  * transaction. */

@@ -11,7 +11,7 @@ enum session_origin {
     ORIGIN_DIRECT,
     ORIGIN_PROXY_PORT, /* a client whose requests this node forwards */
     ORIGIN_HOP,        /* a connection on which a proxy forwards the requests of one client */
-    ORIGIN_FEED,       /* a proxy's subscription link, shared by all its clients */
+    ORIGIN_FEED,       /* a connection on which a proxy subscribes on behalf of all its clients */
 };
 
 /* The proxy's state in a session. It is all zero for a directly connected client. */
@@ -24,14 +24,17 @@ struct interception {
     uint32_t forwarded_count; /* requests whose replies are not in the output yet */
     size_t reply_bytes;       /* reply bytes received so far for the forwarded requests */
     bool is_blocked;          /* the forwarded request is a blocking command */
-    bool shows_loading;    /* INFO says "loading": the pinned database's primary is unavailable */
+    /* INFO reports "loading" to this client, because the primary that holds the client's pinned
+     * database is unavailable. */
+    bool shows_loading;
     struct bytes keyspace; /* INFO's keyspace lines for all shards; borrowed for one request */
 
-    /* Fields for the current request of a proxy's hop (ORIGIN_HOP). */
+    /* The following fields describe the current request if a proxy has forwarded it to this node
+     * (ORIGIN_HOP). */
     /* The proxy at the other end can be asked for a sign of life, by `ping` in struct
      * interceptor. */
     bool answers_ping;
-    bool has_slot; /* a request without keys runs only where `slot` is served */
+    bool has_slot; /* the request has no keys, and may run only on a node that serves `slot` */
     uint16_t slot;
     time_ms waited_ms; /* how much of its timeout a blocking request has spent on other nodes */
 };

@@ -21,7 +21,7 @@ struct slot_keys {
     int32_t slot; /* the slot of the request's keys; -1: the request has no keys */
     uint32_t count;
     bool is_crossing;
-    bool is_pinned;   /* the request uses a pinned database */
+    bool is_pinned;   /* the request uses a pinned database, whose keys are all in one slot */
     bool has_channel; /* the request names a shard channel, whose slot is never pinned */
     bool is_closed;   /* the request may write to a database that is closed to writes */
 };

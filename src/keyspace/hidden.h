@@ -11,7 +11,8 @@
 
 void keyspace_hide_slot(struct keyspace *keyspace, uint32_t slot, bool is_hidden);
 bool keyspace_key_is_hidden(const struct keyspace *keyspace, uint32_t db, struct bytes key);
-/* Like keyspace_count and keyspace_database_stats_read, but without hidden keys. */
+/* Like keyspace_count and keyspace_database_stats_read, but without the keys of hidden slots, which
+ * are still being imported. */
 size_t keyspace_shown_count(const struct keyspace *keyspace, uint32_t db);
 void keyspace_shown_stats_read(const struct keyspace *keyspace, uint32_t db, time_ms wall_ms,
                                struct keyspace_database_stats *stats);

@@ -6,7 +6,7 @@
 
 /* Returns the set of pinned databases, which is empty if the keyspace has no slots. */
 const struct database_set *keyspace_pinned(const struct keyspace *keyspace);
-/* The pinned database that is in this slot, or -1. */
+/* Returns the number of the database that is pinned to `slot` (keeps all its keys there), or -1. */
 int32_t keyspace_pinned_in_slot(const struct keyspace *keyspace, uint32_t slot);
 /* Returns the lowest database number in `set` that has keys, or -1. */
 int32_t keyspace_first_with_keys(const struct keyspace *keyspace, const struct database_set *set);

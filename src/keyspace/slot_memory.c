@@ -9,7 +9,7 @@
 
 struct slot_visit {
     struct slot_memory_walk *walk;
-    int64_t effort; /* work done so far: keys and sampled elements */
+    int64_t effort; /* the work done so far, as the number of keys and elements measured */
 };
 
 static void prefetch_entry(void *context, const struct table_cell *cell)

@@ -27,10 +27,10 @@
 /* Entries are scattered in memory, so the walk prefetches those of the range this far ahead. */
 #define RANGES_AHEAD 2
 
-/* The progress of the iterator in one table. */
+/* The progress of a snapshot iterator through one slot's hash table. */
 struct table_progress {
     struct table shape;   /* the hash table when iteration began; only its bucket count is used */
-    struct table dropped; /* the slot's former table, if the slot was dropped meanwhile */
+    struct table dropped; /* the slot's old hash table, if the slot was dropped mid-snapshot */
     uint32_t ranges_left;
     uint32_t next; /* the next range of hashes to encode; all earlier ones are done */
     /* One entry for each range of key hashes. Each bit stands for a sixteenth of the range, and is
@@ -47,7 +47,7 @@ struct snapshot_view {
     struct database flushed;
     uint32_t slot; /* the snapshot has read all slots before this one */
     uint32_t tables_left;
-    uint64_t *unread; /* owned; a bitmap of the slots not yet fully encoded */
+    uint64_t *unread; /* owned; a bitmap of the slots that the snapshot has not fully encoded */
     /* Owned: the snapshot's progress in each slot's table. NULL stands for not begun, or
      * finished. */
     struct table_progress **tables;
@@ -56,7 +56,7 @@ struct snapshot_view {
 
 struct snapshot_iterator {
     struct keyspace *keyspace;      /* borrowed; the keyspace that is iterated */
-    struct snapshot_iterator *next; /* in the keyspace's list of incomplete iterators */
+    struct snapshot_iterator *next; /* the next in the keyspace's list of unfinished iterators */
     struct snapshot_iterator_encoder *encoder;
     struct snapshot_view *views;  /* owned; the databases as they were when the iterator opened */
     struct snapshot_view *walked; /* the database being read; all earlier ones are done */
@@ -66,7 +66,7 @@ struct snapshot_iterator {
     /* The snapshot's total and finished keys. Finished large collections are counted in `preserved`
      * instead. */
     struct snapshot_iterator_progress progress;
-    size_t spent; /* bytes encoded in the current slice */
+    size_t spent; /* the bytes encoded so far in the current slice of snapshot work */
     bool is_ended;
     bool TEST_FIELD(misses_changes);
 };

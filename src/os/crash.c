@@ -35,7 +35,8 @@
 
 static const int signals[] = { SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGABRT };
 
-/* Global, because a signal handler has no context argument. */
+/* The state of the crash handler. It is global, because a signal handler has no context
+ * argument. */
 static struct {
     const struct crash_watcher *watcher;
     pthread_t thread;   /* the thread that called crash_watch */

@@ -78,7 +78,8 @@ enum err daemon_begin(bool keeps_input)
         parent_wait(pid, ends[0]);
     }
     close(ends[0]);
-    signal(SIGPIPE, SIG_IGN); /* the parent may have exited */
+    /* Ignore SIGPIPE, because the parent may exit before the daemon writes to their pipe. */
+    signal(SIGPIPE, SIG_IGN);
     if (setsid() < 0) return err_from_errno(errno);
     int null = open("/dev/null", O_RDWR | O_CLOEXEC);
     if (null < 0) return err_from_errno(errno);

@@ -13,7 +13,7 @@ NODISCARD enum err directory_remove(const char *path);
 /* Removes a directory with all that is in it. Symbolic links are removed and not followed.
  * ERR_BUSY: another file system is mounted in it, and is left alone. */
 NODISCARD enum err directory_remove_tree(const char *path);
-/* The directory that holds this name; owned by the caller. */
+/* Returns the path of the directory that contains `path`. The caller frees it. */
 char *directory_parent(const char *path);
 /* Whether anything has this path, even a dangling symbolic link. */
 bool directory_has_entry(const char *path);

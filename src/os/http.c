@@ -48,13 +48,13 @@ enum client_state {
 struct http_client {
     enum client_state state;
     loop_handle handle;
-    time_ms since_ms; /* when the client entered its state */
+    time_ms since_ms; /* when the HTTP client entered its current state */
     /* How long the HTTP client may stay in its current state. Time in which this process was paused
      * does not count. */
     time_ms timeout_ms;
     unsigned source; /* identifies the page that the client waits for */
     bool wants_head_only;
-    bool has_more_input; /* more input may follow the request head */
+    bool has_more_input; /* the HTTP client may have sent more bytes after its request's headers */
     struct buffer input;
     struct buffer output;
     size_t sent;
@@ -256,9 +256,11 @@ static void take_event(struct http *http, const struct loop_event *event)
         answer_waiting(http);
         return;
     }
-    if (event->tag == TAG_LISTENER) return; /* the listener was closed from outside */
+    /* Ignore this event, which says that the listening socket was closed from outside the
+     * server. */
+    if (event->tag == TAG_LISTENER) return;
     struct http_client *client = &http->clients[event->tag - 1];
-    /* The client was evicted earlier in this batch of events. */
+    /* Ignore the event if its HTTP client was evicted earlier in this batch of events. */
     if (client->state == CLIENT_NONE || client->handle != event->handle) return;
     switch (event->type) {
     case LOOP_RECEIVED: take_bytes(http, client, event->bytes); break;

@@ -26,7 +26,7 @@ struct http_answer {
     const char *type;   /* Content-Type; NULL: plain text */
     const char *fields; /* further header lines, each with its CRLF; NULL: none */
     struct buffer text;
-    unsigned source; /* identifies the page, if another thread has to build it */
+    unsigned source; /* identifies the requested HTTP page, if another thread has to build it */
 };
 
 /* Callbacks, all called on the HTTP thread. */

@@ -15,7 +15,7 @@ struct http_head {
     struct bytes path; /* the path of the requested URL, without host and query */
     /* The request's host and port, as sent; empty if it names no host, or more than one. */
     struct bytes host;
-    bool is_forwarded; /* the request has a field that proxies add */
+    bool is_forwarded; /* the HTTP request has a header that shows it came through a proxy */
     size_t size;       /* the bytes of the request line, the headers and the final empty line */
     /* The client's timeout, from Prometheus's scrape timeout header; 0: not given. */
     time_ms timeout_ms;

@@ -137,7 +137,8 @@ static size_t read_line(struct loop *loop, bool is_preferred, struct loop_event 
         struct place *place = place_of_ticket(loop, ticket);
         if (place == NULL) continue;
         place->is_in_line = false;
-        /* A suspended connection is queued again when it is resumed. */
+        /* Skip a connection whose reading is suspended. It rejoins the read queue when it is
+         * resumed. */
         if (place->kind != PLACE_STREAM || place->is_held || place->is_receiving) continue;
         if (place->is_half_closed) continue;
         into += place_read(loop, (uint32_t)ticket, into, &events[count]);

@@ -114,7 +114,7 @@ static enum err copy_all(int from, int to)
         ssize_t got = read(from, piece, sizeof(piece));
         if (got == 0) return ERR_NONE;
         if (got < 0 && errno != EINTR && errno != EAGAIN) return err_from_errno(errno);
-        if (got < 0) { /* an inherited descriptor may be non-blocking */
+        if (got < 0) { /* wait for input, because an inherited descriptor may be non-blocking */
             (void)poll(&(struct pollfd){ .fd = from, .events = POLLIN }, 1, -1);
             continue;
         }

@@ -11,7 +11,7 @@
 /* Any thread may call the functions of this header. */
 
 bool pipe_file_is_pipe(const char *name);
-/* Whether the name refers to standard input, pipe or not. */
+/* Whether the file name refers to standard input, even if standard input is not a pipe. */
 bool pipe_file_is_input(const char *name);
 bool pipe_file_was_read(const char *name);
 /* Reads the pipe to its end and returns a descriptor of an in-memory copy, which the caller closes.

@@ -26,7 +26,8 @@ static bool add_extension(X509 *certificate, X509 *issuer, struct extension exte
     return is_added;
 }
 
-/* A CA is its own issuer. */
+/* Creates a key and a certificate for `holder`, signed by `issuer`. For a CA, `issuer` is `holder`
+ * itself. */
 static bool issue(struct holder *holder, const struct holder *issuer, const char *name,
                   const struct extension *extensions)
 {

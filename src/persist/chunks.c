@@ -12,7 +12,7 @@ struct mark {
     size_t size;
     uint32_t at; /* the chunk's offset in its block; at most BLOCK_SIZE, so 32 bits suffice */
     uint8_t part;
-    bool is_reference; /* the bytes at `at` are a struct reference */
+    bool is_reference; /* the block holds a struct reference at `at`, not the chunk's own bytes */
 };
 
 struct reference {

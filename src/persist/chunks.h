@@ -21,7 +21,7 @@ struct chunks {
 
 enum chunk_kind {
     CHUNK_BYTES,  /* bytes that go into the snapshot as they are */
-    CHUNK_STRING, /* the text of an RDB string, without its length */
+    CHUNK_STRING, /* the content of an RDB string, without its length prefix */
 };
 
 void chunks_fini(struct chunks *chunks);

@@ -16,7 +16,9 @@
 #include "types/zset.h"
 
 struct entry_commands {
-    void (*step)(struct entry_commands *cursor); /* writes the key's next piece; NULL: done */
+    /* The function that writes the next piece of the commands that recreate the key; NULL: all are
+     * written. */
+    void (*step)(struct entry_commands *cursor);
     enum value_type type;
     const void *value; /* borrowed; the key's value, or NULL if that is a string */
     time_ms expiry_ms;

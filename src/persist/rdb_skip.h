@@ -9,7 +9,7 @@
 #define RDB_SKIP_DEPTH 3
 
 struct rdb_skip {
-    const char *layout; /* describes the fields that remain to be skipped */
+    const char *layout; /* a format string for the fields of the RDB value still to be skipped */
     uint64_t left;      /* remaining bytes of the string that is being skipped */
     uint64_t size;      /* the uncompressed size of all strings skipped so far */
     unsigned depth;

@@ -43,7 +43,7 @@ struct snapshot_encoder {
 
     struct track ready;
     struct track deferred;
-    struct rdb_writer out; /* appends to the `ready` or the `deferred` chunks */
+    struct rdb_writer out; /* writes RDB data to the encoder's output, `ready` or `deferred` */
     struct buffer text;    /* encoded commands not yet copied to the chunks */
 
     bool is_in_pieces;

@@ -60,7 +60,7 @@ NODISCARD enum err snapshot_writer_end(struct snapshot_writer *writer);
 struct snapshot_file {
     struct sink sink;
     struct disk *disk; /* borrowed; the file system that the snapshot is written to */
-    char *name;        /* the file's name while it is being written; owned */
+    char *name;        /* owned; the name that the snapshot file has while it is being written */
     char *final_name;  /* the finished file's name; owned; NULL: no rename */
     struct file *file; /* owned; the open file that the snapshot is written to */
     /* The snapshot writer, used here only to yield the CPU during a long write. It is borrowed, and

@@ -26,7 +26,7 @@ struct spool {
     struct buffer memory;
     size_t memory_reported;
     uint64_t file_start, memory_start, end;
-    uint64_t spilled; /* total bytes ever written to a file */
+    uint64_t spilled; /* the total number of bytes that this spool has ever written to disk */
     enum err refusal; /* why spilling failed; the caller should write as little as possible */
 };
 

@@ -10,7 +10,7 @@
 struct attempt_log {
     bool may_log;           /* a failure of the current attempt to connect may be logged */
     time_ms begun_ms;       /* when the last attempt to connect that could be logged began */
-    uint64_t failure;       /* the CRC of the last reason that was logged */
+    uint64_t failure;       /* the CRC of the last logged reason for a failure to connect */
     time_ms quiet_until_ms; /* until when the last logged failure to connect is not logged again */
     /* The CRC of the last error text of a connection failure that is usually transient. */
     uint64_t passing;

@@ -22,9 +22,10 @@ struct resync {
     time_ms done_ms;  /* when the last full sync that was scheduled after an error ended */
 };
 
-/* Schedules a full sync, and returns its delay. */
+/* Schedules a replica's full sync after an error, and returns how long the replica waits before
+ * it. */
 time_ms resync_plan(struct resync *resync, time_ms now_ms);
-/* A full sync has ended, planned or not. */
+/* Records that a full sync has ended, whether or not resync_plan scheduled it. */
 void resync_done(struct resync *resync, time_ms now_ms);
 
 #endif

@@ -11,7 +11,7 @@
 struct request_run {
     uint32_t count;
     uint32_t argc[RUN_REQUESTS];
-    size_t end[RUN_REQUESTS];    /* the offset at which each request ends */
+    size_t end[RUN_REQUESTS];    /* the offset in the input at which each parsed request ends */
     struct bytes argv[RUN_ARGV]; /* the arguments of all requests; borrowed from the input */
     int db;                      /* the database in which the requests run */
 };

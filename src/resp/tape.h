@@ -30,7 +30,7 @@ struct tape_value {
 /* Reads values from the front of an output, and consumes them. */
 struct tape_reader {
     struct output *output;
-    struct bytes rest;   /* the unread part of the current block */
+    struct bytes rest;   /* the unread part of the output block that is being read */
     size_t taken;        /* bytes read from the current block */
     struct buffer whole; /* owned; a contiguous copy of a string that spans output blocks */
 };

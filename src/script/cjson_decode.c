@@ -332,7 +332,7 @@ static void read_value(struct decoder *decoder)
                 continue;
             }
         }
-        do { /* a value is complete, which may complete the enclosing tables */
+        do { /* store the decoded value in its enclosing table; repeat if that table ends too */
             if (decoder->levels.size == 0) return;
             token = store_value(decoder);
         } while (closes_table(decoder, token));

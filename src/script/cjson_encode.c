@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 struct encode_level {
-    uint32_t count;  /* elements written so far */
+    uint32_t count;  /* how many elements of this JSON array or object are written so far */
     uint32_t length; /* the length of the array being encoded; 0 for an object */
 };
 

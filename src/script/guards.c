@@ -203,7 +203,7 @@ static int resume_wrapped(lua_State *lua)
     return lua_error(lua);
 }
 
-/* Replaces coroutine.wrap. Its upvalue is Lua's own resume. */
+/* The sandbox's replacement for coroutine.wrap. Its upvalue is Lua's original coroutine.resume. */
 static int wrap(lua_State *lua)
 {
     luaL_argcheck(lua, lua_isfunction(lua, 1) && !lua_iscfunction(lua, 1), 1,
@@ -280,7 +280,7 @@ void guards_install(lua_State *lua)
         const char *library;
         const char *name;
         lua_CFunction function;
-        const char *stock; /* the stock function to wrap; NULL: the same as `name` */
+        const char *stock; /* the name of Lua's own function to wrap; NULL: the same as `name` */
     } guards[] = {
         { "_G", "collectgarbage", collect_garbage },
         { "_G", "getmetatable", get_metatable },

@@ -107,7 +107,7 @@ struct scripts {
 
     struct script_run *run;  /* the state of the running script; NULL: none runs */
     struct loading *loading; /* the function library that is being loaded; NULL: none */
-    uint64_t deadline_ticks; /* when compiling a script or loading a library times out */
+    uint64_t deadline_ticks; /* the deadline for compiling a script or loading a library */
     uint64_t steps_untimed;
 
     /* State for the commands that scripts call, reused between runs. */
@@ -117,7 +117,7 @@ struct scripts {
     struct output replies;
     struct tape_reader reader;
     struct bytes *argv; /* owned; the arguments of the command that a script calls */
-    char *digits;       /* owned: text of the arguments that were numbers */
+    char *digits; /* owned; the numbers that a script passes to a command, converted to text */
     size_t argv_capacity;
 
     struct buffer text;  /* scratch buffer for temporary text, such as a library's name */
@@ -184,7 +184,7 @@ struct load_request {
 };
 bool libraries_load(struct scripts *scripts, const struct load_request *request);
 
-/* invoke.c: the Lua side of a run, including the reply. */
+/* Runs a script in the Lua interpreter, and writes its reply (invoke.c). */
 void script_invoke(struct interpreter *interpreter, struct script_run *run);
 /* The entry point and error handler of a script run, which an interpreter keeps in its registry. */
 int run_in_lua(lua_State *lua);

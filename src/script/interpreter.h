@@ -41,7 +41,7 @@ struct interpreter {
     lua_State *lua;          /* owned; the Lua state, or NULL until the interpreter is first used */
     struct scripts *scripts; /* borrowed; the scripting state that this interpreter is part of */
     bool is_for_functions;
-    bool is_retuned; /* a script has changed the settings of the collector */
+    bool is_retuned; /* a script has changed the settings of Lua's garbage collector */
     struct spares spares;
     size_t memory;    /* bytes in use, as Lua counts them */
     size_t footprint; /* Lua's bytes in use, with each allocation rounded up to its size class */

@@ -50,7 +50,8 @@ static void set_integer(lua_State *lua, int argument, int *option, int min, int 
         lua_Integer value = luaL_checkinteger(lua, argument);
         if (value < min || value > max) {
             lua_pushfstring(lua, "expected integer between %d and %d", min, max);
-            luaL_argerror(lua, 1, lua_tostring(lua, -1)); /* lua-cjson always reports argument 1 */
+            /* The error names argument 1, whichever argument is wrong, as lua-cjson does. */
+            luaL_argerror(lua, 1, lua_tostring(lua, -1));
         }
         *option = (int)value;
     }

@@ -369,6 +369,7 @@ void script_open_cmsgpack(lua_State *lua)
     luaL_register(lua, NULL, functions);
     lua_pushliteral(lua, "cmsgpack");
     lua_setfield(lua, -2, "_NAME");
-    lua_pushliteral(lua, "lua-cmsgpack 0.4.0"); /* the version that this file imitates */
+    /* Report the version of lua-cmsgpack that this file imitates. */
+    lua_pushliteral(lua, "lua-cmsgpack 0.4.0");
     lua_setfield(lua, -2, "_VERSION");
 }

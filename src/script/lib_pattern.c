@@ -49,7 +49,7 @@ static struct pattern *read_pattern(lua_State *lua, const char *text, void *room
 
 static int search(lua_State *lua, struct bytes subject, const char *text, bool is_find)
 {
-    max_align_t room[64]; /* 1 KiB for a compiled pattern of some twenty items */
+    max_align_t room[64]; /* 1 KiB of stack for the compiled Lua pattern: about twenty items */
     struct pattern_match match;
     bool is_anchored = *text == '^';
     const char *at = subject.data + check_start(lua, subject.size);

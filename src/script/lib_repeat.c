@@ -22,7 +22,8 @@ static int string_rep(lua_State *lua)
     text_init(&text, lua);
     char *data = text_reserve(&text, whole);
     memcpy(data, piece, size);
-    for (text.size = size; text.size < whole;) { /* doubles the text each time */
+    /* Each pass appends the result so far to itself, which doubles its length. */
+    for (text.size = size; text.size < whole;) {
         size_t part = MIN(text.size, whole - text.size);
         memcpy(data + text.size, data, part);
         text.size += part;

@@ -30,7 +30,7 @@ struct format {
 struct format_field {
     char letter;
     size_t size;
-    size_t padding; /* bytes before the field */
+    size_t padding; /* the number of alignment bytes before this field of the packed data */
 };
 
 static struct format format_of(lua_State *lua)
@@ -94,7 +94,8 @@ static size_t padding_for(const struct format *format, const struct format_field
     return (size - (offset & (size - 1))) & (size - 1);
 }
 
-/* Handles a format character that describes no value. */
+/* Handles a character of a struct format string that stands for no value, such as one that sets the
+ * byte order or the alignment. */
 static void read_control(struct format *format, char letter)
 {
     if (letter == '<' || letter == '>') {
@@ -201,7 +202,7 @@ static int pack(lua_State *lua)
     struct text text;
     struct format_field field;
     int argument = 2;
-    lua_pushnil(lua); /* so that errors report a missing argument as nil */
+    lua_pushnil(lua); /* push nil after the arguments, so errors report a missing one as nil */
     text_init(&text, lua);
     while (read_field(&format, text.size, &field)) {
         for (; field.padding > 0; --field.padding) text_append_byte(&text, '\0');

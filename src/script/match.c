@@ -147,7 +147,7 @@ static bool is_frontier(const struct pattern_match *match, const struct pattern_
 
 /* The current path through the pattern. The first path that reaches ITEM_END is the match. */
 struct path {
-    const struct pattern_item *item; /* the next item to match */
+    const struct pattern_item *item; /* the next item of the Lua pattern to match */
     const char *at;
     struct choice *choice; /* the top of the backtracking stack: its first free entry */
 };
@@ -179,7 +179,8 @@ static bool take_repeat(struct pattern_match *match, struct path *path)
     return true;
 }
 
-/* Matches a pattern item that has no alternatives. */
+/* Matches an item of a Lua pattern that can match in only one way, such as the start of a
+ * capture. */
 static bool take_special(struct pattern_match *match, struct path *path)
 {
     const struct pattern_item *item = path->item;

@@ -13,18 +13,18 @@
 
 enum item_kind {
     ITEM_END,
-    ITEM_BYTE,           /* a literal byte, which matches only itself */
-    ITEM_ANY,            /* `.`, which matches any byte */
-    ITEM_CLASS,          /* a character class, such as %a */
-    ITEM_SET,            /* a character set, such as [^a-z%d] */
-    ITEM_OPEN,           /* (, the start of a capture */
-    ITEM_POSITION,       /* (), a position capture */
-    ITEM_CLOSE,          /* ), the end of a capture */
+    ITEM_BYTE,     /* a literal byte, which matches only itself */
+    ITEM_ANY,      /* `.`, which matches any byte */
+    ITEM_CLASS,    /* a character class, such as %a */
+    ITEM_SET,      /* a character set, such as [^a-z%d] */
+    ITEM_OPEN,     /* `(` in a Lua pattern, which starts a capture */
+    ITEM_POSITION, /* `()` in a Lua pattern, which captures the current position in the string */
+    ITEM_CLOSE,    /* `)` in a Lua pattern, which ends a capture */
     ITEM_BACK_REFERENCE, /* %1, the text of an earlier capture */
     ITEM_BALANCE,        /* %b(), text between balanced delimiters */
     ITEM_FRONTIER,       /* %f[a-z], a frontier: where a run of the set's characters begins */
     ITEM_TAIL,           /* a final `$`, which matches the end of the string */
-    ITEM_ERROR,          /* a syntax error */
+    ITEM_ERROR,          /* stands for a syntax error at this place in the Lua pattern */
 };
 
 enum item_repeat {

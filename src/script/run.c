@@ -15,7 +15,8 @@ static void reply_ended(const struct script_run *run, const char *ending, struct
         buffer_printf(&text, " script: on @user_%s:%d.", run->is_function ? "function" : "script",
                       run->ended_line);
     output_rewind(call->writer->output, start);
-    if (call->is_failed) /* the error statistics have counted this call already */
+    /* A call that has failed already is in the error statistics, and must not be counted again. */
+    if (call->is_failed)
         reply_error_bytes(call, buffer_bytes(&text), false);
     else
         reply_error_format(call, "%.*s", (int)text.size, text.data);

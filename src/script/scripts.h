@@ -53,7 +53,7 @@ enum library_action {
     LIBRARIES_LOAD_REPLACE,
     LIBRARIES_APPEND, /* FUNCTION RESTORE with the policy APPEND: adds any number of libraries */
     LIBRARIES_REPLACE,
-    LIBRARIES_FLUSH,  /* replaces all libraries with `words`, which FUNCTION FLUSH leaves empty */
+    LIBRARIES_FLUSH,  /* replaces all libraries with those in `words`; FUNCTION FLUSH gives none */
     LIBRARIES_DELETE, /* FUNCTION DELETE; `words` holds the name of the library to delete */
 };
 

@@ -15,9 +15,12 @@
 
 #define SAMPLED_SIZE_MIN 32 /* Lua hashes every byte of a string that is shorter than this */
 /* In strings up to this length, Lua's hash function reads at least every fourth byte. */
-#define NAME_SIZE_MAX    127
-#define WHITES           3 /* the collector's two "white" bits, which mark garbage by turns */
-#define SWEEPING_STRINGS 2 /* the phase in which the collector walks the buckets */
+#define NAME_SIZE_MAX 127
+/* The mask of the two "white" bits of Lua's garbage collector. They mark dead objects in alternate
+ * cycles. */
+#define WHITES           3
+#define SWEEPING_STRINGS 2 /* the phase in which Lua's garbage collector sweeps the string table   \
+                            */
 
 /* Lua's internal allocation: it counts the bytes for the collector, and raises an error on failure.
  */

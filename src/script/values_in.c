@@ -28,7 +28,7 @@ void push_error_text(lua_State *lua, int index)
     lua_concat(lua, 2);
 }
 
-/* Wraps the value on top: { name = value }. */
+/* Replaces the value on top of the Lua stack by the table { name = value }. */
 static void wrap(lua_State *lua, enum kept name)
 {
     lua_createtable(lua, 0, 1);

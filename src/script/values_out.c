@@ -129,7 +129,7 @@ static void frame_push(struct reply_writing *writing, enum frame_kind kind, int 
         (struct reply_frame){ .kind = kind, .next = 1, .count = count };
 }
 
-/* Counts the items up to the first nil. */
+/* Counts the array items of the table on top of the Lua stack, up to the first nil. */
 static int count_items(lua_State *lua)
 {
     int count = 0;

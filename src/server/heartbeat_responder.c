@@ -26,7 +26,7 @@ struct responder_link {
     /* Owned, and shared with the cluster core; the state of the lease granted to this link's
      * peer. */
     struct lease_grant *grant;
-    struct buffer input; /* an incomplete heartbeat */
+    struct buffer input; /* the received bytes of a heartbeat message that is still incomplete */
     struct buffer output;
 };
 
@@ -38,7 +38,7 @@ struct heartbeat_responder {
     struct list arrivals;  /* owned; new links that the heartbeat thread has yet to take over */
     bool is_ending;
 
-    /* Used only by the responder thread. */
+    /* Only the thread that answers heartbeats uses the following fields. */
     struct list links; /* owned; the connections on which this thread answers heartbeats */
     struct number_map links_by_tag;
     uint64_t last_tag;

@@ -26,8 +26,10 @@ struct io_peer {
      * not stored here. */
     struct buffer overflow;
     size_t connection_count;
-    unsigned active_count; /* connections that sent something in this period of load balancing */
-    uint64_t cpu_ns;       /* the thread's CPU time at the start of this period of load balancing */
+    /* How many of the I/O thread's connections have sent input in the current period of load
+     * balancing. */
+    unsigned active_count;
+    uint64_t cpu_ns; /* the thread's CPU time at the start of this period of load balancing */
     time_ms stalled_ms;
 };
 
@@ -72,7 +74,8 @@ void io_threads_after_turn(struct server *server);
 
 /* Moves connections between threads. Call it when all inputs of the coming turn are known. */
 void io_moves_before_turn(struct server *server);
-/* Handles IO_RETURNED. `connection` is NULL if it was closed meanwhile. */
+/* Takes back a socket that an I/O thread has returned to the main thread (IO_RETURNED).
+ * `connection` is NULL if it was closed meanwhile. */
 void io_moves_on_return(struct server *server, struct connection *connection,
                         const struct io_socket *socket);
 /* Moves connections back to the main thread from I/O threads that are no longer used. */

@@ -12,7 +12,9 @@ struct keyring {
     struct tls_setup *setup;   /* owned; the TLS configuration in use, or NULL if TLS is off */
     struct certificates shown; /* what INFO shows about the loaded certificates */
     uint64_t digest;           /* a digest of the TLS files that `setup` was loaded from */
-    uint64_t generation;       /* counts reconfigurations; older reloads are discarded */
+    /* Counts the changes of the TLS configuration. A reload of certificates that began before the
+     * last change is discarded. */
+    uint64_t generation;
     bool is_reloading;
     time_ms reloaded_ms;
     /* For each certificate, the earliest time of the next warning about its expiry. */

@@ -44,7 +44,7 @@ struct pages {
     time_ms status_until_ms;
     pthread_mutex_t mutex; /* protects `readiness`, and is held only to copy that field */
     struct readiness readiness;
-    _Atomic time_ms turned_ms; /* when the loop last ran */
+    _Atomic time_ms turned_ms; /* when the main event loop last ran */
     /* When the event loop next updates `readiness`, `audience` and `turned_ms`. No other thread
      * uses this field. */
     time_ms facts_due_ms;

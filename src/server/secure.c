@@ -43,7 +43,7 @@ struct secure {
     /* The TLS handshake in progress, or NULL once it is done; owned, except while a worker runs
      * it. */
     struct handshake *handshake;
-    struct tls_link *link; /* owned; NULL until the handshake is done */
+    struct tls_link *link; /* owned; the connection's TLS state; NULL until the handshake is done */
     /* The encrypted bytes being sent. They must not move in memory until they are sent, because
      * io_uring reads them later. */
     struct buffer sending;

@@ -12,12 +12,15 @@ struct secure;
 /* What all encrypted connections of a server share. */
 struct encryption {
     struct keyring keyring;
-    struct worker_queues *queues; /* owned; for TLS jobs, which the node never sees */
-    bool is_used;                 /* TLS is or was enabled; if not, the loop skips all TLS work */
-    struct list handshakes;       /* the TLS handshakes in progress, oldest first */
-    struct list finished; /* finished TLS handshakes, owned; this turn's inputs point into them */
-    struct buffer plain;  /* all bytes decrypted in this iteration */
-    struct number_list ending;    /* connections to close once the node has their last bytes */
+    /* Owned; the worker queues for TLS jobs. The shell runs these jobs without involving the
+     * node. */
+    struct worker_queues *queues;
+    bool is_used;           /* TLS is or was enabled; if not, the loop skips all TLS work */
+    struct list handshakes; /* the TLS handshakes in progress, oldest first */
+    struct list finished;   /* finished TLS handshakes, owned; this turn's inputs point into them */
+    struct buffer plain;    /* all TLS input decrypted in this iteration of the event loop */
+    /* TLS connections to close once their last received bytes have been passed to the node. */
+    struct number_list ending;
     struct buffer tls_only_peers; /* bus_gate.c: peers that have refused a link without TLS */
     time_ms plain_ended_ms;       /* when bus_gate.c last closed bus links that lack TLS */
     time_ms next_watch_ms;
@@ -31,9 +34,10 @@ void secure_attach(struct server *server, struct connection *connection, struct 
 /* Starts the handshake, once the socket is connected between these endpoints. */
 void secure_begin(struct server *server, struct connection *connection,
                   const struct endpoint_names *names);
-/* Whether the node gets NODE_CONNECTED only after the handshake. */
+/* Whether the connection is reported to the node (NODE_CONNECTED) only after its TLS handshake. */
 bool secure_delays_connected(const struct connection *connection);
-/* True from secure_begin until the handshake has succeeded. */
+/* Whether the connection is in its TLS handshake: true from secure_begin until the handshake has
+ * succeeded. */
 bool secure_is_in_handshake(const struct connection *connection);
 /* Handles bytes received on a TLS connection. Returns true if OpenSSL has produced an answer of its
  * own, as when it refuses to renegotiate. The peer may be waiting for that answer, so the caller

@@ -21,7 +21,7 @@ import eirtest  # noqa: E402
 import streams  # noqa: E402
 
 Words = list[Any]
-REQUESTS = 100  # requests for each user, and as many ACL DRYRUNs
+REQUESTS = 100  # how many requests, and how many ACL DRYRUNs, are tried for each user
 KEYS = ["k*", "k?", "k[1-3]", "*1", "z*", "s*", "[a-m]*", "[^k]*", "h*", "l*", "k1", "*[0-4]", "?*"]
 CHANNELS = ["a", "h*", "k*", "?", "k[1-3]", "*o*"]
 RARE = ["allkeys", "resetkeys", "allchannels", "resetchannels", "alldbs", "resetdbs", "nocommands",
@@ -74,10 +74,11 @@ def refusals(reply: Any) -> list[str]:
 def is_comparable(words: Words) -> bool:
     name = words[0].lower()
     if name == b"pfmerge" and len(words) == 2:
-        # Valkey checks no key of a PFMERGE without sources, yet writes the destination.
+        # Do not compare a PFMERGE without source keys: Valkey checks no key permission for it, yet
+        # writes the destination.
         return False
     if name in (b"script", b"function") and words[1:2] == [b"kill"]:
-        return len(words) == 2  # Eir also accepts FORCE after KILL
+        return len(words) == 2  # skip KILL with an argument, because only Eir accepts FORCE there
     if name == b"xreadgroup" and b"STREAMS" in words[:4]:
         return False  # Valkey reports a syntax error; Eir sees a key that the user may not access
     if name == b"migrate":

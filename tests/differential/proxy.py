@@ -28,7 +28,7 @@ from resp_client import ReplyError, key_slot
 PINNED, ORDINARY, SPLIT = "pinned", "ordinary", "split"
 OPTIONS = {PINNED: {"cluster_pinned_databases": "0-15"}, ORDINARY: {},
            SPLIT: {"proxy_split_databases": "0-15"}}
-PIPELINES = 1, 1, 3, 10, 30, 100  # the lengths of pipelines
+PIPELINES = 1, 1, 3, 10, 30, 100  # the possible numbers of requests in one pipeline
 BATCHES_PER_MOVE = 3  # the most batches sent during a slot move; then the test waits for its end
 
 SPLIT_COMMANDS = {"mget", "mset", "del", "unlink", "exists", "touch"}
@@ -53,7 +53,7 @@ class Mover:
         self.nodes, self.random = cluster.primaries(), random.Random(seed)
         self.owners = {slot: cluster.primary_of(slot) for slot in sorted(slots)}
         self.unmoved = set(slots)
-        self.moves = []  # the list of slots of each move
+        self.moves = []  # for each slot migration, the list of its slots
         self.source = self.target = None
         self.age = 0
 
@@ -102,7 +102,8 @@ class Comparison(differential.Comparison):
         self.mover = Mover(cluster, set(slots), seed)
         # `queued` holds the requests since MULTI, as far as Eir's replies show them to be queued.
         self.database, self.queued = 0, None
-        # The slots of the watched keys, and the index of the latest slot move at the first WATCH.
+        # `watched` holds the slots of the watched keys. `watched_at` is the index in `mover.moves`
+        # of the slot move that was the latest when the first WATCH was sent.
         self.watched, self.watched_at = set(), 0
 
     # Generating the stream of requests.
@@ -253,7 +254,9 @@ class Comparison(differential.Comparison):
                         for side in (self.theirs, self.ours))
         for place in sorted(set(theirs) | set(ours)):
             one, other = theirs.get(place), ours.get(place)
-            if one and other and one[0] != "string":  # compare without the DUMP payload
+            # Ignore the DUMP payload of values other than strings: a slot move may change how they
+            # are encoded.
+            if one and other and one[0] != "string":
                 one, other = (state[:3] + (None,) + state[4:] for state in (one, other))
             if not (one and other and contents.is_equal(one, other)):
                 self.note("state", [b"(STATE)", b"%d" % place[0], place[1]], one, other)
@@ -264,7 +267,8 @@ class Comparison(differential.Comparison):
 
     def run(self, commands, keep_going=False, progress=lambda done: None):
         for done in range(differential.BATCH, commands + 1, differential.BATCH):
-            # With a hash tag, commands of several keys run outside pinned databases too.
+            # If the databases are not pinned, give the keys a hash tag in some batches, so that
+            # multi-key commands can succeed there too.
             self.generator.is_clustered = self.kind != PINNED and done % 1000 >= 600
             self.batches([self.next() for _ in range(differential.BATCH)])
             if done % differential.ROUND == 0 or done + differential.BATCH > commands:

@@ -22,7 +22,8 @@ import streams
 UNSTEADY = (replies.ANY_VALUE | replies.DRAWS | set(replies.TIMES) | set(replies.SCANS)
             | {"dump", "spop", "object|encoding", "object|refcount", "sort", "sort_ro", "xpending",
                "xinfo|stream", "xinfo|consumers"})
-# Commands whose replies have no fixed order. Those added here reply with maps in RESP3.
+# Commands whose replies have no fixed order: those in replies.SORTED, and four that reply with maps
+# in RESP3.
 UNORDERED = replies.SORTED | {"lcs", "xinfo|groups", "xread", "xreadgroup"}
 ATOMS = ["nil", "true", "false", "0", "1", "-1", "2", "3", "255", "1.5", "-2.75", "1e15", "2^53",
          "1/3", "1e-7", "''", "'a'", "'12'", "'hello world'", "'%a+'", "'(l)(.)'", "'[1,[2]]'",
@@ -102,7 +103,7 @@ def neutral(words: list[bytes]) -> list[bytes]:
 
 
 class Listener:
-    """A replica that only reads the stream."""
+    """A mock replica that reads the server's replication stream without applying it."""
 
     def __init__(self, server: eirtest.Server) -> None:
         self.client = server.client()
@@ -141,7 +142,8 @@ def adds_to_groups(ours: list[list[bytes]], theirs: list[list[bytes]], sent: str
 def compare(servers: Any, arguments: argparse.Namespace) -> int:
     comparison = differential.Comparison(servers[0].port, servers[1].port, arguments.seed,
                                          arguments.protocol, is_member=bool(arguments.member))
-    # Keys expire only when a script accesses them, at the same place in both replication streams.
+    # Turn off active expiry. Keys then expire only when a script accesses them, so their deletions
+    # appear at the same place in both servers' replication streams.
     for server in servers:
         server.call("DEBUG", "SET-ACTIVE-EXPIRE", 0)
     listeners = [Listener(server) for server in servers]

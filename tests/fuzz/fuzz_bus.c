@@ -9,7 +9,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define NOW_MS 5000
-#define TOKEN  77 /* the tenure token that heartbeats in the fuzz corpus carry */
+#define TOKEN  77 /* identifies the primary's tenure in the heartbeats of the fuzz corpus */
 
 static void check_written(const struct cluster_message *message)
 {

@@ -1,5 +1,6 @@
-/* Fuzzes the file of events: what is read is plain text with growing ids, and survives a round
- * trip. Each input is also read with its checksums corrected, which mutations would never find. */
+/* Fuzzes the parser of the file in which a node keeps its events. Parsed events must be plain text
+ * with increasing ids, and be unchanged after writing and reading them again. Each input is also
+ * parsed with its checksums corrected, since random mutations would never produce valid ones. */
 #include "base/crc32c.h"
 #include "base/ensure.h"
 #include "node/core/events.h"

@@ -1,7 +1,7 @@
-/* Fuzzes group messages, with the requests and deltas in them. The input is metadata and then
- * messages, each part with two bytes of length in front. What is understood is written again as the
- * same bytes, and any request leaves metadata that can be read. The checksums of messages are added
- * here, because a mutation would hardly ever get past them. */
+/* Fuzzes the messages of the consensus group, with the requests and metadata deltas in them. The
+ * input is metadata followed by messages, each with a two-byte length prefix. Whatever is decoded
+ * must encode to the same bytes again, and the metadata must stay readable after any request. The
+ * messages' checksums are added here, because a mutation would hardly ever match them. */
 #include "base/crc32c.h"
 #include "cluster/consensus/delta.h"
 #include "cluster/consensus/group_messages.h"

@@ -1,5 +1,5 @@
-/* Fuzzes health reports: any bytes are refused or understood, what is understood is written again
- * as the same bytes, and the verdict can be given and printed with it. */
+/* Fuzzes the decoder of a node's health report. An accepted report must encode to the same bytes
+ * again, and it must be possible to compute and print the cluster's health from it. */
 #include "cluster/codec/cursor.h"
 #include "cluster/health.h"
 

@@ -1,9 +1,10 @@
 /* Fuzzes the JSON parser, paths and commands. Each line of the input is a command, with tabs
  * between its words, or else a text for the parser alone.
  *
- * A primary runs the commands on a small and a large document. A replica gets what it propagates,
- * and has its documents rebuilt from their payloads each time, so that they are cut into other
- * runs. Both must keep the same canonical text, in which every value is found where it stands. */
+ * A primary runs the commands on a small and a large document, and a replica applies what the
+ * primary propagates. The replica's documents are rebuilt from their DUMP payloads each time, so
+ * that their text is stored in different pieces. Both nodes must keep the same canonical text, and
+ * a lookup must find every value at its place in that text. */
 #include "commands/commands.h"
 #include "persist/dump.h"
 #include "types/json/document.h"

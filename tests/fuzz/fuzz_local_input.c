@@ -20,7 +20,8 @@ static void read_state(struct bytes text)
         ensure(strcmp(state.options.items[i], again.options.items[i]) == 0);
     ensure(state.node_count == again.node_count);
     for (size_t i = 0; i < state.node_count; i++) {
-        /* To kill(2), a negative pid means a process group. */
+        /* A parsed pid must never be negative, because kill(2) would then signal a whole process
+         * group. */
         ensure(state.nodes[i].process.pid >= 0);
         ensure(state.nodes[i].process.pid == again.nodes[i].process.pid);
         ensure(state.nodes[i].port <= LOCAL_PORT_MAX);

@@ -11,7 +11,8 @@ static const char check[] =
     /* Skip data that cannot be unpacked because of a nil key: cmsgpack packs a table that is nested
      * too deeply as nil, even where it is a key. */
     "if select(2, pcall(cmsgpack.unpack, packed)) == 'table index is nil' then return end\n"
-    "packed = cmsgpack.pack(cmsgpack.unpack(packed))\n" /* this round trip drops nils in tables */
+    /* Make one round trip before comparing sizes, because the first one drops nils from tables. */
+    "packed = cmsgpack.pack(cmsgpack.unpack(packed))\n"
     "local again = cmsgpack.pack(cmsgpack.unpack(packed))\n"
     "if #again ~= #packed then error(string.format('%q became %q', packed, again)) end\n";
 

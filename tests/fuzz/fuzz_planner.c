@@ -1,6 +1,7 @@
-/* Fuzzes the planner and its messages. The input is metadata, then reports and steps, each part
- * with two bytes of length in front. What is understood is written again as the same bytes, and the
- * planner has an answer for any metadata that can be read, with any reports. */
+/* Fuzzes the planner and the parsers of its messages. The input holds cluster metadata, then
+ * members' reports and planner steps, each preceded by its length in two bytes. Whatever parses
+ * must encode to the same bytes again. The planner must return a plan for any metadata and reports
+ * that parse. */
 #include "base/memory.h"
 #include "cluster/planner/planner.h"
 

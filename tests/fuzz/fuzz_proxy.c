@@ -1,8 +1,10 @@
-/* Fuzzes both ends of the proxy's hops: its parsers and merging, and then two primaries.
+/* Fuzzes both ends of the connections on which the proxy forwards requests (hops). The input goes
+ * first to the proxy's parsers and reply merging, and then to two primaries.
  *
- * For the nodes the input is a script. Clients of proxy-port send requests. Both ends of their hops
- * and subscription links get messages, frames, replies and raw bytes in any order, in addition to
- * the true ones or in their place. Whatever happens, nothing is left when all clients have gone. */
+ * For the primaries, the input is a list of actions. Clients of proxy-port send requests. Both ends
+ * of their hops and subscription links get messages, frames, replies and raw bytes in any order, in
+ * addition to the real traffic or in its place. Once all clients have gone, none of their state may
+ * remain. */
 #include "node/proxy/merge.h"
 #include "node/proxy/protocol.h"
 #include "node/proxy/proxy.h"
@@ -148,9 +150,9 @@ static const char *const requests[] = {
     "UNKNOWN",
 };
 
-/* The requests that fuzz input bytes of 216 and above select. Those bytes would otherwise wrap
- * around the table `requests` a fifth time. Only the second node has proxy-announce, so
- * transactions and scripts cross between a node with that option and one without. */
+/* Further requests for the fuzzer, selected by input bytes of 216 and above; lower bytes cover the
+ * table `requests` four times. Only the second of the two nodes has proxy-announce, so transactions
+ * and scripts are forwarded between a node with that option and one without. */
 static const char *const cluster_requests[] = {
     "CLUSTER SLOTS",
     "CLUSTER SHARDS",
@@ -225,7 +227,8 @@ static void start_world(void)
     open_client(0, 0, CONNECTION_PROXIED);
     buffer_append_text(&world.clients[0]->inbox, "SET a 1\r\nSET b 1\r\n");
     pass(40, 10);
-    /* Each node must have got one key through the proxy, or the fuzzed steps would test little. */
+    /* Check the set-up: the proxy must have delivered one of the two SETs to each node. Without a
+     * working proxy the fuzzer would test little. */
     for (int side = 0; side < 2; side++)
         ensure(keyspace_count(world.shells[side].node->keyspace, 0) == 1);
     ensure(world.shells[1].node->config->standalone.proxy_announce.port != 0);
@@ -234,7 +237,9 @@ static void start_world(void)
 
 /* ---- the script ---------------------------------------------------------------------------- */
 
-/* A step is three bytes: its kind, a client or an end of a hop, and a value. */
+/* The kinds of step in the fuzzer's input. Each step is three bytes: its kind, the connection that
+ * it acts on, and an argument. The connection is a client's, or one end of a link from the proxy to
+ * a primary. */
 enum step {
     OPEN,
     REQUEST,
@@ -354,7 +359,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     pass(4, 1);
     close_clients();
-    /* Subscription links outlive their subscribers for a second or two. */
+    /* Give the proxy time to release everything. Its Pub/Sub links to other nodes stay open for a
+     * second or two after their subscribers have left. */
     for (int left = 100; left > 0 && is_anything_left(); left--) {
         /* If the fuzzer has corrupted any traffic, close the connections between the nodes. The
          * proxy keeps a disconnected client until its replies arrive, and a corrupted connection

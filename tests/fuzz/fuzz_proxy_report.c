@@ -1,5 +1,5 @@
-/* Fuzzes messages for the proxy: any bytes are refused or understood, and what is understood is
- * written again as the same fields. */
+/* Fuzzes the parsers of the bus messages that a node sends to another node's proxy. Any input must
+ * either be refused, or parse into fields that encode to the same bytes again. */
 #include "cluster/codec/cursor.h"
 #include "cluster/codec/proxy_report.h"
 

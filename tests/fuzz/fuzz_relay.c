@@ -48,7 +48,7 @@ static void check_parsers(struct bytes input)
 
 /* ---- the nodes ----------------------------------------------------------------------------- */
 
-static uint64_t served; /* relayed sessions that were seen */
+static uint64_t served; /* how often check_node has seen the session of a relayed client */
 
 static void check_node(const struct node *node)
 {

@@ -14,7 +14,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 #define NODE_COUNT 3
 #define PASSWORD   "secret"
-#define REPLY_MAX  (SENTINEL_INPUT_MAX + KIB) /* PING repeats its argument */
+/* The largest allowed reply. It exceeds the input limit, because PING echoes its argument. */
+#define REPLY_MAX (SENTINEL_INPUT_MAX + KIB)
 
 static void update(struct sentinel *sentinel, unsigned bits)
 {

@@ -46,7 +46,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (const struct toy_wire *wire = toy->wires; wire < toy->wires + toy->wire_count; wire++) {
         if (wire->from != VOTER || wire->to != ASKER || !wire->is_up) continue;
         event.link = wire->in;
-        break; /* a later link between these nodes carries only heartbeats */
+        break; /* use the first link: any later one between these nodes is only for heartbeats */
     }
     ensure(event.link != 0);
     toy_step(toy, ASKER, event);

@@ -7,7 +7,7 @@
 
 #define MARKS_MAX 256
 
-static const char *reached[MARKS_MAX]; /* the names of the marks reached, as string literals */
+static const char *reached[MARKS_MAX]; /* names of the coverage marks reached; string literals */
 static size_t reached_count;
 
 void marks_reset(void)

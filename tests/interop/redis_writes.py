@@ -1,5 +1,6 @@
-"""Random writes on every type but streams, with the options of Redis 8.8, and a way to compare the
-data of two servers. A server answers an error to what it lacks, which is as good as any reply."""
+"""Generates random writes on every data type but streams, with the options of Redis 8.8, and
+compares the data of two servers. A server that lacks a command or option replies with an error,
+which the tests tolerate."""
 import random
 import re
 from typing import Any
@@ -7,7 +8,7 @@ from typing import Any
 from resp_client import Client, ReplyError
 
 DATABASES = 2
-SHORT_MS = 3  # every TTL is either this short, or very long
+SHORT_MS = 3  # the short TTL of the random writes; all their other TTLs are very long
 
 # Templates of random writes. (a|b) means a or b, and [a] is optional. $ with a lower-case letter is
 # a key that is meant for one type ($k: any type), and with a capital a value from VALUES. BITFIELD
@@ -108,7 +109,9 @@ VALUES = {
     "P": ["1", "2", "3"],
     "F": ["0.5", "-1.25", "3", "0.1"],
     "S": ["0", "1", "-2", "0.5", "7", "inf", "-inf"],
-    "D": ["9555e8555c62dcfd", "0000000000000000"],  # value digests; the first is that of "hello"
+    # Digests of string values, for commands that compare by digest. The first is the digest of
+    # "hello".
+    "D": ["9555e8555c62dcfd", "0000000000000000"],
     "T": ["1", "4102444800000", "4102444800001", "4102444900000"],
     "E": ["EX 9000", "PX 1", "PX %d" % SHORT_MS, "PXAT 1", "EXAT 4102444800", "PXAT 4102444800001"],
 }

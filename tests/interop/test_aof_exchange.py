@@ -90,7 +90,8 @@ class Rolling(mixed_stories.InPlace):
         """Restarts the node with another program. Saves a snapshot only when changing from or to
         the first release, which has no AOF."""
         if kind_of(node) == RELEASED:
-            # Wait for the next second, because the files record their times in seconds.
+            # Wait for the next second, so that the new snapshot counts as newer than the files of
+            # the node's last run. The files record their times in whole seconds.
             wait_until(lambda: int(time.time()) > self.stopped.get(node, 0))
         else:
             aof_files.wait_rewritten(node)
@@ -169,8 +170,8 @@ class Rolling(mixed_stories.InPlace):
         primary.program = program_of(EIR)
         nodes = [replica.start(), primary.start()]
         self.assertEqual(voters.wait_writer(nodes).call("GET", "k"), b"new")
-        # The replica saves its old data to a file, because nothing proves that the primary's AOF
-        # was newer.
+        # Expect the replica to save the data that it discards to removed-*.rdb, because it has no
+        # proof that the primary's AOF was newer.
         wait_until(lambda: glob.glob(os.path.join(replica.folder, "removed-*.rdb")))
 
     @eirtest.needs_release(1)

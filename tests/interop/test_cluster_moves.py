@@ -37,7 +37,8 @@ def write_all(call, tag):
 
 
 def read_all(call, tag):
-    """{key: (what DUMP says, whether it expires)}"""
+    """Returns a dict that maps each test key with this hash tag to its DUMP payload and whether it
+    has an expiry time."""
     found = {}
     for name in KEYS:
         key = name.replace("{}", tag)
@@ -131,7 +132,8 @@ class Resharding(TestCase):
             end.close()
 
     def test_nodes_reach_each_other_by_their_own_addresses(self):
-        """The host name that a person gives eir-cli may mean another machine to the nodes."""
+        """In MIGRATE, eir-cli must name the target by the address that the nodes use. The address
+        on its command line may lead to another machine when a node connects to it."""
         one, two, _ = self.create(bind=("127.0.0.1", "127.0.0.2"),
                                   commandlog_execution_slower_than=0)
         tag = tags_of([0])[0]
@@ -194,7 +196,8 @@ class Resharding(TestCase):
 
 
 def hide(node, key, value):
-    """A key at a node that does not own its slot, as a move that broke off leaves it."""
+    """Creates a key on a node that does not own the key's slot, as an interrupted slot migration
+    can do."""
     slot = key_slot(key)
     with node.client() as client:
         other = next(row["id"] for row in eirtest.cluster_nodes(client)
@@ -267,8 +270,9 @@ class Interruptions(TestCase):
         self.assertIn("Case 1", self.finish())
 
     def test_the_target_comes_back_after_a_repair(self):
-        """The first repair leaves the slot with its owner. When the target is back, a second repair
-        returns the keys that had already moved."""
+        """The target of a slot move dies halfway. A first `--cluster fix` leaves the slot with the
+        source. When the target is back, a second fix moves the keys that it had received back to
+        the source."""
         target = self.kill_target()
         wait_same_view([self.nodes[2]], 3, dead=[row["id"] for row in
                                                  eirtest.cluster_nodes(self.nodes[2].client())

@@ -1,5 +1,6 @@
-"""A Valkey node meets a cluster in consensus mode: an operator's MEET switches consensus off, a
-stray one does not, and `cluster-consensus yes` refuses both."""
+"""Tests a Valkey node that tries to join a cluster in consensus mode. An operator's CLUSTER MEET
+switches consensus off to admit it; a stray MEET message does not. With `cluster-consensus yes`, the
+node is refused in both cases."""
 import eirtest
 import mixed_stories
 import voters
@@ -42,8 +43,9 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
         self.expect_still_fails_over(cluster)
 
     def test_a_stray_meet_switches_three_open_shards_off(self):
-        """Leaving consensus mode is right here: three shards can fail over in classic mode too, and
-        `--cluster add-node` sends such a MEET."""
+        """An unexpected MEET from a Valkey node must switch a cluster of three shards to classic
+        mode. That is right because three shards can fail over in classic mode too, and `--cluster
+        add-node` sends such a MEET."""
         cluster, guest = self.form(3, 1), self.start_node(VALKEY)
         guest.call("CLUSTER", "MEET", "127.0.0.1", cluster.nodes[0].port)
         voters.wait_classic(cluster)
@@ -59,7 +61,8 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
 
     def test_yes_does_not_count_on_a_downgraded_member(self):
         cluster = self.form(2, 2, cluster_consensus="yes")
-        # The downgraded node gets Eir's own packets until its first PONG shows that it is Valkey.
+        # The node that is downgraded to Valkey may warn of unknown packets. Its peers send it
+        # Eir-only packets until its first PONG shows that it runs Valkey.
         self.expected_warnings = ["unknown packet type"]
         older = cluster.replicas_of(cluster.primary_of(16000))[0]
         self.restart_as(older, VALKEY)
@@ -75,7 +78,8 @@ class Meet(voters.VotersCase, mixed_stories.InPlace):
 
     def test_yes_replaces_a_primary_that_returns_downgraded(self):
         cluster = self.form(2, 2, cluster_consensus="yes")
-        # The downgraded node is sent Eir's packets until its first PONG shows that it runs Valkey.
+        # Expect a warning from the node that is downgraded to Valkey: its peers keep sending it
+        # Eir's own packet types until its first PONG shows that it runs Valkey.
         self.expected_warnings = ["unknown packet type"]
         # A full sync is aborted when the downgraded primary is marked FAIL.
         self.expected_warnings.append("RDB transfer terminated")

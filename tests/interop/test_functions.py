@@ -73,7 +73,7 @@ class Functions(eirtest.TestCase):
     def test_commands_are_described_alike(self):
         clients = self.start_server().client(protocol=3), self.start_peer().client(protocol=3)
         runners = ["eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro"]
-        # Leaves out the KILL subcommands, which have a FORCE option in Eir.
+        # Do not compare SCRIPT KILL and FUNCTION KILL, because only Eir gives them a FORCE option.
         others = [name for name in clients[1].call("COMMAND", "LIST")
                   if name.startswith((b"script|", b"function|")) and not name.endswith(b"kill")]
         questions = [(word, name) for name in runners + others for word in ("INFO", "DOCS")]

@@ -39,7 +39,8 @@ class Upgrade(mixed_stories.InPlace):
         wait_until(lambda: ADVICE in new.log() and "release without functions" in new.log())
 
         syncs = info(new, "stats")["sync_full"]
-        # Changes the replication id twice, so that the former id is replaced too.
+        # Force a full sync by changing the replication id. Do it twice, because a primary also
+        # accepts a partial sync for its previous id.
         new.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2)
         new.call("CLIENT", "KILL", "TYPE", "replica")
         wait_until(lambda: info(new, "stats")["sync_full"] != syncs)

@@ -56,7 +56,8 @@ class Older:
                       ("EVAL", "return server.call('JSON.SET', 'd', '$', 1)", 0)):
             self.assertIn(REFUSED, str(ask(ours, *words)))
 
-        # The older replica is disconnected for a moment, and would continue by a partial sync.
+        # Write a JSON key while the replica with the older version is briefly disconnected. That
+        # replica must then be refused, although it could otherwise continue by a partial sync.
         ours.call("SET", "k", "old")
         eirtest.wait_replicated(ours)
         older.call("CONFIG", "SET", "primaryauth", "wrong")
@@ -66,8 +67,9 @@ class Older:
         wait_until(lambda: "cannot hold JSON" in ours.log() and "has JSON" in older.log(), 20)
         self.assertFalse(is_linked(older))
 
-        # The older replica needs a full sync. In a partial sync it would skip the JSON.SET in the
-        # backlog, and the RENAME would then not replace its string `k`.
+        # Once all JSON keys are deleted, the replica of the older release may reconnect, but must
+        # get a full sync. In a partial sync it would skip the JSON.SET in the backlog, and the
+        # RENAME would then not replace its string key `k`.
         ours.call("RENAME", "d", "k")
         ours.call("COPY", "k", "d")
         ours.call("DEL", "k", "d")

@@ -14,7 +14,8 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
     """The tests of a cluster that mixes this build with an earlier release. Each subclass names one
     release."""
     old = None
-    # Whether the old release has consensus mode, and proves the password on the bus.
+    # Whether the old release supports consensus mode and password authentication on the cluster
+    # bus.
     has_consensus = False
 
     def test_released_voters_elect_a_replica_of_today(self):
@@ -93,8 +94,9 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
 
 
 def older(*own_cases):
-    """A decorator that limits an older release's tests in CI to rolling upgrades, a failover each
-    way, and `own_cases`."""
+    """A decorator for a class of tests against an older release. CI runs only its rolling upgrades,
+    one failover in each direction between the releases, and `own_cases`. The other cases need
+    --soak."""
     return eirtest.soak_except("test_a_released_cluster_is_upgraded_node_by_node",
                                "test_a_cluster_with_a_password_is_upgraded_node_by_node",
                                "test_released_voters_elect_a_replica_of_today",

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""The reference has exactly the commands that Valkey lacks: no row forgets its `is_ours`."""
+"""Checks that the reference documentation lists exactly the commands that Eir has and Valkey lacks.
+This catches a row of the command table that fails to set `is_ours`."""
 import os
 import re
 import sys

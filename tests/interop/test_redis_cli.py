@@ -8,7 +8,8 @@ from formats import redis_data
 
 
 def first_database(server):
-    """MIGRATE sends the time that is left, so only whether a key expires is the same afterwards."""
+    """Returns the contents of database 0, with each expiry time reduced to whether there is one.
+    MIGRATE sends the remaining TTL, so the exact times differ after a migration."""
     return {part: value > 0 if part[-1] == "expiry" else value
             for part, value in redis_data.state_of(server).items() if part[0] == 0}
 

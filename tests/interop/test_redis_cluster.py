@@ -179,8 +179,9 @@ class Replacement(eirtest.TestCase):
             self.fail_over(eir[shard], redis + eir)
             for replica in redis[shard], eir[3 + shard]:
                 self.wait_following(replica, eir[shard])
-            # If Redis hears of the failover from the old primary first, it stays that one's replica
-            # and gets the new stream through it.
+            # For the shard's other Redis replica, check only that it gets the new primary's
+            # replication stream. If it hears of the failover from the old primary first, it stays
+            # attached to the old primary, which passes the stream on.
             history = field(eir[shard], "master_replid")
             wait_until(lambda: field(redis[3 + shard], "master_replid") == history
                        and field(redis[3 + shard], "master_link_status") == "up")
@@ -264,8 +265,9 @@ class Replacement(eirtest.TestCase):
 
     @unittest.skipIf(eirtest.redis() and eirtest.redis_version() < (8, 0), "needs Redis 8")
     def test_redis_does_not_take_an_announced_address_for_its_secret(self):
-        """Redis replaces its internal secret with a peer's secret that sorts before it. The
-        announced address 0.0.0.0 would always sort first, if Redis mistook it for a secret."""
+        """Redis must not mistake the address that an Eir node announces for an internal secret.
+        Redis adopts a peer's secret if that sorts before its own, so the test announces 0.0.0.0,
+        which would always sort first."""
         redis, = self.start_redis_cluster(1, 0).nodes
         secret = redis.call("DEBUG", "INTERNAL_SECRET")
         node, = self.add_replicas([redis], cluster_announce_client_ipv4="0.0.0.0")

@@ -1,4 +1,5 @@
-"""A configuration and an ACL file of Redis start Eir, or are refused by name and with a reason."""
+"""Tests Eir with the configuration and ACL files of Redis. Eir must either start, or name what it
+refuses and give a reason."""
 import pathlib
 
 import eirtest
@@ -125,7 +126,9 @@ class WrittenByRedis(Files):
         for number, name in enumerate(names):
             client.call("ACL", "SETUSER", f"deny{number}", "on", "+@all", "-" + name)
             client.call("ACL", "SETUSER", f"allow{number}", "on", f"(+{name})")
-        client.call("DEBUG", "CONFIG-REWRITE-FORCE-ALL")  # also writes hidden and default options
+        # Make Redis write all options to its configuration file, including hidden ones and those
+        # with default values.
+        client.call("DEBUG", "CONFIG-REWRITE-FORCE-ALL")
         text = self.path(redis).read_text()
 
         server = self.with_file(text, "--dir", "{folder}").start()

@@ -76,8 +76,9 @@ class Writes:
         operator = self.pick([], ["="], ["~"])
         limit = self.sometimes("LIMIT", self.pick(0, 3, 8), share=0.5) if operator == ["~"] else []
         if operator == ["~"] and mode and mode[0].upper() == "ACKED":
-            # The primary's result of an approximate ACKED trim can be known only with MAXLEN and
-            # LIMIT. In that very case a Redis replica ends with a different result.
+            # A replica can reproduce an approximate (~) ACKED trim only if the command has both
+            # MAXLEN and LIMIT, so use that form unless `lossy` is set. With `lossy`, avoid that
+            # form, because a Redis replica gets a different result for it.
             if self.lossy:
                 limit = limit if is_by_id else []
             else:
@@ -179,8 +180,9 @@ def group_state(group, lists):
 
 
 def state(client, key, lists):
-    """Returns a stream's state, without consumers' times, the groups' lag and the counts of radix
-    tree nodes. `lists` says which consumers are included."""
+    """Returns a stream's state for comparison between servers, without consumers' times, the
+    groups' lag and the counts of radix tree nodes. Includes only the consumers for which
+    `lists(consumer)` is true."""
     info = client.call("XINFO", "STREAM", key, "FULL", "COUNT", 0)
     return {"groups": [group_state(group, lists) for group in info[b"groups"]],
             **{name: info[name.encode()] for name in (

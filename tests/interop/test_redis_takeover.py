@@ -1,4 +1,5 @@
-"""Eir takes over from a Redis server: who goes on by partial sync, and what becomes of the AOF."""
+"""Tests Eir taking over from a Redis primary: which replicas can continue with a partial sync, and
+what happens to the AOF."""
 import os
 import shutil
 
@@ -72,7 +73,8 @@ class Takeover(eirtest.TestCase):
         sibling = self.start_replica(redis, appendonly="yes")
         chained = self.start_replica(heir, appendonly="yes")
         redis.call("HSET", "hash", "field", "value")
-        # With a field's expiry in the data, Redis could not load a snapshot of Eir.
+        # Give a hash field an expiry, which makes Eir's snapshots unreadable for Redis. So after
+        # the failover, Redis can follow Eir only by a partial sync.
         redis.call("HEXPIRE", "hash", 1000, "FIELDS", 1, "field")
         write_as_redis(redis, "a")
         wait_synced(sibling, redis)
@@ -82,7 +84,8 @@ class Takeover(eirtest.TestCase):
         for replica in redis, sibling, chained:
             wait_synced(replica, heir)
             self.assertEqual(replica.call("GET", "b"), b"1")
-        # The only full sync is the initial sync of `chained`.
+        # The failover must have caused no full sync. The only one counted is the initial sync of
+        # the new primary's own replica.
         self.assertEqual(info(heir, "sync_full"), "1")
         self.assertEqual(info(heir, "redis_version"), "7.2.4")
         for server in heir, sibling, chained:
@@ -160,8 +163,8 @@ class Takeover(eirtest.TestCase):
         self.assertEqual(info(valkey, "unexpected_error_replies"), "0")
 
     def test_redis_is_told_why_it_gets_no_full_sync(self):
-        # Eir recognizes Redis 8 and later by the handshake, and so sends it no snapshot from a
-        # file.
+        # With Redis 8 or later, test with repl-diskless-sync off. Eir recognizes such a replica by
+        # its handshake, and even then sends it no snapshot from a file.
         is_known = eirtest.redis_version() >= (8, 0)
         server = self.start_server(repl_diskless_sync="no" if is_known else "yes", **QUICK)
         server.call("HSETEX", "hash", "EX", 1000, "FIELDS", 1, "field", "value")

@@ -1,7 +1,8 @@
-"""What a real Redis replicates or writes to its AOF has the same result here, and what clients of
-Eir may use of it reaches older replicas as commands that they know.
+"""Tests that the commands which a real Redis replicates or writes to its AOF have the same result
+in Eir. Where Eir's own clients may use such a command, it must reach older replicas as commands
+that they know.
 
-EIR_SEED and EIR_ROUNDS choose another random run, or a longer one."""
+EIR_SEED chooses another random run, and EIR_ROUNDS a longer one."""
 import os
 import random
 import shutil
@@ -57,8 +58,8 @@ class Following(eirtest.TestCase):
 class RandomWrites(Following):
     def check(self, forms, **options):
         if eirtest.redis_version() == (8, 0):
-            # Redis 8.0 replicates HINCRBYFLOAT as HSET, so that its own replicas lose the field's
-            # expiry too.
+            # Leave out HINCRBYFLOAT. Redis 8.0 replicates it as HSET, which drops the field's
+            # expiry time on any replica, even a Redis one.
             forms = [form for form in forms if not form.startswith("HINCRBYFLOAT")]
         primary = self.start_primary(appendonly="yes")
         expected = self.compare_rounds(primary, [self.follow(primary, **options)], forms)

@@ -1,4 +1,5 @@
-"""Restoring backups of Valkey and of earlier releases, and with their nodes in the cluster."""
+"""Tests restoring backups that were taken from Valkey or from earlier Eir releases, and restoring
+into clusters that contain such nodes."""
 import shutil
 import tempfile
 

@@ -34,7 +34,8 @@ CHANNELS = {"+sdown", "+odown", "+switch-master", "+slave"}
 
 
 class Side:
-    """A primary with two replicas, and the ports of three Sentinels."""
+    """One side of the comparison between Eir and Valkey: a primary, its two replicas, and three
+    Sentinel ports."""
 
     def __init__(self, primary, replicas, ports):
         self.primary, self.replicas, self.port = primary, replicas, ports[0]

@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""From Valkey with Sentinels to a cluster of one shard, as docs/standalone.md has it."""
+"""Tests the migration from Valkey with Sentinels to an Eir cluster of one shard, as
+docs/standalone.md describes it."""
 import glob
 import os
 import shutil
@@ -89,7 +90,8 @@ class WayIn(one_shard.TestCase, encrypted.EncryptedCase):
         return server
 
     def start_old(self, **options):
-        """A primary with two replicas and three Sentinels."""
+        """Starts the Valkey deployment to migrate from: a primary, two replicas and three
+        Sentinels."""
         options.update(requirepass=PASSWORD, primaryauth=PASSWORD)
         primary = self.new_valkey(**options).start()
         replicas = [self.new_valkey(replicaof=("127.0.0.1", primary.port), **options).start()

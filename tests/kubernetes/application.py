@@ -10,7 +10,8 @@ from typing import Optional
 from resp_client import Client, ClusterClient, ReplyError
 
 PORT, PROXY_PORT = 6379, 6380
-# What a client gets while nodes stop, start or change roles. Any other error fails the step.
+# The errors that a client may get while nodes stop, start or change roles. Any other error fails
+# the current step of the test scenario.
 TRANSIENT = ("CLUSTERDOWN", "TRYAGAIN", "LOADING", "MASTERDOWN", "READONLY", "MOVED")
 
 
@@ -86,7 +87,8 @@ class Caller(threading.Thread):
 
 
 def lost_keys(login: Login, numbers: range) -> list[int]:
-    """Those of the writer's keys that are missing or wrong."""
+    """Reads key:N for each N in `numbers`. Returns the numbers whose key is missing or has a wrong
+    value."""
     lost = []
     asked = {"": list(numbers)}
     while asked:

@@ -13,7 +13,7 @@ from resp_client import Client, ReplyError
 
 CHART = os.path.normpath(os.path.join(os.path.dirname(__file__), "..", "..", "packaging", "helm"))
 IMAGE = {"image.repository": "localhost/eir", "image.tag": "test", "image.pullPolicy": "Never"}
-# Ten pods must fit on a small node.
+# Helm values that keep each pod's resources low, so that ten pods fit on a small Kubernetes node.
 SIZE = {"resources.requests.cpu": "10m", "resources.limits.memory": "256Mi", "maxmemoryPercent": 25}
 # minReadySeconds is lower than the chart's default, to keep the scenario short.
 PACE = {"minReadySeconds": 5}
@@ -200,6 +200,6 @@ class Release:
         return next(filter(None, map(self.node_obstacle, pods)), "")
 
     def settle(self) -> None:
-        # The timeout is well below the ten minutes after which the cluster itself would remove dead
-        # nodes.
+        # Wait at most three minutes. After ten the cluster would remove dead nodes by itself, which
+        # must not be what makes the test pass.
         wait_for(self.obstacle, 180)

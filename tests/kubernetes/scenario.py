@@ -48,7 +48,8 @@ class Site:
         self.kind = kind
         self.namespace = Namespace("scenario-" + kind)
         self.namespace.create()
-        # The characters that a shell or a configuration file could mistake.
+        # End the password with characters that are special in a shell or a configuration file, to
+        # reveal quoting bugs.
         self.password = secrets.token_hex(16) + " \"'$#\\x"
         self.cluster_secret = secrets.token_hex(32)
         self.set_auth([self.password], [self.cluster_secret])
@@ -191,8 +192,8 @@ def pending_pod(site: Site) -> None:
         site.release.deploy("upgrade", {**change, "checks.lastCopy": "false"}, wait=False)
         wait_for(lambda: "" if "deletionTimestamp" in site.release.pods()[last]["metadata"]
                  else "the rollout has not reached " + last)
-        # The deleted pod has its shard's last copy, so it must keep serving. Any other pod would
-        # have stopped within this time.
+        # The terminating pod is the last one with its shard's data, so it must keep serving. Wait
+        # long enough for any other pod to have stopped, and then check that writes still succeed.
         time.sleep(10)
         site.await_writes()
     finally:
@@ -227,8 +228,9 @@ def delete_pods(site: Site) -> None:
     site.namespace.kubectl("delete", "pods", site.release.selector)
     if site.kind == "cache":
         site.release.settle()
-        # A cache must have lost its keys. Checking that also proves that lost_keys, which runs
-        # after each step, can detect a loss.
+        # A cluster deployed as a cache must have lost its keys when all pods were deleted. Checking
+        # that also proves that lost_keys, which runs after each step of the scenario, can detect a
+        # loss.
         require(lost_keys(site.release.login, range(1)) == [0], "the cache has kept its first key")
         site.first_key = site.writer.acknowledged + 1
 
@@ -383,8 +385,8 @@ def rotate_secret(site: Site) -> None:
             wait_for(lambda: "" if digest in site.namespace.kubectl(
                 "exec", pod, "--", "sha256sum", "/secrets/auth/cluster-secret"
             ) else pod + " has the former file")
-        # Nodes read the cluster secret's file every two seconds, and do not show when they have
-        # read it.
+        # Sleep for a fixed time: nodes reread the cluster secret's file every two seconds, and do
+        # not report when they have done so.
         time.sleep(3)
         site.check()
     site.namespace.kubectl("delete", "pod", "eir-1")

@@ -20,7 +20,7 @@ def attempt(node: eirtest.Server, target: str, *words: object, **options: Any) -
 
 
 def take(node: eirtest.Server, target: str, *words: object) -> dict[str, Any]:
-    """A backup that must succeed: its JSON report."""
+    """Takes a backup, checks that it succeeds, and returns its JSON report."""
     done = attempt(node, target, "--json", *words)
     assert done.status == 0, done.out + done.err
     report: dict[str, Any] = json.loads(done.out)
@@ -66,7 +66,8 @@ def crc32c(content: bytes) -> int:
 
 
 def check(files: dict[str, bytes]) -> None:
-    """The manifest lists exactly these files, with their sizes and checksums."""
+    """Checks that the backup's manifest lists exactly its other files, with the right sizes and
+    checksums."""
     listed = {name: (int(size), int(checksum, 16))
               for _, name, size, checksum in lines(files[MANIFEST], "part")}
     found = {name: (len(content), crc32c(content))

@@ -98,13 +98,15 @@ def only_ran_out_of_time(case, error):
     if any(server.process and not server.is_running() and not server.was_ended
            for server in getattr(case, "_servers", [])):
         return False
-    # This also finds the logs of servers that were started by a tool.
+    # Search all logs in the temporary directory for a crash, to include servers that a tool has
+    # started.
     logs = pathlib.Path(tempfile.gettempdir()).rglob("*.log")
     return not any(CRASH.search(log.read_text(errors="replace")) for log in logs if log.is_file())
 
 
 class Result(unittest.TextTestResult):
-    """Keeps the cases that only ran out of time apart from the failures."""
+    """A unittest result that lists test cases which merely timed out separately from those which
+    failed."""
     order = {}
 
     def __init__(self, *words, **options):

@@ -5,7 +5,8 @@ import subprocess
 import time
 
 MONTH = 30 * 86400
-# Only `openssl ca` takes both ends of the validity, to the second, in every version.
+# The configuration for `openssl ca`. It is the only command that, in every OpenSSL version, can set
+# both the start and the end of a certificate's validity to the second.
 SETTINGS = """[ca]
 default_ca = ours
 [ours]
@@ -63,7 +64,8 @@ class Authority:
     def issue(self, name: str, begins: int = -60, ends: int = MONTH,
               uris: tuple[str, ...] = (), uses: str = "",
               hosts: tuple[str, ...] = ()) -> tuple[str, str]:
-        """Paths of a new certificate and its key; the validity is in seconds from now."""
+        """Issues a certificate, and returns its path and that of its key. `begins` and `ends` give
+        its period of validity, in seconds from now."""
         names = ["IP:127.0.0.1", "DNS:localhost", *("URI:" + uri for uri in uris),
                  *("DNS:" + host for host in hosts)]
         return self._make(name, begins, ends, ["-cert", "ca.crt"],

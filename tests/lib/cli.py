@@ -64,7 +64,7 @@ class TestCase(eirtest.TestCase):
 
 
 class Prompt:
-    """A client on a terminal of its own."""
+    """Runs eir-cli, or another command-line client, interactively on a pseudo-terminal."""
 
     def __init__(self, *args, home, program=None, terminal="dumb", env=None):
         program = program or eirtest.eir_cli()

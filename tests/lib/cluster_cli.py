@@ -17,7 +17,8 @@ QUESTION = re.compile(r"(\? |: )$")
 
 
 class Tool:
-    """One run of `PROGRAM --cluster WORDS`, with an answer for each question."""
+    """One run of `PROGRAM --cluster WORDS`. `answers` holds the replies to the program's
+    interactive prompts."""
 
     def __init__(self, program, *words, answers=(), environment=None, options=()):
         environment = {**os.environ, "TERM": "dumb", **(environment or {})}
@@ -26,7 +27,7 @@ class Tool:
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                         stderr=subprocess.PIPE, env=environment)
         self.text = {self.process.stdout: "", self.process.stderr: ""}
-        self.answered = 0  # the length of the output whose questions have been answered
+        self.answered = 0  # the offset in the tool's stdout up to which prompts have been answered
         if not self.answers:
             self.process.stdin.close()
 

@@ -1,4 +1,5 @@
-"""CLUSTER EVENTS of one node, and the history that eir-cli --cluster events makes of all."""
+"""Helpers that read one node's events by CLUSTER EVENTS, and the merged events of all nodes by
+eir-cli --cluster events."""
 import json
 from typing import Any, Dict, List
 

@@ -25,7 +25,8 @@ def wait_running(server, writes=0):
 
 
 def begin(server, *words, writes=0):
-    """Returns the client whose script is now suspended."""
+    """Sends a long script from a new client, and returns that client once the script has started
+    and is suspended."""
     client = server.client(timeout=120)
     client.send(*words)
     wait_running(server, writes)
@@ -41,7 +42,8 @@ def release(server):
 
 
 def waiting(server, *words):
-    """A client whose request has arrived, and waits."""
+    """Sends a request from a new client, and returns that client once the server reports it as
+    blocked."""
     before = int(info(server, "clients")["blocked_clients"])
     client = server.client(timeout=120)
     client.send(*words)

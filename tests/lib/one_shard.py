@@ -1,8 +1,8 @@
-"""Clusters with cluster-client-mode standalone.
+"""Test helpers for clusters with cluster-client-mode standalone.
 
-`node.client()` and `node.call()` ask for the cluster's view, so the helpers for clusters work on
-these nodes, and such connections outlive a change of role. `node.application()` does not.
-"""
+Connections from `node.client()` and `node.call()` ask to see the node as a cluster node. So the
+usual cluster helpers work, and these connections survive a change of the node's role.
+`node.application()` opens an ordinary connection, which does not ask for that."""
 import eirtest
 from resp_client import Client
 

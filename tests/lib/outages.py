@@ -187,7 +187,8 @@ def wait_for_write(node: Any, key: str) -> None:
 
 
 def replace_once(cluster: Any, fault: Any, wait_for_writes: Callable[[], None]) -> float:
-    """Seconds from the fault of slot 0's primary to its successor's first write."""
+    """Applies `fault` to the primary of slot 0. Returns the seconds until its replica has taken
+    over and accepts a write."""
     old = cluster.primary_of(0)
     successor, = cluster.replicas_of(old)
     wait_for_writes()
@@ -206,7 +207,8 @@ def replace_once(cluster: Any, fault: Any, wait_for_writes: Callable[[], None]) 
 
 
 def hiccup_once(cluster: Any, seconds: float) -> float:
-    """Seconds from the end of a time without any network until all primaries write again."""
+    """Cuts the whole network for `seconds`. Returns how many seconds it then takes until all
+    primaries accept writes again."""
     keys = {node: eirtest.key_in_slot(min(eirtest.owned_slots(node.client())))
             for node in cluster.primaries()}
     with cut(*cluster.nodes):

@@ -13,7 +13,8 @@ KEYS = sorted(b"key:%d" % number for number in range(200))
 
 
 def ask(node: Server, db: int, *requests: tuple[Any, ...]) -> list[Any]:
-    """The replies to these requests in a database, errors included."""
+    """Sends the requests to database `db` of the node, and returns their replies, including
+    errors."""
     with node.client() as client:
         selected, *replies = client.pipeline([("SELECT", db), *requests])
     assert selected == "OK", selected

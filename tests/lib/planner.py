@@ -57,7 +57,8 @@ def exports(cluster: Cluster) -> int:
 
 
 class Data:
-    """A key in each of some slots, with values whose size the test chooses."""
+    """Test data for a cluster: one key in every fourth slot, with values whose size the test
+    chooses."""
     KEYS: dict[int, str] = {}
 
     def __init__(self, cluster: Cluster) -> None:
@@ -79,7 +80,8 @@ class Data:
         return sum(len(self.values.get(slot, "")) for slot in slots)
 
     def check(self) -> None:
-        """Every key is at its owner, and the replicas have what their primaries have."""
+        """Checks that each key has its expected value at the owner of its slot, and that each
+        replica has the same data as its primary."""
         found = eirtest.read_slots(self.cluster, {slot: self.KEYS[slot] for slot in self.values})
         wrong = [slot for slot, value in self.values.items() if found.get(slot) != value]
         assert not wrong, "%d keys are lost or changed, as in slot %d" % (len(wrong), wrong[0])

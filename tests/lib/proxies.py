@@ -1,4 +1,6 @@
-"""Clusters whose nodes have proxy-port: database 0 is ordinary, 1 is split, 2 to 15 are pinned."""
+"""Test helpers for clusters with proxy-port. Database 0 follows the ordinary cluster rules,
+database 1 lets the proxy split a request over slots, and databases 2 to 15 are each pinned to one
+slot."""
 from __future__ import annotations
 
 import threading
@@ -13,7 +15,8 @@ from eirtest import Client, Cluster, Server, wait_until
 ORDINARY, SPLIT, PINNED = 0, 1, 2
 OPTIONS = {"cluster_databases": 2, "proxy_split_databases": SPLIT,
            "cluster_pinned_databases": "2-15"}
-# Alternative options, for clients that select no database: database 0 is pinned, to slot 0.
+# Server options for tests whose clients never send SELECT. Database 0 is pinned: all its keys are
+# in slot 0.
 ONLY_PINNED = {"proxy_split_databases": "", "cluster_pinned_databases": 0}
 CLOSED = object()
 
@@ -51,7 +54,8 @@ def counter(node: Server, name: str) -> int:
 
 
 def move_slot(cluster: Cluster, slot: int, last: int | None = None) -> Server:
-    """Moves a slot, or a range of one primary, to another primary, which is returned."""
+    """Migrates `slot`, or the slots from `slot` to `last`, to another primary, and returns that
+    primary. All these slots must have the same owner."""
     source = cluster.primary_of(slot)
     target = next(node for node in cluster.primaries() if node is not source)
     slot_moves.move(source, target, slot, slot if last is None else last)
@@ -60,7 +64,8 @@ def move_slot(cluster: Cluster, slot: int, last: int | None = None) -> Server:
 
 
 def wait_blocked(node: Server, count: int = 1) -> None:
-    """Waits until `count` commands are blocked at this node's own port or on its hops."""
+    """Waits until `count` clients are blocked at this node, whether they are connected directly or
+    through a proxy."""
     wait_until(lambda: int(node.client().info("clients")["blocked_clients"]) == count,
                what="%d clients are blocked at %s" % (count, node.name))
 

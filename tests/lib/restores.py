@@ -1,4 +1,5 @@
-"""For tests of restore: data of every type, and what nodes hold in a form that compares."""
+"""Helpers for tests that restore backups. They create data of every type, and read the nodes' data
+in a form that can be compared."""
 import os
 import shutil
 import subprocess
@@ -95,7 +96,8 @@ def snapshot_of(server, folder):
 
 
 def piped(path, *words, status=0):
-    """eir-cli --cluster with this file on its standard input: its output, errors included."""
+    """Runs eir-cli --cluster with the file `path` as its standard input. Returns its standard
+    output and standard error as one text."""
     with open(path, "rb") as file:
         done = cli.eir("--cluster", *words, data=file.read(), stderr=subprocess.STDOUT,
                        status=status)

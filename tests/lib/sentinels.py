@@ -47,14 +47,16 @@ def record_of(reply):
 
 
 def flags(node, kind):
-    """The sorted (port, flags) of REPLICAS or SENTINELS."""
+    """Sends SENTINEL REPLICAS or SENTINEL SENTINELS, as `kind` says. Returns the listed nodes as
+    sorted (port, flags) pairs."""
     return sorted((int(record["port"]), record["flags"])
                   for record in map(record_of, ask(node, kind, name_at(node))))
 
 
 def named_port(node):
-    """Returns the primary's port according to this node's Sentinel port. None if the node makes
-    clients ask the next Sentinel, which a nil reply would not do."""
+    """Asks the node's Sentinel port for the primary's port. Returns None after a connection error
+    or IDONTKNOW, both of which make a client ask the next Sentinel. A nil reply would not, so it
+    fails the test."""
     try:
         address = ask(node, "GET-MASTER-ADDR-BY-NAME", name_at(node))
     except ConnectionError:
@@ -128,5 +130,5 @@ class TestCase(one_shard.TestCase):
         return shard
 
     def start_alone(self, **options):
-        """A shard that is one node."""
+        """Starts a shard without replicas, and returns its only node."""
         return self.start_sentinels(replicas=0, **options).nodes[0]

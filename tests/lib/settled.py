@@ -126,7 +126,8 @@ def check_voters(reports):
     needed = sum(bool(report.me.slots or report.me.primary != "-" or report.is_witness)
                  for report in reports)
     fewest = min((len(reports) - 1) | 1, 2 * needed - 1, VOTERS_MAX)
-    # Call draining_count only if needed, because it asks every member.
+    # Members that are being drained lower the required number of voters. Count them only if voters
+    # seem to be missing, because counting queries every member.
     if int(reports[0].info["eir_voters"]) < fewest:
         fewest = min(fewest, (len(reports) - draining_count(reports[0].node) - 1) | 1)
     for report in reports:

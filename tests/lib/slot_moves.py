@@ -10,7 +10,7 @@ import eirtest
 from eirtest import ReplyError, Server, wait_until
 
 ENDS = ("success", "failed", "cancelled")
-BY_KEYS = ("--cluster-pipeline", "10")  # makes `reshard` use MIGRATE
+BY_KEYS = ("--cluster-pipeline", "10")  # options that make --cluster reshard move keys by MIGRATE
 Job = dict[str, Any]
 
 
@@ -22,7 +22,8 @@ def jobs(node: Server) -> list[Job]:
 
 
 def wait_state(node: Server, *states: str) -> Job:
-    """Waits until the node's newest job is in one of these states, and returns it."""
+    """Waits until the node's newest slot migration is in one of these states, and returns the
+    description of that migration."""
     def look() -> Job | None:
         return next((job for job in jobs(node)[:1] if job["state"] in states), None)
     found: Job = wait_until(look, 20, "the job of %s is %s" % (node.name, " or ".join(states)))

@@ -1,4 +1,5 @@
-/* The program of a directory of unit tests: it collects what the files register, and runs one. */
+/* The main program for each directory of unit tests. It collects the cases that the test files
+ * register, and runs those of one file. */
 #include "lib/unit.h"
 
 #include "base/ensure.h"

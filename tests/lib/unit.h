@@ -28,7 +28,8 @@
     }                                                                                              \
     struct unit_takes_a_semicolon
 
-/* A word that follows the file's name on the command line, or NULL. */
+/* Returns the command-line argument at `index`, counting from the first one after the test file's
+ * name. NULL if there is none. */
 const char *unit_argument(size_t index);
 
 /* A test file may define its own `main`, as those of release 0.1 do. This macro makes that function

@@ -1,4 +1,5 @@
-"""Clusters in consensus mode: who leads and votes, and writes that must outlive a fault."""
+"""Test helpers for clusters in consensus mode. They find the leader and the voters, and make writes
+that must survive a fault."""
 import contextlib
 import os
 
@@ -38,7 +39,7 @@ def leader_of(cluster):
 
 
 def wait_voters(cluster, count):
-    """The cluster has settled in consensus mode, with `count` voters."""
+    """Waits until the cluster has settled in consensus mode, with `count` voters."""
     def has_them():
         cluster.wait_ok()
         fields = info(cluster.running()[0])
@@ -99,7 +100,7 @@ def wait_follows(replica, primary):
 
 
 def promote(cluster, replica):
-    """A planned failover to this replica."""
+    """Promotes the replica with CLUSTER FAILOVER, and waits until the cluster is healthy."""
     replica.call("CLUSTER", "FAILOVER")
     wait_until(lambda: is_primary(replica), what="%s is a primary" % replica.name)
     cluster.wait_ok()

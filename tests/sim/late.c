@@ -1,15 +1,17 @@
-/* Histories with --late look for rules that presume that a deadline is still ahead.
+/* Simulated runs with --late look for code that wrongly assumes that a deadline has not passed yet.
  *
- * A real loop reads its input before its timers, and may be late for both. So here timers come
- * late, behind the packets that have arrived meanwhile. With the usual timeouts few packets would
- * meet a deadline, so an operator also sets them to about a round trip, while planned failovers
- * run. The rules of safety hold as ever. When the faults end, timers and options are as before, and
- * the cluster must heal. */
+ * A real event loop reads its input before it runs its timers, and may be late for both. So here
+ * timers fire late, after the packets that have arrived meanwhile. With the usual timeouts few
+ * packets would arrive near a deadline, so a simulated operator also sets the timeouts to about a
+ * round trip, while planned failovers run. The safety invariants must still hold. When the faults
+ * end, timers and options return to normal, and the cluster must heal. */
 #include "sim/world.h"
 
 #include <stdio.h>
 
-#define RETIME_APART_MS 600 /* the longest time between two changes of the timeouts */
+/* The simulator keeps changing the nodes' timeout options. This is the longest time between two
+ * changes. */
+#define RETIME_APART_MS 600
 
 /* Invariants that set a time limit, or depend on which nodes were heard within a time limit. */
 static const char *const timely_invariants[] = {

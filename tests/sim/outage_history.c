@@ -98,8 +98,8 @@ static void start(struct sim *sim, struct sim_node *node, enum sim_restart how)
         node->loaded_us =
             sim->now_us + prng_between(&sim->prng, 1, 2 * sim->options.node_timeout_ms) * MS;
     sim_restart(sim, node->index, how);
-    /* Turns off the check for syncs from an emptied primary: in an outage, the invariant
-     * waits-for-data judges when the node may serve. */
+    /* Turn off the check that no replica syncs from a primary that restarted empty. In a simulated
+     * outage, the invariant waits-for-data checks instead when the node may serve. */
     node->data.was_emptied = false;
 }
 

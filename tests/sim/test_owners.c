@@ -14,7 +14,7 @@ static struct sim *healthy_world(struct sim_options options)
 {
     struct sim *sim = sim_create(&options);
     wait_for(sim, sim_is_healthy, 10000, PRIMARY(0));
-    sim_run(sim, 3000); /* replicas are in sync, links have carried packets */
+    sim_run(sim, 3000); /* let the replicas sync, and every link carry some packets */
     sim_expect_no_violation(sim);
     sim_mark(sim);
     return sim;
@@ -39,7 +39,8 @@ END_TEST
 
 /* --- two winners --- */
 
-/* The `count`-th candidate of the first shard that one of the other primaries has voted for. */
+/* Returns the replica of the first shard that got the `count`-th vote of another shard's primary,
+ * according to that primary's log. */
 static unsigned voted_for(struct sim *sim, unsigned count)
 {
     for (unsigned voter = 1; voter < 3; voter++) {
@@ -82,7 +83,8 @@ START_TEST(a_winner_whose_save_takes_long_writes_nothing_that_a_later_one_discar
     }
     unsigned second = voted_for(sim, 2);
     ck_assert_uint_ne(first, second);
-    sim_set_disk(sim, first, false, 0); /* the first winner's later saves are fast again */
+    /* Make further saves fast again at the replica that won the first election. */
+    sim_set_disk(sim, first, false, 0);
     sim_set_disk(sim, second, false, 500);
     uint64_t before = sim_offset(sim, first);
     /* Two replicas have won elections in turn. Run until the first has saved its promotion, while
@@ -115,7 +117,8 @@ START_TEST(a_winner_that_a_dead_one_may_overrule_waits_for_it_or_for_an_operator
     if (has_second) sim_power_off(sim, voted_for(sim, 2));
     uint64_t before = sim_offset(sim, first);
     sim_run(sim, 2000);
-    /* The other elected replica's claim to the slots got through after all. */
+    /* Two replicas were elected in turn. If the second one's claim to the slots got out before it
+     * died, the first is no primary, and there is nothing to test. */
     if (!sim_is_primary(sim, first)) {
         sim_destroy(sim);
         return;

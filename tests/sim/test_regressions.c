@@ -1,5 +1,6 @@
-/* Scenarios of classic mode that random histories once found. Each builds its situation on purpose,
- * and a coverage mark proves that it reaches the branch that was added for it. */
+/* Regression tests for bugs in classic mode that random simulator runs have found. Each test sets
+ * up its situation directly, and uses a coverage mark to prove that it reaches the code of the
+ * fix. */
 #include "sim/group/story_test.h"
 
 #include "cluster/state/rules.h"
@@ -14,7 +15,7 @@ static struct sim *healthy_world(unsigned primaries, unsigned replicas, int seed
     struct sim *sim = sim_create(&(struct sim_options){
         .primaries = primaries, .replicas = replicas, .seed = (uint64_t)seed });
     wait_for(sim, sim_is_healthy, 10000, PRIMARY(0));
-    sim_run(sim, 3000); /* replicas are in sync, links have carried packets */
+    sim_run(sim, 3000); /* let the replicas sync, and every link carry some packets */
     sim_expect_no_violation(sim);
     return sim;
 }
@@ -45,14 +46,17 @@ static void expect_in_no_trace(struct sim *sim, const char *text)
 
 /* --- the product --- */
 
-/* A restarted empty node must repeat its MEET without knowing its peers' capabilities: nodes.conf
- * does not keep them, and an empty node ignores the flags that a formed cluster sends. */
+/* An empty node restarts at a new address, after its peers have formed a cluster without it. It
+ * must send them MEET again, although it does not know their capabilities: nodes.conf does not keep
+ * those, and an empty node ignores the flags that a formed cluster sends. */
 START_TEST(a_fresh_node_that_has_moved_meets_those_who_formed_without_it)
 {
     struct sim *sim = sim_create(&(struct sim_options){
         .primaries = 3, .replicas = 1, .spares = 1, .by_formation = true, .seed = (uint64_t)_i });
     const unsigned fresh = 6;
-    sim_node(sim, fresh)->listens = false; /* no other node completes a handshake with `fresh` */
+    /* The spare node accepts no connections, so no other node completes a handshake with it, and
+     * the cluster forms without it. */
+    sim_node(sim, fresh)->listens = false;
     wait_for(sim, sim_is_healthy, 20000, PRIMARY(0));
     sim_run(sim, 2000); /* give the fresh node time to save the peers that it has met */
     sim_crash(sim, fresh);
@@ -71,7 +75,9 @@ START_TEST(a_fresh_node_that_has_moved_meets_those_who_formed_without_it)
 }
 END_TEST
 
-/* A restarted voter abstains for a node timeout, so the better replica cannot win meanwhile. */
+/* A restarted voter abstains for a node timeout, so while one keeps restarting, the replica with
+ * the most data cannot win its election. The replica with less data must keep waiting, and not
+ * stand for election itself. */
 START_TEST(a_worse_replica_yields_for_as_long_as_a_voter_keeps_restarting)
 {
     struct sim *sim = healthy_world(3, 2, _i);
@@ -137,14 +143,15 @@ START_TEST(a_waiting_replica_does_not_stand_against_the_successor_that_its_prima
 }
 END_TEST
 
-/* If two candidates kept telling each other that their primary has failed, its FAIL mark would
- * never be cleared. */
+/* Two replicas stand for election while their primary is frozen. Once it answers again, they must
+ * stop telling each other that it has failed, or its FAIL mark would never be cleared. */
 START_TEST(a_candidate_that_hears_its_primary_again_does_not_call_it_failed)
 {
     struct sim *sim = healthy_world(3, 2, _i);
     sim_freeze(sim, PRIMARY(0), 10000);
     expect_within(sim, election_of(sim, REPLICA(0, 0)) != ELECTION_IDLE, 5000);
-    /* A restarted voter abstains, so no candidate wins before the primary is back. */
+    /* Restart one voter, which then abstains for a while. That keeps both replicas from winning the
+     * election before their frozen primary resumes. */
     sim_restart(sim, PRIMARY(1), RESTART_WITH_DATA);
     /* Cut the replicas off from the voters, so that they do not hear the voters withdraw their
      * failure reports about the primary. */
@@ -184,8 +191,9 @@ START_TEST(a_replica_gets_no_votes_against_a_new_primary_that_only_it_takes_for_
 }
 END_TEST
 
-/* Both replicas wait for a quorum, and see it return at the same moment. The runs differ in which
- * replica has less data. */
+/* Two replicas of a crashed primary cannot be elected while the voters lack a quorum. Both see the
+ * quorum return at the same moment, and the replica with more data must still win. The runs differ
+ * in which replica that is. */
 START_TEST(replicas_that_were_blocked_stand_by_rank_again)
 {
     struct sim *sim = healthy_world(3, 2, 1);
@@ -213,8 +221,8 @@ START_TEST(a_primary_that_returns_from_a_power_loss_is_not_taken_for_a_duplicate
 {
     struct sim *sim = healthy_world(3, 0, _i);
     sim_power_off(sim, PRIMARY(0));
-    /* Long enough for a voter to send on its outbound link to the dead primary, so that it will
-     * reconnect. */
+    /* Keep the primary down until a voter has sent something on its outbound link to it. That send
+     * makes the voter reconnect later. */
     sim_run(sim, 700);
     sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
     expect_within(sim, sim_may_write(sim, PRIMARY(0)), 8000);
@@ -249,7 +257,9 @@ START_TEST(a_node_that_returns_from_a_power_loss_hears_all_others_at_once)
 }
 END_TEST
 
-/* Nothing answers at the primary's former address, so no link to that address is ever reset. */
+/* A primary loses power and restarts at another address. Its peers must not take it for a second
+ * process with the same id, although their links to the old address stay open: nothing answers
+ * there to reset them. */
 START_TEST(a_primary_that_returns_on_another_machine_is_not_taken_for_a_duplicate)
 {
     struct sim *sim = healthy_world(3, 0, _i);
@@ -278,8 +288,8 @@ START_TEST(a_primary_counts_as_replaced_although_another_shard_has_no_successor)
 }
 END_TEST
 
-/* This scenario runs through history_run, because only there do the checks excuse the consequences
- * of CLUSTER FORGET. */
+/* This scenario uses history_run, the runner of random simulations, because only its checks
+ * tolerate the consequences of CLUSTER FORGET. */
 START_TEST(a_forgotten_replica_may_sync_from_a_primary_that_came_back_empty)
 {
     struct history history = {

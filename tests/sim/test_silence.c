@@ -12,8 +12,8 @@ static struct sim *world_of(int seed, unsigned primaries, unsigned classic)
                                                         .node_timeout_ms = 15000,
                                                         .silence_timeout_ms = 2000 });
     wait_for(sim, sim_is_healthy, 10000, PRIMARY(0));
-    /* The nodes start from files of an earlier version, whose lease grants lasted a node
-     * timeout. */
+    /* Wait a node timeout, so that no long lease can still run. The simulated nodes start from
+     * files of an earlier version, which granted leases of that length. */
     sim_run(sim, 15000 + 37 * seed);
     sim_mark(sim);
     return sim;
@@ -246,8 +246,9 @@ START_TEST(where_elections_need_valkey_voters_leases_stay_long)
 }
 END_TEST
 
-/* The two links of a pair reconnect at different times after a cut, so old messages can follow
- * new. */
+/* A delayed message in which the former primary still calls itself a primary must not raise its
+ * successor's epoch. Old messages can arrive after new ones, because the two bus links between two
+ * nodes reconnect at different times after a network cut. */
 START_TEST(a_late_message_of_the_former_primary_raises_no_epoch)
 {
     struct sim *sim = world(_i);

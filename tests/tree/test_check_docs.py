@@ -6,7 +6,8 @@ import unittest
 import check_docs
 
 TREE = check_docs.Tree(pathlib.Path(__file__).resolve().parents[2])
-# The path of this missing page is split, or check_docs would report it in this very file.
+# The path of a page that does not exist. It is written in two pieces, or check_docs would report it
+# as a broken reference in this test file.
 NO_PAGE = "docs/" + "none.md"
 
 

@@ -132,8 +132,8 @@ class Lint(unittest.TestCase):
         commit({"src/b.c": bad})
         self.assertEqual(analyze("--record"), (1, first))
         self.write({"src/b.c": good + "\n"})
-        # The base commit must not advance: the fix is uncommitted, so HEAD still has the analyzer's
-        # finding.
+        # The analyzer passes, but --record must not note HEAD as the last clean commit: the fix is
+        # uncommitted, so HEAD still has the bug.
         self.assertEqual(analyze("--record"), (0, first))
         second = commit({})
         self.assertEqual([analyze(), analyze("--record")], [(0, first), (0, second)])

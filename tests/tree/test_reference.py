@@ -1,4 +1,5 @@
-"""tools/reference shows a row that is put into a copy of the real source, and finds stale pages."""
+"""Tests tools/reference, which generates the reference pages. A table row added to a copy of the C
+source must appear on its page, and outdated pages must be detected."""
 import pathlib
 import sys
 import tempfile

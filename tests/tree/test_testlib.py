@@ -1,5 +1,5 @@
-"""The scheduler of tools/test, on made-up builds: what it chooses, what it repeats, and that no
-failure gets lost."""
+"""Tests the scheduler of tools/test with fake builds: which tests it selects, which it runs again,
+and that it reports every failure."""
 import dataclasses
 import json
 import os
@@ -99,7 +99,9 @@ class Runs(unittest.TestCase):
         ]
         for number, body in enumerate(bodies):
             self.add_cases("def test_a(self):", " note('%d')" % number, " " + body)
-        self.expect(failed=len(bodies), passed=1)  # the thread fails the file, and not its case
+        # One case counts as passed: a failure in a thread that a case has started is charged to the
+        # test file, not to that case.
+        self.expect(failed=len(bodies), passed=1)
         self.assertEqual(len(self.notes()), len(bodies))
 
     def test_a_quiet_case_runs_last_and_a_long_one_on_request(self):
@@ -141,8 +143,9 @@ class Runs(unittest.TestCase):
             "", epoll, threads % 3, epoll + threads % 3, threads % 2)])
 
     def test_what_computes_has_the_lowest_priority_in_our_session(self):
-        # Use sh, because at the lowest priority Python can take minutes to start on a busy machine.
-        # A program that runs out of time would be repeated at the usual priority.
+        # The sample test runs sh, because at the lowest priority Python can take minutes to start
+        # on a busy machine. If the sample timed out, the test runner would repeat it at normal
+        # priority, and this check would fail.
         self.add_program("", timeout=3600)
         self.rows[0]["cmd"] = ["sh", "-c", "read -r stat < /proc/$$/stat; echo $stat > notes"]
         self.expect(passed=1)

@@ -20,7 +20,8 @@ BATCH = 200
 class Auditor:
     def __init__(self, workload: Workload) -> None:
         self.workload, self.cluster, self.history = workload, workload.cluster, workload.history
-        # No client touches these keys: they are written once, and again if they were lost.
+        # Preloaded keys that no client touches. They are written once, and again only if they were
+        # lost.
         self.older_keys = ["older:%d" % number for number in range(SPREAD_KEYS)]
         self.older_keys += ["%s:%d" % (key_in_slot(slot, "older"), number)
                             for slot in workload.slots for number in range(KEYS_PER_SLOT)]

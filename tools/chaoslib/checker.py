@@ -150,7 +150,8 @@ def reordered_writes(key: Key) -> Found:
     found = {}
     for time, values in key.lists():
         latest_start = float("-inf")
-        latest_of: dict[int, int] = {}  # for each pipeline, its last value seen in the list
+        # For each pipeline of writes, the last of its values found so far in the key's list.
+        latest_of: dict[int, int] = {}
         if len(set(values)) < len(values):
             continue  # a duplicate value would make all later positions in the list look wrong
         for position, value in enumerate(values, 1):
@@ -188,10 +189,12 @@ def is_superseded(operation: Read | Write, write: Write) -> bool:
 
 
 def has_to_show(read: Read, write: Write) -> bool:
-    """Whether the read must show the write, which was acknowledged before the read and has
-    survived."""
+    """Whether `read` is stale if it lacks `write`. The caller passes only writes that were
+    acknowledged before the read and were not lost later."""
     if read.epoch == NO_EPOCH:
-        return write.is_confirmed  # a confirmed write was on every replica that could take over
+        # Without the read's epoch, demand only confirmed writes: they were on every replica that
+        # could take over.
+        return write.is_confirmed
     return (read.node, read.epoch) == (write.node, write.epoch) or is_superseded(read, write)
 
 
@@ -224,10 +227,11 @@ def superseded_writes(key: Key) -> Iterator[tuple[Write, Write]]:
 
 
 def interrupted_writes(writes: list[Write]) -> Iterator[tuple[Write, Write]]:
-    """Yields pairs (write, other) of one slot, where another node acknowledged `other` between
-    `write` and the previous write of the same node and epoch. It does not matter which keys they
-    went to, which survived, or which epoch is higher: a node that regains a slot does so with a new
-    epoch."""
+    """Finds two primaries that wrote to one slot at the same time. Yields (write, other), where
+    another node acknowledged `other` between `write` and the previous write of the same node and
+    epoch. The slot cannot have moved away and back in between, because a node regains a slot only
+    with a new epoch. So it does not matter which keys were written, which write survived, or which
+    epoch is higher."""
     writes = sorted((write for write in writes if write.outcome == ACKNOWLEDGED
                      and not write.is_asking and write.epoch != NO_EPOCH),
                     key=lambda write: write.end)
@@ -286,7 +290,8 @@ def find_outages(history: History) -> list[Outage]:
 
 
 def has_majority(sample: Sample, *group: int) -> bool:
-    """Whether the nodes of the group and a majority of the voters all live and reach each other."""
+    """Whether the nodes in `group` and some majority of the voters are all up, and can all reach
+    each other."""
     for voters in itertools.combinations(sample.voters, len(sample.voters) // 2 + 1):
         nodes = sorted({*group, *voters})
         if set(nodes).issubset(sample.up) and not any(
@@ -303,7 +308,9 @@ def is_cut_off(sample: Sample, node: int) -> bool:
 def can_serve(sample: Sample, nodes: tuple[int, ...], copies: int) -> bool:
     able = {node for group in itertools.combinations(nodes, max(copies, 1))
             if has_majority(sample, *group) for node in group}
-    # A primary that the voters still hear is not replaced, even if it reaches too few replicas.
+    # If writes need several nodes, demand service only if each node could either serve or is cut
+    # off. A primary that reaches too few replicas cannot serve, but is not replaced while the
+    # voters still hear it.
     return bool(able) and (copies <= 1 or all(node in able or is_cut_off(sample, node)
                                               for node in nodes))
 

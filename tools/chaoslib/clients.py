@@ -29,8 +29,8 @@ WRITES_PER_KEY = 60
 TIMEOUT_SECONDS = 0.5
 PATIENT_SECONDS = 15.0  # a server withholds a synchronous reply for up to 10 s
 WAIT_MS = 100
-# The timeout of WAIT in runs where every write needs its confirmation; without that, the write's
-# outcome counts as unknown.
+# The timeout of WAIT in runs where every write must be confirmed by replicas. A write that is not
+# confirmed in this time is recorded with an unknown outcome.
 REQUIRED_WAIT_MS = 400
 REDIRECTS_MAX = 3
 REFUSALS = ("MOVED", "ASK", "TRYAGAIN", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "READONLY",
@@ -94,7 +94,8 @@ class Workload:
         return sys.intern(key_in_slot(slot, "register"))
 
     def execute(self, node: Node, commands: list[Request]) -> list[Any]:
-        """For audits: the replies of a primary or a replica to commands that have one key each."""
+        """Runs single-key commands directly on a primary or a replica, and returns the replies.
+        Audits use it to read each node's data."""
         with node.connect() as client:
             return list(client.pipeline([("READONLY",), *commands])[1:])
 
@@ -148,7 +149,9 @@ class LaneClient(threading.Thread):
             with self.home.network.inside(self.home.index):
                 while not workload.is_over.wait(self.random.uniform(0, 2 * self.pause_seconds)):
                     self.operate()
-        except Exception as error:  # an incomplete history must not be checked
+        except Exception as error:
+            # Record any failure of this client: its record of operations is then incomplete, and
+            # must not be checked.
             workload.errors.append(error)
         self.close()
 
@@ -202,7 +205,8 @@ class LaneClient(threading.Thread):
             return error
 
     def request(self, node: Node, is_asking: bool, *words: object) -> tuple[Any, int]:
-        """The reply or an exception, and the node's epoch right after the command."""
+        """Sends a command to the node. Returns its reply or an exception, and the node's config
+        epoch right after the command."""
         asking: list[Request] = [("ASKING",)] if is_asking else []
         replies = self.send(node, [*asking, words, ("CLUSTER", "INFO")])
         if isinstance(replies, OSError):
@@ -238,7 +242,8 @@ class LaneClient(threading.Thread):
         return None
 
     def wait(self, node: Node, needed: int, timeout_ms: int) -> int:
-        """The replicas that WAIT counted; -1 without such a reply."""
+        """Sends WAIT, and returns the number of replicas in its reply; -1 after an error or no
+        reply."""
         replies = self.send(node, [("WAIT", needed, timeout_ms)])
         return replies[0] if isinstance(replies, list) and isinstance(replies[0], int) else -1
 

@@ -61,7 +61,8 @@ class Scene:
         time.sleep(seconds)
 
     def moment(self) -> None:
-        """0.3 ms to 0.3 s, log-uniform: the steps of a slot migration are short."""
+        """Sleeps for a random time from 0.3 ms to 0.3 s. The distribution is log-uniform, because
+        the steps of a slot migration are short."""
         time.sleep(0.3 * 10 ** self.random.uniform(-3, 0))
 
     def command(self, node: Node, *words: object) -> None:
@@ -434,7 +435,8 @@ def scale(scene: Scene) -> None:
 
 
 def drain(scene: Scene) -> None:
-    """The node is killed as soon as the cluster says that it can go, and then comes back."""
+    """Drains a node with CLUSTER DRAIN, kills it as soon as the cluster reports that it can go, and
+    then brings it back."""
     cluster, node = scene.cluster, scene.victim()
     name = cluster.retry(node.id)
     scene.tell("drain " + scene.name(node))

@@ -32,12 +32,14 @@ class Write(NamedTuple):
     # The write must not be lost: WAIT counted every replica, or the run is checked for
     # linearizability.
     is_confirmed: bool = False
-    is_asking: bool = False  # sent after ASK, to a node that does not own the slot yet
+    # The write followed an ASK redirect, to a node that does not own the slot yet.
+    is_asking: bool = False
     # How a client without cluster support sent the write: "relayed", "sentinel", or, through the
     # proxy, to a "pinned" or "ordinary" database.
     route: str = ""
     error: str = ""  # the first word of an error reply
-    # The first value of this write's pipeline, whose values were sent at once in rising order.
+    # Identifies the pipeline in which this write was sent, by the value of its first write. A
+    # pipeline's writes are sent at once, with rising values.
     pipeline: int = 0
 
 
@@ -99,9 +101,12 @@ class Incident(NamedTuple):
 @dataclasses.dataclass
 class History:
     """The history of one cluster. Threads only append to these lists."""
-    # The longest time for which a shard that has to serve may accept no write.
+    # The longest time for which the checker tolerates that a shard accepts no write, while that
+    # shard is expected to be available.
     outage_max: float = float("inf")
-    node_timeout: float = 0.0  # added to outage_max during some partial network cuts
+    # The node timeout in seconds. During some partial network cuts, an outage may exceed outage_max
+    # by this much.
+    node_timeout: float = 0.0
     copies: int = 0  # how many nodes must confirm a write; if not 0, linearizability is required
     writes: list[Write] = dataclasses.field(default_factory=list)
     reads: list[Read] = dataclasses.field(default_factory=list)

@@ -45,8 +45,8 @@ def end_of(operation: Operation) -> float:
 
 
 def in_time(operations: list[Operation]) -> Iterator[tuple[bool, int]]:
-    """Each start and end, as whether it is an end, and the operation's index. At equal times the
-    starts come first: such operations are concurrent."""
+    """Yields (is_end, index of the operation) for the start and the end of each operation, in time
+    order. At equal times starts come before ends, so that such operations count as concurrent."""
     events = [(one.start, False, index) for index, one in enumerate(operations)]
     events += [(end_of(one), True, index) for index, one in enumerate(operations)]
     return ((is_end, index) for _, is_end, index in sorted(events))
@@ -113,9 +113,9 @@ def positions_shown(operation: Operation) -> Iterable[tuple[int, int]]:
 
 
 def fill_gaps(position_of: dict[int, int], writes: list[Write]) -> float:
-    """Assigns writes with an unknown outcome to the list positions that no reply has shown. The
-    writes that started earliest fit best, and are used first. Returns the first position for which
-    no write is left."""
+    """Fills the positions of a list whose elements no reply has shown, using writes with an unknown
+    outcome. Writes that started earlier are the least likely to violate the order, so they are used
+    first. Returns the first position for which no write is left, or infinity."""
     taken = set(position_of.values())
     unseen = collections.deque(sorted(
         (one for one in writes if one.outcome == UNKNOWN and one.value not in position_of),
@@ -128,8 +128,8 @@ def fill_gaps(position_of: dict[int, int], writes: list[Write]) -> float:
 
 
 def rank_of(operation: Operation, position_of: dict[int, int]) -> int:
-    """The operation's place in the only possible order: a read of n values follows the nth
-    write."""
+    """Returns the operation's rank in the only serial order that fits the list. Writes are ordered
+    by their position in the list, and a read of n values comes right after the nth write."""
     if isinstance(operation, Read):
         return 2 * len(operation.values) + 1
     return 2 * position_of.get(operation.value, operation.position)

@@ -1,4 +1,5 @@
-"""The server processes: started in their namespaces, and ended with this process."""
+"""Manages the server processes of a chaos run. Each starts in its own network namespace, and ends
+when the tool's process does."""
 import contextlib
 import os
 import shutil
@@ -98,7 +99,7 @@ class Node:
         return True
 
     def has_stopped(self) -> bool:
-        """After SIGTERM: whether the server has exited. It does not wait."""
+        """Whether the server has exited after being sent SIGTERM. This call does not block."""
         if self.process and self.process.poll() is not None:
             if self.process.returncode in (0, -signal.SIGTERM):
                 self.process = None

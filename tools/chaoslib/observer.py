@@ -1,7 +1,8 @@
-"""The observer: records, twice a second, what decides whether a shard has to serve.
+"""Records, twice a second, the facts that decide whether a shard is required to serve: the voters,
+and which nodes run and reach each other.
 
-The leader replaces voters while a fault lasts, so they are asked for again each time. A cluster in
-classic mode has no voters, and gets no samples."""
+The voters are queried anew each time, because the leader replaces voters during a fault. Nothing is
+recorded for a cluster in classic mode, which has no voters."""
 import contextlib
 import threading
 from collections.abc import Iterator

@@ -13,8 +13,8 @@ from .clients import BY_SYNC, REFUSALS, TIMEOUT_SECONDS, LaneClient, Request, Wo
 from .history import ACKNOWLEDGED, NO_EPOCH, REFUSED, UNKNOWN, Incident, Write
 from .nodes import NOT_NOW, PROXY_PORT, Node
 
-# The failover after a crash ends within this time, but that of a silent primary does not. So
-# clients see both delays and MASTERDOWN.
+# The nodes' proxy-timeout. It is longer than the failover after a crash, but shorter than the
+# failover of a silent primary. So clients see both delayed replies and MASTERDOWN errors.
 PROXY_TIMEOUT_MS = 1000
 OPERATIONS_PER_CONNECTION = 20  # the average number of operations before a client reconnects
 PIPELINE_MAX = 4
@@ -52,8 +52,9 @@ class ProxyWorkload(Workload):
         self.slots = list(self.databases)
 
     def place(self, command: Request) -> tuple[int, Request]:
-        """The database for a command, and the command as it is sent. In a pinned database the key
-        loses its hash tag: only the database may decide where it is."""
+        """Returns the database to select for a command, and the command to send. In a pinned
+        database (a whole database in one slot), the key's hash tag is removed, so that only the
+        database can determine the slot."""
         name, key, *words = command
         database = self.databases.get(key_slot(key), 0)
         return database, (name, str(key).replace("{", "(") if database else key, *words)
@@ -152,7 +153,7 @@ class ProxiedClient(LaneClient):
                 route=self.route, error=code, pipeline=values[0]))
 
     def confirm(self, node: Node) -> bool:
-        """Confirms no write while the cluster has a declared target of shards and replicas. The
-        planner then changes the number of replicas, and only the primary could tell how many must
-        confirm."""
+        """Returns whether the replicas have confirmed the client's writes. Always false once the
+        cluster has a declared target of shards and replicas: the planner then changes the number of
+        replicas, so a proxy's client cannot tell how many must confirm."""
         return not self.workload.cluster.is_declared and super().confirm(node)

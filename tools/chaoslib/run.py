@@ -22,7 +22,9 @@ from .standalone import StandaloneWorkload
 from .topology import Cluster, NoRecovery, Shard, shards_max_of
 
 CALM_SECONDS = 1.0  # how long clients write undisturbed before each fault
-OUTAGE_SILENCES = 3  # a failover takes little more than one silence timeout
+# The longest outage that is tolerated by default, in multiples of cluster-silence-timeout. A
+# failover takes little more than one such timeout.
+OUTAGE_SILENCES = 3
 
 
 class Settings(NamedTuple):
@@ -43,7 +45,7 @@ class Settings(NamedTuple):
     is_standalone: bool = False  # whether the nodes run in standalone client mode
     copies: int = 0  # nodes that confirm each write; if not 0, the history has to be linearizable
     confirmation: str | None = None  # how writes are confirmed: BY_SYNC, BY_WAIT or BY_NOTHING
-    is_proxied: bool = False  # clients come through proxy-port
+    is_proxied: bool = False  # whether the clients connect through proxy-port
 
     @property
     def sync_copies(self) -> int:
@@ -240,7 +242,9 @@ class Run:
             self.tell("#%d %s: %s" % (number, fault.name, text))
         try:
             timeouts = cluster.retry(lambda: timeouts_of(self.nodes[0]))
-            if len(shards) < fault.shards_min:  # scale out; there are enough spares
+            # The fault needs more shards than the cluster has, so add some. There are enough spare
+            # nodes for that.
+            if len(shards) < fault.shards_min:
                 tell("first scale to %d shards" % fault.shards_min)
                 cluster.shard_count = fault.shards_min
                 observer.expect_any_move()

@@ -26,8 +26,8 @@ def transaction_of(command: Request) -> list[Request]:
 
 
 class StandaloneWorkload(Workload):
-    # One slot each for the clients of primary-port and of sentinel-port, and a last one for the
-    # writers that stay at one node.
+    # The workload uses three slots: one for the clients of primary-port, one for those of
+    # sentinel-port, and the last for writers that always use the same node.
     slots_per_shard = 3
 
     def record(self, kind: str, text: str) -> None:
@@ -66,8 +66,9 @@ class StandaloneWorkload(Workload):
 
 
 class PinnedTransactions(PinnedWriter):
-    """A writer that sends CLIENT CAPA cluster-view, so its connection outlives a change of the
-    node's role. Only refusals keep it from writing to a primary that was replaced."""
+    """A writing client that sends CLIENT CAPA cluster-view, so the node keeps its connection open
+    when the node's role changes. Only the node's error replies then keep it from writing to a
+    primary that was replaced."""
     workload: StandaloneWorkload
 
     def request(self, node: Node, is_asking: bool, *words: object) -> tuple[Any, int]:
@@ -79,8 +80,8 @@ class PinnedTransactions(PinnedWriter):
 
 class RoutedClient(LaneClient):
     """A client with one connection, to the node `owner`. Like an application, it never asks for the
-    cluster's topology. So the connection ends when that node's role changes, and all its requests
-    belong to one config epoch."""
+    cluster's topology. A node closes such a connection when its role changes, so all requests on
+    the connection belong to one config epoch."""
     workload: StandaloneWorkload
     epoch = 0
 

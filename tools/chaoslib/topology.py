@@ -56,7 +56,8 @@ def fields_of(reply: list[Any]) -> dict[bytes, Any]:
 
 
 def shards_max_of(shards: int, replicas: int, spares: int) -> int:
-    """Returns the most shards to scale to. One spare is left, so that any node can be drained."""
+    """Returns the largest number of shards that a chaos run may scale to. It leaves one spare node
+    unused, so that any node can be drained."""
     return shards + max(spares - 1, 0) // (1 + replicas)
 
 

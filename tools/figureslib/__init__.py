@@ -1,5 +1,6 @@
-"""tools/figures: table.py lists the measurements and the rows of the page, runner.py and page.py
-act on it, and each subject that is measured has a module."""
+"""The code of tools/figures, which measures the numbers in docs/figures.md. table.py lists the
+measurements and that page's rows, runner.py runs the measurements, and page.py writes the page.
+Each measured subject has its own module."""
 import os
 import sys
 

@@ -1,4 +1,5 @@
-"""Backup of three shards by each server's own CLI, and Eir's restore. Values do not compress."""
+"""Measures a backup of three shards, for Eir and Valkey each with its own CLI, and Eir's restore.
+The test values are incompressible."""
 import binascii
 import json
 import random

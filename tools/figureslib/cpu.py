@@ -1,4 +1,5 @@
-"""CPU time per request, by eir-benchmark --compare, which pins the servers and alternates."""
+"""Measures the CPU time per request of Eir and Valkey with eir-benchmark --compare, which pins the
+servers to CPUs and tests them in turn."""
 import os
 import shutil
 import tempfile

@@ -22,9 +22,12 @@ from .sizes import Sizes
 
 FAULTS = {"crash": signal.SIGKILL, "silence": signal.SIGSTOP}
 SHORT_TIMEOUT_MS = 2000  # Eir's default for cluster-silence-timeout
-GIVE_UP_S = 60  # allows for the node timeout, and for a second election if the first fails
+# The longest wait for a failover. It allows for the node timeout, and for a second election if the
+# first fails.
+GIVE_UP_S = 60
 CLUSTERS_MAX = 5  # how many clusters run at the same time
-# The time between the faults of two clusters, so that one election is over before the next.
+# Several clusters are measured at once. Their faults come this many seconds apart, so that their
+# elections do not overlap.
 APART_S = 0.4
 
 
@@ -69,7 +72,8 @@ def a_primary(side: str, cluster: Cluster) -> Server:
 
 
 def the_leader(side: str, cluster: Cluster) -> Server:
-    """Returns the consensus leader, after promoting it if it is not a primary."""
+    """Returns the consensus leader. If the leader is a replica, it is first promoted to the primary
+    of its shard."""
     assert side == EIR
     leader: Server
     while not voters.is_primary(leader := voters.leader_of(cluster)):

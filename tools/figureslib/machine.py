@@ -1,4 +1,4 @@
-"""Finds the programs, and describes them and the machine."""
+"""Finds the programs to be benchmarked, and describes them and the machine that they run on."""
 import datetime
 import hashlib
 import json
@@ -22,7 +22,8 @@ class Unusable(Exception):
 
 
 def find_programs() -> None:
-    """Puts absolute paths into the environment. The tools are those of the server's build."""
+    """Sets EIR_SERVER, EIR_CLI and EIR_BENCHMARK to the programs' absolute paths. By default the
+    two tools come from the same build as the server."""
     server = eirtest.eir_server()
     if not server or not os.access(server, os.X_OK):
         raise Unusable("no eir-server: build it, or set EIR_SERVER")

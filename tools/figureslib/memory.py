@@ -1,4 +1,4 @@
-"""Memory for each key, and the peak for one large value."""
+"""Measures a server's memory use per key, and its peak memory for one large value."""
 import itertools
 
 import eirtest

@@ -19,7 +19,8 @@ Unit = Callable[[float], str]
 
 
 def _number(value: float) -> str:
-    """Two significant digits, and three from 100 on: runs differ by more than that."""
+    """Formats a measurement with two significant digits, or three if it is at least 100. More
+    digits would show only the noise between runs."""
     value = float("%.*g" % (3 if abs(value) >= 100 else 2, value))
     if value == 0:
         return "0"
@@ -50,7 +51,9 @@ class Row(NamedTuple):
     unit: Unit
     has_highest: bool = False
     has_valkey: bool = True
-    latency: str = ""  # the name of a latency figure, shown in parentheses after `figure`
+    # The name of a latency measurement, which the table shows in parentheses after the row's main
+    # result (`figure`).
+    latency: str = ""
 
 
 class Section(NamedTuple):

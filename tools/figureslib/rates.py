@@ -1,4 +1,5 @@
-"""Requests a second and their latency, as users measure them: no process is bound to a core."""
+"""Measures requests per second and their latency. As in a typical user's benchmark, no process is
+pinned to a CPU core."""
 import contextlib
 import csv
 import itertools

@@ -1,4 +1,5 @@
-"""What all measurements share: the two servers, alone and in clusters, and what they yield."""
+"""Helpers for all benchmarks: starting Eir and Valkey, alone or as clusters, and the types for
+measured results."""
 import contextlib
 import json
 import os

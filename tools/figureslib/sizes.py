@@ -19,7 +19,8 @@ class Sizes(NamedTuple):
     large_value_mb: int = 100
     nodes: int = 100
     node_timeout_ms: int = 15000  # the default node timeout of both Eir and Valkey
-    # How long idle CPU use is measured; Valkey pings each peer twice in a node timeout.
+    # For how many seconds the CPU use of an idle cluster is measured. The default is one node
+    # timeout, in which Valkey pings each peer twice.
     idle_s: int = 15
 
 

@@ -1,4 +1,5 @@
-"""What BGSAVE costs in memory, and what it costs readers. Values have 64 bytes."""
+"""Measures how much memory BGSAVE needs, and how much it slows reading clients. Each key's value
+has 64 bytes."""
 import contextlib
 import subprocess
 import time
@@ -65,7 +66,8 @@ def _save_under_writes(node: Server, keys: int) -> tuple[float, float]:
         seconds = time.monotonic() - start
     persistence = info(node, "persistence")
     assert persistence["rdb_last_bgsave_status"] == "ok", "the save has failed"
-    # The server's RSS lacks the copy-on-write memory of a forked child.
+    # If the server forked to save, add the copy-on-write memory, which the parent's RSS does not
+    # include.
     if info(node, "stats")["total_forks"] != "0":
         most += int(persistence["rdb_last_cow_size"])
     return seconds, 100 * (most - before) / before

@@ -1,4 +1,5 @@
-"""SIGTERM to a primary under full load: how long it takes, and what its replicas then lack."""
+"""Measures how long a primary under full load takes to stop after SIGTERM, and how many writes its
+replicas then lack."""
 import time
 
 from clients import counting

@@ -15,8 +15,8 @@ CONSTANT = re.compile(r"INT\(-?\d+\)|REAL\(\d+, \d\)")
 
 
 class Row(NamedTuple):
-    fields: list[str]  # the INFO fields that the row is used for; empty if it is only a metric
-    metrics: list[str]  # the metrics that the row is used for; empty if it is only an INFO field
+    fields: list[str]  # names under which INFO shows this value; empty if it is only a metric
+    metrics: list[str]  # names under which /metrics shows this value; empty if only INFO has it
     type: str
     labels: list[str]
     sentence: str

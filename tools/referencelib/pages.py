@@ -87,7 +87,8 @@ def quoted(names: Iterable[str]) -> str:
 
 
 def syntax(args: str) -> str:
-    """A row's `args` (engine/command.h) as a syntax line."""
+    """Converts the description of a command's arguments (`args` in engine/command.h) to the syntax
+    line shown in the reference."""
     args = re.sub(r"<[^>]*>|@-?[\d.]*\d|#\d+|:[a-z-]+", "", args)
     args = re.sub(r"[\w-]+(?=[({])|[\w-]+[:/]", "", args).replace("=", " ")
     args = re.sub(r"\{([^{}]*?)([\w-]+)\.\.\.\}", r"{\1\2 [\2 ...]}", args)

@@ -27,7 +27,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--except", action="append", default=[], dest="left_out")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--record", action="store_true")
-    # For tools/builds: an eir-server of another build, and another directory for the results.
+    # tools/builds uses the next two options, to test the eir-server of another build and to store
+    # the results in another directory.
     parser.add_argument("--server")
     parser.add_argument("--results")
     parser.add_argument("words", nargs="*")
@@ -77,8 +78,8 @@ def plan(known: list[Test], options: argparse.Namespace) -> list[Test]:
                    EIR_LOOP=options.loop, EIR_SERVER=options.server,
                    EIR_IO_THREADS=str(options.io_threads or ""))
     integration = [test for test in tests if test.suites == ("integration",)]
-    # Deeper runs repeat the integration tests with epoll, because a server uses io_uring by
-    # default.
+    # At any depth but "usual", repeat the integration tests with epoll, because a server uses
+    # io_uring by default.
     if options.depth != "usual" and not options.loop:
         tests += varied(integration, "epoll", EIR_DEPTH="usual", EIR_LOOP="epoll")
     if options.depth == "soak" and not options.io_threads:

@@ -1,4 +1,5 @@
-"""The tests of a build, and the choice among them by depth, suite, path and pattern."""
+"""Lists the tests of a build, and selects those to run by depth of testing, suite, path and name
+pattern."""
 import dataclasses
 import fnmatch
 import json

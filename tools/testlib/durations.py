@@ -16,7 +16,8 @@ HEADING = "# Seconds, depth and name of the slower tests. `tools/test --record` 
 SECONDS_MIN = 1.5
 PART_SECONDS = 60
 
-# Seconds by the depth of the test run ("usual" or "all") and the name of the test.
+# Maps (depth, test name) to the test's duration in seconds. The depth, "usual" or "all", says how
+# thorough the test run is.
 Durations = dict[tuple[str, str], float]
 
 

@@ -28,7 +28,7 @@ FAILURE = re.compile(r"\.\.\. (FAIL|ERROR)|:\d+:[FE]:|Traceback|" + CRASH.patter
 
 
 class Interrupted(Exception):
-    """The run is being ended."""
+    """Raised when the whole test run is being aborted."""
 
 
 @dataclasses.dataclass
@@ -51,8 +51,8 @@ def read(path: str) -> str:
 
 def environment_of(test: Test, build: str, directory: str, defers: bool) -> dict[str, str]:
     environment = {**os.environ, **test.environment, "TMPDIR": directory,
-                   # Disable the timeouts of the Check library: they include the time in which a
-                   # test yields to others.
+                   # Disable the timeouts of Check, the C unit test library: they also count the
+                   # time in which a test waits for the CPU while other tests run.
                    "CK_TIMEOUT_MULTIPLIER": "0"}
     environment.pop("PYTHONDONTWRITEBYTECODE", None)
     environment.setdefault("PYTHONPYCACHEPREFIX", os.path.join(build, "pycache"))
@@ -74,7 +74,8 @@ def signal_group(process: subprocess.Popen[bytes], number: int) -> None:
 
 
 def supervise(process: subprocess.Popen[bytes], must_end: Callable[[], bool]) -> tuple[bool, float]:
-    """Whether the process has ended by itself, and the processor time of it and its children."""
+    """Waits for the process, and ends it if must_end() becomes true. Returns whether it ended by
+    itself, and the CPU time that it and its children used."""
     # The process is reaped last: until then no other process can get the id of its process group.
     watcher = threading.Thread(target=os.waitid,
                                args=(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT))
@@ -106,7 +107,8 @@ def end_strays(directory: str) -> None:
 
 def run(test: Test, build: str, *, is_alone: bool, clock: Callable[[], float],
         interrupt: threading.Event) -> Outcome:
-    """The time limit is measured by `clock`."""
+    """Runs a test in a child process, and returns its outcome. The test's time limit is measured by
+    `clock`."""
     if interrupt.is_set():
         raise Interrupted
     command = (*DIES_WITH_US, *(() if test.waits or is_alone else LOWEST_PRIORITY),

@@ -27,15 +27,16 @@ class Schedule:
         self.build, self.log, self.waiting_max = build, log, waiting_max
         self.interrupt = threading.Event()
         self.lock = threading.Lock()  # guards all the attributes below
-        # Tests to run alone, each with whether that run is a repetition.
+        # The tests that must run with no other test beside them. Each is paired with a flag that
+        # says whether it is being retried.
         self.alone: list[tuple[Test, bool]] = []
         self.measured: durations.Durations = collections.defaultdict(float)
         self.done_count = self.total_count = 0
         self.waiting_ended: float | None = None
 
     def unhindered_seconds(self) -> float:
-        """The clock for CPU-bound tests. It stands still while real-time tests may take the
-        processor."""
+        """Returns the time that counts towards the time limits of CPU-bound tests. It stays 0 until
+        the real-time tests, which may take the CPU from them, have finished."""
         return 0 if self.waiting_ended is None else time.monotonic() - self.waiting_ended
 
     def execute(self, test: Test, is_alone: bool = False) -> process.Outcome:

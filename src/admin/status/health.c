@@ -7,7 +7,9 @@
 
 #include "base/ensure.h"
 
-#define ACK_AGE_MAX_MS 5000 /* a replica this silent has missed five acknowledgements */
+/* A replica counts as lagging if its last acknowledgement is older than this. By then it has missed
+ * five. */
+#define ACK_AGE_MAX_MS 5000
 #define FULL_PERCENT   90
 
 void status_print_address(const struct status *status, const struct status_node *node,

@@ -6,7 +6,9 @@ enum impact { IMPACT_NONE, IMPACT_HINDERED, IMPACT_NO_WRITES, IMPACT_SILENT, IMP
 
 static const struct {
     const char *whole;
-    const char *subject, *predicate; /* the words before and after the affected share of slots */
+    /* If only some slots are affected: the words before and after their share in the status page's
+     * sentence. */
+    const char *subject, *predicate;
 } sentences[] = {
     /* clang-format off */
     [IMPACT_NONE] = { "All requests are served", NULL, NULL },

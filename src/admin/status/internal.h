@@ -58,7 +58,8 @@ struct status_verdict {
     unsigned slots_refused;
     bool is_forming; /* there is no cluster yet, but it can form without an operator */
     status_text summary, remedy;
-    time_ms since_wall_ms, until_wall_ms; /* when the problem began and will end; 0: unknown */
+    /* The Unix times at which the reported health problem began and will end; 0: unknown. */
+    time_ms since_wall_ms, until_wall_ms;
 };
 
 struct status_cluster {

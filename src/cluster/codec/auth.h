@@ -22,7 +22,7 @@
 #include "cluster/codec/types.h"
 
 #define SECRETS_MAX      5
-#define PROOF_SIZE       92 /* the bytes of each authentication message */
+#define PROOF_SIZE       92 /* the size in bytes of each authentication message on the bus */
 #define AUTH_TICKET_SIZE (16 + 2 * SHA256_SIZE)
 
 /* This node's credentials, shared by all its links. */
@@ -49,7 +49,7 @@ struct auth_side {
 struct auth {
     enum auth_kind kind;
     bool is_caller;
-    bool is_proved; /* the last finished authentication round has succeeded */
+    bool is_proved; /* the last completed authentication on this link has succeeded */
     bool wants_another;
     uint8_t matched; /* index of the secret that matched in the last successful authentication */
     enum auth_phase phase;
@@ -58,8 +58,10 @@ struct auth {
     /* The link's signing key. Both ends derive it in each authentication round, and neither sends
      * it. */
     uint8_t key[SHA256_SIZE];
-    uint64_t ticket_count;  /* the highest number of a login ticket that was issued or accepted */
-    uint64_t tickets_taken; /* bit n: ticket number ticket_count - n was accepted */
+    uint64_t ticket_count; /* the highest number of a login ticket that was issued or accepted */
+    /* A bitmap of the login tickets already accepted. Bit n stands for the ticket numbered
+     * ticket_count - n. */
+    uint64_t tickets_taken;
 };
 
 /* Starts an authentication round, after the current one if there is one. Appends the bytes to send

@@ -9,9 +9,11 @@
 
 #include "cluster/codec/cursor.h"
 
-#define HEADER_SIZE   16
-#define HEADER_TAIL   0x00010000c5740000 /* the bus header's bytes after the length */
-#define CANNOT_SAVE   0x80u              /* a flag in the byte that holds the problem's kind */
+#define HEADER_SIZE 16
+/* The constant last 8 bytes of the bus header, after its length field: protocol version and message
+ * type. */
+#define HEADER_TAIL   0x00010000c5740000
+#define CANNOT_SAVE   0x80u /* a flag in the byte that holds the problem's kind */
 #define DURATION_SIZE 6
 #define UNBOUNDED_MS  (((time_ms)1 << 8 * DURATION_SIZE) - 1)
 

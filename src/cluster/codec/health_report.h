@@ -66,7 +66,7 @@ struct unacked_replicas {
 /* Times are on the monotonic clock of the node that holds the struct. */
 struct health_report {
     enum problem_kind kind;
-    struct node_id awaited; /* the node that the sender waits for, or none */
+    struct node_id awaited; /* the node that the report's sender waits for; unset if none */
     time_ms since_ms;
     time_ms until_ms; /* when the problem will end at the latest; TIME_NEVER: unknown */
     char text[HEALTH_TEXT_MAX];

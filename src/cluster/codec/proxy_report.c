@@ -11,7 +11,8 @@
 #define HEADER_SIZE 16
 #define REPORT_SIZE 33
 #define NOTICE_SIZE 52 /* body size of a missed-PUBLISH notice, without its receiver list */
-/* The bus header's bytes after the length. */
+/* The 8 bytes that follow the length field in the bus header of a proxy report, and of a
+ * missed-PUBLISH notice. */
 #define REPORT_TAIL 0x00010000c5750000
 #define NOTICE_TAIL 0x00010000c5760000
 

@@ -20,7 +20,7 @@ struct proxy_report {
     /* How many PUBLISH messages the sender has published without putting them on this link. The
      * receiver uses this to detect lost messages. */
     uint64_t elsewhere_count;
-    struct planned_failover failover; /* the failover that has made the sender the primary */
+    struct planned_failover failover; /* the planned failover that promoted the report's sender */
     bool is_last; /* The sender is exiting, and will publish no more Pub/Sub messages. */
 };
 

@@ -15,7 +15,9 @@
 #include "cluster/codec/cursor.h"
 
 #define HEADER_SIZE 16
-#define HEADER_TAIL 0x00010000c5730000 /* the bus header's bytes after the length */
+/* The constant last 8 bytes of the bus header, after its length field: protocol version and message
+ * type. */
+#define HEADER_TAIL 0x00010000c5730000
 /* Counts are capped at 2^53, up to which JavaScript represents every integer exactly. */
 #define COUNT_MAX ((uint64_t)1 << 53)
 

@@ -32,7 +32,7 @@ struct consensus_options {
 enum consensus_event_type {
     CONSENSUS_TIMEOUT,  /* the time that consensus_deadline returned has come */
     CONSENSUS_RECEIVED, /* `message` has arrived from another node */
-    CONSENSUS_SAVED,    /* the last CONSENSUS_SAVE is durable */
+    CONSENSUS_SAVED,    /* the state that the last CONSENSUS_SAVE asked to save is safely on disk */
     /* The last CONSENSUS_SAVE has failed, and may or may not be durable. The core will ask for
      * another save. */
     CONSENSUS_SAVE_FAILED,
@@ -102,7 +102,7 @@ struct consensus_view {
     const struct voter_identity *leader;
     struct stamp saved; /* the term and version of the accepted metadata that are saved on disk */
     bool is_leader;
-    bool may_propose;  /* this node leads, and its last proposal is committed */
+    bool may_propose;  /* this node may propose: it is leader, and its last proposal is committed */
     bool must_propose; /* this node has just been elected: nothing commits until it proposes */
     bool has_stopped;
 };

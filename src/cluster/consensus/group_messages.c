@@ -13,10 +13,10 @@ enum field {
      * bits 1. */
     FIELD_STATUS = 1 << 0,
     FIELD_NODE = 1 << 1,   /* an optional node id */
-    FIELD_SHARD = 1 << 2,  /* an optional shard id, then 8 bytes of revision */
-    FIELD_TOKEN = 1 << 3,  /* the message's `token`, in 8 bytes */
-    FIELD_OFFSET = 1 << 4, /* the message's `offset`, in 8 bytes */
-    FIELD_TIMES = 1 << 5,  /* 8 bytes of `asked_ms`, then 4 bytes of `length_ms` */
+    FIELD_SHARD = 1 << 2,  /* an optional shard id, then the shard's metadata revision in 8 bytes */
+    FIELD_TOKEN = 1 << 3,  /* the encoded message has the field `token`, which takes 8 bytes */
+    FIELD_OFFSET = 1 << 4, /* the encoded message has the field `offset`, which takes 8 bytes */
+    FIELD_TIMES = 1 << 5,  /* a lease's request time in 8 bytes, then its duration in 4 bytes */
     FIELD_SLOTS = 1 << 6,
     FIELD_REQUEST = 1 << 7,
     FIELD_STAMP = 1 << 8,

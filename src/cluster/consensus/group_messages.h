@@ -72,7 +72,7 @@ enum group_message_type {
 /* A node's relation to the group (one period of consensus mode) whose number it announces. These
  * enum values appear in nodes.conf and in bus messages. */
 enum group_standing {
-    STANDING_NONE,      /* the node was never in a group */
+    STANDING_NONE,      /* the node has never taken part in consensus mode */
     STANDING_PREPARED,  /* the node waits for the decision whether consensus mode begins */
     STANDING_IN,        /* the node is in the group, and so in consensus mode */
     STANDING_OFF,       /* consensus mode was ended by a committed decision */
@@ -90,15 +90,18 @@ enum group_flag {
     GROUP_IS_QUIET = 1 << 5, /* the node is in no group, and free to prepare for one */
     /* The node has prepared for the switch to consensus mode, and agrees that it happens. */
     GROUP_IS_READY = 1 << 6,
-    GROUP_IS_APPLICANT = 1 << 7, /* the node keeps its role until a commit admits it */
+    /* The sender asks to join the consensus group, and keeps its role until its admission is
+     * committed. */
+    GROUP_IS_APPLICANT = 1 << 7,
     GROUP_IS_REPLICA = 1 << 8,
-    GROUP_HAS_LEADER = 1 << 9, /* the node is a voter, and trusts a leader */
+    GROUP_HAS_LEADER = 1 << 9, /* the sender is a voter, and knows a consensus leader it trusts */
     /* The node hears a peer that lacks consensus mode: Valkey or an older Eir. */
     GROUP_KNOWS_INCAPABLE = 1 << 10,
     GROUP_IS_RESETTING = 1 << 11, /* the node's CLUSTER RESET waits until it is no longer a voter */
     GROUP_IS_UNSYNCED = 1 << 12,  /* a replica whose data are of unknown age, or being replaced */
-    GROUP_IS_IN_MINORITY = 1 << 13, /* a primary with slots that hears no majority of voters */
-    GROUP_HEARS_ALL = 1 << 14,      /* the sender hears all voters, and none is being removed */
+    /* The sender is a primary with slots, and does not hear from a majority of the voters. */
+    GROUP_IS_IN_MINORITY = 1 << 13,
+    GROUP_HEARS_ALL = 1 << 14, /* the sender hears from all voters; no voter is being removed */
     /* The sender has a cluster-member-name, is not a member, and has no data to lose. */
     GROUP_IS_FRESH = 1 << 15,
     /* The node is loading its files, and its last process crashed while loading. Only nodes with
@@ -120,7 +123,8 @@ struct group_status {
 
 struct group_message {
     enum group_message_type type;
-    /* Every message carries the sender's incarnation, group number and version. */
+    /* Every message has the next three fields. They identify the sender's process (incarnation),
+     * its period in consensus mode, and its metadata version. */
     uint64_t incarnation;
     uint64_t group_number; /* numbers the sender's latest period in consensus mode; 0: none */
     uint64_t version;      /* the committed metadata version that the sender can pass on; 0: none */

@@ -86,7 +86,7 @@ struct consensus {
     /* The following fields track elections. */
     /* When this node next tries to be elected; TIME_NEVER while it trusts the leader. */
     time_ms election_ms;
-    unsigned attempts; /* election attempts since a leader was last trusted */
+    unsigned attempts; /* this node's attempts to be elected since it last trusted a leader */
     /* The pre-votes won in this election attempt, as one bit for each voter in the metadata that
      * this node has last accepted. */
     unsigned prevotes;
@@ -100,7 +100,9 @@ struct consensus {
     struct voter_progress progress[VOTERS_MAX];
     /* When the leader sends its proposal again; TIME_NEVER if no answer is outstanding. */
     time_ms resend_ms;
-    time_ms minority_ms; /* since when most voters are suspected; TIME_NEVER: they are not */
+    /* Since when this leader has not heard a majority of the voters; TIME_NEVER if it hears one, or
+     * there are at most two voters. */
+    time_ms minority_ms;
 };
 
 /* --- state.c --- */

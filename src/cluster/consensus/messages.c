@@ -26,7 +26,7 @@ static bool is_consistent(const struct consensus_message *message)
     if (stamp_compare(message->committed, message->accepted) > 0) return false;
     if (message->type == CONSENSUS_RELAY) return message->value != NULL && message->term == 0;
     if (message->type != CONSENSUS_PROPOSAL) return message->value == NULL;
-    /* A leader proposes under its own term only. */
+    /* A proposal is valid only if it carries the current Raft term of the leader that sends it. */
     if (message->term == 0 || message->accepted.term != message->term) return false;
     return message->value == NULL || stamp_compare(message->value->stamp, message->accepted) == 0;
 }

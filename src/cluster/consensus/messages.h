@@ -9,7 +9,7 @@ enum consensus_message_type {
     CONSENSUS_PREVOTE = 1, /* would the receiver vote for the sender in the next term? */
     /* Grants a pre-vote. `asked_term` repeats the term of the pre-vote request. */
     CONSENSUS_PREVOTE_GRANT,
-    CONSENSUS_VOTE, /* a candidate asks for the vote of this term */
+    CONSENSUS_VOTE, /* a candidate for leader asks for the receiver's vote in the sender's term */
     CONSENSUS_VOTE_GRANT,
     /* The leader proposes `value`. That field is left out if the receiver has already accepted the
      * proposal. */
@@ -25,9 +25,9 @@ struct consensus_message {
     struct voter_identity sender;
     uint64_t term;          /* the sender's term; 0 in a CONSENSUS_RELAY, as are the stamps */
     struct stamp accepted;  /* the term and version of the metadata that the sender has accepted */
-    struct stamp committed; /* the stamp of the sender's committed value */
+    struct stamp committed; /* the term and version of the sender's committed metadata */
     uint64_t asked_term;
-    bool is_handover; /* PREVOTE: the leader has asked for this election */
+    bool is_handover; /* in a pre-vote request: the leader itself has asked for this election */
     /* In a proposal: the last value that the leader saw the receiver acknowledge, and the id of the
      * store that the receiver had then. */
     uint64_t acknowledged_store_id;

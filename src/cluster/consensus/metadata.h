@@ -21,7 +21,7 @@ enum group_phase {
     GROUP_PHASE_COUNT
 };
 
-/* One period in which a cluster decides by consensus. */
+/* A consensus group: one period that a cluster spends in consensus mode. */
 struct metadata_group {
     uint64_t number; /* identifies this consensus group; higher than that of any earlier group */
     struct node_id founder;
@@ -47,11 +47,11 @@ struct metadata_member {
 struct tenure {
     struct node_id node;  /* the primary's node id; unset if this struct is empty */
     uint64_t incarnation; /* identifies the primary's process */
-    uint64_t version;     /* the metadata version that promoted the process */
+    uint64_t version;     /* the metadata version in which this process became the primary */
 };
 
 enum shard_state {
-    SHARD_SERVING, /* voters grant leases to the primary's tenure */
+    SHARD_SERVING, /* the shard's primary may serve, and the voters grant it leases */
     SHARD_FENCING, /* the primary's tenure has ended, but its lease may still run */
     /* The former primary's lease has ended, and no node has asked to be promoted. */
     SHARD_VACANT,

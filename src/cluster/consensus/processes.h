@@ -16,7 +16,8 @@ struct process {
 /* An unordered set of processes. All zero is the empty set. */
 struct processes {
     unsigned count;
-    struct process items[2 * IN_SYNC_MAX]; /* room for the union of two in-sync sets */
+    /* The set's processes. The array is large enough for the union of two in-sync sets. */
+    struct process items[2 * IN_SYNC_MAX];
 };
 
 /* Returns the process in `set` that has this node id, or NULL if there is none. */

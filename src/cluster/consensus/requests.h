@@ -49,19 +49,19 @@ enum metadata_request_type {
 };
 
 enum promotion_kind {
-    PROMOTION_FAILURE, /* the primary has failed */
+    PROMOTION_FAILURE, /* a promotion because the shard's primary has failed */
     /* A planned failover: the old primary has paused writes at the shard revision that the request
      * names, and its successor has all its writes. The successor may serve at once, because the old
      * primary writes nothing until it knows the outcome. */
     PROMOTION_PLANNED,
     PROMOTION_FORCED,  /* a failover forced by an operator, or by a primary that has lost data */
-    PROMOTION_RESTART, /* the shard's last primary is itself promoted again */
+    PROMOTION_RESTART, /* the node that was last the shard's primary becomes primary again */
     /* Only a recovery or a takeover promotes a process outside the in-sync set. That process then
      * becomes the set's only member. */
     /* No member of the in-sync set can become primary, and the promoted node has all acknowledged
      * writes. */
     PROMOTION_RECOVERY,
-    PROMOTION_TAKEOVER, /* an operator accepts that acknowledged writes are lost */
+    PROMOTION_TAKEOVER, /* a takeover: an operator accepts the loss of acknowledged writes */
     PROMOTION_KIND_COUNT
 };
 
@@ -89,7 +89,7 @@ struct metadata_request {
 
 /* The facts that the leader supplies when it applies a request. */
 struct request_context {
-    uint64_t version;       /* the metadata version of the proposal that is being prepared */
+    uint64_t version; /* the version of the new metadata that the leader is about to propose */
     uint64_t current_epoch; /* the highest epoch that the leader has seen on the bus */
 };
 

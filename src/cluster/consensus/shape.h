@@ -34,7 +34,7 @@ struct metadata_shape {
      * applied to the shape. Values up to these are not applied again, so they do not undo a later
      * CLUSTER SCALE. */
     struct shape_size spent_options;
-    bool rebalances; /* most members have cluster-rebalance yes */
+    bool rebalances; /* rebalancing is on, because most members set cluster-rebalance yes */
     /* Two periods are timed: the planner's pause, and the time for which moved slots are not moved
      * again. Clocks differ, so each node measures a period from when it first saw the metadata
      * version that began it. */
@@ -52,10 +52,10 @@ enum reshape_kind {
     RESHAPE_SCALE, /* sets the wanted numbers of shards and replicas to `size` */
     /* Drains `node`. If no wanted number of shards and replicas is declared yet, `size` sets it. */
     RESHAPE_DRAIN,
-    RESHAPE_UNDRAIN, /* ends the draining of `node` */
+    RESHAPE_UNDRAIN, /* tells the planner to stop draining the member `node` */
     RESHAPE_PAUSE,   /* pauses the planner for `pause_s` seconds */
     RESHAPE_PIN,     /* forbids the planner to move `slots` */
-    RESHAPE_UNPIN,   /* lets the planner move `slots` again */
+    RESHAPE_UNPIN,   /* undoes RESHAPE_PIN: the planner may move `slots` between shards again */
     RESHAPE_KIND_COUNT
 };
 

@@ -38,7 +38,7 @@
 struct shared_guarantee {
     const char *name;
     const char *preset; /* the option's value if a configuration file does not set it */
-    const char *absent; /* the option's value while the metadata do not contain it */
+    const char *absent; /* the value to assume while the metadata lack this shared option */
     /* Whether this shared option is left out of the metadata while its value equals `absent`. An
      * earlier release refuses that value in the metadata. */
     bool omits_absent;
@@ -69,7 +69,8 @@ enum shared_outcome {
 
 struct metadata;
 
-/* The value of cluster-share: names between single spaces. */
+/* Returns the value of cluster-share: the names of the shared settings, separated by single
+ * spaces. */
 struct bytes shared_list(const struct shared_items *items);
 bool shared_list_has(struct bytes list, struct bytes name);
 bool metadata_accepts_loss(const struct metadata *metadata);

@@ -138,7 +138,9 @@ void consensus_learn(struct consensus *consensus, struct consensus_value *value)
     ensure(stamp_compare(value->stamp, consensus_value_stamp(store->accepted)) <= 0);
     if (stamp_compare(value->stamp, consensus_value_stamp(store->committed)) <= 0) return;
     consensus_value_assign(&store->committed, value);
-    consensus->saving.is_needed = true; /* no message has to wait for this save */
+    /* Ask for the newly committed value to be saved. Outgoing messages need not wait for this
+     * save. */
+    consensus->saving.is_needed = true;
     add_effect(consensus, CONSENSUS_COMMITTED)->value = consensus_value_share(value);
 }
 

@@ -42,7 +42,7 @@ struct voter_config {
     struct voter_identity voters[VOTERS_MAX]; /* the voters, sorted by node id; no id repeats */
 };
 
-/* The index of a voter, or -1. */
+/* Returns the index of `voter` in the configuration's list of voters, or -1 if it is not listed. */
 int voter_config_find(const struct voter_config *config, const struct voter_identity *voter);
 /* Returns false and changes nothing if the configuration is full or has a voter with that node
  * id. */

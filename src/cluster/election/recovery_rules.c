@@ -238,7 +238,8 @@ static struct recovery_verdict defer_to_best(const struct recovery_case *shard,
     verdict.node = census->best;
     if (shard->policy == LOSS_NO || (!next->position.exists && shard->policy != LOSS_YES))
         return verdict;
-    /* Valkey's election takes up to three node timeouts. */
+    /* Wait at least three node timeouts for the node with the most data to take over, since an
+     * election in Valkey can take that long. */
     verdict.left_ms = MAX(LOSS_PATIENCE_MS, 3 * shard->node_timeout_ms) - shard->deferred_ms;
     if (verdict.left_ms > 0) return verdict;
     return (struct recovery_verdict){ ROW_OLD_COPY, RECOVERY_PROMOTES, next, TIME_NEVER, true };

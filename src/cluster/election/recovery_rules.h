@@ -23,7 +23,7 @@ struct copy {
     struct node_id id;
     enum presence presence;
     bool is_primary;
-    bool has_left_address; /* the node refuses connections, or another has its address */
+    bool has_left_address; /* the node refuses connections, or another node now has its address */
     /* The node crashed while loading its data, so recovery treats it as absent even while it
      * answers. */
     bool has_crashed_load;
@@ -36,8 +36,8 @@ struct copy {
     bool is_below_minimum; /* the node's data predate a slot move to its shard, and lack keys */
     /* The node still has every write that it acknowledged as a primary or in the in-sync set. */
     bool is_complete;
-    bool is_eligible;    /* a replica that may stand in an ordinary election */
-    bool is_up_to_date;  /* the replica is current enough for a fast failover */
+    bool is_eligible;    /* the node is a replica that may be a candidate in an ordinary election */
+    bool is_up_to_date;  /* the replica's data are recent enough for a fast failover */
     bool is_recent;      /* the node's data are within the age limit, as the voters measure age */
     bool has_aof;        /* the primary has loaded its AOF */
     bool may_stand;      /* the node can be promoted automatically */
@@ -75,7 +75,9 @@ struct recovery_case {
     time_ms waited_ms;
     time_ms deferred_ms; /* time spent waiting for the node with most data to take over */
     time_ms quiet_ms;    /* the time since the number of nodes that answer last rose */
-    time_ms absent_ms;   /* the shortest absence among the shard's unheard nodes */
+    /* Of the shard's nodes that are not heard from, the shortest time for which one has been
+     * absent. */
+    time_ms absent_ms;
     time_ms node_timeout_ms, silence_ms;
     enum cluster_plant TEST_FIELD(plant);
 };

@@ -30,7 +30,8 @@ void transfer_on_deadline(struct cluster *cluster);
 void transfer_forget(struct cluster *cluster);
 void transfer_on_role_changed(struct cluster *cluster);
 
-/* In nodes.conf, a transfer in doubt has the form "source|target:epoch:partner:first-last,..." */
+/* These functions write and read the record in nodes.conf of a slot transfer whose outcome is
+ * unknown. Its form is "source|target:epoch:partner:first-last,...". */
 void transfer_write_record(const struct cluster *cluster, struct buffer *into);
 NODISCARD bool transfer_read_record(struct cluster *cluster, struct bytes text);
 

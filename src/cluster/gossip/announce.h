@@ -17,7 +17,8 @@ struct announcement {
 /* Call announce_on_start and announce_on_configure before the options replace what the node has
  * announced so far. */
 void announce_on_start(struct cluster *cluster);
-/* Returns whether the new options change what the node announces. */
+/* Handles a change of options. Returns whether it changes what this node announces about itself to
+ * its peers. */
 bool announce_on_configure(struct cluster *cluster, const struct cluster_options *options);
 void announce_on_deadline(struct cluster *cluster);
 

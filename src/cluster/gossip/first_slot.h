@@ -7,7 +7,7 @@
 struct cluster;
 struct peer;
 
-/* This shard has no slot yet, and is importing one. */
+/* Returns whether this node's shard owns no slot yet, and is importing one. */
 bool first_slot_is_awaited(const struct cluster *cluster);
 /* Makes this primary count as an owner (peer_is_owner) while it imports its first slot, and
  * announces a change to the voters. */

@@ -15,7 +15,7 @@ struct application {
     /* This node's shard; NULL if it is a witness or was removed. */
     const struct metadata_shard *mine;
     struct peer **primaries; /* owned; each shard's primary, or NULL if that node was forgotten */
-    struct slot_set lost;    /* slots of this node that another shard has now */
+    struct slot_set lost;    /* the slots that this node has lost to another shard */
     struct peer *taker;      /* the primary that now owns the slots this node has lost */
 };
 

@@ -87,8 +87,8 @@ struct group_order {
     time_ms asked_ms;  /* when this node asked the voters for their metadata versions; 0: not yet */
     time_ms passed_ms; /* when the order was last passed to the owner of its slots */
     bool came_in_group; /* the operator's command arrived in consensus mode */
-    bool has_acted;     /* a change was requested for the order */
-    uint64_t old_epoch; /* BUMPEPOCH: the config epoch that is to be raised */
+    bool has_acted;     /* this node has requested a metadata change for the operator's command */
+    uint64_t old_epoch; /* for CLUSTER BUMPEPOCH: the config epoch before it is raised */
     /* The metadata version when this command first requested a change of the cluster's shape. */
     uint64_t old_version;
     struct node_id new_shard; /* REPLICATE NO ONE: the id of this node's new shard */

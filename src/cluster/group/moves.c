@@ -197,7 +197,8 @@ void moves_review(struct cluster *cluster)
     struct slot_move_state *move = &cluster->group->move;
     const struct transfer *transfer = &cluster->transfer;
     if (transfer->role == TRANSFER_NONE) {
-        if (move->hold != HOLD_NONE) finish(cluster); /* this node has become a replica */
+        /* End the slot move: its transfer is gone, because this node has become a replica. */
+        if (move->hold != HOLD_NONE) finish(cluster);
         return;
     }
     const struct metadata_shard *mine = group_my_shard(cluster);

@@ -12,7 +12,7 @@
 
 /* --- options --- */
 
-/* What the members have reported of one option. */
+/* A tally of the values that the cluster's members have reported for one configuration option. */
 struct tally {
     /* The state of a Boyer-Moore majority vote: the only value of the option that most members may
      * have reported, and its counter. */

@@ -11,14 +11,14 @@
 #include "cluster/planner/planner.h"
 
 #define ASKERS_MAX 8
-#define RESTING_MS 600000 /* how long the planner leaves a moved slot alone */
+#define RESTING_MS 600000 /* how long the planner waits before it moves the same slot again */
 
 /* What this node has heard from a member, and what it has asked of it. */
 struct report_row {
     struct node_id node;
     uint64_t incarnation; /* identifies the member's process, which the other fields describe */
     struct member_state state;
-    time_ms state_ms; /* when `state` arrived; 0: none has */
+    time_ms state_ms; /* when the member's report in `state` arrived; 0: no report yet */
     struct member_load load;
     uint64_t load_revision;
     time_ms load_ms;

@@ -20,7 +20,8 @@ void copies_note_files(struct cluster *cluster);
 /* Tells the election whether this node's data are recent, and whether its primary was stopped and
  * has kept its files. */
 void copies_note_age(struct cluster *cluster);
-/* Whether the primary announced a stop in its last tenure. */
+/* Whether this node knows that `primary` announced its shutdown during its last period as a
+ * primary. */
 bool copies_is_stopped(const struct peer *primary);
 /* Whether the peer was forgotten, or replaced by a successor. Finding another node at the peer's
  * address is not enough. */

@@ -26,9 +26,9 @@ struct voter_answer {
 
 /* The state of a shard's recovery. It is cleared when the shard has a serving primary again. */
 struct recovery {
-    struct node_id primary; /* the primary whose process is lost */
+    struct node_id primary; /* the id of the shard's primary, whose process is gone */
     struct recovery_wait wait;
-    time_ms since_ms; /* when the recovery began; 0: the shard has a primary */
+    time_ms since_ms; /* when the shard's recovery began; 0: none runs, as it has a primary */
     time_ms decided_ms, told_ms, log_ms;
     time_ms no_quorum_ms; /* when this node last lacked a quorum */
     time_ms waited_ms;
@@ -55,7 +55,7 @@ struct recovery {
      * its synchronous writes. */
     struct copy_report *reports; /* owned; the reports of what data the shard's nodes hold */
     size_t report_count;
-    bool is_behind;    /* another node has more of the shard's surviving data */
+    bool is_behind;    /* another node has more of the shard's surviving data than this node */
     bool lacks_report; /* a running node, which may have more data, has not reported */
     bool is_wanted;    /* this node should request its own promotion; `kind` says of which type */
     enum promotion_kind kind;

@@ -59,7 +59,7 @@ struct offer {
 struct tenure_lease {
     uint64_t token;       /* a hash of this node's tenure and the committed voters; 0: no tenure */
     uint64_t version;     /* the metadata version that identifies this node's tenure as primary */
-    uint64_t first_epoch; /* the config epoch with which the tenure started */
+    uint64_t first_epoch; /* the config epoch at the start of this node's period as primary */
     time_ms token_ms;     /* when this node's tenure or the voters last changed */
     time_ms until_ms;     /* when this primary's lease ends; it never decreases within a tenure */
     /* The last seen value of cluster->lease.floor_ms. Lease grants requested before that time do
@@ -75,8 +75,8 @@ struct slot_move_state {
     enum slot_hold hold;
     /* This shard's revision in the last offer or request sent for the slot move; 0: none. */
     uint64_t revision;
-    uint64_t offset; /* on the target: the stream offset after the imported keys */
-    time_ms told_ms; /* on the source: when GROUP_OFFER was last sent */
+    uint64_t offset; /* on a slot move's target: its replication offset after the imported keys */
+    time_ms told_ms; /* on a slot move's source: when it last offered the slots (GROUP_OFFER) */
     /* The node that has asked this node to give up slots. It is notified if those slots still hold
      * keys. */
     struct node_id asker;
@@ -143,8 +143,10 @@ struct durable_record {
      * as incarnation numbers; 0: nothing is recorded. */
     uint64_t first, last;
     struct shard_position floor;
-    bool needs_aof;               /* no clean stop was recorded, so only the AOF is trusted */
-    struct shard_position synced; /* if `needs_aof`: a position that the AOF had recently synced */
+    bool needs_aof; /* no clean stop was recorded, so only the AOF is trusted */
+    /* A recent replication position up to which the AOF was fsynced; valid only if `needs_aof` is
+     * set. */
+    struct shard_position synced;
 };
 
 struct durability {
@@ -171,7 +173,7 @@ struct group {
     /* The following fields are saved in nodes.conf. */
     enum group_standing standing;
     uint64_t number;
-    uint64_t applied_version; /* the metadata version that this node's view has reached */
+    uint64_t applied_version; /* the last metadata version applied to this node's cluster view */
     uint64_t store_id;
     uint64_t answered;
     bool is_self_formed;
@@ -187,7 +189,9 @@ struct group {
     struct known_value committed, accepted;
     /* Owned; the last metadata of a consensus group that has ended, or NULL. */
     struct consensus_value *last_value;
-    struct consensus_value *abandoned; /* owned; an abandoned group's metadata, or NULL */
+    /* Owned; the last metadata of an abandoned consensus group, kept for the next group; or
+     * NULL. */
+    struct consensus_value *abandoned;
     /* How many saves of the metadata file are running, and for how many of them the result will be
      * ignored. */
     unsigned saves_running, saves_unwanted;
@@ -203,7 +207,7 @@ struct group {
     struct consensus_value *previous;
     struct voter_identity suspects[VOTERS_MAX];
     unsigned suspect_count;
-    time_ms quorum_ms; /* when there was last a quorum */
+    time_ms quorum_ms; /* the last time at which this node saw a quorum of voters */
     time_ms looked_ms; /* when the last check for downgraded nodes or a lost quorum ran */
     bool is_quorum_loss_logged;
     struct rescue rescue;
@@ -211,7 +215,8 @@ struct group {
     /* A removed node saves a copy of its data before they are replaced. That is done when
      * facts.set_aside_count reaches this value; 0: no copy was requested. */
     unsigned set_aside_awaited;
-    bool is_name_refused; /* another member has this node's name; that is logged */
+    /* This node has already logged that another member has its cluster-member-name. */
+    bool is_name_refused;
 
     uint32_t told_flags; /* this node's consensus status flags, as last announced to others */
     bool is_applicant, knows_incapable;
@@ -253,7 +258,7 @@ struct group {
     struct sync_record sync_record;
     struct durability durability;
     struct recovery recovery;
-    struct node_id place; /* the primary that this node has asked to follow */
+    struct node_id place; /* the primary of which this node has asked to become a replica */
     /* Why this node has asked to become a replica of the node in `place`: one of the
      * EVENT_FOLLOWS_* values. */
     enum event_kind place_cause;

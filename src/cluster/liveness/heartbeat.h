@@ -16,7 +16,7 @@ struct heartbeats {
     time_ms due_ms;
     time_ms round_ms; /* when the next heartbeats are sent */
     time_ms awake_ms; /* when the event loop last resumed after being blocked */
-    time_ms deaf_ms;  /* when this node last failed to hear a majority */
+    time_ms deaf_ms;  /* the last time at which this node did not hear from a majority of voters */
     time_ms longest_wait_ms;
     time_ms warned_ms;
 };

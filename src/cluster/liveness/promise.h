@@ -76,7 +76,8 @@ bool promise_binds(const struct cluster *cluster, const struct peer *peer);
 
 /* Returns the peer's lease grant, and creates it if there is none. The result is borrowed. */
 struct lease_grant *promise_open_grant(struct cluster *cluster, struct peer *peer);
-/* Closes the peer's lease grant, if it has one. */
+/* Stops renewing the lease that this node grants to the peer, and releases the grant, if there is
+ * one. */
 void promise_close_grant(struct cluster *cluster, struct peer *peer);
 
 /* Returns the longest duration of a lease grant that any voter is known to use. This node sends it

@@ -59,7 +59,9 @@ void renewal_on_message(struct cluster *cluster, struct link *link, struct peer 
         send_light(cluster, link, &renewal);
         return;
     }
-    if (link->is_inbound) return; /* answers arrive on the outbound link */
+    /* Ignore a lease renewal's answer on an inbound link: answers arrive on the link that this node
+     * opened. */
+    if (link->is_inbound) return;
     sender->ping_sent_ms = 0;
     renewal_take(cluster, sender, renewal.sequence, renewal.promise_ms);
     failure_on_answer(cluster, sender);

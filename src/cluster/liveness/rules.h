@@ -36,7 +36,7 @@ void failure_on_acquittal(struct cluster *cluster, struct peer *subject, struct 
 uint16_t failure_flags_told(const struct cluster *cluster, const struct peer *peer);
 /* The peer did not answer within the node timeout: marks it PFAIL. */
 void failure_on_silence(struct cluster *cluster, struct peer *peer);
-/* The peer answered a PING. */
+/* Tells failure detection that the peer has answered a PING. */
 void failure_on_answer(struct cluster *cluster, struct peer *peer);
 /* Broadcasts FAIL for the peer, when other nodes should have done so by now. */
 void failure_tell(struct cluster *cluster, struct peer *peer);

@@ -15,7 +15,9 @@ struct failover_facts {
     time_ms now_ms, silence_due_ms, timeout_due_ms;
     /* The replication offsets in the primary's last heartbeat. */
     struct heartbeat_offsets named;
-    uint64_t known_offset; /* the primary's offset, used if its last heartbeat had none */
+    /* The primary's last known replication offset. It is used if the primary's last heartbeat
+     * carried no offset. */
+    uint64_t known_offset;
     /* The following fields describe the best replica that is eligible and heard. */
     bool has_replica, is_link_open;
     uint64_t replica_offset;

@@ -15,10 +15,12 @@ enum seed_state {
     SEED_CONNECTING,
     SEED_UNREACHABLE,
     SEED_REFUSES,
-    SEED_NO_BUS,       /* only the seed's client port accepts connections; derived by seeds_state */
-    SEED_SILENT,       /* the seed has accepted a connection and has not answered */
+    /* The seed node accepts connections on its client port, but not on its bus port. seeds_state
+     * derives this state. */
+    SEED_NO_BUS,
+    SEED_SILENT,       /* the seed node has accepted this node's connection, but has not answered */
     SEED_OTHER_SECRET, /* no answer: authentication by password or cluster secret failed */
-    /* In the remaining states, the seed has answered. */
+    /* The following states all mean that the seed node has answered this node. */
     SEED_OTHER_NAME,
     SEED_REMOVED,
     SEED_NOT_EIR,
@@ -69,7 +71,7 @@ void seeds_fini(struct seeds *seeds);
 /* Resolves and probes the seeds when that is due and this node needs them. */
 void seeds_try(struct cluster *cluster);
 void seeds_on_resolved(struct cluster *cluster, const struct cluster_event *event);
-/* Probes this address, unless a known node has it. */
+/* Starts a bus handshake with `address`, unless a known node already has that address. */
 void seeds_probe(struct cluster *cluster, const struct address *address);
 /* Handles CLUSTER_LINK_UP, CLUSTER_LINK_DOWN or CLUSTER_LINK_REFUSED. Call it while the link is
  * still known. */

@@ -13,8 +13,9 @@
 #include "base/memory.h"
 #include "cluster/planner/planner.h"
 
-#define ID_OF(member) ((member)->entry->identity.node.hex) /* the node id, to print with "%.40s"   \
-                                                            */
+#define ID_OF(member)                                                                              \
+    ((member)->entry->identity.node.hex) /* the node id, to print with "%.40s"                     \
+                                          */
 
 struct census_shard;
 
@@ -23,7 +24,7 @@ struct census_member {
     const struct planner_member *facts;
     struct census_shard *shard; /* the member's shard; NULL for a witness, which only votes */
     struct census_member *next; /* the next member of the same shard */
-    bool is_kept;               /* the member can stay: it is neither lost nor draining */
+    bool is_kept; /* the planner can keep this member: it is neither lost nor being drained */
     /* The member should be a spare node: the members whose names sort before its name are enough
      * for the wanted numbers of shards and replicas. */
     bool is_unwanted;

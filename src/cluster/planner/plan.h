@@ -9,10 +9,11 @@
 #define PLAN_NOTES_MAX 8
 #define PLAN_TEXT_MAX  200
 
-/* A plan has the first of these states that applies. */
+/* The cluster's state as the planner reports it. If several states apply, the first one listed here
+ * is used. */
 enum shape_state {
     SHAPE_PAUSED,   /* an operator has paused the planner with CLUSTER PAUSE-PLAN */
-    SHAPE_CHANGING, /* a step runs, or can begin */
+    SHAPE_CHANGING, /* a step of the planner is running, or can begin */
     SHAPE_DEGRADED, /* a shard with slots has fewer working nodes than are wanted */
     /* The cluster does not have the wanted shards and replicas, and the planner waits for something
      * that `reason` names. */
@@ -22,11 +23,11 @@ enum shape_state {
 
 enum step_action {
     STEP_ADD_SHARD, /* the spare `node` becomes the primary of a new shard, yet to get its slots */
-    STEP_REMOVE_SHARD,   /* the shard of the primary `node` is marked as leaving */
+    STEP_REMOVE_SHARD,   /* marks the shard of the primary `node` for removal from the cluster */
     STEP_UNMARK_SHARD,   /* the shard of the primary `node` is no longer filling or leaving */
     STEP_ADD_REPLICA,    /* `node` becomes a replica of `target` */
     STEP_REMOVE_REPLICA, /* `node` leaves the shard of `target`, and becomes a spare */
-    STEP_FAILOVER,       /* the replica `node` takes over from `target` */
+    STEP_FAILOVER,       /* a failover: the replica `node` replaces the primary `target` */
     STEP_MOVE_SLOTS,     /* the primary `node` gives `slots` to the primary `target` */
     STEP_ACTION_COUNT
 };
@@ -59,7 +60,7 @@ struct plan_step {
     struct slot_set slots;
     uint64_t bytes; /* the size of the data in `slots`, or of the data that a new replica copies */
     bool is_last_slot;    /* the step moves the last slot of a shard that is being removed */
-    bool is_hypothetical; /* the step is only shown, because cluster-rebalance is off */
+    bool is_hypothetical; /* the step is shown but not run, because cluster-rebalance is off */
 };
 
 struct draining_node {
@@ -82,7 +83,7 @@ struct plan {
     /* How many more nodes are needed for the wanted numbers of shards and replicas. */
     unsigned missing_nodes;
     unsigned slots_to_move; /* slots that must move until all filling or leaving shards are done */
-    bool is_rebalancing;    /* most members have cluster-rebalance yes */
+    bool is_rebalancing;    /* rebalancing is on, because most members set cluster-rebalance yes */
     bool needs_loads; /* the planner needs fresh load reports from members to plan more steps */
     /* Seconds until the planner resumes, or PAUSE_FOR_EVER. Valid only in the state
      * SHAPE_PAUSED. */

@@ -20,7 +20,7 @@ struct failover_verdict {
     enum failover_obstacle obstacle;
     /* The monotonic time at which the obstacle to a failover ends by itself, or TIME_NEVER. */
     time_ms until_ms;
-    const char *text; /* static; continues "The primary is not replaced:" */
+    const char *text; /* static; the reason, worded to follow "The primary is not replaced:" */
 };
 
 #endif

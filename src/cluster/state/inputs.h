@@ -39,18 +39,20 @@ struct cluster_options {
     bool require_full_coverage;
     bool replica_no_failover;
     bool no_failover_if_empty;
-    uint32_t replica_priority;   /* the value of the option cluster-replica-priority */
-    bool prefers_replica_voters; /* cluster-voter-preference, for a group that this node founds */
+    uint32_t replica_priority; /* the value of the option cluster-replica-priority */
+    /* Whether cluster-voter-preference is "replicas". It applies to a consensus group that this
+     * node founds. */
+    bool prefers_replica_voters;
     enum consensus_setting consensus;
     /* The option cluster-accept-loss. In consensus mode, the value in the metadata applies
      * instead. */
     enum loss_policy accept_loss;
-    bool is_witness;         /* cluster-voter-only: the node votes and holds no data */
-    bool rebalances;         /* the option cluster-rebalance is on */
-    bool has_secret;         /* cluster-secret is set, required or not */
-    bool has_password;       /* clients must authenticate */
-    bool skips_random_ping;  /* tests: only peers that are due are pinged */
-    bool skips_reconnection; /* tests: a link that is down stays down */
+    bool is_witness;   /* cluster-voter-only: the node votes and holds no data */
+    bool rebalances;   /* the option cluster-rebalance is on */
+    bool has_secret;   /* cluster-secret is set, whether or not peers are required to know it */
+    bool has_password; /* clients must authenticate */
+    bool skips_random_ping;  /* for tests: ping peers only when due, and never a random peer */
+    bool skips_reconnection; /* for tests: this node does not reconnect a bus link that is down */
 
     bool TEST_FIELD(is_classic); /* behave as a Valkey node, without the extensions of Eir */
 
@@ -75,9 +77,10 @@ struct cluster_options {
     uint16_t client_tls_port;
     char zone[CLUSTER_TEXT_MAX];
     struct standalone_info standalone;
-    struct database_set pinned; /* the pinned databases; empty in standalone client mode */
+    /* The databases that each keep all their keys in one slot; empty in standalone client mode. */
+    struct database_set pinned;
 
-    char name[CLUSTER_TEXT_MAX]; /* cluster-name, which nodes compare in a formation */
+    char name[CLUSTER_TEXT_MAX]; /* cluster-name, which nodes compare when they form a cluster */
     unsigned shards; /* the number of shards to form; 0: the node forms no cluster by itself */
     unsigned replicas_per_shard;
     char member_name[64]; /* cluster-member-name; empty: none */
@@ -114,7 +117,7 @@ struct cluster_facts {
     uint64_t unchecked_connection;
     bool is_in_full_sync; /* replica: a snapshot is coming in */
     bool has_diverged;    /* replica: it could not apply a write of its primary's stream */
-    bool imports_slots;   /* CLUSTER MIGRATESLOTS brings slots to this shard */
+    bool imports_slots;   /* this shard is importing slots through CLUSTER MIGRATESLOTS */
     /* Imported slots have yet to be saved in a snapshot, and the last save has not failed. */
     bool saves_imports;
     /* CLUSTER MIGRATESLOTS is moving slots away from this primary, or is about to. */
@@ -122,14 +125,16 @@ struct cluster_facts {
     /* Without an AOF, nonzero if there was a write since the last snapshot. The number is different
      * for each snapshot. */
     uint64_t unsaved_since;
-    bool has_keys;          /* this node has at least one key, in any database */
-    bool link_is_up;        /* on a replica: the replication link to the primary is up */
-    time_ms link_active_ms; /* replica: when the stream last flowed (monotonic); 0: not yet */
+    bool has_keys;   /* this node has at least one key, in any database */
+    bool link_is_up; /* on a replica: the replication link to the primary is up */
+    /* On a replica: the monotonic time at which the replication stream was last active; 0:
+     * never. */
+    time_ms link_active_ms;
     /* The node's data have a replication history: they were synced from a primary, written while
      * this node was a primary, or loaded. */
     bool has_synced;
     bool is_drained;     /* replica: everything that the dead primary sent is applied */
-    bool lost_lineage;   /* this primary started without the data that nodes.conf records */
+    bool lost_lineage;   /* this primary started without the data that nodes.conf says it had */
     bool has_data_files; /* at startup, the node has found keys, or data files of an earlier run */
     bool lacks_aof;      /* the node read no AOF with data when it started */
     bool has_torn_aof;   /* at startup, the AOF's end was incomplete and was cut off */
@@ -156,8 +161,10 @@ struct cluster_facts {
     unsigned set_aside_count; /* how often the node has put a copy of its data aside on disk */
     unsigned replicas_online; /* on a primary: how many of its replicas are online */
     bool has_successor; /* on a primary: a replica that could take over sends acknowledgements */
-    uint64_t successor_offset; /* the highest offset that an eligible replica acknowledged */
-    char replication_id[40];   /* the replication id of this node's data; all zero when none */
+    /* The highest replication offset acknowledged by a replica that could take over from this
+     * node. */
+    uint64_t successor_offset;
+    char replication_id[40]; /* the replication id of this node's data; all zero when none */
     /* The value of the option maxmemory. A change also affects the memory limit that this node
      * reports to the planner. */
     uint64_t maxmemory_bytes;
@@ -165,7 +172,7 @@ struct cluster_facts {
 
 /* How full and how busy this node is. The planner asks for it. */
 struct cluster_load {
-    uint64_t used_bytes; /* the memory that counts against `limit_bytes` */
+    uint64_t used_bytes; /* the node's memory use that counts against its limit, `limit_bytes` */
     /* The node's memory limit: maxmemory, or else 70 % of the container's or machine's memory. */
     uint64_t limit_bytes;
     /* Borrowed: on a primary, SLOT_COUNT estimates of the memory that each slot's keys take. NULL
@@ -185,14 +192,14 @@ enum cluster_event_type {
     /* The DNS look-up of the seed `seed_index` has ended. Unless `has_failed` is set, `addresses`
      * is the result, which is empty if the name does not exist. */
     CLUSTER_RESOLVED,
-    CLUSTER_FACTS,          /* `facts` has the present facts about the node's data */
+    CLUSTER_FACTS,          /* gives the core the current state of the node's data, in `facts` */
     CLUSTER_SUSPENDED,      /* the process was stopped, or the machine slept, for `gap_ms` */
     CLUSTER_METADATA_SAVED, /* the oldest pending save of the metadata is done, or `has_failed` */
     /* This answers CLUSTER_CHECK_KEYS. `has_keys` is set if one of the slots has keys, or a script
      * is half done. */
     CLUSTER_KEYS_CHECKED,
     CLUSTER_LOAD_MEASURED, /* `load` says how full and how busy this node is */
-    CLUSTER_PING_WANTED,   /* the node needs to know whether `peer` still answers */
+    CLUSTER_PING_WANTED,   /* asks the core to PING `peer`, to learn whether it still answers */
 };
 
 struct cluster_event {

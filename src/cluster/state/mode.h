@@ -45,15 +45,16 @@ struct mode {
     /* Makes this node, a spare or a surplus replica, replicate `primary`. */
     void (*follow)(struct cluster *cluster, struct peer *primary, enum event_kind why);
 
-    /* begin_transfer handles ORDER_GRANT_SLOTS and ORDER_CLAIM_SLOTS. continue_transfer handles
-     * DEADLINE_TRANSFER. */
+    /* Hooks for transferring the ownership of slots. begin_transfer handles ORDER_GRANT_SLOTS at
+     * the source and ORDER_CLAIM_SLOTS at the target. continue_transfer runs when the timer
+     * DEADLINE_TRANSFER expires. */
     void (*begin_transfer)(struct cluster *cluster, const struct cluster_order *order);
     void (*continue_transfer)(struct cluster *cluster);
 };
 
 /* The decisions of consensus mode that the core's lower layers need. All zero in classic mode. */
 struct group_terms {
-    time_ms silence_ms;    /* the heartbeat timeout of all members */
+    time_ms silence_ms;    /* the heartbeat timeout that all members of the cluster use */
     uint64_t tenure_token; /* names this primary's tenure in its heartbeats; 0: it has none */
     bool may_be_removed;   /* this replica has restarted, and may have been removed meanwhile */
     bool may_be_promoted;  /* a commit may make this replica the primary at any moment */

@@ -19,19 +19,19 @@ enum cluster_order_type {
     ORDER_BUMP_EPOCH,
     ORDER_RESET,
     ORDER_SAVE_CONFIG,
-    ORDER_SERVE_EMPTY, /* an owner that lost its data shall serve without it */
+    ORDER_SERVE_EMPTY, /* a primary that has lost its data shall serve its slots anyway */
     ORDER_TAKE_SLOTS,  /* ends a migration: this node takes `slots` with an epoch above `epoch` */
     /* At the source of a slot transfer that needs votes: allows node `id` to claim `slots`. */
     ORDER_GRANT_SLOTS,
     ORDER_CLAIM_SLOTS, /* at a transfer's target: `id` granted `slots` at config epoch `epoch` */
-    ORDER_ABANDON,     /* ends consensus mode without a commit */
-    ORDER_SCALE,       /* sets the cluster's shape to `shards` and `replicas` */
-    ORDER_DRAIN,       /* the planner shall drain the node `id` */
-    ORDER_UNDRAIN,     /* ends the draining of the node `id` */
-    ORDER_PAUSE_PLAN,  /* pauses the planner for `pause_s` seconds */
-    ORDER_PIN,         /* forbids the planner to move `slots` */
-    ORDER_UNPIN,       /* lets the planner move `slots` again */
-    ORDER_SURVEY, /* asks all members for the reports that cluster_plan uses; changes nothing */
+    ORDER_ABANDON,     /* CLUSTER ABANDON: leaves consensus mode without the voters' agreement */
+    ORDER_SCALE,   /* sets the wanted numbers of shards and replicas to `shards` and `replicas` */
+    ORDER_DRAIN,   /* the planner shall drain the node `id` */
+    ORDER_UNDRAIN, /* ends the draining of the node `id` */
+    ORDER_PAUSE_PLAN, /* pauses the planner for `pause_s` seconds */
+    ORDER_PIN,        /* forbids the planner to move `slots` */
+    ORDER_UNPIN,      /* unpins `slots`, so that the planner may move them between shards again */
+    ORDER_SURVEY,     /* asks all members for the reports that cluster_plan uses; changes nothing */
     /* Applies the order's `change`, identified by `change_id`, to the shared settings. The change
      * was computed from the settings as they were at `revision` in the group `group_number`. */
     ORDER_SHARE,
@@ -63,20 +63,24 @@ struct cluster_order {
     unsigned slot;
     enum set_slot_kind set_slot;
     enum failover_kind failover;
-    uint64_t ticket; /* identifies the order in CLUSTER_ANSWER; 0: nobody waits for that */
+    /* A number that matches this command with its result, the effect CLUSTER_ANSWER; 0: nobody
+     * waits for the result. */
+    uint64_t ticket;
     uint64_t offset; /* for CLAIM_SLOTS: this node's replication offset after the imported keys */
     bool is_hard;    /* CLUSTER RESET has the option HARD */
     uint64_t epoch;  /* the config epoch, as for CLUSTER SET-CONFIG-EPOCH */
-    bool has_keys;   /* RESET, REPLICATE: the node holds keys */
-    bool slot_has_keys; /* SETSLOT NODE, DELSLOTS: the slot holds keys */
+    bool has_keys;   /* for CLUSTER RESET and CLUSTER REPLICATE: whether this node holds keys */
+    bool slot_has_keys; /* for CLUSTER SETSLOT NODE and DELSLOTS: this node has keys in the slot */
     bool is_replicated; /* this SETSLOT was replicated from the primary, so a replica obeys it */
     unsigned shards;    /* CLUSTER SCALE: the wanted number of shards, 1 to SHAPE_SHARDS_MAX */
     int replicas;       /* SCALE: the replicas per shard, up to SHAPE_REPLICAS_MAX; -1: unchanged */
     /* For PAUSE_PLAN: how many seconds to pause the planner, or PAUSE_FOR_EVER. 0 ends a pause. */
     uint32_t pause_s;
 
-    struct bytes change; /* the payload of SHARE or NOTE_FILES; borrowed until the answer */
-    uint64_t change_id;  /* identifies a change of the shared settings; random, and not 0 */
+    /* For ORDER_SHARE, the change to the shared settings; for ORDER_NOTE_FILES, the digests of the
+     * settings in this node's files. Borrowed until the order is answered. */
+    struct bytes change;
+    uint64_t change_id; /* identifies a change of the shared settings; random, and not 0 */
     uint64_t group_number, revision;
     const struct processes *in_sync; /* the wanted in-sync set; borrowed during the call */
 };
@@ -96,7 +100,8 @@ struct cluster_answer {
     char text[256];
 };
 
-/* order_refuse and order_confirm replace the whole answer. */
+/* These functions set the reply to an operator's command: order_refuse to an error, order_confirm
+ * to a success. Both overwrite all of `answer`. */
 void order_refuse(struct cluster_answer *answer, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void order_confirm(struct cluster_answer *answer, const char *format, ...)

@@ -12,7 +12,7 @@ struct heartbeat_peer {
     struct link *link;  /* the heartbeat link to the peer, or NULL; owned by cluster->links */
     struct link *trial; /* a link that is connecting to replace `link`; owned by cluster->links */
     time_ms dialed_ms;
-    time_ms waiting_ms;   /* since when a heartbeat is unanswered; 0: none is */
+    time_ms waiting_ms;   /* when the wait for the peer's heartbeat answer began; 0: not waiting */
     bool is_busy;         /* the peer's last heartbeat answer reported a blocked event loop */
     bool is_wait_emitted; /* EVENT_FAILURE_DELAYED was emitted since the peer last answered */
 };
@@ -23,7 +23,9 @@ struct contest {
     /* The bus link to the second process that uses the peer's id: the latest link that this process
      * has opened, or else the first link on which it was heard. */
     uint64_t link;
-    struct address from; /* the duplicate process's address, kept in case its link closes */
+    /* The address of a second process that uses the peer's node id. It is kept here in case the
+     * link to that process closes. */
+    struct address from;
     /* When two processes use one node id, a PING tests whether the first is still alive. This is
      * that PING's sequence number. */
     uint32_t sequence;

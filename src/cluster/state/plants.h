@@ -5,7 +5,7 @@
 
 enum cluster_plant {
     PLANT_NONE,
-    PLANT_VOTE_NOT_SYNCED,  /* test bug: a vote leaves before it is on disk */
+    PLANT_VOTE_NOT_SYNCED,  /* test bug: a node sends its vote before saving it to disk */
     PLANT_EPOCH_NOT_RAISED, /* test bug: an elected replica keeps its old primary's config epoch */
     PLANT_RANK_IGNORED,     /* test bug: replicas start elections at once, whatever their offsets */
     PLANT_LEASE_NEVER_EXPIRES,     /* test bug: a cut-off primary goes on accepting writes */
@@ -16,7 +16,7 @@ enum cluster_plant {
     PLANT_BUSY_RENEWS_LEASE,  /* test bug: a lease does not run down during a long command */
     PLANT_VOTE_AFTER_RESTART, /* test bug: a restarted voter ignores its earlier lease grants */
 
-    /* Planted bugs in the leases of consensus mode. */
+    /* Deliberate bugs, for tests only, in the primaries' leases in consensus mode. */
     /* Test bug: a restarted voter confirms at once that an old primary's lease has run out. */
     PLANT_FENCE_AFTER_START,
     /* Test bug: right after the voters change, a voter confirms that a former primary's lease has
@@ -33,14 +33,18 @@ enum cluster_plant {
     /* Test bug: the target of a slot move drops the imported keys after a timeout, while the move's
      * outcome is still unknown. */
     PLANT_TARGET_DISCARDS,
-    PLANT_SOURCE_REVISION,  /* test bug: slots move although the source shard's revision changed */
-    PLANT_TARGET_REVISION,  /* test bug: slots move although the target shard's revision changed */
-    PLANT_NO_MINIMUM,       /* test bug: a replica that lacks moved keys is promoted */
+    /* Test bug: slots move although the source shard's metadata have changed meanwhile. */
+    PLANT_SOURCE_REVISION,
+    /* Test bug: slots move although the target shard's metadata have changed meanwhile. */
+    PLANT_TARGET_REVISION,
+    PLANT_NO_MINIMUM, /* test bug: a replica is promoted without the keys migrated to its shard */
     PLANT_UNSTARTED_SOURCE, /* test bug: slots leave a shard while its old primary may serve */
-    PLANT_RESTARTED_SERVES, /* test bug: a restarted primary keeps its tenure */
+    PLANT_RESTARTED_SERVES, /* test bug: a restarted primary serves without a new promotion */
 
-    /* Planted bugs in switching consensus on and off. */
-    PLANT_PREPARED_ONE_LEASE, /* test bug: the classic lease suffices while switching modes */
+    /* Deliberate bugs, for tests only, in switching consensus mode on and off. */
+    /* Test bug: while switching to consensus mode, a primary relies on its classic lease alone,
+     * instead of needing the leases of both modes. */
+    PLANT_PREPARED_ONE_LEASE,
     PLANT_RELEASE_BY_TIMEOUT, /* test bug: a node gives up the switch to consensus by itself */
     /* Test bug: a node that has lost its metadata file can veto consensus mode. */
     PLANT_REFUSAL_BY_NEW_STORE,
@@ -55,7 +59,7 @@ enum cluster_plant {
     PLANT_PINS_IGNORED,
     PLANT_PAUSE_IGNORED,
     PLANT_REPLICAS_ROOM_IGNORED, /* test bug: the planner ignores replicas' memory limits */
-    PLANT_SYNC_NOT_AWAITED,      /* test bug: a new replica counts as synced at once */
+    PLANT_SYNC_NOT_AWAITED,      /* test bug: the planner does not wait for a new replica to sync */
     /* Test bug: the planner moves a primary between hosts whose numbers of primaries differ by only
      * one. */
     PLANT_PRIMARIES_SWING,
@@ -65,10 +69,11 @@ enum cluster_plant {
     PLANT_RESCUE_BY_SOME,   /* test bug: a rescuer does not wait for members that it cannot reach */
     PLANT_HEARING_THE_GONE, /* test bug: a node takes older metadata after voting for a rescue */
 
-    /* Planted bugs for nodes with a cluster-member-name. */
+    /* Deliberate bugs, for tests only, that affect nodes with a cluster-member-name. */
     PLANT_NAMED_FORMS_EARLY, /* test bug: a cluster forms although a seed has not answered */
 
-    /* Planted bugs in seeds, voters and hand-overs. */
+    /* Deliberate bugs, for tests only, in the handling of seed addresses, the choice of voters, and
+     * planned failovers. */
     PLANT_FAILED_LOOKUP_IS_ABSENCE, /* test bug: a seed counts as absent if DNS fails */
     PLANT_SOLE_VOTER_STAYS, /* test bug: a sole voter adds no voter until three are healthy */
     /* Test bug: a disk error starts a failover that cannot be committed. */
@@ -93,8 +98,8 @@ enum cluster_plant {
 
     /* Planted bugs in recovery: what the voters remember, and loads that crash. */
     PLANT_FAILED_PRIMARY_AWAITED, /* test bug: recovery waits for ever for a failed primary */
-    PLANT_STOP_IS_FAILURE,        /* test bug: voters ignore a primary's word that it stops */
-    PLANT_STOPPED_VOTER_CRASHED,  /* test bug: a voter's clean stop is recorded as a crash */
+    PLANT_STOP_IS_FAILURE, /* test bug: voters ignore a primary's notice that it is shutting down */
+    PLANT_STOPPED_VOTER_CRASHED, /* test bug: a voter's clean stop is recorded as a crash */
     PLANT_AGE_NOT_COUNTED,  /* test bug: voters treat every replica's data as recent, however old */
     PLANT_AGE_BY_OWN_CLOCK, /* test bug: a replica ignores the voters' count of its data's age */
     /* A test bug: a shard keeps waiting for a node that crashes each time it loads its data. */
@@ -102,19 +107,25 @@ enum cluster_plant {
     PLANT_SET_BEATS_PRIMARY, /* test bug: a lagging in-sync replica replaces a restarted primary */
 
     /* Planted bugs in the in-sync sets. */
-    PLANT_OUTSIDER_ELECTED,      /* test bug: a replica outside the in-sync set is promoted */
-    PLANT_MEMBER_BY_NODE_ID,     /* test bug: a restarted node still counts as in the in-sync set */
-    PLANT_REMOVAL_BEFORE_COMMIT, /* test bug: barriers skip a replica before its removal commits */
+    PLANT_OUTSIDER_ELECTED,  /* test bug: a replica outside the in-sync set is promoted */
+    PLANT_MEMBER_BY_NODE_ID, /* test bug: a restarted node still counts as in the in-sync set */
+    /* Test bug: synchronous replies stop waiting for a replica before its removal from the in-sync
+     * set is committed. */
+    PLANT_REMOVAL_BEFORE_COMMIT,
     /* Test bug: synchronous replies do not wait for a replica that is joining the in-sync set until
      * its addition is committed. */
     PLANT_ADDITION_AFTER_COMMIT,
-    PLANT_RECOVERY_BY_OFFSET, /* test bug: a recovery compares offsets, whatever their epochs */
+    /* Test bug: shard recovery ranks nodes by replication offset alone, ignoring the epochs of
+     * their data. */
+    PLANT_RECOVERY_BY_OFFSET,
 
     /* Planted bugs in how node/ uses the in-sync sets, for the deep simulator. */
     /* Test bug: a synchronous write accepts an acknowledgement from the right node id, but not from
      * the process that is in the in-sync set. */
     PLANT_ACK_BY_NODE_ID,
-    PLANT_READ_WITHOUT_BARRIER,  /* test bug: a synchronous read is answered at once */
+    /* Test bug: a synchronous read is answered without waiting for the in-sync set's
+     * acknowledgement. */
+    PLANT_READ_WITHOUT_BARRIER,
     PLANT_SYNC_FROM_LOWER_EPOCH, /* test bug: a replica syncs from a primary whose data are older */
 };
 

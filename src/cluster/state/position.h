@@ -17,7 +17,7 @@ enum attachment {
     ATTACHMENT_SYNCED,    /* the primary has continued its stream, or finished its full sync */
 };
 
-/* The position that a node of this shard has reported. */
+/* A report from a node of this shard on its replication position: how recent its data are. */
 struct position_report {
     const struct peer *peer; /* borrowed; the node that has reported its position */
     struct position position;
@@ -42,7 +42,7 @@ struct primary_check {
 
 struct positions {
     enum attachment attachment;
-    bool has_facts;      /* loading has finished, so cluster->facts is valid */
+    bool has_facts;      /* the node has finished loading its data, so cluster->facts is valid */
     bool is_age_waived;  /* a recovery has chosen this replica, however old its data are */
     bool has_caught_up;  /* this replica has at some time had all of its present primary's data */
     bool is_behind_stop; /* the primary was stopped before this replica had caught up */
@@ -73,7 +73,7 @@ bool position_exists(const struct cluster *cluster);
 bool position_refuses_failover(const struct cluster *cluster);
 /* Whether this replica's data belong to the history of its present primary. */
 bool position_is_attached(const struct cluster *cluster);
-/* The replication offset for this node's message headers. */
+/* Returns the replication offset that this node announces in the headers of its bus messages. */
 uint64_t position_offset_shown(const struct cluster *cluster);
 /* Returns this node's failover priority among replicas with equal data. That is
  * cluster-replica-priority, or the worst priority if the node's AOF or disk is failing. */
@@ -86,7 +86,8 @@ bool peer_is_in_sync(const struct cluster *cluster, const struct peer *peer);
 bool peer_is_outside_in_sync(const struct cluster *cluster,
                              const struct peer *peer); /* if true, the peer may not take over */
 
-/* Whether the peer understands EIR_POSITION. */
+/* Whether the peer understands EIR_POSITION, the bus message that says how recent a node's data
+ * are. */
 bool position_is_spoken_by(const struct peer *peer);
 void position_send(struct cluster *cluster, struct peer *peer, enum position_purpose purpose,
                    bool is_eligible);

@@ -5,7 +5,7 @@
 #include "cluster/codec/message.h"
 
 enum recovery_reason {
-    RECOVERY_NONE, /* the primary serves, or an ordinary election replaces it */
+    RECOVERY_NONE, /* no recovery wait: the primary serves, or an ordinary election replaces it */
     /* Most voters are missing. The shard's recovery waits for them, and none of its waits times out
      * meanwhile. */
     RECOVERY_NEEDS_QUORUM,
@@ -20,7 +20,7 @@ enum recovery_reason {
 struct recovery_wait {
     enum recovery_reason reason;
     struct node_id node; /* the node that `reason` is about; unset if it is about no node */
-    time_ms until_ms;    /* when the shard stops waiting (monotonic), or TIME_NEVER */
+    time_ms until_ms;    /* the monotonic time when the shard's recovery wait ends, or TIME_NEVER */
 };
 
 #endif

@@ -66,13 +66,14 @@ void peers_rename(struct cluster *cluster, struct peer *peer, const struct node_
 /* Frees the peers that were removed during the current step of the cluster core. */
 void peers_bury(struct cluster *cluster);
 void peers_fini(struct cluster *cluster);
-/* Sends the peer a PING before the step ends. */
+/* Schedules a PING to the peer, to be sent before the cluster core finishes its current step. */
 void peer_ping_soon(struct cluster *cluster, struct peer *peer);
 /* `health` is 0, NODE_PFAIL or NODE_FAIL. FAIL takes the place of PFAIL. */
 void peer_set_health(struct cluster *cluster, struct peer *peer, uint16_t health);
 bool peer_texts_have_client_address(const struct peer_texts *texts);
 struct peer_texts *peer_texts_for_write(struct peer *peer);
-/* The replica's primary, or the node itself. */
+/* Returns the primary of `peer` if `peer` is a replica whose primary is known, and otherwise `peer`
+ * itself. */
 struct peer *peer_shard_primary(struct peer *peer);
 bool peers_share_shard(const struct peer *a, const struct peer *b);
 /* Returns the slot's owner, or NULL if the slot is unassigned. */
@@ -120,7 +121,8 @@ void peer_set_primary(struct cluster *cluster, struct peer *peer, struct peer *p
 void peer_set_replica_of_unknown(struct cluster *cluster, struct peer *peer);
 /* Sets a role from nodes.conf, also this node's own. */
 void role_restore(struct cluster *cluster, struct peer *peer, struct peer *primary);
-void moves_clear(struct cluster *cluster); /* no slot is migrating or importing any more */
+/* Clears the MIGRATING and IMPORTING states of all slots. */
+void moves_clear(struct cluster *cluster);
 /* Makes this node a replica of `primary`. The new role is saved first, and then the effect
  * CLUSTER_FOLLOW starts replication. Frees this node's slots if it had any. Emits the event `why`,
  * one of EVENT_FOLLOWS_*. */

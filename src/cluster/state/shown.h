@@ -6,8 +6,8 @@
 #include <stdbool.h>
 
 struct shown {
-    bool is_candidate; /* election.c: votes were asked for, and still count */
-    bool is_paused;    /* manual.c: writes are paused for a planned failover */
+    bool is_candidate; /* this node has asked for votes, and its election is open (election.c) */
+    bool is_paused;    /* writes are paused for a planned failover; set by manual.c */
 
     /* The restart check (lineage.c) sets the following fields. */
     bool is_data_checked; /* the loaded data were compared with what nodes.conf says about them */

@@ -19,7 +19,7 @@ enum cluster_guarantee {
     /* Valkey voters, which ignore leases, could elect a successor while the old primary still
      * serves. */
     GUARANTEE_CLASSIC,
-    GUARANTEE_NONE, /* fewer than three voters: nobody can be elected */
+    GUARANTEE_NONE, /* with fewer than three voters, no successor to a primary can be elected */
 };
 
 /* Why this node took the place of its primary. */

@@ -12,7 +12,7 @@ enum tenure_state {
     TENURE_RUNS,            /* the reporting node still hears from the primary's process */
     TENURE_RAN_UNTIL_STOP,  /* the reporting node heard the primary until its own shutdown */
     TENURE_RAN_UNTIL_CRASH, /* the node heard the primary until the node crashed or lost power */
-    TENURE_STOPPED,         /* the primary has said that it stops */
+    TENURE_STOPPED,         /* the primary has announced that it is shutting down */
     TENURE_FAILED,          /* the node saw the primary's process crash or fall silent */
     TENURE_STATE_COUNT
 };

@@ -22,7 +22,7 @@ struct transfer {
      * `source_epoch` and `slots`. */
     enum transfer_role role;
     struct node_id partner;
-    uint64_t source_epoch; /* the source's config epoch when it granted the slots */
+    uint64_t source_epoch; /* the source node's config epoch when it agreed to give up the slots */
     struct slot_set slots;
 
     /* Either the source or the target may end up owning the slots, so their keys are neither served

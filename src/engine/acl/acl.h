@@ -95,7 +95,7 @@ struct acl_request {
 
 struct acl_verdict {
     enum acl_reason reason;
-    uint32_t index; /* the denied argument; 0: the command itself */
+    uint32_t index; /* the index of the argument that the ACL denies; 0: the command itself */
 };
 
 struct acl_verdict acl_check(struct engine *engine, const struct acl_user *user,

@@ -101,7 +101,7 @@ enum acl_fault acl_commands_apply(struct acl_commands *commands, const struct co
  * which override earlier ones, have decided. */
 struct later {
     struct command_set decided;
-    struct command_set named; /* commands that a rule names, directly or by their parent */
+    struct command_set named; /* commands that an ACL rule names, directly or by parent command */
     uint32_t categories;
     /* The names in rules for a first argument, such as select|0, and for commands that Eir
      * lacks. */

@@ -35,7 +35,7 @@ struct acl_log_event {
 
 struct acl_log_entry {
     struct list_link link;
-    struct acl_log_event event; /* the denial; its strings point into `text` */
+    struct acl_log_event event; /* the denied access that is logged; strings point into `text` */
     uint64_t id;
     uint64_t count;
     time_ms created_ms; /* when the entry was created, as Unix time */

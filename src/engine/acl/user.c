@@ -158,7 +158,8 @@ static enum acl_fault selector_rule(struct acl_user *user, const struct acl_term
     return fault;
 }
 
-/* role=a,b replaces the user's roles, as db= does its databases. */
+/* Applies an ACL rule such as role=a,b. It replaces all the user's roles, just as the rule db=
+ * replaces all the user's databases. */
 static enum acl_fault roles_rule(struct acl_user *user, const struct acl_terms *terms,
                                  struct bytes list)
 {
@@ -328,7 +329,7 @@ static struct acl_user *user_compile(struct acl_user *user, const struct acl_ter
     grant_selectors(user, user);
     for (uint32_t i = 0; i < user->roles.count; i++) {
         const struct acl_user *role = terms->find_role(terms->roles, acl_word_at(&user->roles, i));
-        ensure(role != NULL); /* a role that a user holds is never deleted */
+        ensure(role != NULL); /* the role exists: none is deleted while a user holds it */
         grant_selectors(user, role);
     }
     return user;

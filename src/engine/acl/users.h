@@ -4,7 +4,7 @@
 
 #include "engine/acl/user.h"
 
-/* All zero is a valid empty table. */
+/* All ACL users and roles. A zeroed struct is valid, and has none. */
 struct acl_users {
     struct table *table; /* the table of ACL users; owned, as are the users in it */
     struct table *roles; /* owned; the table of ACL roles, which owns them */

@@ -80,7 +80,8 @@ bool acl_words_add(struct acl_words *words, struct bytes word, uint8_t marks)
         .is_prefix = literal + 1 == word.size && word.data[literal] == '*',
         .marks = marks,
     };
-    buffer_reserve(&words->text, word.size + 1); /* the empty word needs a valid pointer too */
+    /* Reserve one extra byte, so that even an empty word has a valid pointer. */
+    buffer_reserve(&words->text, word.size + 1);
     buffer_append(&words->text, word);
     if (words->index != NULL) *place_of(words, word) = words->count;
     return true;

@@ -10,7 +10,7 @@
 struct acl_word {
     uint32_t at; /* where the word begins in its list's `text` buffer */
     uint32_t size;
-    /* The number of leading bytes without a wildcard. */
+    /* The length of the ACL pattern's literal prefix: the bytes before its first wildcard. */
     uint32_t literal;
     bool is_prefix; /* the pattern is literal text followed by one star */
     /* Flags of this entry, such as a key pattern's read and write access; 0: the entry was removed
@@ -18,7 +18,7 @@ struct acl_word {
     uint8_t marks;
 };
 
-/* All zero is a valid empty list. */
+/* A list of ACL words, such as patterns or role names. A zeroed struct is a valid empty list. */
 struct acl_words {
     struct buffer text;
     struct acl_word *items; /* owned; an entry for each word in `text` */
@@ -29,8 +29,9 @@ struct acl_words {
     uint32_t capacity;
 };
 
-#define ACL_WORD_PRESENT 1 /* the flag for ACL word lists that record only that a word is present  \
-                            */
+#define ACL_WORD_PRESENT                                                                           \
+    1 /* the flag for ACL word lists that record only that a word is present                       \
+       */
 
 static inline struct bytes acl_word_at(const struct acl_words *words, uint32_t index)
 {
@@ -46,7 +47,8 @@ bool acl_words_add(struct acl_words *words, struct bytes word, uint8_t marks);
 bool acl_words_remove(struct acl_words *words, struct bytes word);
 /* Returns the word's `marks`, or 0 if the word is not in the list. */
 uint8_t acl_words_marks(const struct acl_words *words, struct bytes word);
-/* Returns a copy without removed words and without spare capacity. */
+/* Returns a compact copy of the word list, without its removed entries and without spare
+ * capacity. */
 struct acl_words acl_words_copy(const struct acl_words *words);
 /* Frees removed words and spare capacity in place. Call it when editing is finished. */
 void acl_words_pack(struct acl_words *words);

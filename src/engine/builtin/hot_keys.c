@@ -17,7 +17,7 @@
 #define COUNTERS_SPARE 1024
 
 struct key_counter {
-    uint64_t id; /* derived from the key's secret hash and its database number */
+    uint64_t id; /* identifies the sampled key; made from its secret hash and database number */
     uint64_t count;
     uint32_t db;
     uint32_t name_size;

@@ -9,7 +9,7 @@ struct engine;
 #define SLOT_SAMPLE_COUNT 1024
 
 struct slot_samples {
-    uint32_t skips; /* requests before the next one that is sampled */
+    uint32_t skips; /* how many requests to skip before the next one is sampled */
     uint64_t count; /* all samples ever taken; the ring buffers keep only the latest */
     uint16_t slots[SLOT_SAMPLE_COUNT];
     time_ms times_ms[SLOT_SAMPLE_COUNT];

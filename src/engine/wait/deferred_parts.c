@@ -24,9 +24,9 @@ struct deferred_reply {
     size_t count, capacity;
     size_t answered_count; /* how many entries at the start of `parts` have their reply */
 
-    bool is_withheld;           /* the request has run, and its reply waits in the fields below */
-    size_t from;                /* the size of the session's output before the reply */
-    struct buffer rest;         /* the transaction's reply without its deferred parts */
+    bool is_withheld;   /* the request has run, and its reply waits in the fields below */
+    size_t from;        /* the offset in the session's output at which the deferred reply begins */
+    struct buffer rest; /* the transaction's reply, except for the commands answered later */
     uint64_t uncommitted_write; /* the last write that must be committed before the reply leaves */
 };
 

@@ -84,7 +84,7 @@ void engine_expire_replies(struct engine *engine, time_ms now_ms);
 
 bool reply_depends_on(const struct engine *engine, const struct uncommitted_reply *reply,
                       enum dependency dependency);
-/* Whether any reply of the session still waits for `dependency`. */
+/* Whether any reply of the session is still withheld until the condition `dependency` is met. */
 bool session_depends_on(const struct engine *engine, const struct session *session,
                         enum dependency dependency);
 /* Returns how many of the session's replies wait for the in-sync set's acknowledgement. */

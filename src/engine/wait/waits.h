@@ -48,8 +48,8 @@ struct waits {
      * turn walks the table. */
     uint32_t mask;  /* commands with any of these flags leave the fast path; STOPS_ALL: all do */
     bool has_pause; /* a wait reason that forbids changes of the data is set */
-    time_ms paused_until_ms;        /* until when wait reasons forbid changes of the data */
-    time_ms stream_paused_until_ms; /* until when wait reasons pause the replication stream */
+    time_ms paused_until_ms; /* the time until which a wait reason forbids changes to the data */
+    time_ms stream_paused_until_ms; /* when wait reasons stop pausing the replication stream */
     time_ms next_lift_ms;           /* when the next wait reason is lifted by its timeout */
 };
 

@@ -33,7 +33,7 @@ struct aof_rewrite {
     bool is_snapshot;
     uint64_t session_id; /* the client of BGREWRITEAOF, until it is answered; 0: none */
     time_ms started_ms;
-    time_ms next_ms; /* no automatic rewrite starts before this */
+    time_ms next_ms; /* the earliest time at which an automatic AOF rewrite may start */
     time_ms next_probe_ms;
     time_ms last_duration_ms; /* how long the last AOF rewrite took; -1: there was none */
     enum err last_err;
@@ -66,7 +66,7 @@ struct aof {
      * stream or the AOF's batch. */
     uint64_t recorded_writes;
 
-    /* Jobs in progress. */
+    /* The following fields track the AOF's write and sync jobs that are in progress. */
     unsigned jobs;
     unsigned sync_jobs;
     bool is_syncing;      /* a background fsync is running, so the AOF writer may only append */
@@ -74,8 +74,8 @@ struct aof {
     uint64_t out_bytes;
     time_ms out_oldest_ms; /* when the oldest record in any job was added; TIME_NEVER: none */
     time_ms moved_ms;      /* when the AOF writer got its first job, or was last seen to progress */
-    uint64_t steps;        /* the AOF writer's progress counter at `moved_ms` */
-    uint64_t run; /* how often the AOF writer was stopped; results of earlier jobs are ignored */
+    uint64_t steps; /* the value that the AOF writer's progress counter had at time `moved_ms` */
+    uint64_t run;   /* how often the AOF writer was stopped; results of earlier jobs are ignored */
 
     struct aof_status status; /* the AOF writer's status after its last finished job */
     time_ms handed_ms;        /* when the last AOF job was given to the worker thread */
@@ -85,9 +85,11 @@ struct aof {
      * save. */
     uint64_t saves_recorded;
     bool is_checking_files;
-    time_ms files_known_until_ms; /* aof_check_files does not check again before this */
+    /* The time until which aof_check_files does not check again whether the AOF's files were
+     * removed or replaced. */
+    time_ms files_known_until_ms;
 
-    const char *failure; /* static; why writes are refused, or NULL */
+    const char *failure; /* static text; the AOF failure for which writes are refused, or NULL */
     time_ms failure_since_ms;
     bool takes_deletions; /* despite the AOF failure, commands that delete whole keys may run */
     char misconf[128];
@@ -98,7 +100,8 @@ struct aof {
 /* Call aof_resume or aof_begin in a turn, when loading is over, `appendonly` is on, and the backlog
  * has its replication id and offset. On failure they log the error, and the server must not
  * start. */
-NODISCARD enum err aof_resume(struct node *node, struct aof_loaded *found); /* adopts `found` */
+/* Takes ownership of `found`, the state of the loaded AOF. */
+NODISCARD enum err aof_resume(struct node *node, struct aof_loaded *found);
 /* Creates an AOF from the loaded data. Takes ownership of `lock`, the AOF's file lock, or acquires
  * that lock itself if `lock` is NULL. */
 NODISCARD enum err aof_begin(struct node *node, struct file *lock);

@@ -104,7 +104,8 @@ static void job_take_batch(struct node *node, struct aof_job *job)
 struct aof_job *aof_job_submit(struct node *node, bool syncs)
 {
     struct aof *aof = node->aof;
-    /* Only a successful sync ends a write error. */
+    /* After an AOF write error the job must sync too, because only a successful sync clears the
+     * error. */
     bool must_sync = syncs || aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err;
     struct aof_job *job = job_create(node, must_sync, syncs);
     job_take_batch(node, job);

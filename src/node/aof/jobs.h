@@ -20,7 +20,7 @@ struct aof_job {
     uint64_t run;
     enum err sync_err; /* the result of the background sync, if `ends_sync` is set */
     bool ends_sync;
-    struct aof_sync sync; /* the background sync that this job has started */
+    struct aof_sync sync; /* the background fsync of the AOF that this job has started */
     struct aof_status status;
     /* The clock that times the job; set if the job only appends, and so shows the disk's speed. */
     uint64_t (*ticks)(void);
@@ -57,7 +57,7 @@ void aof_rewrite_cancel(struct node *node);
 /* ---- health.c ---- */
 
 bool aof_is_all_synced(const struct node *node);
-/* True if a job has made no progress for AOF_TIMEOUT_MS. */
+/* Whether a background job of the AOF has made no progress for AOF_TIMEOUT_MS. */
 bool aof_is_stalled(const struct node *node);
 void aof_check_health(struct node *node);
 

@@ -15,15 +15,19 @@ struct propagation;
 struct aof_recorder {
     struct aof_batch *batch; /* owned; the batch of AOF records being filled; NULL: not recording */
     struct backlog_cursor cursor;
-    char id[REPL_ID_SIZE];   /* the replication id of the last batch of records */
-    struct data_epoch epoch; /* the data epoch of the last batch of records */
-    bool is_of_redis;        /* the last batch came from a stream that Redis writes */
-    int64_t stamped_s;       /* the time in the last #TS annotation */
+    char id[REPL_ID_SIZE]; /* the replication id of the last batch of records */
+    /* The config epoch under which the data were last written, as of the last batch of AOF
+     * records. */
+    struct data_epoch epoch;
+    bool is_of_redis;  /* the last batch came from a stream that Redis writes */
+    int64_t stamped_s; /* the time in the last #TS annotation */
     /* Set if the current batch of AOF records differs from the replication stream, so that counting
      * its bytes does not give the replication offset. */
     bool is_out_of_step;
-    bool has_open_multi;    /* a MULTI has been propagated, but its EXEC has not yet */
-    bool ends_inside_multi; /* the batch ends inside MULTI: no annotation may follow */
+    bool has_open_multi; /* a MULTI has been propagated, but its EXEC has not yet */
+    /* The batch of AOF records ends between MULTI and EXEC, so no annotation line may be written
+     * after it. */
+    bool ends_inside_multi;
 };
 
 /* Starts recording writes for the AOF, at the current offset of the replication stream. */
@@ -38,7 +42,7 @@ void aof_recorder_collect(struct node *node);
 /* True if the replication stream has a new offset, id or epoch for the AOF to record, even if there
  * are no new commands. */
 bool aof_recorder_has_news(const struct node *node);
-/* Takes the current batch and starts a new one. */
+/* Hands the current batch of AOF records to the caller, and starts a new batch. */
 struct aof_batch *aof_recorder_take(struct node *node);
 
 #endif

@@ -453,7 +453,9 @@ enum err aof_replay_slice(struct aof_replay *replay, struct node *node)
     enum err err = replay->file == NULL ? begin_part(replay, node) : ERR_NONE;
     if (err) return err;
     if (replay->reader == NULL) return read_preamble(replay, node);
-    engine_propagation_switch(node->engine, false); /* replayed scripts must not propagate */
+    /* Switch propagation off, so that scripts replayed from the AOF do not propagate their
+     * writes. */
+    engine_propagation_switch(node->engine, false);
     node->aof->replay = replay;
     err = read_commands(replay, node);
     node->aof->replay = NULL;

@@ -35,7 +35,7 @@ struct aof_replay {
     time_ms file_began_ms;
     struct rdb_load rdb_load;
     struct aof_reader *reader; /* owned; reads the commands of the AOF file being loaded */
-    struct buffer refusal;     /* why the first command failed; no later one is run */
+    struct buffer refusal;     /* why a command of the AOF failed; replay stops at that command */
     uint64_t refused_at;
     const char *refused_name; /* points to the failed command's name in the read buffer */
     /* The keys of unsupported types that replayed commands have written. */

@@ -20,7 +20,7 @@ enum prover {
     /* The peer runs Eir 0.3, which proves that it knows requirepass only on a link that this node
      * has opened. */
     PROVER_CALLED,
-    PROVER_CURRENT, /* the peer proves its credential on every link */
+    PROVER_CURRENT, /* the peer authenticates on every bus link, whichever side opened it */
 };
 
 struct admission_facts {
@@ -30,7 +30,7 @@ struct admission_facts {
     /* This node shares a key with the peer, from an earlier authentication (member_keys.h). */
     bool has_key;
     bool is_proved;  /* the peer has authenticated, on this link or one opened to verify it */
-    bool is_proving; /* this node has begun an authentication, which has not ended */
+    bool is_proving; /* this node has begun to authenticate with the peer, and is not done */
     bool is_from_member_host; /* the link comes from a member's host, or from loopback */
     bool joins_its_cluster;   /* this node is in no cluster yet, and the peer is in one */
     /* The cluster will stay in classic mode: it was built by hand, or a member needs that mode. */
@@ -49,7 +49,7 @@ enum admission_verdict {
     ADMIT_AS_BY_VALKEY,
     ADMIT_END,
     HOLD_PROVING,
-    HOLD_IMPOSTOR, /* the member whose id the peer claims is running elsewhere */
+    HOLD_IMPOSTOR, /* the peer claims the node id of a member that is running elsewhere */
     HOLD_UNPROVED,
 };
 enum admission_verdict admission_decide(const struct admission_facts *facts);

@@ -27,7 +27,7 @@ struct secret {
     time_ms warned_ms;
 };
 
-/* A bus link's authentication by one password: requirepass or primaryauth. */
+/* The state of authenticating a bus link with one password, either requirepass or primaryauth. */
 struct password_round {
     struct auth proof;
     uint8_t used[SHA256_SIZE]; /* digest of the password in the last authentication */
@@ -39,7 +39,7 @@ struct link_secret {
     bool was_asked;      /* the peer has sent a message to authenticate by the secret */
     uint64_t version;    /* the version of the cluster secret when the last authentication began */
     time_ms awaited_ms;  /* since when authentication has been pending; 0: it is not */
-    struct buffer early; /* received messages that wait for authentication */
+    struct buffer early; /* received bus messages, held back until the link is authenticated */
     struct buffer late;  /* messages to send that wait for authentication */
     struct password_round password, primaryauth;
 };

@@ -20,7 +20,8 @@
 #include "script/scripts.h"
 
 struct cut {
-    connection_number holder; /* the backup's connection, for which writes wait; 0: none */
+    /* The connection of the client that has paused writes for a backup; 0: none. */
+    connection_number holder;
     time_ms until_ms;
     /* This primary's slots, config epoch and count of key changes when the backup's snapshot
      * began. */

@@ -205,7 +205,8 @@ void backup_download_open(struct node *node, connection_number connection,
 
     struct snapshot_options options;
     snapshots_describe_streamed(node, &options);
-    options.codec = CODEC_NONE; /* Valkey 9.1 could not load a compressed stream */
+    /* Do not compress the backup's snapshot stream, because Valkey 9.1 could not load it. */
+    options.codec = CODEC_NONE;
     options.has_checksum = true;
     /* Limit the snapshot to `slots`. Keys that are being imported, or that wait to be dropped,
      * belong to another primary. */

@@ -20,14 +20,15 @@ struct in_sync_facts {
     time_ms now_ms;
     time_ms silence_ms; /* the heartbeat timeout */
     unsigned copies;    /* the value of the option cluster-sync-copies; never 0 */
-    int64_t offset;     /* the end of the replication stream */
+    int64_t offset;     /* this primary's current replication offset */
     struct process myself;
     struct processes committed;
     unsigned replica_count;
     struct copy_facts replicas[2 * IN_SYNC_MAX];
 };
 
-/* A replica on its way into the in-sync set. */
+/* A replica that is a candidate for the in-sync set: the nodes that must acknowledge each
+ * synchronous write. */
 struct in_sync_candidate {
     struct process process;
     /* True if synchronous writes already wait for this replica; false while its lag is only being

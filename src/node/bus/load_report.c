@@ -39,12 +39,12 @@ struct load_report {
     /* When the cluster core must get its load report; 0: it asked for none. */
     time_ms answer_due_ms;
     struct slot_measure *slots; /* owned; one entry per slot; NULL until measuring begins */
-    bool is_known;              /* `slots` holds a usable measurement */
+    bool is_known;              /* `slots` holds usable measurements of each slot's load */
     bool is_measuring;
-    bool measures_all; /* this pass measures all slots */
-    bool is_in_slot;   /* the memory of the current slot is only partly measured */
+    bool measures_all; /* the running memory measurement covers all slots, not only changed ones */
+    bool is_in_slot;   /* measuring one slot's memory use has begun, and is not finished */
     struct slot_memory_walk walk;
-    /* These fields describe the last pass over all slots. */
+    /* The following fields describe the last time that the memory of all slots was measured. */
     uint64_t effort;
     uint64_t used_bytes;
     time_ms rest_until_ms;

@@ -11,7 +11,7 @@ struct node;
 
 /* The state of a background save. */
 struct conf_writing {
-    bool is_running; /* one of the save's two jobs has not returned yet */
+    bool is_running; /* nodes.conf is being saved: one of the two background jobs is unfinished */
     bool is_stale;   /* a newer nodes.conf is already on disk, so this save is discarded */
     bool wants_more; /* the cluster state has changed during this save, so another is needed */
     /* A marker file is needed, to tell the next start if a change of nodes.conf was never saved. */

@@ -40,13 +40,13 @@ struct row {
     struct node_id id;
     /* When the peer was last asked for its statistics, and when it last answered; 0: never. */
     time_ms asked_ms, answered_ms;
-    time_ms awaited_ms; /* when the oldest unanswered request was sent; 0: none */
+    time_ms awaited_ms; /* when the oldest unanswered request for statistics was sent; 0: none */
     uint64_t known_event_id;
     struct node_stats stats;
 };
 
 struct peer_table {
-    struct row *rows; /* owned; NULL while nobody has the status page open */
+    struct row *rows; /* owned; the peers' statistics; NULL while nobody views the status page */
     size_t count;
     bool is_round_due;
     time_ms round_ms, first_round_ms;

@@ -41,7 +41,7 @@ struct reporter {
     /* Identifies the peer's process that has reported a PUBLISH which this node missed, while
      * subscribers have yet to be disconnected for that; otherwise 0. */
     uint64_t notice_run;
-    time_ms notice_ms; /* when the node's last gap notice came */
+    time_ms notice_ms; /* when the peer last reported a PUBLISH that this node has missed */
 };
 
 struct proxy_reports {

@@ -38,7 +38,7 @@ struct ack_facts {
     /* This node serves requests. If it does not, missing acknowledgements may be its own fault, and
      * not the replicas'. */
     bool is_serving;
-    int64_t offset; /* the end of the replication stream */
+    int64_t offset; /* this primary's current replication offset */
     const struct follower_view *links;
     size_t link_count;
 };

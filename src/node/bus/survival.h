@@ -19,10 +19,12 @@ struct survival_node {
 struct survival_facts {
     const struct survival_node *nodes;
     size_t count;
-    unsigned replicas_min; /* min-replicas-to-write at this node, if that is in force */
+    unsigned replicas_min; /* this node's value of min-replicas-to-write, if that option applies */
     unsigned sync_copies;  /* the value of cluster-sync-copies; the primary counts as one copy */
     bool is_classic;
-    bool advises_consensus; /* end the verdict's text with what consensus mode would change */
+    /* Whether the text that says which node losses the cluster survives should end with what
+     * consensus mode would change. */
+    bool advises_consensus;
     bool is_down_for_slots; /* some slots have no owner, and full coverage is required */
 };
 

@@ -7,13 +7,15 @@
 struct link;
 struct node;
 
-#define CLIENT_BUCKET_FIRST 15 /* clients below 2^15 bytes share the first bucket */
+/* Clients are put into buckets by memory use. The first bucket is for those that use less than 2^15
+ * bytes. */
+#define CLIENT_BUCKET_FIRST 15
 /* Clients are put into buckets by memory use: one up to 32 KiB, and then one for each power of two
  * up to 8 GiB. The last also takes larger clients. */
 #define CLIENT_BUCKET_COUNT 19
 #define CLIENT_RECENT_COUNT 8 /* peak buffer sizes are kept for this many seconds */
 
-/* The largest buffers of any client in one second. */
+/* The sizes of the largest input and output buffers that any client had during one second. */
 struct client_peaks {
     time_ms second;
     size_t input;

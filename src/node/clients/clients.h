@@ -24,7 +24,7 @@ struct clients {
 /* A client that has connected to primary-port or proxy-port, on this node or on another one. */
 struct primary_client {
     struct bytes greeting; /* bytes to send on the connection before any reply */
-    struct bytes users;    /* the users that the certificate names, a zero behind each */
+    struct bytes users;    /* the user names in the client's TLS certificate, each NUL-terminated */
     bool is_relayed;
     bool has_remote_hop;
 };

@@ -18,9 +18,9 @@ void maxmemory_warn(const struct node *node, bool is_contained);
 
 /* The node's memory, broken down by what it is used for. INFO and MEMORY STATS report it. */
 struct memory_shares {
-    size_t overhead;    /* all memory that holds no keys and values */
-    size_t uncounted;   /* memory that does not count toward maxmemory */
-    size_t backlog;     /* the replication backlog, counted up to its configured size */
+    size_t overhead;  /* the memory used for anything other than keys and values */
+    size_t uncounted; /* memory that does not count toward maxmemory */
+    size_t backlog;   /* the replication backlog's memory, counted only up to its configured size */
     size_t replication; /* the backlog, plus older parts of the stream that replicas need */
     size_t replicas;
     size_t clients;

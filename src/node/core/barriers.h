@@ -11,14 +11,17 @@
 #define BARRIERS_MAX 1024
 
 struct barrier {
-    uint64_t number; /* the engine's number for this barrier (engine/wait/uncommitted.h) */
-    int64_t offset;  /* the replication offset that the in-sync set must acknowledge */
+    /* The engine's number for this barrier, a marker in the replication stream that the in-sync set
+     * must acknowledge. See engine/wait/uncommitted.h. */
+    uint64_t number;
+    int64_t offset; /* the replication offset that the in-sync set must acknowledge */
     /* When this request for acknowledgement was sent to the replicas; TIME_NEVER until the end of
      * the turn that appended it to the replication stream. */
     time_ms sent_ms;
 };
 
-/* A zeroed struct is an empty queue of barriers. */
+/* A queue of barriers: markers in the replication stream that the in-sync replicas must
+ * acknowledge. A zeroed struct is an empty queue. */
 struct barriers {
     struct barrier *ring; /* owned; the queue's ring buffer; NULL until first used */
     size_t first, count;

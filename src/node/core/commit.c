@@ -45,7 +45,7 @@ struct commit {
      * there is no such record. */
     int64_t local_record_offset;
 
-    uint64_t last_always_write; /* writes up to this one ran under `appendfsync always` */
+    uint64_t last_always_write; /* the number of the last write made under `appendfsync always` */
     /* The number of the last write that was made before this node's data were replaced. */
     uint64_t last_lost_write;
     bool is_sync_requested;

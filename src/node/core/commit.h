@@ -37,7 +37,8 @@ struct session;
     "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled."
 
 void commit_create(struct node *node);
-void commit_destroy(struct node *node); /* call this after all sessions are destroyed */
+/* Frees the state of commit tracking. Call it after all sessions are destroyed. */
+void commit_destroy(struct node *node);
 
 /* ---- reports ---- */
 
@@ -51,7 +52,7 @@ enum aof_state {
  * the engine gives them (engine/wait/uncommitted.h). */
 struct aof_progress {
     int64_t synced_offset;  /* the replication offset up to which the AOF is synced; -1: none */
-    uint64_t synced_write;  /* the last write that is on disk */
+    uint64_t synced_write;  /* the sequence number of the last write that is synced to the AOF */
     uint64_t written_write; /* the number of the last write in the AOF file, synced or not */
     bool is_all_synced;     /* all AOF records are written and synced to disk */
 };
@@ -100,7 +101,7 @@ void commit_request_copies(struct node *node);
 
 struct commit_goal {
     int64_t offset;        /* the replication offset at the end of the awaited write */
-    int64_t replica_count; /* this many online replicas must have acknowledged the offset */
+    int64_t replica_count; /* how many online replicas must acknowledge the awaited write */
     /* The replicas must also have synced their AOFs; reply as WAITAOF does. */
     bool needs_replica_sync;
     bool needs_local_sync;

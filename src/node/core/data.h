@@ -10,8 +10,9 @@ struct snapshot_result;
 
 struct data {
     struct hash_key hash_key;
-    bool is_behind_expiry;   /* the last expiry cycle did not delete all expired keys */
-    time_ms own_keys_due_ms; /* next expiry cycle for a writable replica's own keys */
+    bool is_behind_expiry; /* the last expiry cycle did not delete all expired keys */
+    /* When a writable replica next expires the keys that its own clients wrote. */
+    time_ms own_keys_due_ms;
     /* Freed slab memory still waits to be collected, because it was too much for one turn. */
     bool has_returned_memory;
     /* When to free unused memory that was faulted in ahead for the slab allocator; 0: there is

@@ -37,7 +37,7 @@ struct save_job {
     char *name;        /* owned; the name of the events file */
     struct buffer content;
     bool is_rewrite;
-    uint64_t offset; /* where in the file an append writes */
+    uint64_t offset; /* the offset in the events file at which `content` is appended */
     enum err err;
 };
 

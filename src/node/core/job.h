@@ -14,8 +14,8 @@
 struct node;
 
 enum node_queue {
-    QUEUE_CONF,     /* jobs that save nodes.conf */
-    QUEUE_METADATA, /* the metadata file of consensus mode */
+    QUEUE_CONF,     /* the queue of the background jobs that save nodes.conf */
+    QUEUE_METADATA, /* jobs that work on the metadata file of consensus mode */
     QUEUE_AOF,      /* jobs that work on the AOF and its manifest */
     QUEUE_AOF_SYNC, /* background fsyncs of the AOF, so that QUEUE_AOF can go on appending */
     QUEUE_CLEANUP,  /* jobs that remove files, which is slow for large ones */
@@ -41,8 +41,8 @@ struct node_job {
      * first; a killed process does not. */
     void (*destroy)(struct node_job *job);
 
-    struct list_link link; /* for the shell's queue of jobs */
-    void *shell;           /* private data of the shell */
+    struct list_link link; /* links this job into the shell's queue of background jobs */
+    void *shell;           /* data that the shell keeps about this job; only the shell uses them */
 };
 
 /* Submits a background job, and adopts it. Call this only during a turn. */

@@ -10,7 +10,7 @@ enum load_stage {
     LOAD_OVER,
     LOAD_AOF,
     LOAD_SNAPSHOT,
-    LOAD_NOTHING, /* there is no data, but an AOF must be created */
+    LOAD_NOTHING, /* there are no data to load at startup, but an AOF must be created */
     LOAD_REFUSED, /* loading failed: the process exits without serving partial data */
 };
 
@@ -20,11 +20,12 @@ enum stop_kind { STOP_DEFAULT, STOP_SAVE, STOP_NOSAVE };
 struct stop {
     enum stop_kind kind;
     bool is_forced;
-    bool is_by_signal;           /* a signal began the shutdown, so expect SIGKILL to follow */
-    struct number_list sessions; /* ids of SHUTDOWN's callers, answered if it fails */
-    bool has_had_turn;           /* a turn has run, so the cluster core knows of the shutdown */
-    bool is_finished;            /* nodes.conf is final, and the process exits after this turn */
-    bool hand_over_done;         /* the planned failover is over, or not needed */
+    bool is_by_signal; /* a signal began the shutdown, so expect SIGKILL to follow */
+    /* The ids of the clients that sent SHUTDOWN. They get a reply if the shutdown fails. */
+    struct number_list sessions;
+    bool has_had_turn;   /* a turn has run, so the cluster core knows of the shutdown */
+    bool is_finished;    /* nodes.conf is final, and the process exits after this turn */
+    bool hand_over_done; /* the planned failover before the shutdown is over, or is not needed */
     time_ms hand_over_by_ms;
     time_ms script_by_ms; /* until when the shutdown lets a long script run */
     int64_t offset;       /* the replication offset of the last write, which replicas must reach */
@@ -32,7 +33,7 @@ struct stop {
     bool is_waiting;      /* the wait for replicas has been logged */
     bool has_logged_replicas; /* the number of replicas in sync has been logged */
     bool holds_stream;        /* a replica applies nothing more, so that its AOF can be synced */
-    bool is_unsaved;          /* the final save failed, and writes are refused */
+    bool is_unsaved;          /* the save before shutdown has failed, and writes are refused */
     time_ms save_again_ms;    /* when the final save is retried */
 };
 

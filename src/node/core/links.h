@@ -17,7 +17,7 @@ struct follower;
 struct proxy_hop;
 struct relayed;
 
-/* One connection. */
+/* The node's state for one network connection of any kind. */
 struct link {
     connection_number number; /* the connection's number; 0: this table entry is unused */
     uint32_t uses;            /* how often this entry of the table of links has been used */
@@ -56,7 +56,7 @@ struct link {
     time_ms peak_until_ms; /* the time until which session->output_peak is kept */
 
     /* These fields track a client's progress: see clients/stalled.c. */
-    uint64_t moved_bytes; /* the client's transferred bytes at the last check */
+    uint64_t moved_bytes; /* bytes exchanged with the client, as of the last check for a stall */
     time_ms stalled_since_ms;
 
     struct output output; /* the bytes to send, for a link without a session */
@@ -64,8 +64,8 @@ struct link {
      * TLS certificate. */
     struct buffer input;
     bool is_for_heartbeats; /* BUS: the peer serves this link on its responder thread */
-    link_number bus_link;   /* BUS: the cluster core's number for this link */
-    bool speaks_eir;        /* BUS: a message has shown that the peer runs Eir */
+    link_number bus_link;   /* on a bus link: the number by which the cluster core knows the link */
+    bool speaks_eir;        /* on a bus link: a message has shown that the peer runs Eir */
     /* On a bus link: the peer has sent its capabilities. On a client link: the client has sent any
      * bytes. */
     bool has_spoken;
@@ -79,8 +79,8 @@ struct link {
     bool is_admitted; /* BUS: the peer's messages may reach the cluster core (auth/admission.h) */
     /* BUS: the peer has proved a member key, which is stored once the peer is a known node. */
     bool has_unrecorded_key;
-    bool takes_health;          /* BUS: this node sends its health reports on this link */
-    bool is_of_member;          /* BUS: the peer was seen to be a member (bus/proxy_reports.c) */
+    bool takes_health; /* BUS: this node sends its health reports on this link */
+    bool is_of_member; /* on a bus link: the peer is a known cluster member (bus/proxy_reports.c) */
     uint64_t publication_count; /* BUS: PUBLISH messages sent or received on this link */
     uint64_t report_digest; /* BUS: digest of the last proxy report sent on this link; 0: none */
     struct link_secret *secret; /* BUS: owned; the link's authentication state; NULL until needed */
@@ -109,8 +109,10 @@ struct links {
     struct link **items; /* owned; the table of links, including its free entries */
     uint32_t count;
     uint32_t first_free;
-    uint32_t bus_count;       /* the number of bus links, inbound and outbound */
-    uint32_t relay_count;     /* links of the kinds RELAYED, RELAY and HOP */
+    uint32_t bus_count; /* the number of bus links, inbound and outbound */
+    /* The number of the relay's connections (RELAYED, RELAY), plus the proxy's connections to
+     * members (HOP). */
+    uint32_t relay_count;
     uint32_t sentinel_count;  /* the number of clients of sentinel-port */
     struct number_list sends; /* connections with something to send this turn */
 };
@@ -143,10 +145,12 @@ struct traffic {
     uint64_t relay_to_clients;
     uint64_t proxy_requests; /* requests that the proxy has forwarded */
     uint64_t proxy_retries;  /* request parts that came back to the proxy without having run */
-    uint64_t proxy_timeouts; /* requests that have found no primary in time */
+    uint64_t proxy_timeouts; /* counts proxy requests that timed out waiting for a primary */
     uint64_t proxy_hops_opened;
-    uint64_t proxy_hop_failures;  /* the proxy's failed attempts to connect to a member */
-    uint64_t proxy_clients_lost;  /* closed, because the outcome of a write was unknown */
+    uint64_t proxy_hop_failures; /* the proxy's failed attempts to connect to a member */
+    /* The number of clients that the proxy has closed because the outcome of a forwarded write was
+     * unknown. */
+    uint64_t proxy_clients_lost;
     uint64_t proxy_feed_gaps;     /* subscribers closed, because they may have missed messages */
     uint64_t clients_stalled;     /* clients closed for making no progress (clients/stalled.c) */
     uint64_t replies_unconfirmed; /* replies replaced by an UNCONFIRMED error (commit.c) */

@@ -154,7 +154,7 @@ struct services {
     const struct service *rows[SERVICES_MAX + 1];
     void *states[SERVICES_MAX]; /* owned; each service's state; NULL if it declares a size of 0 */
     const struct connection_handler *connections[CONNECTION_KIND_COUNT];
-    const struct service *appender; /* the service with `append_records`, or NULL */
+    const struct service *appender; /* the one service with an `append_records` hook, or NULL */
     service_step steps[PHASE_COUNT][SERVICES_MAX + 1];
     const struct service *with_deadline[SERVICES_MAX + 1];
     const struct service *with_is_busy[SERVICES_MAX + 1];

@@ -61,7 +61,7 @@ struct endpoint_names {
 struct node_clock {
     time_ms now_ms;  /* monotonic time that also runs during a suspend (CLOCK_BOOTTIME) */
     time_ms wall_ms; /* the wall clock, as Unix time */
-    time_us rest_us; /* the microseconds that wall_ms leaves out */
+    time_us rest_us; /* the wall clock's microseconds beyond the whole milliseconds in wall_ms */
 };
 
 enum node_input_type {
@@ -83,7 +83,7 @@ enum node_input_type {
     /* The shell has handled a configuration change (NODE_APPLY). `count` is 0 on success, else the
      * enum config_area that failed. */
     NODE_APPLIED,
-    NODE_RAN, /* a job of NODE_RUN has finished; the node adopts `work` */
+    NODE_RAN, /* a background job started by NODE_RUN has finished; the node now owns `work` */
 };
 
 struct node_input {
@@ -100,8 +100,10 @@ struct node_input {
 };
 
 enum node_effect_type {
-    NODE_SEND,          /* the connection has output: send the bytes that node_output shows */
-    NODE_CONNECT,       /* connect to `host` and `port`; answer NODE_CONNECTED or NODE_CLOSED */
+    NODE_SEND, /* the connection has output: send the bytes that node_output shows */
+    /* Connect to `host` and `port`, and report the outcome to the node as NODE_CONNECTED or
+     * NODE_CLOSED. */
+    NODE_CONNECT,
     NODE_CLOSE,         /* close the connection at once; no NODE_CLOSED follows */
     NODE_CLOSE_FLUSHED, /* close when the output is sent, or fails to be; NODE_CLOSED follows */
     NODE_END_OUTPUT,    /* once all output is sent, the peer is told that no more will come */
@@ -178,10 +180,10 @@ struct node_measures {
 /* Statistics of the I/O threads. The shell fills them in; the node prints them, and resets the
  * counters. */
 struct node_io_stats {
-    bool is_active; /* some connection is on an I/O thread */
+    bool is_active; /* at least one connection is served by an I/O thread */
     uint64_t reads, writes;
-    unsigned thread_count;                  /* usable threads; 0 or 1: only the main thread */
-    time_us active_us[NODE_IO_THREADS_MAX]; /* CPU time, by the thread's index */
+    unsigned thread_count; /* the number of threads usable for I/O; 0 or 1: only the main thread */
+    time_us active_us[NODE_IO_THREADS_MAX]; /* each thread's CPU time, indexed by thread number */
 };
 
 /* A table of additional commands, which the code that creates a node passes to it. */
@@ -244,7 +246,7 @@ struct node_options {
 /* Attributes the time since the previous node_mark call to the named part of the turn. INFO names
  * the longest part of the longest turn. */
 void node_mark(struct node *node, const char *part);
-/* The shell has performed the turn's effects. */
+/* Tells the node that the shell has performed all effects of the turn. */
 void node_turn_done(struct node *node);
 
 #endif

@@ -38,7 +38,7 @@ struct node {
     struct prng prng;
     char run_id[40];
     uint64_t run_stamp;      /* a digest of `run_id`; never 0 */
-    uint64_t epoch_at_start; /* the config epoch that nodes.conf had */
+    uint64_t epoch_at_start; /* the config epoch that was read from nodes.conf at startup */
     /* This node's id in the cluster; empty if there is no cluster. */
     char node_id[NODE_ID_SIZE + 1];
     struct node_clock started;
@@ -62,7 +62,7 @@ struct node {
     struct replica *replica;
     struct cluster *cluster; /* the cluster core; NULL on a stand-alone node */
 
-    /* Every request touches these fields. */
+    /* The following fields of the node are used for every client request. */
     struct links links;
     struct clients clients;
     struct traffic traffic;
@@ -115,7 +115,7 @@ struct node {
      * been a primary. */
     bool has_lineage;
     bool has_data_files;    /* a snapshot or a nodes.conf existed at startup */
-    bool has_had_libraries; /* function libraries have been in use (repl/compat.c) */
+    bool has_had_libraries; /* this node has had a function library at some time (repl/compat.c) */
     bool permit_is_stale;
     struct lease_history lease;
     bool feed_is_due;

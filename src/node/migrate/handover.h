@@ -7,7 +7,7 @@
 
 #include "node/migrate/jobs.h"
 
-/* The voters are deciding about the slots of this job. */
+/* Returns whether the voters are still deciding who owns the slots of this migration. */
 bool slot_handover_is_undecided(const struct node *node, const struct slot_job *job);
 /* Fails a slot migration job if its consensus group has ended. Call it in each turn, except while
  * the voters are deciding about the job's slots. */

@@ -47,8 +47,8 @@ struct slot_import {
     struct buffer alone;
     struct request_parser parser;
     size_t memory_reported;
-    bool has_more; /* more input may be ready to apply */
-    bool is_eir;   /* the source sent CAPA eir */
+    bool has_more; /* the slot import may have more received commands that are ready to run */
+    bool is_eir;   /* the migration's source has said that it runs Eir (CAPA eir) */
     uint64_t applied_size, acked_size;
     time_ms ack_due_ms;
     int64_t offset; /* the offset that this node's replicas must reach before the import goes on */

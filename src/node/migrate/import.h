@@ -12,7 +12,7 @@ struct session;
 struct slot_job *slot_import_start(struct node *node, struct session *session,
                                    const struct node_id *name, const struct node_id *source,
                                    struct slot_ranges *ranges);
-/* Takes the input of a session with SESSION_IMPORTS. */
+/* Handles bytes from the source of a slot import, whose session has the flag SESSION_IMPORTS. */
 void slot_import_received(struct node *node, struct link *link, struct bytes bytes);
 void slot_imports_turn(struct node *node);
 time_ms slot_imports_deadline(const struct node *node);

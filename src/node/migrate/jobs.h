@@ -11,7 +11,7 @@
 struct node;
 struct node_stats;
 
-/* A job's state only advances in this order. */
+/* The states of a slot migration. A migration only moves forward in this list. */
 enum slot_job_state {
     EXPORT_CONNECTING,
     EXPORT_AUTHENTICATING,
@@ -29,7 +29,7 @@ enum slot_job_state {
     /* The source has paused; the target's replicas catch up with the last changes. */
     IMPORT_COMPLETE,
     IMPORT_REQUESTED,
-    IMPORT_CLAIMING, /* the voters decide whether the target gets the slots */
+    IMPORT_CLAIMING, /* the importing node waits for the voters to decide if it gets the slots */
     IMPORT_CLEANING,
     IMPORT_ON_PRIMARY,
     SLOT_JOB_ENDED,
@@ -80,7 +80,7 @@ struct slot_job {
     uint64_t group_number; /* the consensus group that decides the migration; 0: none so far */
     struct slot_ranges ranges;
     struct slot_set *slots;     /* owned; the slots of `ranges` as a set, while the job runs */
-    struct database_set pinned; /* the source's pinned databases in these slots */
+    struct database_set pinned; /* the source node's databases pinned to the migrating slots */
     enum slot_job_state state;
     enum slot_job_end end;
     char *message; /* owned; the text that explains the job's outcome; NULL until that is decided */
@@ -101,7 +101,8 @@ struct slot_jobs {
     struct list all;              /* running and ended slot migrations, newest first */
     struct list exports, imports; /* the slot migrations that are still running */
     size_t ended_count;           /* how many of the listed migrations have ended */
-    uint64_t ends[2][END_COUNT];  /* counts of ended jobs, by is_export and outcome */
+    /* The numbers of ended slot migrations, indexed by direction (is_export) and by outcome. */
+    uint64_t ends[2][END_COUNT];
 };
 
 void slot_jobs_init(struct slot_jobs *jobs);
@@ -124,7 +125,7 @@ void slot_jobs_add_stats(const struct slot_jobs *jobs, struct node_stats *stats)
 /* Removes the oldest ended jobs until `ended_max` are left. */
 void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max);
 
-/* Creates a slot migration job, which adopts the ranges. */
+/* Creates a slot migration job, which takes ownership of `ranges`. */
 struct slot_job *slot_job_create(struct node *node, enum slot_job_state state,
                                  const struct node_id *name, const struct node_id *partner,
                                  struct slot_ranges *ranges);

@@ -49,13 +49,15 @@ struct key_migration {
     uint32_t db;
     int64_t target_db;
     bool copies;
-    bool may_retry;   /* the connection was cached, and has not answered yet */
+    /* MIGRATE may retry if its connection closes, because the connection came from the cache and
+     * has brought no reply yet. */
+    bool may_retry;
     bool is_over;     /* MIGRATE expects no further reply from the target */
     bool wait_is_due; /* the target still owes a reply to WAIT, after its replies for the keys */
     /* The node that receives the migrated keys. It is then sent WAIT, to confirm that its replicas
      * have them. */
     struct node_id target;
-    unsigned replicas;          /* the number of replicas that WAIT asks the target for */
+    unsigned replicas; /* how many of the target's replicas must confirm the keys, by WAIT */
     uint32_t setup_replies_due; /* outstanding replies to AUTH and SELECT */
     /* The RESTORE requests, held back until the target has answered AUTH and SELECT. */
     struct output restores;
@@ -71,7 +73,7 @@ struct key_migration {
     time_ms waited_ms; /* the sum of the timeouts of the WAITs sent to the target */
     time_ms moved_ms;  /* when a byte was last sent or received */
     size_t unsent;
-    char error[TARGET_LINE_MAX]; /* the first error, as the client gets it; or empty */
+    char error[TARGET_LINE_MAX]; /* the reply for MIGRATE's first error; empty if there was none */
 };
 
 /* ---- connections ---- */

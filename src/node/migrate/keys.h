@@ -28,7 +28,7 @@ struct key_migration_plan {
 
 struct key_migrations {
     struct list running;
-    struct list routes; /* cached connections, oldest first */
+    struct list routes; /* MIGRATE's cached connections to target servers, oldest first */
     size_t route_count;
 };
 

@@ -16,14 +16,16 @@ struct migrations {
     struct slot_jobs jobs;
     struct planned_export *planned; /* owned; the planner's export that waits to start, or NULL */
     struct quiesce quiesce;
-    struct list grants; /* permissions to take slots, given to targets */
+    /* The permissions to take over slots that this node has given to the targets of its
+     * migrations. */
+    struct list grants;
     /* The auxiliary RDB fields that describe running slot imports, and the slots in migrating or
      * importing state. */
     struct buffer import_aux, state_aux;
     struct buffer synced_states;     /* slots' MIGRATING and IMPORTING states from a full sync */
-    struct slot_set undecided_slots; /* the slots whose change of owner is undecided */
+    struct slot_set undecided_slots; /* migrating slots whose change of owner is not yet decided */
     bool has_undecided;
-    struct slot_set orphans; /* slots of other shards that may have left keys here */
+    struct slot_set orphans; /* other shards' slots for which this node may hold leftover keys */
     bool has_orphans;
     unsigned arriving_count; /* slots that are imported key by key */
     bool is_started;         /* this node was a serving primary at the last check */

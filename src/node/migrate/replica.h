@@ -5,7 +5,7 @@
 
 #include "node/migrate/jobs.h"
 
-/* Handles SYNCSLOTS ESTABLISH on a replica, and adopts the ranges. */
+/* Begins a slot import on a replica, for SYNCSLOTS ESTABLISH. Takes ownership of `ranges`. */
 void slot_replica_begin_import(struct node *node, const struct node_id *name,
                                struct slot_ranges *ranges);
 /* Handles SYNCSLOTS FINISH on a replica. Returns false if there is no such job. */

@@ -19,7 +19,8 @@ struct slot_stream {
     /* The output that is sent first: the snapshot, and messages that may overtake `changes`. */
     struct output front;
     struct output changes; /* writes since the snapshot began; sent when the snapshot is complete */
-    int64_t front_db, changes_db; /* the database last selected in each queue; -1: none */
+    /* The database last selected in the outputs `front` and `changes`, respectively; -1: none. */
+    int64_t front_db, changes_db;
     struct sink *packer;   /* owned; the stream's compressor, or NULL if it is sent uncompressed */
     struct sink sink;      /* a sink that appends the stream's bytes to the output `to` */
     struct output *to;     /* the connection's output; borrowed during slot_stream_send */

@@ -19,7 +19,7 @@
 #include "script/scripts.h"
 #include <stdio.h>
 
-#define ANY_SLOT (-2) /* the slot is chosen whenever the request is sent */
+#define ANY_SLOT (-2) /* a request without a fixed slot: the proxy picks one at each sending */
 
 struct intake {
     struct node *node;

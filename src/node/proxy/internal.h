@@ -111,7 +111,7 @@ void proxy_peers_fini(struct proxy *proxy);
 bool proxy_peer_owns(const struct proxy *proxy, const struct proxy_peer *peer, int32_t slot);
 /* Returns the cluster member to which this part of a request must be sent, or NULL. */
 struct proxy_peer *proxy_peer_of(const struct proxy *proxy, const struct request_part *part);
-/* A slot whose owner is likely to answer. */
+/* Returns a slot whose primary is likely to answer, for a request that any primary can run. */
 int32_t proxy_any_slot(const struct proxy *proxy);
 
 /* ---- fanout.c ---- */

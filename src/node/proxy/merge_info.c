@@ -1,4 +1,5 @@
-/* INFO keyspace of several primaries. A line is "db0:keys=3,expires=1,avg_ttl=900,...". */
+/* Merges the INFO keyspace sections of several primaries. Their lines look like
+ * "db0:keys=3,expires=1,avg_ttl=900,...". */
 #include "node/proxy/merge_info.h"
 
 #include "base/number.h"

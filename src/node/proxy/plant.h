@@ -17,7 +17,9 @@ enum proxy_plant {
     /* A test's bug against rule 3 of pipeline.h: a new slot map is used while replies are
      * outstanding. */
     PROXY_PLANT_NEW_MAP_AT_ONCE,
-    PROXY_PLANT_WAIT_ANY_TENURE, /* WAIT counts replicas although the write may be lost */
+    /* Test bug: a proxy client's WAIT counts replicas, although a change of primary may have lost
+     * the client's write. */
+    PROXY_PLANT_WAIT_ANY_TENURE,
     /* Test bug: the client's cache is not invalidated when a hop with CLIENT TRACKING ends. */
     PROXY_PLANT_KEEPS_CACHE,
     /* Test bug: a key's invalidation message overtakes a buffered reply that has the key's old

@@ -16,7 +16,7 @@ enum hop_message_type {
     /* Gives the member the state of the client's session. After refusing a request, a member runs
      * no further requests from that proxy connection until it gets this message. */
     HOP_STATE,
-    HOP_MULTI, /* the following commands are queued */
+    HOP_MULTI, /* begins a transaction: the receiving node queues the commands that follow */
     HOP_UNWATCH,
     HOP_SCRIPT, /* supplies a script that the receiving node lacked; `text` is its source code */
     /* The proxy cannot supply a missing script for the next request, so the member replies
@@ -39,7 +39,7 @@ enum hop_message_type {
      * of subscription. */
     HOP_SUBSCRIBE,
     HOP_UNSUBSCRIBE,
-    HOP_SYNC, /* asks the member to echo `number` in a FRAME_SYNCED */
+    HOP_SYNC, /* a round trip: the receiving node sends `number` back in a FRAME_SYNCED */
     HOP_MESSAGE_TYPE_COUNT
 };
 
@@ -71,7 +71,7 @@ struct hop_state {
      * metadata hold the settings that all nodes share. */
     uint64_t version;
     /* The next fields apply to a single request, which is the client's only outstanding one. */
-    bool has_slot; /* the keyless request runs only where `slot` is served */
+    bool has_slot; /* the request has no keys, but may run only on a node that serves `slot` */
     uint16_t slot;
     /* A digest of a set of slots. Unless it is 0, the request runs only if the member serves
      * exactly those slots. */

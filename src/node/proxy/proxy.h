@@ -8,11 +8,11 @@
 
 struct proxy_view {
     size_t client_count;
-    size_t waiting_count; /* clients with a request that has no primary */
+    size_t waiting_count; /* the number of clients whose request waits for an available primary */
     size_t opening_count; /* connections to nodes that are being opened, while clients wait */
     size_t hop_count;     /* this proxy's connections to members, subscription links included */
     size_t parked_count;  /* idle connections to members, kept for the next client */
-    size_t probe_count;   /* hops opened to test whether a silent member answers */
+    size_t probe_count;   /* connections opened to test whether a silent member still answers */
     size_t served_count;  /* connections from proxies whose requests this node runs */
 };
 struct proxy_view proxy_look(const struct node *node);

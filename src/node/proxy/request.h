@@ -5,7 +5,7 @@
 #include "base/buffer.h"
 #include "base/list.h"
 
-/* Which members get a request's parts. */
+/* The cluster members to which the proxy forwards a request, or its parts. */
 enum reach {
     REACH_SLOTS,     /* each part of the request goes to the owner of its slot */
     REACH_PRIMARIES, /* the request goes to every primary, for the slots that it owns */
@@ -20,7 +20,7 @@ enum merge {
     MERGE_SUM,  /* the sum of integer replies; arrays are added element by element */
     MERGE_MIN,  /* the lowest of integer replies; arrays are compared element by element */
     MERGE_ARRAYS,
-    MERGE_DISTINCT, /* the arrays are joined, without repeating an element */
+    MERGE_DISTINCT, /* the members' array replies are joined, and duplicates are removed */
     MERGE_TEXTS,
     MERGE_RANDOM,      /* the result is any one of the members' replies that is not null */
     MERGE_KEYSPACE,    /* the counts in the replies' INFO keyspace sections are added up */
@@ -32,10 +32,14 @@ enum merge {
 enum forward_flag {
     /* The request may write, so it is never sent twice, and the client's WAIT covers it. */
     FORWARD_WRITES = 1 << 0,
-    FORWARD_ONCE = 1 << 1,       /* the request only reads, but is never sent twice */
-    FORWARD_BLOCKS = 1 << 2,     /* the request may block, as BLPOP does */
-    FORWARD_ALONE = 1 << 3,      /* the request must be the client's only one in flight */
-    FORWARD_PARALLEL = 1 << 4,   /* the request need not wait for other members' replies */
+    /* The request only reads, but must not be sent twice: a repeated XREAD from "$" would skip
+     * entries. */
+    FORWARD_ONCE = 1 << 1,
+    FORWARD_BLOCKS = 1 << 2, /* the request may block, as BLPOP does */
+    FORWARD_ALONE = 1 << 3,  /* the request must be the client's only one in flight */
+    /* The proxy may forward the request while the client's earlier requests still await replies
+     * from other members. */
+    FORWARD_PARALLEL = 1 << 4,
     FORWARD_NAMES_SLOT = 1 << 5, /* the request has no keys, so its slot is sent along with it */
     FORWARD_MUTED = 1 << 6,      /* CLIENT REPLY suppresses the reply */
     FORWARD_WATCHES = 1 << 7,    /* the request is a WATCH */

@@ -16,15 +16,17 @@ enum route_kind {
     /* A subscribing command. It is answered here, once the proxy has subscribed on its links to the
      * members. */
     ROUTE_SUBSCRIBE,
-    ROUTE_USERS,     /* changes users; allowed only if the cluster shares them */
+    ROUTE_USERS, /* the command changes ACL users; allowed only if they are shared cluster-wide */
     ROUTE_FUNCTIONS, /* the command changes Lua functions, so the cluster must share functions */
     ROUTE_OPTIONS,   /* the command changes options; allowed only if they are shared cluster-wide */
     ROUTE_REFUSED,
-    ROUTE_NO_CLUSTER, /* the command gets the error of a stand-alone server */
+    /* A cluster command. The proxy refuses it, with the error of a stand-alone server unless
+     * proxy-announce is set. */
+    ROUTE_NO_CLUSTER,
     /* CLUSTER SLOTS and similar commands. They get the error of a stand-alone server, unless
      * proxy-announce is set. */
     ROUTE_SLOT_MAP,
-    ROUTE_INFO, /* the keyspace section comes from all primaries */
+    ROUTE_INFO, /* INFO: answered here, with a keyspace section merged from all primaries */
     /* Commands that are forwarded: */
     /* The command is forwarded to the owner of its keys' slot or, if it has no keys, to any
      * primary. */

@@ -11,7 +11,7 @@ struct split_item {
     size_t planned_at; /* the item's index in the merge plan, which follows the request's order */
     uint32_t slot;
     uint32_t command;
-    uint32_t argument; /* the key's index in argv; 0: the whole command */
+    uint32_t argument; /* the index of this item's key in argv; 0: the item is a whole command */
 };
 
 static uint32_t key_count_of(const struct split_command *command)

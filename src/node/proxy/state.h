@@ -58,7 +58,7 @@ struct subscription_link {
     time_ms stopped_ms;
 };
 
-/* A node of the cluster, this one included. */
+/* The proxy's state for one node of the cluster, which may be the proxy's own node. */
 struct proxy_peer {
     struct node_id id;
     uint64_t number;
@@ -89,7 +89,7 @@ struct proxy_peer {
 
     unsigned slot_count, first_slot;
     uint64_t digest;            /* a hash of the set of slots that the node owns */
-    struct shard_tenure tenure; /* the last tenure in which the node had slots */
+    struct shard_tenure tenure; /* the node's last period as a primary with slots (its tenure) */
     time_ms emptied_ms;         /* when the node lost its last slot */
     /* Identifies the node's last period as primary (tenure) that began by a planned failover. For
      * WAIT, the clients' earlier writes are reassigned to that tenure. This version is set
@@ -136,7 +136,7 @@ struct proxy_hop {
     /* Links this connection to a member into one of the proxy's two lists: connections being
      * opened, or open ones. */
     struct list_link in_proxy;
-    uint64_t incarnation; /* the incarnation of the member's process; 0: unknown */
+    uint64_t incarnation; /* identifies the member's process, to detect a restart; 0: unknown */
     time_ms active_ms;    /* when this connection was created, or last sent or received bytes */
     struct resp_progress progress;
 
@@ -155,7 +155,8 @@ struct proxy_hop {
     uint64_t state_version;
     /* The tenure (period as primary) that the receiving node was in when the requests were sent. */
     struct shard_tenure tenure;
-    size_t buffered_size; /* bytes of a partial reply, counted for the client */
+    /* The buffered bytes of a partly received reply. They count as the client's output. */
+    size_t buffered_size;
     bool is_watching;
     /* The proxy has closed the hop's sending side, so the member ends any blocking command. */
     bool is_ending;
@@ -190,7 +191,9 @@ struct proxy_client {
     uint64_t state_version;
     /* The `state_version` at which the user was last found to be known on every member. */
     uint64_t checked_version;
-    unsigned loss_count; /* hops lost with unanswered requests since the client's last reply */
+    /* How many of the proxy's connections to members were lost with unanswered requests of this
+     * client, since the client's last reply. */
+    unsigned loss_count;
     bool has_changed_settings;
     /* The client has CLIENT TRACKING on, as far as the proxy's connections to the members know. */
     bool is_tracking;
@@ -216,7 +219,9 @@ struct proxy_client {
     /* The proxy's count of slot moves at the first of the client's writes that WAIT must cover. A
      * different count later means that the written keys may be on another shard now. */
     uint64_t written_moves;
-    enum wait_outcome wait_outcome;    /* what WAIT has answered since the client's last write */
+    /* Whether a WAIT since the client's last write has confirmed its writes, or has fallen
+     * short. */
+    enum wait_outcome wait_outcome;
     int64_t wait_local, wait_replicas; /* numlocal and numreplicas of the last WAIT or WAITAOF */
 };
 
@@ -226,7 +231,9 @@ struct proxy_subscriptions {
     struct list order;
     size_t count;
     uint64_t last_number;
-    struct list subscribing; /* the clients that wait for the subscription links */
+    /* The clients that wait to subscribe until the proxy's subscription links to the members are
+     * ready. */
+    struct list subscribing;
     /* Clients that wait to subscribe should check again whether the subscription links are ready
      * for them. */
     bool has_news;
@@ -255,8 +262,9 @@ struct proxy {
     uint64_t metadata_version; /* the metadata's version when the slot map was last refreshed */
     bool has_late_member;
     time_ms reviewed_ms;
-    struct refusals unowned;      /* the refusals of requests for slots without an owner */
-    uint64_t generation;          /* rises when a slot gets another owner */
+    /* The period in which requests have been refused because their slots have no owner. */
+    struct refusals unowned;
+    uint64_t generation;          /* a counter that rises whenever a slot gets another owner */
     uint64_t move_count;          /* a counter that rises when a slot moves to another shard */
     struct shard_tenure *emptied; /* owned; the last EMPTIED_MAX shards that lost all slots */
     size_t emptied_count;

@@ -28,12 +28,12 @@ enum relayed_state {
     RELAYED_CONNECTING, /* the relay connects to the primary, and awaits its challenge */
     RELAYED_INTRODUCED, /* the relay has described the client to the primary, and awaits a reply */
     RELAYED_OPEN,       /* bytes are relayed both ways between the client and the primary */
-    RELAYED_DRAINING,   /* only replies pass, until the primary closes */
+    RELAYED_DRAINING,   /* only replies are relayed, until the primary closes the connection */
     /* The states of a connection from another node's relay: */
-    RELAYED_ARRIVING, /* the relay's hello is awaited */
+    RELAYED_ARRIVING, /* this node waits for the relaying node's opening message (hello) */
     /* This node has sent a challenge, and awaits the relay's answer, which describes the client. */
     RELAYED_CHALLENGED,
-    RELAYED_ADMITTED, /* the client waits until this node serves */
+    RELAYED_ADMITTED, /* the relayed client is admitted, and waits until this node can serve it */
     /* This node serves the relayed client, and closes the connection when the relaying node is
      * gone. */
     RELAYED_WATCHED,
@@ -42,7 +42,9 @@ enum relayed_state {
     /* This node now serves the connection as its own client. The engine still borrows the input
      * that the relay had buffered. */
     RELAYED_SERVED,
-    RELAYED_CLOSING, /* the remaining connection closes once its output is sent */
+    /* Only one of the relay's two connections (client, primary) is left. It closes once its output
+     * is sent. */
+    RELAYED_CLOSING,
     RELAYED_STATE_COUNT
 };
 
@@ -58,7 +60,7 @@ struct client_ping {
     bool is_late;
 };
 
-/* One client on its way to the primary. */
+/* The state of one client connection that is relayed to the primary. */
 struct relayed {
     enum relayed_state state;
     struct list_link in_state;
@@ -83,11 +85,11 @@ struct relayed {
      * knows. */
     enum hop_trust trust;
 
-    struct buffer early; /* what the client has sent before it had a primary */
+    struct buffer early; /* bytes that the client sent before the relay had a primary for it */
     struct buffer users; /* the user names in the client's certificate, each NUL-terminated */
     /* The field of the client's TLS certificate from which the names in `users` were taken. */
     enum config_tls_user user_field;
-    bool has_ended; /* the client sends no more */
+    bool has_ended; /* the client has closed its sending side of the connection */
     /* In the state RELAYED_ADMITTED: the relaying node has connected by neither loopback nor a Unix
      * socket. */
     bool has_remote_hop;

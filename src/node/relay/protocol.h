@@ -40,7 +40,7 @@
 /* The maximum size of an answer to a relay, including its line end. The longest answer is protected
  * mode's error. */
 #define RELAY_ANSWER_MAX 512
-/* This prefix marks a temporary error: a retry may succeed. */
+/* The prefix of a temporary error in an answer to a relay. A retry may succeed. */
 #define RELAY_AGAIN "TRYAGAIN "
 /* The prefix with which a relaying node asks whether the primary still serves a relayed connection.
  * The message that opens such a connection never has this prefix. */

@@ -13,7 +13,7 @@ struct relay_introduction;
 struct session;
 
 struct relay_view {
-    size_t relayed_count; /* clients whose bytes this node passes on */
+    size_t relayed_count; /* the number of clients that this node relays to the primary */
     size_t waiting_count; /* clients of primary-port that still wait for a primary */
 };
 struct relay_view relay_look(const struct node *node);

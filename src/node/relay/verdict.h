@@ -35,7 +35,7 @@ struct verdict_facts {
     time_ms silent_ms;
     /* How long the member may be silent: proxy-timeout for a proxy, a constant for a relay. */
     time_ms timeout_ms;
-    bool accepts;   /* the member's host has accepted the last connection */
+    bool accepts;   /* this node's last attempt to connect to the member was accepted by its host */
     bool is_failed; /* the cluster bus reports that the member is down */
 };
 

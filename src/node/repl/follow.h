@@ -16,13 +16,13 @@ struct snapshot_lineage;
 struct follow {
     struct session *stream_session; /* runs the commands of our primary */
     connection_number primary_link;
-    struct node_id primary_id; /* in a cluster: the node that the link must reach */
+    struct node_id primary_id; /* in a cluster: the node id that this replica's primary must have */
     bool is_unchecked;         /* the link is up, and idle until the bus confirms primary_id */
     /* This replica's login at its primary. The replication link stays idle until the login is
      * prepared. */
     struct login login;
-    bool has_more_stream;                    /* commands of the primary wait for the next turn */
-    struct keyspace *incoming;               /* owned: a full sync that is being loaded */
+    bool has_more_stream;      /* commands from the primary remain to be applied in the next turn */
+    struct keyspace *incoming; /* owned: a full sync that is being loaded */
     struct snapshot_reader *incoming_reader; /* owned; parses the snapshot of a full sync */
     /* A full sync is completely loaded into `incoming`, but a script or CLIENT PAUSE keeps it from
      * replacing the node's data yet. */

@@ -19,7 +19,9 @@
 #include "repl/primary.h"
 #include "types/json/document.h"
 
-#define REFUSAL_LOG_PERIOD_MS 60000 /* a refused replica asks again every second */
+/* The shortest time between log messages about refusing a replica. Without it, each retry would be
+ * logged, once a second. */
+#define REFUSAL_LOG_PERIOD_MS 60000
 
 static bool is_unfit_member(const struct node *node, size_t index)
 {

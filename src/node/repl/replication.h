@@ -4,7 +4,8 @@
 
 struct node;
 
-/* Performs the pending effects. Call it after stepping either core. */
+/* Performs the pending replication effects. Call it after each step of the primary core or the
+ * replica core. */
 void repl_perform(struct node *node);
 
 extern const struct service replication_service;

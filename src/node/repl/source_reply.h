@@ -5,7 +5,7 @@
 #include "base/bytes.h"
 
 enum source_reply_type {
-    SOURCE_REPLY_MORE, /* the reply is not complete */
+    SOURCE_REPLY_MORE, /* the source server's reply is incomplete: more bytes are needed */
     SOURCE_REPLY_OK,
     SOURCE_REPLY_ERROR,
     SOURCE_REPLY_INFO, /* the reply to INFO replication */

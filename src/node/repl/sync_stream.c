@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #define PORTION_BYTES (1 * MIB)  /* snapshot bytes that are fetched for a replica at a time */
-#define HANDED_BYTES  (16 * KIB) /* snapshot bytes passed to a connection in one slice */
+#define HANDED_BYTES  (16 * KIB) /* the most snapshot bytes passed to a connection at a time */
 #define SPOOL_USUAL   (8 * MIB)
 /* The memory limit for unsent snapshot bytes: twice the longest string allowed by default. */
 #define SPOOL_MAX (1 * GIB)

@@ -7,7 +7,7 @@
 /* The memory that a set of keys takes. All zero stands for no keys. */
 struct footprint {
     uint64_t bytes;
-    uint64_t volatile_bytes; /* the part of `bytes` in keys with an expiry */
+    uint64_t volatile_bytes; /* how much of `bytes` is taken by keys that have an expiry */
     uint64_t largest_bytes;  /* the memory of the largest key, with its value */
 };
 

@@ -54,7 +54,8 @@ static bool wants_key(void *context, struct bytes key)
 {
     struct restore_part *part = context;
     const struct node *node = part->parts->node;
-    part->has_finished_value = true; /* a new key shows that the previous value is complete */
+    /* The snapshot reader has reached a new key, so it has finished the previous key's value. */
+    part->has_finished_value = true;
     if (part->is_whole && keyspace_is_clustered(node->keyspace)) {
         uint32_t db = snapshot_reader_database(part->reader);
         uint32_t slot_here = keyspace_slot_of(node->keyspace, db, key);

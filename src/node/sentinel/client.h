@@ -40,10 +40,10 @@ struct sentinel {
     struct bytes password; /* the value of sentinel-password; empty if it is not set */
     time_ms now_ms;
     time_ms failover_until_ms; /* the deadline of a SENTINEL FAILOVER under way; 0: none */
-    uint64_t failover_epoch;   /* the primary's config epoch at SENTINEL FAILOVER */
+    uint64_t failover_epoch;   /* the primary's config epoch when SENTINEL FAILOVER was received */
     uint64_t last_client_id;
     struct sentinel_counters counters;
-    /* The remaining fields are only printed, by INFO. */
+    /* The following fields serve only for the output of INFO on the Sentinel port. */
     unsigned client_count;
     uint16_t port;
     time_ms started_ms;

@@ -1,4 +1,5 @@
-/* Takes the Sentinel port's view from the cluster core. */
+/* Builds the description of the shard that sentinel-port serves, from the state of the cluster
+ * core. */
 #ifndef EIR_NODE_SENTINEL_GATHER_H
 #define EIR_NODE_SENTINEL_GATHER_H
 

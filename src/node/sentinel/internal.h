@@ -26,7 +26,7 @@ enum sentinel_command_flag {
     NEEDS_PRIMARY = 4,    /* the command waits briefly if this node has no primary to report */
 };
 
-/* Arrays of rows end with a row without a name. */
+/* A command of the Sentinel port. An array of these ends with an entry that has no name. */
 struct sentinel_command {
     const char *name;
     void (*run)(struct sentinel_call *call); /* the handler; NULL if a subcommand is required */

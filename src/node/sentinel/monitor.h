@@ -11,7 +11,7 @@
  * Sentinel. */
 #define SENTINEL_DOUBT_WAIT_MS 500
 
-/* All that is ever published on the Sentinel port. */
+/* The Pub/Sub channels of sentinel-port. Nothing is published on any other channel. */
 enum sentinel_channel {
     CHANNEL_SDOWN,
     CHANNEL_SDOWN_ENDS,
@@ -28,11 +28,14 @@ enum sentinel_channel {
 
 enum sentinel_role { ROLE_PRIMARY, ROLE_REPLICA, ROLE_SENTINEL };
 
-/* An event's nodes are borrowed until the next monitor_update. */
+/* An event to publish on sentinel-port. Its node pointers are borrowed until the next
+ * monitor_update. */
 struct sentinel_event {
     enum sentinel_channel channel;
     enum sentinel_role role;
-    const struct sentinel_node *subject; /* CHANNEL_SWITCH: the former primary */
+    /* The node that the event is about. For +switch-master (CHANNEL_SWITCH), it is the former
+     * primary. */
+    const struct sentinel_node *subject;
     const struct sentinel_node *primary;
     /* Whether this Sentinel event only repeats the current state instead of reporting a change.
      * Such an event goes only to clients that subscribed while this node could name no primary. */

@@ -35,9 +35,10 @@ struct sentinel_port {
     struct number_map by_number; /* maps a connection's number to its struct sentinel_connection */
     struct list connections;
     struct list ready;   /* the connections that have input to process or output to send */
-    struct list waiting; /* connections that wait until a primary can be named */
+    struct list waiting; /* Sentinel connections that wait until there is a primary to report */
     bool is_view_due;
-    bool has_logged_refusal; /* the log last said that the port refuses connections */
+    /* The last log message about the Sentinel port said that it refuses connections. */
+    bool has_logged_refusal;
 };
 
 static struct sentinel_port *service_of(const struct node *node)

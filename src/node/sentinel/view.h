@@ -22,7 +22,7 @@ struct sentinel_node {
     bool is_down;
     bool is_failed; /* the voters agree that the member is down */
     bool is_connected;
-    bool lacks_data;      /* a replica that clients should not read */
+    bool lacks_data;      /* the member is a replica whose data are not fit for clients to read */
     bool refuses_to_lead; /* the member has cluster-replica-no-failover set */
     bool can_take_over;   /* SENTINEL FAILOVER could promote this member now */
     uint64_t offset;

@@ -21,7 +21,7 @@
 
 #define SYNC_REASON_SIZE 160
 
-/* A change of the shared settings that is being computed. */
+/* A change of the cluster-wide settings, while this node is preparing it. */
 struct proposal {
     const struct shared_items *base; /* the committed settings, to which the change applies */
     struct shared_items change;
@@ -42,7 +42,7 @@ struct share_command {
     /* Called when the command ends, whatever the outcome; may be NULL. */
     void (*finished)(struct node *node);
     time_ms extra_ms;    /* time added to the command's usual timeout */
-    const char *setting; /* static; the first setting that the command changes */
+    const char *setting; /* static; the name of the first shared setting that the command changes */
     /* The command's arguments. Once it is queued, they are copies in its own allocation. */
     const struct bytes *words;
     size_t word_count;
@@ -135,7 +135,8 @@ bool share_bus_is_protected(const struct config *config);
  * copies the arguments in `model->words`, and takes ownership of `model->users` unless it returns
  * false. */
 bool share_take(struct call *call, struct share_command *model);
-/* Sends the reply, and frees the command. */
+/* Ends a command that changes shared settings: sends `line` to its client as the reply, and frees
+ * `command`. */
 void share_finish(struct node *node, struct share_command *command, const char *line);
 void share_command_destroy(struct share_command *command);
 
@@ -145,7 +146,7 @@ void share_command_destroy(struct share_command *command);
 
 /* --- users.c --- */
 void shared_users_collect(const struct node *node, struct shared_items *into);
-/* Makes the proposal replace all users by `users`. */
+/* Extends a proposed change of the shared settings so that it replaces all ACL users by `users`. */
 void shared_users_replace(struct proposal *proposal, const struct shared_items *users);
 void shared_users_require_password(struct node *node, struct proposal *proposal,
                                    struct bytes password);

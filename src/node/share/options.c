@@ -278,7 +278,7 @@ struct option_routes {
     /* The names of the first cluster-wide option and the first node-local option in a CONFIG
      * SET. */
     const char *shared, *local;
-    const char *changed; /* the first shared option that gets another value */
+    const char *changed; /* the first cluster-wide option whose value the CONFIG SET changes */
 };
 
 static struct option_routes routes_of(const struct call *call, const struct config *config)

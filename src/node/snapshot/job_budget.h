@@ -28,7 +28,7 @@ struct job_budget {
      * `spare_ns` for work between requests. A negative value means that it has used too much. */
     int64_t due_ns, spare_ns;
     uint64_t since_ns;  /* when the time budget for snapshot work was last updated */
-    uint64_t served_ns; /* when commands last ran in a turn */
+    uint64_t served_ns; /* the time of the last turn in which commands ran */
     bool has_commands;  /* commands have run in this turn */
 };
 

@@ -43,7 +43,7 @@ struct snapshots {
     bool has_aof;
     /* The count of key changes when `appendonly` was last switched, plus one; 0: it never was. */
     uint64_t aof_switched_at;
-    uint64_t dirty_saved; /* keyspace_dirty when the last snapshot was taken */
+    uint64_t dirty_saved; /* the count of key changes (keyspace_dirty) at the last snapshot */
     uint64_t saves;
     /* Counts of slot imports: all so far, those that the running save includes, and those that the
      * saved file includes. */

@@ -12,13 +12,14 @@
 /* What has been learned from an AOF's annotations and records so far. All zero means nothing. */
 struct aof_summary {
     struct snapshot_lineage lineage;
-    /* Where the previous replication ids ended, the latest first. */
+    /* The data's former replication ids, each with the offset at which it ended; the latest
+     * first. */
     struct snapshot_lineage former[AOF_FORMER_IDS];
     /* A lower bound of the data's replication offset, if the exact one is unknown because of a
      * SELECT that another server may have appended to the AOF; otherwise 0. */
     int64_t offset_min;
     int64_t written_s; /* the latest timestamp in the AOF's annotations; 0: none */
-    bool is_dated;     /* no record was written after the latest annotated time */
+    bool is_dated;     /* the AOF has no record written later than its latest timestamp */
     uint64_t commands;
     struct database_set pinned; /* the pinned databases of the server that wrote the last records */
 };

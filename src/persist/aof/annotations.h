@@ -58,13 +58,13 @@ struct bytes aof_annotation_write_end(char *line, const struct aof_tail *tail, i
 struct bytes aof_annotation_time(char *line, int64_t wall_s);
 
 enum aof_annotation_kind {
-    AOF_ANNOTATION_COMMENT, /* not one of our annotations */
+    AOF_ANNOTATION_COMMENT, /* an AOF comment line that is not an annotation known to Eir */
     AOF_ANNOTATION_BROKEN,  /* the line begins like a known AOF annotation, but is malformed */
     AOF_ANNOTATION_TIME,    /* a #TS timestamp; parsing it sets wall_s */
-    AOF_ANNOTATION_ID,      /* the replication id and position; sets id, offset, db */
-    AOF_ANNOTATION_EPOCH,   /* the config epoch under which the data were written; sets `epoch` */
-    AOF_ANNOTATION_REDIS,   /* whether the replication stream comes from Redis; sets is_of_redis */
-    AOF_ANNOTATION_OFFSET,  /* an annotation with the replication offset; sets the field `offset` */
+    AOF_ANNOTATION_ID, /* the replication id and position; parsing sets `id`, `offset` and `db` */
+    AOF_ANNOTATION_EPOCH,  /* the config epoch under which the data were written; sets `epoch` */
+    AOF_ANNOTATION_REDIS,  /* whether the replication stream comes from Redis; sets is_of_redis */
+    AOF_ANNOTATION_OFFSET, /* an annotation with the replication offset; sets the field `offset` */
     AOF_ANNOTATION_WRITE_END, /* marks the end of a write to the AOF; has `offset`, `checksum` */
     /* A sync line, which says how much of the AOF file is durable. It sets the fields synced,
      * checksum, offset, wall_s and is_in_place. */

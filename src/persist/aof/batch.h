@@ -39,10 +39,11 @@ struct aof_batch {
     int64_t offset_before;
     int db_before; /* the database selected before the batch; -1: a SELECT comes first */
 
-    int64_t offset;          /* replication offset after the batch */
-    struct data_epoch epoch; /* epoch of the data after the batch */
-    bool is_of_redis;        /* after this batch, the replication stream originates from Redis */
-    uint64_t writes;         /* the node's write count after the batch */
+    int64_t offset; /* replication offset after the batch */
+    /* The config epoch under which the data were last written, as of the end of this batch. */
+    struct data_epoch epoch;
+    bool is_of_redis; /* after this batch, the replication stream originates from Redis */
+    uint64_t writes;  /* how many writes the node has made in all, up to the end of this batch */
 };
 
 struct aof_batch *aof_batch_create(int64_t offset, int db);

@@ -13,7 +13,7 @@ enum aof_fault {
 };
 
 enum aof_verdict {
-    AOF_TORN,       /* the end of a write that was never finished */
+    AOF_TORN,       /* the damage is at the AOF's end, left by a write that never finished */
     AOF_WAS_SYNCED, /* an annotation in the AOF shows that the damaged bytes had been fsynced */
     AOF_IN_MIDDLE,  /* valid records follow the damage, and no annotation says what was synced */
     AOF_FOREIGN,    /* the damaged bytes cannot be the result of an interrupted write */
@@ -21,9 +21,11 @@ enum aof_verdict {
 
 struct aof_damage {
     enum aof_fault fault;
-    uint64_t at;           /* start of the bad record, or of the range with the wrong checksum */
-    uint64_t end;          /* the bad record's end, according to its own lengths */
-    uint64_t valid_size;   /* size to truncate to; splits no record or transaction */
+    uint64_t at;  /* start of the bad record, or of the range with the wrong checksum */
+    uint64_t end; /* where the bad AOF record ends, according to the length fields in it */
+    /* The size to which the damaged AOF file can be truncated without splitting a record or a
+     * transaction. */
+    uint64_t valid_size;
     uint64_t checked_size; /* the offset up to which checksums have verified the file */
     bool has_annotations;  /* the server that wrote this AOF file marks its syncs in the file */
     enum aof_verdict verdict;

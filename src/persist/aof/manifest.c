@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #define LINE_SIZE_MAX     1024
-#define MANIFEST_SIZE_MAX MIB /* enough to list twenty thousand files */
+#define MANIFEST_SIZE_MAX MIB /* an AOF manifest's size limit; enough for twenty thousand files */
 #define WRONG_FORMAT      "Invalid AOF manifest file format"
 
 static struct aof_path path_of(const char *directory, const char *prefix, const char *name,

@@ -46,7 +46,9 @@ struct aof_reader {
     /* The position in the AOF file after the last checksum, or after a later #ID annotation. The
      * bytes before that annotation may have been written by Valkey. */
     uint64_t unchecked_at;
-    uint64_t transaction_end; /* position after the EXEC found by looking ahead */
+    /* The position in the AOF just after the current transaction's EXEC, which the reader finds by
+     * looking ahead. */
+    uint64_t transaction_end;
     bool has_annotations;
     bool has_id;
     bool is_stamped; /* a timestamp annotation (#TS) applies to the following AOF records */

@@ -8,7 +8,7 @@
 /* How much of the AOF is read at once. This much fits the L2 cache together with the keys loaded
  * from it. */
 #define READ_SIZE   (128 * KIB)
-#define COMMENT_MAX 1024 /* the longest line that Valkey reads */
+#define COMMENT_MAX 1024 /* the size limit of an AOF comment line; Valkey reads no longer ones */
 #define DIGITS_MAX  12
 
 enum err aof_window_hold(struct aof_window *window, uint64_t at, uint64_t size)
@@ -76,7 +76,9 @@ static enum aof_shape take_word(struct bytes input, struct aof_record *record)
     uint64_t size;
     enum aof_shape shape = take_head(input, record, '$', &size);
     if (shape != AOF_COMMAND) return shape;
-    if (record->argc == record->capacity) { /* grow by actual arguments, not the declared count */
+    /* Grow `argv` as arguments are read, instead of trusting the argument count that the record
+     * declares. */
+    if (record->argc == record->capacity) {
         record->capacity = MAX(2 * record->capacity, 16);
         record->argv = memory_realloc(record->argv, record->capacity * sizeof(*record->argv));
     }

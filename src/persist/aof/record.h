@@ -14,7 +14,8 @@ struct aof_window {
     struct buffer held;
 };
 
-/* Returns the buffered bytes from `at` on; may be empty. */
+/* Returns the buffered bytes of the AOF from the file offset `at` on. The result is empty if that
+ * offset is not buffered. */
 static inline struct bytes aof_window_at(const struct aof_window *window, uint64_t at)
 {
     if (at < window->start || at >= window->start + window->held.size) return BYTES_EMPTY;

@@ -58,22 +58,26 @@ struct aof_writer {
     struct aof_manifest manifest;
     struct aof_reserve reserve;
     int64_t reserve_filled_s;
-    bool is_reserve_lent; /* the reserved disk space was released for a rewrite */
+    bool is_reserve_lent; /* the AOF's reserved disk space was released for an AOF rewrite */
     int64_t files_checked_s;
 
     struct file *file; /* owned; the file being appended to; NULL: the writer is stopped */
     bool is_listed;    /* the open file is in the manifest; otherwise it has a temporary name */
     struct file_end end;
-    struct file_end good;  /* the end of the file at the last sync that succeeded */
-    struct list kept;      /* owned; written batches, kept in case their sync fails */
-    bool has_dropped;      /* some unsynced batches were freed, and cannot be written again */
+    struct file_end good; /* the end of the file at the last sync that succeeded */
+    struct list kept;     /* owned; written batches, kept in case their sync fails */
+    /* Some batches of AOF records were freed before they were synced, so they cannot be written
+     * again if the sync fails. */
+    bool has_dropped;
     struct list waiting;   /* owned; batches of AOF records that wait to be written */
-    bool is_dirty;         /* there are unsynced records that no running sync covers */
+    bool is_dirty;         /* some AOF records are unsynced, and no fsync in progress covers them */
     bool has_acknowledged; /* clients may have replies for records that are not synced */
     struct syncing syncing;
     bool has_redo_file;
     struct buffer stage;
-    bool only_appends; /* no system call but the append is allowed (aof_writer_try_append) */
+    /* Set during aof_writer_try_append: the writer may append to the AOF, but make no other system
+     * call. */
+    bool only_appends;
 
     /* The writer's pending work, which is done in the order of these flags. */
     bool must_cut;
@@ -305,7 +309,7 @@ struct append {
     struct aof_writer *writer;
     struct file *file; /* borrowed; the AOF file to append to */
     struct file_end end;
-    bool is_offset_due; /* the replication offset must be annotated next; see annotations.h */
+    bool is_offset_due; /* the AOF next needs a line with the replication offset (annotations.h) */
     enum err err;
 };
 

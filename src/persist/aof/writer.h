@@ -27,8 +27,10 @@ struct aof_loaded {
     struct file *lock;
     struct aof_tail tail; /* the size and fsync state of the last incremental AOF file, if any */
     uint64_t base_size;
-    uint64_t size;   /* the total size of the base and all increments */
-    bool has_pinned; /* the AOF's last records were written with pinned databases */
+    uint64_t size; /* the total size of the AOF's base file and all its incremental files */
+    /* When the AOF's last records were written, some databases were pinned: each kept all its keys
+     * in one slot. */
+    bool has_pinned;
 };
 
 struct aof_flush {
@@ -49,8 +51,8 @@ struct aof_status {
     enum err err;     /* why the last flush failed */
     bool is_broken;   /* an fsync failed and its data were not kept; the AOF needs a rewrite */
     bool lacks_files; /* the AOF is broken because some of its files were removed */
-    bool is_short;    /* the disk is full except for the reserved space */
-    bool is_unsynced; /* there are records that no sync has covered */
+    bool is_short;    /* the disk is full, except for the space that the AOF has reserved */
+    bool is_unsynced; /* some AOF records are not yet synced to disk */
     bool is_sync_record_pending; /* the AOF does not yet have a line that notes its last sync */
     /* When the oldest record was added, among the batches that wait to be written or are kept in
      * case their fsync fails. TIME_NEVER: those batches have no records. */
@@ -94,7 +96,7 @@ NODISCARD enum err aof_writer_resume(struct aof_writer *writer, struct aof_loade
  * records. The next batch must start a new file, which is not part of the AOF until a base file is
  * committed. */
 void aof_writer_stop(struct aof_writer *writer);
-/* Like aof_writer_stop, and also releases the lock. */
+/* Stops writing the AOF, as aof_writer_stop does, and also releases the AOF's lock file. */
 void aof_writer_close(struct aof_writer *writer);
 
 void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch);

@@ -9,12 +9,13 @@
 /* The load of one thread in the last period. The main thread has the index 0. */
 struct io_load {
     unsigned busy_percent; /* the share of one CPU core that the thread has used */
-    unsigned active_count; /* connections that sent something, and could move */
+    /* How many of the thread's connections sent something, and could be moved to another thread. */
+    unsigned active_count;
 };
 
 struct io_balance {
     unsigned used_count; /* only I/O threads with an index below this may have connections */
-    time_ms calm_ms;     /* for how long fewer threads would have sufficed */
+    time_ms calm_ms;     /* for how long fewer I/O threads would have sufficed for the load */
 };
 
 /* How many active connections shall move between two threads in the next period; usually none. */

@@ -68,7 +68,9 @@ static struct io_message *report(struct io_thread *thread, struct io_message hea
 {
     struct io_message *message = io_queue_add(thread->reports, head);
     if (message != NULL) return message;
-    loop_flush(thread->loop); /* sends queued replies before this thread waits for queue space */
+    /* The queue to the main thread is full. Send the clients' pending replies before waiting for
+     * space in it. */
+    loop_flush(thread->loop);
     return io_queue_add_waiting(thread->reports, head);
 }
 
@@ -310,7 +312,9 @@ static bool iterate(struct io_thread *thread)
     io_queue_release(thread->orders);
     bool is_open = io_queue_look(thread->orders);
     for (size_t i = 0; i < count; i++) on_event(thread, &events[i]);
-    io_queue_publish(thread->reports); /* the main thread can work while this one sends */
+    /* Pass the socket events to the main thread now, so that it can handle them while this I/O
+     * thread sends output. */
+    io_queue_publish(thread->reports);
     for (const struct io_message *order; (order = io_queue_peek(thread->orders)) != NULL;) {
         carry_out(thread, order);
         io_queue_pop(thread->orders);

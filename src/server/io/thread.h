@@ -21,7 +21,7 @@ enum io_message_type {
     /* An I/O thread sends these reports to the main thread. */
     IO_RECEIVED,  /* the message's data are bytes from the connection, already decrypted */
     IO_SENT,      /* `value` bytes of an IO_SEND were sent; the thread has dropped the rest */
-    IO_ENDED,     /* the peer sends no more, but may still read */
+    IO_ENDED,     /* the peer has closed its sending side of the connection, but may still read */
     IO_TLS_ENDED, /* TLS input has ended; `value` is true if the peer sent close_notify */
     IO_TLS_WROTE, /* TLS itself has output for the peer, which the main thread must send */
     IO_CLOSED,    /* the connection has closed; `value` is the cause, an enum err */

@@ -16,11 +16,12 @@
 #define LAYERS_MAX 26 /* limits nested archives, because a file can unpack to itself */
 
 struct layer {
-    struct byte_source input; /* reads `from`, starting with the bytes saved in `head` */
+    /* This layer's input: first the bytes already read into `head`, and then the rest of `from`. */
+    struct byte_source input;
     struct byte_source *from; /* borrowed; the bytes that this layer of the archive unpacks */
     struct buffer head;       /* the first bytes of the underlying source, already read from it */
     bool has_given_head;
-    bool is_drained; /* `from` has no more bytes */
+    bool is_drained; /* the underlying byte source, `from`, has been read to its end */
     enum err from_err;
 
     struct byte_source *gzip; /* owned; the gzip decompressor, or NULL for other formats */

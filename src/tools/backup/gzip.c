@@ -11,7 +11,7 @@
 #define ZLIB_CONST
 #include <zlib.h>
 
-#define MAGIC "\x1f\x8b\x08" /* the last byte is the method, deflate */
+#define MAGIC "\x1f\x8b\x08" /* the first bytes of a gzip file; 0x08 means deflate compression */
 /* Adding 16 makes inflateInit2 expect a gzip header and trailer. */
 #define GZIP_WBITS (MAX_WBITS + 16)
 
@@ -19,7 +19,7 @@ struct gzip_source {
     struct byte_source content;
     struct byte_source *from; /* borrowed; the compressed input */
     z_stream stream;
-    bool is_open;      /* `stream` is initialized */
+    bool is_open;      /* the zlib state in `stream` has been initialized */
     bool is_in_member; /* a gzip file is a series of members, each with its checksum */
     bool skips_rest;
     bool has_ended;

@@ -13,8 +13,10 @@ struct input {
     uint64_t offset;
     uint64_t *done; /* borrowed; counts the bytes that were read */
     struct buffer slice;
-    bool keeps;                     /* all bytes read from standard input are copied to `kept` */
-    struct buffer kept;             /* a copy of standard input so far, for input_spool */
+    bool keeps; /* all bytes read from standard input are copied to `kept` */
+    /* The bytes read from standard input so far, kept so that input_spool can still copy all input
+     * to a temporary file. */
+    struct buffer kept;
     struct archive_reader *archive; /* owned; unpacks the input; created by input_rewind */
 };
 

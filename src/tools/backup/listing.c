@@ -98,7 +98,8 @@ struct listed_file *listing_add(struct backup_listing *listing, struct bytes pat
     listing->size += path.size;
     listing->is_full |= count == LISTING_FILES_MAX || listing->size > LISTING_SIZE_MAX;
     if (listing->is_full) return NULL;
-    if ((count & (count - 1)) == 0) /* the capacity is a power of two */
+    /* The array grows by doubling, so it is full when `count` is 0 or a power of two. */
+    if ((count & (count - 1)) == 0)
         listing->files =
             memory_realloc(listing->files, MAX(2 * count, (size_t)1) * sizeof(*listing->files));
     struct listed_file *file = &listing->files[listing->count++];

@@ -17,8 +17,8 @@ extern const char *const listing_suffixes[5];
 struct listed_file {
     char *path;         /* owned; the file's path, including any compression suffix */
     struct bytes plain; /* the path without its compression suffix */
-    size_t ordinal;     /* in an archive: how many members precede this file */
-    bool is_regular;    /* in an archive: the member is a regular file */
+    size_t ordinal;     /* for a file in an archive: how many archive entries precede it */
+    bool is_regular;    /* for an entry of a tar archive: whether it is a regular file */
     /* The file's content, if it is a manifest or another index file inside an archive. */
     struct buffer text;
     enum err text_err;
@@ -26,7 +26,7 @@ struct listed_file {
     bool is_entered;    /* this file is a directory, and its entries are listed too */
 };
 
-/* All zero is an empty listing. */
+/* The list of the files in a directory or tar archive. A zeroed struct is an empty list. */
 struct backup_listing {
     const char *directory;     /* the listed directory's path; borrowed; NULL for an archive */
     struct listed_file *files; /* owned; an array of the `count` files found */

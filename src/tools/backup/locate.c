@@ -244,7 +244,8 @@ static bool is_dated_manifest(struct bytes home, const struct listed_file *file)
 /* The backups in a directory that was written with --cluster-keep. */
 struct series {
     struct bytes home; /* the path of the backups' directory: empty, or ending in '/' */
-    const struct listed_file *plain;  /* the manifest of an undated backup in the directory */
+    /* The manifest of a backup in the same directory that is not named by its date. */
+    const struct listed_file *plain;
     const struct listed_file *newest; /* the newest dated backup's manifest, or NULL */
 };
 
@@ -274,7 +275,9 @@ static bool has_kept_keys(struct backup_reader *reader, const struct series *ser
         backup_manifest_fini(&older);
     }
     backup_manifest_fini(&last);
-    if (is_good) reader->err = ERR_NONE; /* damage to an older backup is no error */
+    /* Clear any error from reading an older backup's manifest: only the newest backup must be
+     * intact. */
+    if (is_good) reader->err = ERR_NONE;
     return is_good;
 }
 

@@ -61,7 +61,7 @@ struct backup_part {
     uint64_t size;
     uint64_t checksum; /* the checksum of the file's content, as by backup_checksum(0, content) */
 
-    /* Only a snapshot part has the remaining fields. */
+    /* The remaining fields are set only if this file of the backup is a snapshot. */
     char node_id[MEMBER_ID_SIZE + 1];
     char server_version[BACKUP_WORD_MAX];
     /* The slots that this snapshot covers. No two snapshots of a backup share a slot, but the file
@@ -78,7 +78,7 @@ struct backup_part {
     uint64_t memory_bytes; /* the memory that the data took on the source node */
 };
 
-/* All zero is an empty manifest. */
+/* The manifest that describes a backup. A zeroed struct is an empty manifest. */
 struct backup_manifest {
     time_ms created_ms; /* when the backup was made, in Unix time */
     char tool_version[BACKUP_WORD_MAX];

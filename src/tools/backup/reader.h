@@ -26,7 +26,7 @@ struct part_reading {
      * or is absent. */
     const struct listed_file *file;
     uint64_t chunk_count, size, checksum;
-    struct buffer text; /* the content of a part that is no snapshot */
+    struct buffer text; /* the content of this file of the backup, unless it is a snapshot */
     bool has_ended;
     bool was_read;           /* the part has been read to its end at least once */
     uint64_t first_checksum; /* the part's checksum when it was first read to its end */
@@ -40,7 +40,7 @@ struct backup_reader {
      * the files that were found. */
     struct backup_manifest manifest;
     struct part_reading *parts; /* owned; the reading state of each part in the manifest */
-    bool is_pipe;               /* the backup can be read only once */
+    bool is_pipe;               /* the backup comes from a pipe, so it can be read only once */
     bool may_lack_shards;       /* the files are snapshots of shards, without a manifest */
     bool lacks_extras;    /* an extra file, such as nodes.json or users.acl, is absent or changed */
     uint64_t done, total; /* input bytes read so far, and in all; `total` is 0 if unknown */

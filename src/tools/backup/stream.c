@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* POSIX ustar. Numbers are octal text. */
+/* The header of a tar entry in the POSIX ustar format. Its numbers are stored as octal text. */
 struct tar_header {
     char name[100], mode[8], uid[8], gid[8], size[12], mtime[12], checksum[8];
     char type, link_name[100], magic[6], version[2];

@@ -6,7 +6,7 @@
 #include "persist/snapshot.h"
 #include <stdio.h>
 
-#define KEY_OVERHEAD       18 /* bytes that a small key takes beyond key and value */
+#define KEY_OVERHEAD       18 /* a small key's memory in bytes, apart from its name and value */
 #define LARGE_VALUE_SIZE   (1 * MIB)
 #define LIBRARIES_MAX      10000
 #define LIBRARIES_SIZE_MAX (64 * MIB)

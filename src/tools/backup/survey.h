@@ -15,9 +15,9 @@ struct part_survey {
     /* Owned; the parser of this RDB file. NULL before the file's first byte and after its end. */
     struct snapshot_reader *reader;
     const struct backup_part *entry; /* borrowed; this snapshot's entry in the backup's manifest */
-    uint64_t key_count;              /* keys in the snapshot's own slots, expired or not */
-    bool has_checksum;               /* the RDB file has a checksum of its own */
-    bool has_excess;                 /* bytes follow the end of the snapshot */
+    uint64_t key_count; /* the number of keys, expired or not, in the slots the snapshot covers */
+    bool has_checksum;  /* the RDB file has a checksum of its own */
+    bool has_excess;    /* bytes follow the end of the snapshot */
     char first_excess;
     bool is_of_restore;  /* the snapshot was taken during a restore */
     uint64_t key_offset; /* the offset in the snapshot at which the current key's value begins */

@@ -1,4 +1,4 @@
-/* Processes that forward requests, each with the servers behind it. */
+/* The proxies that the benchmark measures, each with the servers to which it forwards requests. */
 #ifndef EIR_TOOLS_BENCHMARK_PROXY_SERVERS_H
 #define EIR_TOOLS_BENCHMARK_PROXY_SERVERS_H
 
@@ -15,7 +15,7 @@ struct forwarder {
     size_t server_count;
     long pid;        /* the id of the process that forwards requests; 0: it has not started */
     bool is_foreign; /* The proxy is a separate program (twemproxy), and not one of `servers`. */
-    struct socket_address address; /* where clients reach the process that forwards */
+    struct socket_address address; /* the address at which clients reach the measured proxy */
 };
 
 /* The forwarder_start functions start the servers for a benchmark of request forwarding, and print

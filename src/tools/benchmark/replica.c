@@ -19,10 +19,10 @@
 
 /* The compared metrics. Each is a row in the printed table and a field in JSON. */
 enum replica_metric {
-    REPLICA_CPU,    /* microseconds per SET */
+    REPLICA_CPU,    /* the replica's CPU time per SET, in microseconds */
     REPLICA_BEHIND, /* the replica's lag at the end of a round, in milliseconds */
     PRIMARY_CPU,
-    PRIMARY_RATE, /* SETs per second */
+    PRIMARY_RATE, /* the primary's throughput, in SETs per second */
     REPLICA_METRICS,
 };
 

@@ -9,7 +9,7 @@
 #define VALUE_SIZE       3
 
 static const struct measured_script {
-    const char *names; /* the names by which -t selects the script */
+    const char *names; /* the names by which the benchmark's option -t selects this script */
     const char *title;
     const char *arguments;
     const char *text;

@@ -1,4 +1,4 @@
-/* The scenario "scripts". */
+/* The benchmark scenario "scripts", which measures the cost of EVALSHA. */
 #ifndef EIR_TOOLS_BENCHMARK_SCRIPTS_H
 #define EIR_TOOLS_BENCHMARK_SCRIPTS_H
 

@@ -17,8 +17,8 @@
 /* Unless -n sets the number of requests, a round of measurement has as many as cost the average
  * server this much CPU time. */
 #define ROUND_CPU_US  30000.0
-#define PIPELINES_MIN 4  /* the fewest pipelines sent in one round of measurement */
-#define COMMANDS_MAX  16 /* the most commands in one benchmark request */
+#define PIPELINES_MIN 4  /* the minimum number of request pipelines in one round of measurement */
+#define COMMANDS_MAX  16 /* the maximum number of commands in one benchmark request */
 #define PAUSE_MS      3
 #define ROWS_MAX      256
 
@@ -31,7 +31,9 @@ struct sweep {
     struct comparison *comparison;
     size_t row_count; /* the number of workloads selected for the benchmark */
     size_t rows_done;
-    struct result results[ROWS_MAX]; /* the results of workloads that another server has run too */
+    /* The results of the workloads that could be compared, because more than one server ran
+     * them. */
+    struct result results[ROWS_MAX];
     size_t result_count;
 };
 

@@ -22,7 +22,7 @@ struct sweep_row {
 struct sweep_group {
     const char *name; /* the name by which -t selects these workloads */
     const char *fill; /* a script that writes the data for these workloads into an empty server */
-    const struct sweep_row *rows; /* an array that ends with a row without a name */
+    const struct sweep_row *rows; /* the group's workloads; an entry without a name ends them */
     bool is_clustered;
 };
 

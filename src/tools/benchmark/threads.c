@@ -65,7 +65,7 @@ static const struct threads_part {
 struct trial {
     struct comparison *comparison;
     const struct threads_part *part;
-    size_t server_core_count; /* how many of the comparison's CPUs the servers start on */
+    size_t server_core_count; /* how many of the benchmark's CPU cores the servers start on */
     struct threads_clients clients;
     struct comparison_row row;
     uint64_t key_count;

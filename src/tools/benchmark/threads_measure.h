@@ -44,7 +44,7 @@ bool threads_connect(struct threads_subject *subject, const struct threads_clien
 void threads_disconnect(struct threads_subject *subject);
 /* Pins the I/O threads that the server has by now to one core, and all its others to another. */
 bool threads_pin(const struct threads_subject *subject, int main_core, int io_core);
-/* Runs the load once, and stores its figures in samples[...][round]. */
+/* Runs the workload once against a server, and stores the measurements in samples[...][round]. */
 bool threads_run(struct threads_subject *subject, const struct load_work *work, size_t round);
 
 #endif

@@ -21,7 +21,7 @@ static const struct column {
 };
 
 struct ratio {
-    const char *name; /* the ratio's key in the JSON output */
+    const char *name; /* the field name of this benchmark ratio in the JSON report */
     const char *title;
     double value;
 };

@@ -34,7 +34,7 @@ struct counters {
     uint64_t key_bytes;
     uint64_t value_bytes;
     uint64_t elements; /* elements of collections, as valkey-check-rdb counts them */
-    uint64_t members;  /* elements of collections, each counted once */
+    uint64_t members;  /* the number of elements in collections, not counting sorted-set scores */
     /* Owned; the histogram of elements per key. NULL until a key has been counted. */
     struct histogram *per_key;
     struct histogram *per_element; /* owned; the distribution of element sizes, in bytes */
@@ -180,7 +180,8 @@ void check_stats_record(struct check_stats *stats, const struct snapshot_record 
                         bool is_expired)
 {
     if (stats->db == DATABASES_MAX) return;
-    if (stats->count == 0) check_stats_select(stats, 0); /* old files may lack SELECTDB */
+    /* Default to database 0, because an old RDB file may have no SELECTDB record. */
+    if (stats->count == 0) check_stats_select(stats, 0);
     struct database_stats **database = &stats->databases[stats->db];
     if (*database == NULL) *database = memory_alloc_zero(sizeof(struct database_stats));
     struct counters *counters = &(*database)->columns[column_of(record)];

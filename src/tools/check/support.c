@@ -108,7 +108,7 @@ static void describe_obstacle(const struct check_support *support, char text[SNA
 }
 
 struct loss {
-    const char *name; /* the name in JSON output */
+    const char *name; /* the name of this kind of data loss in eir-check's JSON output */
     const char *text;
     uint64_t count;
 };

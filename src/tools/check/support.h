@@ -14,8 +14,9 @@ struct check_support {
     bool has_redis_json; /* the file's JSON commands come from Redis, of any version */
     struct aof_foreign_keys keys;
     struct snapshot_losses losses;
-    int later_version;        /* an RDB version that needs rdb-version-check relaxed, or 0 */
-    bool has_unknown_type;    /* an RDB type that even rdb-version-check relaxed refuses */
+    /* The file's RDB version, if it loads only with rdb-version-check relaxed; otherwise 0. */
+    int later_version;
+    bool has_unknown_type;    /* the file has a type that even rdb-version-check relaxed refuses */
     struct keyspace *scratch; /* owned; a keyspace to decode DUMP payloads in; NULL until needed */
 };
 

@@ -273,9 +273,10 @@ int cli_bigkeys(struct cli_link *link)
         printf("\n# Scanning the entire keyspace to find biggest keys as well as\n"
                "# average sizes per key type.  You can use -i 0.1 to sleep 0.1 sec\n"
                "# per 100 SCAN commands (not usually needed).\n\n");
-    fflush(stdout); /* the next request may block */
+    fflush(stdout); /* show the output now, because the next request may block */
     while (is_good && cli_walk_next(&survey.walk) && survey_page(&survey)) {}
-    is_good = is_good && !survey.walk.has_failed; /* Ctrl-C is not a failure */
+    /* A key scan that the user has interrupted with Ctrl-C does not count as failed. */
+    is_good = is_good && !survey.walk.has_failed;
     if (is_good && survey.is_quiet)
         print_json(&survey);
     else if (is_good)

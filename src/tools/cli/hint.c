@@ -106,7 +106,9 @@ static enum fit fit_argument(const struct resp_value *argument, struct hint_word
         fit = fit_once(argument, &left, rest);
         if (fit != FIT_NONE) *words = left;
     }
-    if (words->count > 0) return FIT_WHOLE; /* the other words belong to later arguments */
+    /* This argument is complete if typed words remain: they belong to the command's later
+     * arguments. */
+    if (words->count > 0) return FIT_WHOLE;
     if (rest->size > 0) buffer_append_byte(rest, ' ');
     cli_syntax_append_repeat(argument, rest);
     return FIT_PART;
@@ -186,7 +188,8 @@ void cli_hint(const struct resp_value *docs, struct bytes line, struct buffer *i
     if (arguments != NULL) {
         size_t size = into->size;
         fit_all(arguments, &words, into);
-        if (words.count > 0) into->size = size; /* too many arguments: no hint */
+        /* Show no syntax hint if the user has typed too many arguments. */
+        if (words.count > 0) into->size = size;
     }
     request_fini(&typed);
 }

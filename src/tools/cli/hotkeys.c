@@ -126,7 +126,8 @@ int cli_hotkeys(struct cli_link *link)
     fflush(stdout); /* show the output now, because the next request may block */
     while (is_good && cli_walk_next(&search.walk) &&
            cli_walk_ask(&search.walk, ask_frequency, take_frequency, &search)) {}
-    is_good = is_good && !search.walk.has_failed; /* Ctrl-C is not a failure */
+    /* A key scan that the user has interrupted with Ctrl-C does not count as failed. */
+    is_good = is_good && !search.walk.has_failed;
     if (is_good && search.is_quiet)
         print_json(&search);
     else if (is_good)

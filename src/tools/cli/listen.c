@@ -133,7 +133,7 @@ void cli_listen_until_key(struct cli_link *link)
     terminal_release_interrupt();
     if (is_interrupted) {
         printf("Closing current connection. Ready to reconnect to Valkey server...\n");
-        if (cli_link_open(link)) return; /* the error was printed */
+        if (cli_link_open(link)) return; /* on failure, cli_link_open has printed the error */
     } else if (err) {
         print_lost(link, err);
     }

@@ -15,7 +15,7 @@ bool cli_listen_is_message(const struct cli_link *link, const struct resp_value 
 bool cli_listen_note(struct cli_link *link, const struct resp_value *value);
 bool cli_listen_is_subscribed(const struct cli_link *link);
 
-/* Prints messages until standard input can be read. */
+/* Prints incoming Pub/Sub messages until standard input becomes readable. */
 void cli_listen_until_input(struct cli_link *link);
 /* At the prompt: prints messages until the user types. Ctrl-C ends the subscriptions by
  * reconnecting. */

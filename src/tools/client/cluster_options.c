@@ -43,7 +43,8 @@ static const struct tool_option rows[] = {
     { "--cluster-replica", OPTION_FLAG, FIELD(is_replica) },
     { "--cluster-slave", OPTION_FLAG, FIELD(is_replica) },
     { "--cluster-primary-id", OPTION_TEXT, FIELD(primary_id), "<value>" },
-    /* valkey-cli's help spells the option --cluster-primaries-id. */
+    /* This alias exists because valkey-cli's help spells --cluster-primary-id as
+     * --cluster-primaries-id. */
     { "--cluster-primaries-id", OPTION_TEXT, FIELD(primary_id), "<value>" },
     { "--cluster-master-id", OPTION_TEXT, FIELD(primary_id), "<value>" },
     { "--cluster-use-empty-primaries", OPTION_FLAG, FIELD(uses_empty_primaries) },

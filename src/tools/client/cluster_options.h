@@ -17,7 +17,7 @@ struct cluster_options {
     int64_t replicas; /* the requested number of replicas for each primary; -1: not given */
     int64_t slots;
     int64_t timeout_ms;
-    int64_t pipeline; /* keys per MIGRATE; 0: adaptive */
+    int64_t pipeline; /* the number of keys per MIGRATE; 0: the tool adapts the number itself */
     int64_t keep;     /* how many dated backups to keep; 0: back up into the directory itself */
     int64_t retries;
     double threshold; /* rebalance only if a primary's slot count is off by over this percentage */
@@ -28,7 +28,7 @@ struct cluster_options {
     const char *primary_id;
     const char *flush;
     const char *since, *level; /* filter the output of `--cluster events` by time and by level */
-    const char *stopped;       /* --cluster-stopped: node ids or addresses, between commas */
+    const char *stopped; /* --cluster-stopped: a comma-separated list of node ids or addresses */
     bool aborts;
     bool asks_from_password;
     bool says_yes;

@@ -11,7 +11,8 @@ bool cli_context_read_login(size_t argc, const struct bytes *argv, struct cli_lo
         return true;
     }
     if (!bytes_is_word(argv[0], "hello")) return false;
-    /* HELLO version [AUTH user password] [SETNAME name], in either order. */
+    /* Find the AUTH clause of HELLO version [AUTH user password] [SETNAME name]. The two clauses
+     * may come in either order. */
     for (size_t i = 2; i + 2 < argc; i += 2) {
         if (!bytes_is_word(argv[i], "auth")) continue;
         *login = (struct cli_login){ true, argv[i + 1], argv[i + 2] };

@@ -13,13 +13,13 @@
 /* A slot that is being migrated to, or imported from, the node `other_id`. */
 struct open_slot {
     uint16_t slot;
-    bool is_importing; /* true: the slot comes from `other_id`; false: it goes there */
+    bool is_importing; /* true: importing the slot from `other_id`; false: migrating it there */
     char other_id[MEMBER_ID_SIZE + 1];
 };
 
 struct member {
     char id[MEMBER_ID_SIZE + 1];
-    char host[MEMBER_HOST_MAX]; /* empty: the node does not know its own address yet */
+    char host[MEMBER_HOST_MAX]; /* the node's host; empty if it does not know its own address yet */
     uint16_t port;
     uint16_t bus_port; /* the node's cluster bus port; 0 if CLUSTER NODES does not report it */
     char hostname[MEMBER_HOST_MAX]; /* empty: the node announces no hostname */

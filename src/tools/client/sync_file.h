@@ -8,7 +8,7 @@
 struct sync_file {
     uint64_t size; /* the size of the snapshot being received; 0: not known in advance */
     uint64_t received;
-    bool is_over; /* the file is complete and has its name */
+    bool is_over; /* the snapshot file is fully received, and has its final name */
 };
 
 typedef void sync_file_progress(const char *path, const struct sync_file *state);

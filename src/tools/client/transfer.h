@@ -8,9 +8,11 @@
 
 struct cli_transfer {
     struct cli_link *link;
-    struct buffer waiting; /* received bytes, starting with the last piece returned */
-    size_t handed;         /* the size of the last snapshot piece returned, plus any end marker */
-    bool has_mark;         /* the snapshot ends with `mark`; otherwise `size` is known */
+    /* The buffered bytes of the snapshot. They begin with the piece that was last returned to the
+     * caller. */
+    struct buffer waiting;
+    size_t handed; /* the size of the last snapshot piece returned, plus any end marker */
+    bool has_mark; /* true: an end marker, `mark`, ends the snapshot; false: its `size` is known */
     char mark[TRANSFER_MARK_SIZE]; /* the snapshot's end marker, from the header "$EOF:..." */
     uint64_t size;                 /* the snapshot's size in bytes, from the header "$size" */
     uint64_t passed;               /* snapshot bytes returned so far */

@@ -12,7 +12,7 @@ struct address_rules {
         ADDRESSES_ONLY_ONE, /* as "host:port" or "host port" */
         ADDRESSES_FIRST,    /* the first argument is an address, and other arguments follow */
     } kind;
-    size_t most;     /* the maximum number of arguments */
+    size_t most;     /* the maximum number of arguments that the subcommand accepts */
     bool only_reads; /* the subcommand changes nothing, so it may default to 127.0.0.1:6379 */
     bool needs_port; /* an address must include a port */
 };

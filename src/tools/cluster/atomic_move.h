@@ -6,8 +6,10 @@
 
 enum atomic_result {
     ATOMIC_MOVED,
-    ATOMIC_REFUSED, /* nothing was changed or printed, and MIGRATE may still work */
-    ATOMIC_FAILED,  /* the slot migration has failed, and an error was printed */
+    /* The atomic slot migration was refused. Nothing was changed or printed, and moving the keys by
+     * MIGRATE may still work. */
+    ATOMIC_REFUSED,
+    ATOMIC_FAILED, /* the slot migration has failed, and an error was printed */
 };
 
 /* Starts an atomic slot migration and waits for its end. The nodes themselves abort a migration

@@ -417,7 +417,8 @@ static bool save_and_verify(struct backup *backup, uint64_t *key_count)
     backup->is_healthy = cluster_is_healthy(backup->view, true, &backup->findings);
     const char *root = backup->run->options->words[1];
     bool is_dated = backup->run->options->keep > 0;
-    terminal_catch_interrupt(); /* so that Ctrl-C removes the incomplete files */
+    /* Catch Ctrl-C, so that an interrupted backup can remove its incomplete files. */
+    terminal_catch_interrupt();
     if (backup_writer_open(&backup->writer, console, root, is_dated) && save(backup) &&
         (!is_dated || backup_verify_directory(console, backup->writer.path, key_count)))
         return true;
@@ -434,7 +435,7 @@ static void backup_fini(struct backup *backup)
     memory_free(backup->primaries);
 }
 
-/* Returns false if the wait was interrupted. */
+/* Waits before the next attempt at a backup. Returns false if the user interrupted the wait. */
 static bool wait_for_retry(int64_t seconds)
 {
     console_error("*** Trying again in %lld s.\n", (long long)seconds);

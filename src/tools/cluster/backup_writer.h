@@ -14,8 +14,8 @@ struct backup_writer {
     bool is_refused;   /* the writer failed so as not to overwrite existing files */
     struct disk *disk; /* owned; the disk to which the backup's files are written */
     int lock;
-    char *staging; /* owned: the sub-directory that is written */
-    char *path;    /* owned: where the backup will be */
+    char *staging; /* owned; the sub-directory that holds the backup while it is being written */
+    char *path;    /* owned; the path that the backup will have when it is complete */
 
     /* Borrowed; the manifest of the backup being written, or NULL before writing begins. */
     struct backup_manifest *manifest;

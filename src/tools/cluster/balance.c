@@ -50,7 +50,9 @@ static void settle_draining(const struct slot_share *shares, int64_t *balances, 
 {
     int64_t left = 0;
     for (size_t i = 0; i < count; ++i) {
-        if (balances[i] < 0) return; /* settle_rounding has assigned every slot */
+        /* If a primary is already due to receive slots, settle_rounding has assigned every slot,
+         * and nothing is left to do. */
+        if (balances[i] < 0) return;
         if (shares[i].weight == 0) left += balances[i];
     }
     for (size_t i = 0; i < count; ++i)

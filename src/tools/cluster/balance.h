@@ -10,7 +10,7 @@ struct slot_share {
 };
 
 struct balance_move {
-    size_t from; /* the giving primary's index in the array of shares */
+    size_t from; /* the primary that gives up the slots, as an index in the array of primaries */
     size_t to;
     size_t slot_count;
 };

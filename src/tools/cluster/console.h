@@ -38,7 +38,7 @@ void console_print(struct console *console, enum console_style style, const char
 /* Formats a key for console_print, null-terminated. A key with control characters is quoted, so
  * that it cannot forge output lines. */
 void console_write_key(struct buffer *into, struct bytes key);
-/* Prints to standard error in every mode. */
+/* Prints an error to standard error, whatever the console's output mode is. */
 void console_error(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Prints an error that ends the subcommand to standard error, and records it for the JSON
  * result. */

@@ -5,12 +5,14 @@
 #include "tools/cluster/view.h"
 
 struct contact {
-    const struct view *view;    /* supplies the tool's options and console; borrowed */
-    struct console muted;       /* a silent console, since a lost connection is no error */
+    const struct view *view; /* supplies the tool's options and console; borrowed */
+    /* A console that prints nothing, for connections to members. Losing such a connection is not an
+     * error, since the tool then tries the next member. */
+    struct console muted;
     struct remote_node *server; /* owned; the node that the tool is connected to, or NULL */
     struct members members; /* owned; the cluster's members, as listed by the last node to answer */
     struct route route;
-    size_t next; /* the member to try next */
+    size_t next; /* selects the cluster member that the tool tries to connect to next */
 };
 
 /* Connects to the entry node. On failure, prints an error, and nothing needs to be freed. */

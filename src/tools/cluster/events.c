@@ -29,8 +29,8 @@ struct event_source {
     char id[MEMBER_ID_SIZE + 1];
     struct member member; /* holds the node's addresses; port 0: the node has none */
     char address[ADDRESS_TEXT_MAX];
-    bool is_listed;  /* the node is in the last list of members */
-    bool is_failed;  /* marked FAIL in the last list of members */
+    bool is_listed;  /* the node was in the cluster's member list when the tool last fetched it */
+    bool is_failed;  /* the node was marked FAIL when the tool last fetched the member list */
     bool is_heard;   /* The node answers on the bus, according to the last list of members. */
     bool is_reached; /* the last attempt to reach the node succeeded */
     struct remote_node *server; /* owned; the connection to the node, or NULL if there is none */

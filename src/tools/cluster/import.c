@@ -25,7 +25,8 @@ struct import {
     /* The database number (option -n), used at both the source server and the cluster. */
     char database[NUMBER_TEXT_MAX];
     size_t moved_count;
-    struct unsupported_keys unsupported; /* keys that stay at the source */
+    /* Keys of unsupported types, which are not imported and stay on the source server. */
+    struct unsupported_keys unsupported;
 };
 
 static void ask_password(struct import *import)

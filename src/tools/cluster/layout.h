@@ -10,12 +10,12 @@
 struct layout_node {
     const char *host;
     size_t primary; /* the index of this node's primary; LAYOUT_NONE: this node is a primary */
-    size_t first;   /* a primary's first slot */
+    size_t first;   /* for a primary: the first slot of the range that it is assigned */
     size_t last;
 };
 
 struct layout {
-    struct layout_node *nodes; /* owned; in command-line order */
+    struct layout_node *nodes; /* owned; the new cluster's nodes, in command-line order */
     size_t count;
     size_t *primaries; /* owned: indexes of the primaries, in the order of their slots */
     size_t primary_count;

@@ -29,7 +29,7 @@ bool mover_move_slot(struct mover *mover, struct remote_node *from, struct remot
 /* Moves the slots atomically if the nodes can, otherwise one by one, and prints the progress. */
 bool mover_move_slots(struct mover *mover, struct remote_node *from, struct remote_node *to,
                       const struct slot_bitmap *slots);
-/* Makes `to` the owner and informs all other primaries. */
+/* Makes the node `to` the owner of `slot`, and informs all other primaries. */
 bool mover_give_slot(struct mover *mover, struct remote_node *to, size_t slot);
 
 /* Writes MIGRATE's credentials (AUTH password, or AUTH2 user password). Returns the argument

@@ -14,7 +14,7 @@ struct reachability {
 enum reach_failure {
     REACH_NO_ANSWER,
     REACH_REFUSED,    /* a server answers, but does not say who it is: a wrong password, say */
-    REACH_OTHER_NODE, /* another node answers at the member's most probable address */
+    REACH_OTHER_NODE, /* a different node answers at the likeliest address of the wanted member */
 };
 
 /* Decides which addresses of members to try, by how the entry node was reached. `members` is the

@@ -9,7 +9,7 @@
 #include "base/number.h"
 
 struct balance {
-    struct remote_node **servers; /* owned: the primaries that take part */
+    struct remote_node **servers; /* owned; the primaries among which slots are rebalanced */
     struct slot_share *shares;    /* owned: each primary's slot count and weight */
     size_t count;
     double total_weight;

@@ -27,13 +27,15 @@ struct recover_node {
     bool is_stopped;    /* the operator has named this node in --cluster-stopped */
     bool was_recovered; /* this node was sent CLUSTER RECOVER for its own shard */
 
-    /* The remaining fields are valid only if the node answers. */
+    /* The remaining fields are valid only if the node answers this tool's queries. */
     struct remote_node *server; /* owned; the tool's connection to the node */
     bool is_eir, is_witness, is_loading;
     bool is_ok; /* the node knows of no slots whose requests are refused */
     bool is_in_consensus, has_quorum, has_sync_copies;
     bool is_excluded; /* the node says that the others have removed it, or do not admit it */
-    bool is_forked;   /* the node has seen conflicting metadata, so no quorum counts */
+    /* The node has seen conflicting metadata, so the recovery plan treats the cluster as having no
+     * quorum. */
+    bool is_forked;
     bool lacks_lease; /* the node has no lease, in classic mode */
     bool is_waiting;  /* the node's shard waits for data */
     time_ms wait_ms;  /* the time until the node's shard serves by itself; or TIME_NEVER */
@@ -53,14 +55,14 @@ enum recover_obstacle {
     RECOVER_NO_CLUSTER,
     RECOVER_NODE_LOADS,
     RECOVER_NODE_RUNS, /* a node that recovery would give up seems to run, but cannot be queried */
-    RECOVER_NETWORK_CUT,    /* nodes that answer do not hear each other */
+    RECOVER_NETWORK_CUT,    /* some nodes answer this tool, but cannot reach each other */
     RECOVER_NODES_DISAGREE, /* a node has not heard of the last failover */
     /* The cluster does not serve, but no node or data are missing, so this tool has nothing to
      * fix. */
     RECOVER_NO_STEP,
 };
 
-/* A plan borrows the nodes from which it was made. */
+/* The plan of --cluster recover. It borrows the node descriptions from which it was made. */
 struct recover_plan {
     bool serves;
     bool is_in_consensus, has_quorum;

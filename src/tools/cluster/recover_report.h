@@ -11,7 +11,7 @@ void recover_print_plan(struct console *console, const struct recover_survey *su
 void recover_print_warnings(struct console *console, const struct recover_survey *survey);
 /* Writes the recovery plan as fields of a JSON object that the caller has begun. */
 void recover_write_plan(struct json *json, const struct recover_survey *survey);
-/* Appends a sentence about the plan's obstacle. */
+/* Appends a sentence that explains what prevents the cluster's recovery. */
 void recover_explain(const struct recover_survey *survey, struct buffer *into);
 /* Appends a message that asks the user to list the absent nodes in --cluster-stopped. Returns false
  * if no node needs to be listed. */

@@ -77,7 +77,8 @@ static void poll_link(struct view *view, struct remote_node *replica, struct wat
     if (role == NULL || role->type != RESP_ARRAY)
         watched->state = LINK_UNKNOWN;
     else if (role->count < 5)
-        /* A replica that has been promoted meanwhile counts as connected. */
+        /* A short reply to ROLE means that the replica has become a primary. Count its replication
+         * link as up. */
         watched->state = LINK_UP;
     else
         watched->state = classify(view, replica, role->items[3].text, watched);

@@ -234,7 +234,7 @@ int subcommand_reshard(struct cluster_run *run)
         choose_count(run, &plan) && choose_target(run, &plan) && choose_sources(run, &plan);
     if (is_good) {
         print_nodes(view, &plan);
-        choose_slots(&plan); /* this also reorders the plan's source nodes */
+        choose_slots(&plan); /* choosing the slots also reorders the plan's source nodes */
         print_slots(view, &plan);
         is_good = confirm(run) && move(&mover, &plan) && view_settle(view);
     }

@@ -461,8 +461,10 @@ static bool run_restore(struct cluster_restore *restore)
     const struct cluster_options *options = restore->run->options;
     if (!source_open_all(source, restore->console, options->words + 1, options->word_count - 1))
         return false;
-    source->survey->skips_unsupported = true; /* accepts_types checks the key types later */
-    source->survey->is_relaxed = true;        /* accepts_types checks the RDB version later */
+    /* Do not fail on unsupported key types while reading the backup: accepts_types checks them
+     * later. */
+    source->survey->skips_unsupported = true;
+    source->survey->is_relaxed = true; /* allow newer RDB versions; accepts_types checks later */
     if (source->is_pipe && options->flush != NULL) {
         console_print(restore->console, CONSOLE_BAD,
                       "[ERR] --cluster-flush takes no pipe, which cannot be checked first.\n");

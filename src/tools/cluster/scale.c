@@ -136,7 +136,7 @@ static bool await_goal(struct scale_watch *watch)
     }
 }
 
-/* Frees `watch`, and returns the subcommand's exit status. */
+/* Ends the subcommand: frees its state `watch`, and returns its exit status. */
 static int finish(struct scale_watch *watch, bool is_good)
 {
     if (watch->run->view.console->is_json) {

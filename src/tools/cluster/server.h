@@ -20,8 +20,9 @@ struct remote_node {
     /* Whether CLUSTER ADDRESSES was sent to the node, and whether the node refused it. */
     bool has_asked_inner, hides_inner;
     bool is_witness, has_told_witness;
-    int64_t database_count;     /* the node's number of databases; 0: it has not been asked yet */
-    struct database_set pinned; /* the node's pinned databases, cached by server_pinned */
+    int64_t database_count; /* the node's number of databases; 0: it has not been asked yet */
+    /* The node's databases that each keep all their keys in one slot; cached by server_pinned. */
+    struct database_set pinned;
     bool has_asked_pinned, hides_pinned;
     struct member self;             /* owned; the node's own entry in CLUSTER NODES */
     char address[ADDRESS_TEXT_MAX]; /* the address at which this tool reaches the node */

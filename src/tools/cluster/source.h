@@ -11,7 +11,7 @@ struct backup_source {
     struct console *console; /* borrowed; where messages for the user are printed */
     const char *path;        /* the backup's path; borrowed; empty if several files were given */
     struct disk *disk;       /* owned; gives access to the backup's files */
-    bool is_pipe;            /* the backup can be read only once */
+    bool is_pipe;            /* the backup comes from a pipe, so it can be read only once */
     enum source_index index;
     /* The list of the backup's parts: its manifest, a stream's header, or else a list built from
      * the files. Of several bare RDB files, each is listed with all slots before source_read, and

@@ -9,7 +9,7 @@
 
 struct subcommand_row {
     const char *name;
-    int (*run)(struct cluster_run *run); /* NULL: the subcommand prints the help */
+    int (*run)(struct cluster_run *run); /* runs the subcommand; if NULL, the help is printed */
     size_t least, most;  /* the subcommand's minimum and maximum number of arguments */
     bool takes_port;     /* also accepts "host port" as two arguments */
     const char *words;   /* the arguments, as the help shows them */

@@ -5,10 +5,10 @@
 #include "tools/cluster/reach.h"
 
 struct view {
-    struct console *console;    /* borrowed; where the tool prints its messages */
-    int database;               /* the value of option -n; connections begin in database 0 */
+    struct console *console; /* borrowed; where the tool prints its messages */
+    int database; /* the database given by -n; new connections still begin in database 0 */
     struct cli_options options; /* options for connecting to nodes; their strings are borrowed */
-    struct route route;         /* decides which node addresses are tried; set by view_load */
+    struct route route; /* decides which of a node's addresses the tool tries; set by view_load */
     /* Owned; the connections to the cluster's nodes, starting with the node that the user named. */
     struct remote_node **servers;
     size_t count;

@@ -22,6 +22,8 @@ void advice_print(const struct guess *guess, const char *word)
     bool is_joined = word[1] != '-' && word[1] != '\0' && word[2] >= '0' && word[2] <= '9';
     if (is_joined || (is_known && word[guess->typed.size] == '='))
         fprintf(stderr, "A space stands between an option and its value.\n");
-    else if (guess->name != NULL && !is_known) /* a known option only lacks its value */
+    /* Suggest a spelling only for an unknown option. A known option was refused only because its
+     * value is missing. */
+    else if (guess->name != NULL && !is_known)
         fprintf(stderr, "Did you mean %s?\n", guess->name);
 }

@@ -28,7 +28,7 @@ struct note {
 
 struct block {
     uint64_t previous; /* the previous block's number in the temporary file, from 1; 0: none */
-    uint64_t total;    /* key fingerprints in this block and in those before it */
+    uint64_t total;    /* the number of key fingerprints in this block and all blocks before it */
     struct note notes[BLOCK_NOTES];
 };
 
@@ -91,7 +91,9 @@ void duplicates_add(struct duplicates *duplicates, size_t part_index, uint64_t d
 struct duplicates_round {
     struct note *table; /* borrowed; the hash table in which this pass finds duplicate keys */
     size_t size, used;
-    uint64_t number, count; /* this pass searches the hashes that equal `number` modulo `count` */
+    /* The search for duplicate keys is split into `count` passes, by a part of the key's hash
+     * modulo `count`. This pass takes the remainder `number`. */
+    uint64_t number, count;
     struct duplicates_found *found;
 };
 

@@ -24,7 +24,8 @@ void duplicates_add(struct duplicates *duplicates, size_t part_index, uint64_t d
                     struct bytes key);
 /* Searches for duplicates after the last key was added. An error comes from the temporary file. */
 NODISCARD enum err duplicates_find(struct duplicates *duplicates, struct duplicates_found *found);
-/* Is this the duplicate key whose fingerprint is in `found`? */
+/* Whether `key` in database `db` is the duplicate key whose fingerprint duplicates_find has put in
+ * `found`. */
 bool duplicates_is_key(const struct duplicates *duplicates, const struct duplicates_found *found,
                        uint64_t db, struct bytes key);
 

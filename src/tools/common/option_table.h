@@ -8,7 +8,7 @@
 enum tool_option_kind {
     OPTION_FLAG,     /* an option without an argument; sets a bool */
     OPTION_NUMBER,   /* an option with a numeric value, which sets an int64_t */
-    OPTION_TEXT,     /* sets a const char *, borrowed from the arguments */
+    OPTION_TEXT,     /* an option with a text value; sets a const char *, borrowed from argv */
     OPTION_OWN_TEXT, /* sets an owned char * to a copy of the option's value */
     /* The caller stores the option's value itself. A program numbers its own kinds of option from
      * this constant upwards. */
@@ -43,7 +43,7 @@ enum option_fault {
 
 struct option_match {
     enum option_fault fault;
-    const void *row;   /* borrowed from the table; NULL: the option is unknown */
+    const void *row;   /* borrowed; the option's table row, or NULL if the option is unknown */
     const char *value; /* borrowed from the arguments; "" if the option has no value */
     int word_count;    /* how many arguments the option and its value take up */
 };

@@ -30,7 +30,7 @@ struct node_addresses {
 struct route {
     /* Whether the tool runs inside or outside the nodes' own network. */
     enum { SIDE_UNKNOWN, SIDE_INSIDE, SIDE_OUTSIDE } side;
-    bool is_local;     /* the first node was reached by a loopback address */
+    bool is_local;     /* the tool reached the first node that it contacted by a loopback address */
     bool has_password; /* the tool sends a password to every address that it tries */
     /* The kind of address to try first. The caller sets it to the kind that worked last. */
     enum address_kind first;

@@ -221,7 +221,8 @@ bool ask_answers(struct local *local, const struct local_node *node)
 
 bool ask_info_is_ok(const struct local *local, const struct resp_value *info)
 {
-    /* proxy-port forwards nothing before consensus mode is on. */
+    /* A cluster with proxy-port is ready only in consensus mode, because the proxy forwards nothing
+     * until then. */
     if (local->state.has_proxy && !info_reply_equals(info, "eir_consensus", "on")) return false;
     return info_reply_equals(info, "cluster_slots_ok", "16384") &&
            info_reply_equals(info, "cluster_state", "ok");

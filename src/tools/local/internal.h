@@ -19,10 +19,10 @@
 struct local {
     struct local_options options;
     const struct cli_options *cli; /* borrowed: eir-cli's options given before --cluster */
-    const char *command;           /* how the user runs this tool, for hints */
-    bool is_wrapped;               /* the tool was started by tools/cluster */
-    char *directory;               /* owned; the absolute path of the local cluster's directory */
-    int lock;                      /* the descriptor of the directory's lock; -1: not held */
+    const char *command; /* the command that the user types to run this tool, as shown in hints */
+    bool is_wrapped;     /* eir-cli was started by the wrapper tools/cluster, and not directly */
+    char *directory;     /* owned; the absolute path of the local cluster's directory */
+    int lock;            /* the descriptor of the directory's lock; -1: not held */
     /* The local cluster's state; it lists no nodes if there is no cluster. */
     struct local_state state;
     struct cli_options client; /* options for connecting to nodes; only the TLS setup is owned */
@@ -30,7 +30,7 @@ struct local {
     bool has_lost_reader;      /* the reader of standard output has closed the pipe */
     bool is_quiet;             /* errors are not printed, because the caller has a fallback */
     char denial[160];  /* the last NOAUTH or NOPERM error that a node replied with, or empty */
-    int *reservations; /* owned: descriptors that reserve ports against other runs */
+    int *reservations; /* owned; sockets that hold ports, so other runs of the tool avoid them */
     size_t reservation_count;
 
     /* The remaining fields collect the result for --json. */
@@ -249,7 +249,8 @@ bool verbs_launch(struct local *local, struct node_range range);
 bool form_cluster(struct local *local);
 /* Fails if the port of any node in this range has no published port to announce to clients. */
 bool announce_check_ports(struct local *local, size_t first, size_t count);
-/* Prints the JSON document of every verb but `status`. */
+/* Prints the result of a `--cluster local` subcommand as JSON. All subcommands but `status` use
+ * it. */
 void status_print_result(struct local *local, bool is_good);
 bool local_status(struct local *local);
 /* Restarts nodes that crash. Returns after SIGTERM or `down`, when the nodes have ended. */

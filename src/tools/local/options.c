@@ -17,7 +17,7 @@ enum { OPTION_SECONDS = OPTION_CUSTOM, OPTION_LIST };
 
 struct local_row {
     struct tool_option option;
-    unsigned verbs; /* a bit for each verb that takes the option */
+    unsigned verbs; /* a bit for each subcommand of --cluster local that accepts this option */
 };
 
 #define FIELD(name) offsetof(struct local_options, name)
@@ -210,7 +210,7 @@ static char *take_word(struct local_options *options, const char *word)
     return NULL;
 }
 
-/* "--save 60 1" becomes "save=60 1". */
+/* Adds the server options in `argv` to `list` as name=value: "--save 60 1" becomes "save=60 1". */
 static char *take_server_options(struct word_list *list, size_t argc, char **argv)
 {
     size_t first = list->count;

@@ -23,7 +23,7 @@ struct cluster_survey {
     struct obstacle *obstacle;
 };
 
-/* Records what keeps the cluster from settling, and returns false. */
+/* Records why the local cluster has not yet reached a stable state, and returns false. */
 static bool note_obstacle(struct cluster_survey *survey, enum obstacle_kind kind,
                           const char *format, ...) __attribute__((format(printf, 3, 4)));
 

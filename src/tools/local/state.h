@@ -47,7 +47,7 @@ struct local_state {
     size_t node_count;
 };
 
-/* Can clients that know no cluster connect, at `plain_port`? */
+/* Whether the local cluster has a port, `plain_port`, for clients without cluster support. */
 static inline bool local_state_has_plain_port(const struct local_state *state)
 {
     return state->is_standalone || state->has_proxy;

@@ -1,4 +1,4 @@
-/* Lists of texts, in the form that exec takes. */
+/* Lists of strings, in the form of the argv array that exec takes. */
 #include "tools/local/words.h"
 
 #include "base/memory.h"

@@ -90,7 +90,7 @@ struct json_value json_root(const struct json_document *document)
                                 .size = json_node_size(node) };
 }
 
-/* Appends to a document that is one long string. */
+/* Appends `more` to a JSON document whose whole value is one long string. */
 static struct json_document *document_extend(struct json_document *document, struct bytes more)
 {
     size_t before = block_size(document->text_size);

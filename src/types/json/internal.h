@@ -39,10 +39,10 @@ struct json_run {
     struct json_node *child;
     uint32_t text_size;
     uint16_t count; /* the number of JSON values in this piece of a container's text */
-    /* Only tree.c writes the remaining fields. */
+    /* The remaining fields place this piece of JSON text in a tree. Only tree.c writes them. */
     uint8_t height;
     struct json_sums sums; /* the bytes and JSON values in this run and its left subtree */
-    uint32_t below[2];     /* the ids of the run's left and right subtrees */
+    uint32_t below[2];     /* the ids of the left and right subtrees of this piece of JSON text */
     uint32_t parent;       /* the parent in the tree; in an unused entry, the next free id */
     uint32_t beside[2];    /* the ids of the previous and the next run in the text */
 };
@@ -168,7 +168,7 @@ enum json_edit_kind {
 struct json_edit {
     uint32_t offset;
     uint32_t size;
-    uint32_t text_start; /* where the new text starts in the plan's `texts` */
+    uint32_t text_start; /* the offset of this edit's new JSON text in the edit plan's `texts` */
     uint32_t text_size;
     enum json_edit_kind kind;
 };

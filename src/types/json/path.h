@@ -62,14 +62,16 @@ struct json_test {
     enum json_test_kind kind;
     uint32_t inner;
     uint32_t next;   /* the next test in a chain of `||` or `&&` */
-    unsigned orders; /* the comparison results that pass the test: enum json_order */
+    unsigned orders; /* the comparison results that satisfy this filter test: enum json_order */
     /* The path that a JSONPath filter tests: the names and indexes after its `@`. Adjacent tests
      * with equal paths share one copy. */
     struct json_range operand;
     /* If the filter compares with another value of the document, as in `@.a == $.b`: the names and
      * indexes after the `$`. */
     struct json_range root;
-    struct json_range constant; /* the literal to compare with, in the path's `texts` */
+    /* Where the literal that a JSON path filter compares with is stored in the path's `texts`
+     * buffer. */
+    struct json_range constant;
 };
 
 struct json_path {
@@ -78,7 +80,7 @@ struct json_path {
     /* The path is the root, or a few steps of one name or index each, such as $.a[0]. Every server
      * interprets such a path in the same way. */
     bool is_plain;
-    bool is_new;     /* release 0.4 refuses the path, or reads it differently */
+    bool is_new;     /* Eir 0.4 rejects this JSON path, or interprets it differently */
     bool is_unclear; /* what a write at this path does in valkey-json is unknown */
     unsigned descent_count;
     struct buffer steps;
@@ -94,7 +96,8 @@ struct json_path {
 
 enum json_syntax {
     JSON_SYNTAX_CURRENT,
-    JSON_SYNTAX_RELEASE_4, /* as in release 0.4, which reads `[*].[?(...)]` as `[*][?(...)]` */
+    /* The JSONPath syntax of Eir 0.4, which reads `[*].[?(...)]` as `[*][?(...)]`. */
+    JSON_SYNTAX_RELEASE_4,
 };
 
 /* Compiles a JSON path. The caller must call json_path_fini even after a fault. */

@@ -30,7 +30,7 @@ struct json_plan {
 struct json_span {
     uint32_t start;
     uint32_t size;
-    unsigned depth; /* how deep containers nest in the text */
+    unsigned depth; /* the nesting depth of arrays and objects in this piece of JSON text */
 };
 
 void json_plan_init(struct json_plan *plan, struct json_limits limits, const struct hash_key *key);

@@ -55,7 +55,9 @@ static unsigned order_of(const struct scalar *a, const struct scalar *b)
 {
     enum json_type type = json_value_type(&a->value);
     if (type != json_value_type(&b->value)) return 0;
-    int order = *a->value.text - *b->value.text; /* false < true, and null equals null */
+    /* For booleans and null, comparing the first letters is enough: false sorts before true, and
+     * null equals null. */
+    int order = *a->value.text - *b->value.text;
     if (type == JSON_NUMBER) order = json_numeric_compare(a->numeric, b->numeric);
     if (type == JSON_STRING)
         order = json_string_compare(json_value_text(&a->value), json_value_text(&b->value));

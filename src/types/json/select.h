@@ -24,7 +24,7 @@ struct json_values {
 
 enum json_purpose {
     JSON_TO_READ,
-    JSON_TO_WRITE, /* no value is matched twice */
+    JSON_TO_WRITE, /* the JSON path is evaluated for a write, so no value is matched twice */
     /* For a write that may add a member: no value is matched twice, and the objects that lack the
      * member are collected in `parents`. */
     JSON_TO_ADD,
@@ -43,7 +43,7 @@ struct json_selection {
     /* After a union such as `[a,b]`, a step of the path has met a value of the wrong type or
      * length. */
     bool has_misfit_in_union;
-    int64_t work; /* the cost of evaluating the last path */
+    int64_t work; /* the units of work spent on evaluating the most recent JSON path */
     /* An upper bound on the extra work that Eir 0.4 would need to evaluate the path. It serves to
      * check that the path is within that release's work limit too. */
     int64_t work_saved;

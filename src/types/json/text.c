@@ -165,7 +165,8 @@ int json_numeric_compare(struct json_numeric a, struct json_numeric b)
 static bool append_real(double real, struct buffer *into)
 {
     if (!isfinite(real)) return false;
-    buffer_printf(into, "%.17g", real == 0 ? 0 : real); /* "-0" is not canonical */
+    /* Print negative zero as "0", because canonical JSON text has no "-0". */
+    buffer_printf(into, "%.17g", real == 0 ? 0 : real);
     return true;
 }
 

@@ -95,7 +95,7 @@ size_t json_byte_spell(unsigned char byte, char text[JSON_ESCAPE_MAX]);
 void json_string_encode(struct bytes bytes, struct buffer *into);
 void json_string_decode(struct bytes string, struct buffer *into);
 struct json_escapes {
-    uint32_t size : 31;    /* how many bytes the escapes add to the text */
+    uint32_t size : 31;    /* the extra bytes that escape sequences take up in the JSON text */
     uint32_t has_zero : 1; /* the text has an escape sequence that stands for a zero byte */
 };
 struct json_escapes json_escapes_in(struct bytes text);

@@ -16,7 +16,7 @@ def main(target: str) -> None:
         client.call("WAITAOF", 1, 0, 0)
         disk.take(1000)
         client.call("RPUSH", "list", "truncated")
-        client.call("WAITAOF", 1, 0, 500)  # begins the sync that will fail
+        client.call("WAITAOF", 1, 0, 500)  # starts the AOF fsync that the next line makes fail
         disk.fail(1)
         disk.hold_writes(True)
         disk.take(0)

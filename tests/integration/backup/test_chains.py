@@ -1,4 +1,5 @@
-"""Backups have no gap in chains of writes that go from shard to shard."""
+"""Tests that a backup is consistent across shards. Clients write to one shard after another, and a
+backup that contains a write must also contain that client's earlier writes."""
 import re
 import tempfile
 import threading
@@ -14,7 +15,8 @@ SLOTS = (100, 8000, 16000, 200, 8100, 16100)
 
 
 class Chain(threading.Thread):
-    """Writes 0, 1, 2, ... to its keys in turn, each after the reply to the one before."""
+    """A thread that writes the numbers 0, 1, 2, ... to keys in different slots in turn. It sends
+    each write only after the reply to the previous one."""
 
     def __init__(self, cluster, number):
         super().__init__(daemon=True)
@@ -33,8 +35,8 @@ class Chain(threading.Thread):
         eirtest.wait_until(lambda: self.count >= wanted, what="the chain grows")
 
     def values_in(self, content):
-        """Finds this chain's numbers in the raw bytes of a backup. That works because such short
-        strings are never compressed."""
+        """Returns the sequence numbers of this writer's values that are in a backup, by searching
+        its raw bytes. That works because such short strings are never compressed."""
         return sorted(map(int, re.findall(rb"<%d:(\d+)>" % self.number, content)))
 
 

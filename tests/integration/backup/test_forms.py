@@ -1,4 +1,5 @@
-"""restore and verify take a backup in the forms in which people keep it."""
+"""Tests that eir-cli --cluster restore and verify accept a backup in many forms, such as a
+directory, a tar archive or compressed files."""
 import glob
 import io
 import json
@@ -18,8 +19,8 @@ from restores import content, fill, piped
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released", "backup")
 VALUES = {b"key:%d" % number: b"value %d" % number for number in range(60)}
-# Runs a tool and prints its peak memory. A process's peak includes that of its parent, so this
-# script serves as a small parent.
+# A Python script that runs a tool and prints the tool's peak memory. A process's peak includes that
+# of its parent, so this small script starts the tool instead of the test process.
 MEASURE = ("import os, sys; child = os.posix_spawn(sys.argv[1], sys.argv[1:], os.environ); "
            "print(os.wait4(child, 0)[2].ru_maxrss)")
 

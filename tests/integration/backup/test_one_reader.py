@@ -1,4 +1,5 @@
-"""eir-server, eir-check, verify and restore agree on an RDB file, and name the tool for others."""
+"""Tests that eir-server, eir-check, and eir-cli's verify and restore accept and refuse the same RDB
+files. Given a kind of file that it does not read, each must name the tool that does."""
 import gzip
 import os
 import shutil

@@ -1,5 +1,5 @@
-"""A restore or backup that is interrupted, stalls or is displaced: what it says, and the ways
-out."""
+"""Tests a restore or backup that is interrupted, stalls or is superseded by another run: what the
+tool reports, and how an operator can recover."""
 import json
 import os
 import subprocess

@@ -79,7 +79,8 @@ class MemoryCase(eirtest.TestCase):
 
 
 class EveryEncoding(MemoryCase):
-    """Either all keys come back, or eviction explains the rest, or nothing was changed."""
+    """Restores backups of every encoding under a memory limit. A restore must bring back all keys
+    except evicted ones, or else change nothing."""
 
     def fill(self, node, kind, chance):
         """Fills the node with about 2 MB of keys of this kind, some with an expiry."""
@@ -98,7 +99,8 @@ class EveryEncoding(MemoryCase):
                              for index in range(0, count, chance.choice((1, 2, 10)))])
 
     def check_restore(self, node, path, expected):
-        """Returns whether the backup was accepted."""
+        """Tries to restore the backup at `path` into the node, and checks the outcome. Returns
+        False if the restore was refused for lack of memory."""
         before, evicted_before = digests(node), number(node, "evicted_keys")
         report = restore(node, path, "--cluster-flush", node.address)
         self.assertFalse(is_closed(node))
@@ -114,7 +116,8 @@ class EveryEncoding(MemoryCase):
         self.assertLess(used(node), limit * 1.1 + MB / 2)
         self.assertEqual(report["keys"] + report["evicted_keys"], len(expected))
         self.assertLessEqual(found.items(), expected.items())
-        # A node at its limit also evicts for the connections of this test.
+        # More keys may be missing than the restore reported as evicted: a node at maxmemory also
+        # evicts keys to make room for this test's connections.
         self.assertLessEqual(len(expected) - len(found), evicted)
         self.assertLessEqual(len(found), report["keys"])
         return True
@@ -125,8 +128,8 @@ class EveryEncoding(MemoryCase):
         needed = used(source)
         for percent in chance.randrange(50, 100), 100:
             policy = chance.choice(POLICIES)
-            # Flush as after a data loss, when the node's live keys say nothing about the backup's
-            # size.
+            # In half of the cases, flush the node as if it had lost its data. The restore must then
+            # work although the node's current keys give no hint of the backup's size.
             if chance.random() < 0.5:
                 source.call("FLUSHALL")
                 source.call("SET", "live", "key")

@@ -11,7 +11,7 @@ from eirtest import key_in_slot, wait_until
 from forwarder import Forwarder
 from resp_client import key_slot
 
-SLOT = key_slot("{b}")  # the slot of all channels; the first shard owns it
+SLOT = key_slot("{b}")  # the slot of all the test's Pub/Sub channels; the first shard owns it
 
 
 class Libraries(proxies.ProxyCase):
@@ -32,8 +32,9 @@ class Libraries(proxies.ProxyCase):
                 driver.wait(lambda: len(driver.said[word]) >= goal, "it %s 20 more" % word)
 
     def scan_all(self):
-        """Lets all drivers scan at the same time. Otherwise each would have more keys to scan than
-        the one before."""
+        """Makes the test programs of all client libraries scan the cluster at the same time. They
+        keep writing, so if they took turns, each would have more keys to scan than the one
+        before."""
         for driver in self.drivers:
             driver.begin_scan()
         return [driver.end_scan() for driver in self.drivers]
@@ -73,8 +74,8 @@ class Libraries(proxies.ProxyCase):
             self.assertEqual(driver.keys(end=end) - found, set(), driver.name)
             self.expect_stored(driver.keys())
             self.expect_messages(driver)
-            # The clients may see only delays. GLIDE's timeouts are allowed, because it waits only
-            # 250 ms.
+            # The planned changes may delay the clients, but must cause no errors. Timeouts of the
+            # GLIDE library are tolerated, because it waits only 250 ms.
             self.assertEqual([error for error in driver.said["failed"]
                               if (driver.name, error) != ("glide", "TimeoutError: timed out")], [])
 
@@ -94,8 +95,9 @@ class Libraries(proxies.ProxyCase):
         for driver, keys, (found, end) in zip(self.drivers, replicated, scans):
             self.expect_stored(keys | driver.keys(first=end))
             self.expect_messages(driver, first=end)
-            # redis-py 6.1 cannot scan after it has lost a connection to the only node that it
-            # knows, whether that is a proxy or not. The guide names the option that helps.
+            # Do not check a scan that failed with "No targets were found". redis-py 6.1 cannot scan
+            # after it has lost a connection to the only node that it knows, whether that is a proxy
+            # or not. Eir's documentation names the option that helps.
             if not any("No targets were found" in error for error in driver.said["failed"]):
                 self.assertEqual(keys - found, set(), driver.name)
 

@@ -61,7 +61,9 @@ class Frameworks(one_shard.TestCase):
         wait_until(lambda: any(map(voters.is_primary, replicas)), what="a replica takes over")
 
     def start_drivers(self, names, primary, replicas):
-        """The Sentinel that clients ask first is the one to be frozen."""
+        """Starts one process (a driver) for each job framework and each way to connect. The primary
+        comes first in the list of Sentinels, so that clients first ask the node that the test will
+        freeze."""
         self.balancers = [self.enterContext(RoundRobin(ports_of(nodes, "primary-port")))
                           for nodes in (self.nodes, replicas)]
         ways = [("sentinel", "timeouts", ports_of([primary, *replicas], "sentinel-port")),
@@ -87,7 +89,8 @@ class Frameworks(one_shard.TestCase):
         self.balance_all()
 
     def replace(self, old):
-        """A node at new addresses, of which no Sentinel client was told, becomes the primary."""
+        """Replaces the node `old` with a new node, and makes that the primary. No Sentinel client
+        is configured with the new node's addresses."""
         old_id = old.id
         old.kill()
         self.nodes.remove(old)
@@ -128,8 +131,9 @@ class Frameworks(one_shard.TestCase):
         primary, replicas = self.settle()
         self.start_drivers([name for name in missing if not missing[name]], primary, replicas)
         self.wait_working("once loaded")
-        # Loading the frameworks may starve the primary of CPU and cause a failover. Promote it
-        # again then, because it is the only node that the load balancer leaves out.
+        # Loading the frameworks may starve the primary of CPU and cause a failover. If so, promote
+        # the original primary again: the test needs the primary to be the one node that the load
+        # balancer does not use.
         if self.settle()[0] is not primary:
             voters.promote(self.shard, primary)
 

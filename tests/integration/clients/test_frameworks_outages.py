@@ -1,10 +1,11 @@
-"""Sidekiq, Celery, RQ and BullMQ are told nothing but the address of proxy-port. Their workers go
-on through a restart and a power loss, of the node that they come through and of their primary.
+"""Tests Sidekiq, Celery, RQ and BullMQ, configured with only the address of proxy-port. Their
+workers must survive a restart and a power loss, both of the node that they connect to and of the
+primary that holds their queues.
 
-The measure is a stand-alone Valkey with an AOF. If it stops or is killed while the workers are
-idle, all go on when it is back, and each acknowledged job runs once. A fault in the middle of a job
-can end RQ's worker there, and lose or repeat the job, so the cases that count jobs wait for idle
-workers."""
+They must do as well as with a stand-alone Valkey with an AOF. If that stops or is killed while the
+workers are idle, all go on when it is back, and each acknowledged job runs once. Even with Valkey,
+a fault in the middle of a job can end RQ's worker, and lose or repeat the job. So the cases that
+count jobs wait for idle workers."""
 import time
 import unittest
 
@@ -28,8 +29,8 @@ needs_cables = unittest.skipUnless(HAS_CABLES, "no namespaces or nftables here")
 @unittest.skipIf(MISSING, "skipped: %s" % MISSING)
 class Outages(proxies.ProxyCase):
     def form_shards(self, size):
-        """Forms three shards. Clients connect to `self.entry`, a node of a shard that does not hold
-        the queues: a replica, if there are any."""
+        """Forms three shards, one of which holds the job queues. Clients connect to `self.entry`, a
+        node of another shard: its replica if it has one, or else its primary."""
         self.cluster = self.new_cluster(3, size, appendonly="yes",
                                         cluster_require_full_coverage="no")
         if HAS_CABLES:
@@ -91,8 +92,9 @@ class Outages(proxies.ProxyCase):
         self.check_all_go_on()
 
     def test_celery_with_a_backlog_goes_on_after_a_slow_restart_of_its_primary(self):
-        """A worker that has prefetched all it may does not wait in a pop. It learns of the outage
-        only from failed acknowledgements, which it ignores, and from its subscription."""
+        """A Celery worker that has prefetched its maximum of jobs is not blocked in a pop, so no
+        pop fails when the primary stops. It sees only failed acknowledgements, which it ignores,
+        and the end of its subscription. It must still run the remaining jobs after the restart."""
         self.form_shards(1)
         database = QUEUES["plain-celery"]
         driver = Driver("plain-celery", "address", "defaults", database,
@@ -112,8 +114,9 @@ class Outages(proxies.ProxyCase):
 
     @needs_cables
     def test_the_entry_node_loses_power(self):
-        """The workers reconnect through another node, while their old blocking pops still wait at
-        the primary. Only in the first 10 ms can those pops take jobs."""
+        """The node through which the workers connect loses power, and they must go on through
+        another node. Their old blocking pops still wait at the primary, but can take jobs only in
+        the first 10 ms after the power loss."""
         self.form_shards(2)
         other, = self.cluster.replicas_of(self.primary)
         balancer = self.enterContext(RoundRobin([proxies.proxy_port(self.entry)]))
@@ -130,8 +133,8 @@ class Outages(proxies.ProxyCase):
         self.start_idle_workers(proxies.proxy_port(self.entry))
         with outages.without_power(self.primary):
             self.resume()
-            # Wait twice the timeout, because the proxy probes the primary only after it has been
-            # quiet for a while.
+            # Keep the primary off for twice proxy-timeout, so that the proxy notices. The proxy
+            # begins to probe a primary only after that primary has been silent for a while.
             self.let_pass(2 * PROXY_TIMEOUT_SECONDS)
         self.primary.start()
         self.check_all_go_on()

@@ -21,7 +21,8 @@ SOCKET_IO = ("ioredis@5.11.1", "socket.io@4.8.4", "@socket.io/redis-adapter@8.3.
 
 class Applications(proxies.ProxyCase):
     def form_with_spares(self):
-        """The members with the highest names are the ones that a scale-in empties."""
+        """Forms a cluster of two shards, and adds four spare nodes. The spares get the highest
+        member names, because a scale-in empties the members with the highest names."""
         self.cluster = self.new_cluster(2, 2)
         for number, node in enumerate(self.cluster.nodes):
             node.options["cluster-member-name"] = "eir-%d" % number
@@ -53,8 +54,9 @@ class Applications(proxies.ProxyCase):
         # connection in the middle of a job.
         rq, = (driver for driver in self.drivers if driver.library == "rq")
         frameworks.pause_until_idle([rq], self.owners()["rq"])
-        # Wait until the job queues are working, and keep each one's job count in `first`. Workers
-        # take jobs in order, so all jobs before those counts have then finished.
+        # Wait until each job queue has run a new job. `first` gets the number of jobs that each had
+        # been sent before. Workers take jobs in order, so all those earlier jobs have then
+        # finished.
         first = frameworks.wait_working([driver for driver in self.drivers if driver is not rq],
                                         "before the crash")
         first[rq] = len(rq.sent)

@@ -64,7 +64,8 @@ class Libraries(sentinels.TestCase):
         wait_until(lambda: not self.use_all(), 30, "all have found the successor")
         self.restart_slowly(first)
 
-        # Predis reads from the replicas that it is offered.
+        # Make all commands synchronous, and check that the libraries still work. This matters for
+        # Predis, which reads from any replica that the Sentinel port lists.
         self.shard.primary().call("CONFIG", "SET", "cluster-sync-copies", 2,
                                   "cluster-sync-default", "yes")
         wait_until(lambda: self.shard.primary().call("INCR", "count"))

@@ -1,4 +1,5 @@
-"""The two test suites of docs/test-your-application.md, as they stand there."""
+"""Runs the two example test suites in docs/test-your-application.md, exactly as that page shows
+them."""
 import importlib.util
 import os
 import pathlib

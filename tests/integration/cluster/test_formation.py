@@ -143,14 +143,16 @@ class Views(eirtest.TestCase):
                        for _ in range(2))
 
         def fill_disk():
-            # The node's first save of nodes.conf may still be using this file name.
+            # Link the temporary file for nodes.conf to /dev/full, so that saves through it fail.
+            # Try again if the node's first save is still using that file.
             with contextlib.suppress(FileExistsError):
                 os.symlink("/dev/full", os.path.join(node.folder, "nodes.conf.later"))
                 return True
             return False
 
-        # Give the nodes different epochs. An epoch collision would save nodes.conf, and could leave
-        # nothing for the background save.
+        # Give the nodes different config epochs, because the test needs a background save of
+        # nodes.conf. Resolving an epoch collision would save the file at once, and could leave
+        # nothing to save in the background.
         other.call("CLUSTER", "SET-CONFIG-EPOCH", 1)
         node.call("CLUSTER", "SET-CONFIG-EPOCH", 2)
         wait_until(fill_disk)

@@ -1,4 +1,5 @@
-"""While slots are refused no node and no tool says "ok", and all give one reason and one remedy."""
+"""Tests health reports. While some slots are not served, no node or tool may report "ok", and all
+must give the same reason and the same remedy."""
 import json
 import os
 import shutil
@@ -11,7 +12,7 @@ from web.pages import ask, give_pages, status
 
 RECOVER = "eir-cli --cluster recover HOST:PORT"
 KEYS = eirtest.keys_of_slots([0, 8000, 16000])
-PING = 0  # the type of the bus message
+PING = 0  # the type number of PING messages on the cluster bus
 
 
 def as_map(reply):
@@ -218,8 +219,8 @@ class Health(VotersCase):
                           str(node.client().ask("CONFIG", "SET", "cluster-sync-copies", 3)))
         self.assertIn("acknowledges writes again", primary.log())
 
-        # A failover must not change the time since which the replica is shown as not replicating.
-        # The new primary learns that time from the old primary's report.
+        # The health report shows when a replica stopped replicating. A failover must not change
+        # that time: the new primary learns it from the old primary's report.
         since = worst(first)["since"]
         first.call("CLUSTER", "FAILOVER")
         wait_until(lambda: is_primary(first) and worst(first)["kind"] == "not-replicating", 30)

@@ -9,7 +9,7 @@ import outages
 from clients.node_libraries import modules
 from eirtest import wait_until
 
-MODULES = modules()  # fetch the modules before the test leaves the host's network
+MODULES = modules()  # download the Node.js modules before entering an isolated network
 needs_cables = unittest.skipUnless(outages.enter_own_network(), "no namespaces or nftables here")
 
 
@@ -65,7 +65,7 @@ class Silence(eirtest.TestCase):
                 address, primary.port, primary.port + eirtest.BUS_OFFSET)
             for match in cannot_dial, cannot_be_dialed:
                 with outages.dropped(match):
-                    other.call("DEBUG", "SLEEP", 4)  # twice the silence timeout
+                    other.call("DEBUG", "SLEEP", 4)  # block for twice cluster-silence-timeout
                     outages.wait_for_write(primary, outages.KEY)
                     self.assertEqual(outages.epochs_of(cluster), before)
                 outages.wait_heartbeats(cluster)
@@ -94,7 +94,8 @@ class Silence(eirtest.TestCase):
             self.assertEqual(outages.epochs_of(cluster), before)
 
     def test_it_is_switched_off_and_on_while_the_cluster_runs(self):
-        """Only classic mode renews leases by pings."""
+        """With cluster-silence-timeout 0, leases must be renewed by pings, and otherwise by
+        heartbeats. The test uses classic mode, because only that mode renews leases by pings."""
         with outages.wired_cluster(replicas=0, cluster_consensus="no") as cluster:
             for value, kind in (0, "by_ping"), (3000, "by_heartbeat"):
                 for node in cluster.nodes:

@@ -25,7 +25,8 @@ class Names(Place):
             hosts.write("127.0.0.1 localhost\n" + "".join(line + "\n" for line in lines))
 
     def test_a_primary_by_name(self):
-        """`localhost` may be ::1 first, where nobody listens."""
+        """A replica must reach its primary by the name `localhost`, even if that name first
+        resolves to ::1, where the primary does not listen."""
         primary = self.start_server()
         primary.call("SET", "k", "v")
         replica = self.start_server(replicaof=("localhost", primary.port))

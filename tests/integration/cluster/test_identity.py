@@ -61,8 +61,8 @@ class Identity(eirtest.TestCase):
         for node in cluster.nodes:
             self.assertNotIn(":%d@" % copy.port, node.client().text("CLUSTER", "NODES"))
 
-        # Once the original node has ended, a start of its copy counts as a restart at another
-        # address.
+        # Once the original node has stopped, the node that runs on a copy of its directory must be
+        # accepted as the same node, restarted at another address.
         first.stop()
         copy.restart()
         cluster.nodes[cluster.nodes.index(first)] = copy

@@ -1,7 +1,8 @@
-"""A name server that fails is not taken for one that knows no such name.
+"""Tests that a node does not mistake a failing DNS server for the answer that a name does not
+exist.
 
-Each test has a name server of its own, which its nodes find in a private resolv.conf. That needs a
-mount namespace."""
+Each test has its own DNS server, which its nodes find in a private resolv.conf. That needs a mount
+namespace."""
 import os
 import pathlib
 import socket

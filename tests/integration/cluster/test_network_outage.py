@@ -48,7 +48,8 @@ class Network(eirtest.TestCase):
             switch_network(True)
         cluster.wait_ok()
         self.assertEqual({node.name for node in cluster.primaries()}, owners)
-        # A lease is renewed by the next heartbeats, a moment after the state is ok.
+        # Retry the first write on each primary: its lease is renewed only by the next heartbeats, a
+        # moment after cluster_state is ok.
         for node in cluster.primaries():
             key = eirtest.key_in_slot(min(eirtest.owned_slots(node.client())))
             wait_until(lambda: node.call("SET", key, "after") == "OK")

@@ -15,7 +15,8 @@ def codes(replies):
 
 
 class Shared(eirtest.TestCase):
-    """Each test leaves slots 0-8191 at `low`, the others at `high`, and no keys."""
+    """Tests that share one cluster of two primaries, `low` and `high`. Each test must leave it
+    without keys, with slots 0-8191 at `low` and the other slots at `high`."""
 
     @classmethod
     def setUpClass(cls):
@@ -55,7 +56,7 @@ class Shared(eirtest.TestCase):
                          ["OK", "MOVED", "EXECABORT", "OK"])
 
     def test_a_select_in_a_pipeline_or_transaction_changes_the_slot(self):
-        # In an ordinary database, the key b is in a slot of the node `low`.
+        # In a database that is not pinned, the key "b" hashes to a slot that `self.low` owns.
         self.assertEqual(codes(ask(self.low, 2, ("SET", "b", 1), ("SELECT", 1), ("SET", "b", 2),
                                    ("SELECT", 0), ("SET", "b", 3))),
                          ["OK", "OK", "MOVED", "OK", "OK"])

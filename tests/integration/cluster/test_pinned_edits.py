@@ -1,4 +1,4 @@
-"""An edit of cluster-pinned-databases never costs a key."""
+"""Tests that changing the option cluster-pinned-databases never loses a key."""
 import os
 import shutil
 
@@ -57,7 +57,9 @@ class Files(eirtest.TestCase):
                     node.options["cluster-databases"] = 3
                     self.expect_refusal(node, "", "written while it was pinned")
                     node.options["cluster-databases"] = 2
-                    pinned.restart(node, "0,2,7")  # this also pins an empty database and a new one
+                    # The node must start: the databases that are newly pinned are empty (0) or did
+                    # not exist (7).
+                    pinned.restart(node, "0,2,7")
                     self.assertEqual((pinned.keys(node, 1), pinned.keys(node, 2)), ([b"b"], KEYS))
 
     def test_the_owner_of_all_slots_may_change_it_and_its_files_follow(self):
@@ -157,7 +159,7 @@ class Replicas(one_shard.TestCase):
         pinned.fill(primary, 0)
         pinned.restart(misfit, "")
         cluster.wait_ok()
-        # The replica is only suspended, so it keeps its replication position.
+        # Suspend the replica instead of restarting it, so that it keeps its replication position.
         with voters.stopped(misfit):
             primary.call("CLIENT", "KILL", "TYPE", "replica")
             pinned.fill(primary, 1)
@@ -207,7 +209,10 @@ class Replicas(one_shard.TestCase):
         cluster = self.start_cluster(shards=2, replicas=0, form="commands", cluster_databases=2,
                                      **{OPTION: "1"})
         low, high = cluster.nodes
-        pinned.restart(high, "")  # `high` owns the slot of database 1, and `low` that of key b
+        # Restart `high` without pinned databases, so that the two primaries could redirect a client
+        # to each other: `high` owns the slot to which `low` pins database 1, and `low` owns the
+        # slot of the key "b".
+        pinned.restart(high, "")
         pinned.wait_log(low, "Another shard differs")
         wait_until(lambda: all(map(cluster.node_is_ok, cluster.nodes)), 20)
         for request in ("GET", "b"), ("SET", "b", 1), ("EVAL", "return 1", 1, "b"):
@@ -248,7 +253,8 @@ class Replicas(one_shard.TestCase):
         primary, replica = cluster.nodes
         pinned.fill(primary, 1)
         eirtest.wait_replicated(primary)
-        pinned.restart(replica, "1")  # the replica may start, because its shard has all slots
+        # The replica may start with database 1 newly pinned, because its shard owns all slots.
+        pinned.restart(replica, "1")
         pinned.wait_log(primary, "is refused: database 1 has keys")
         pinned.restart(primary, "1")
         cluster.wait_ok()

@@ -121,7 +121,8 @@ class RefusalSignals(PagesCase):
         open_pages(primary)
         awaited = "Restart check: waiting for replica %s" % replica_id
         wait_until(lambda: awaited in primary.log())
-        # The waiting primary must report ready, or an orchestrator would never start the replica.
+        # While the restarted primary waits for its replica, /ready must answer 200. Otherwise an
+        # orchestrator that starts nodes one by one would never start that replica.
         self.wait_page(primary, "/ready", 200, "recover")
         self.assertIn("eir_serves", firing_alerts(primary.pages))
         self.assertNotIn("Cluster state changed: ok", primary.log().split("Restart check")[-1])

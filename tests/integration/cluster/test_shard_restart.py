@@ -43,7 +43,9 @@ class ShardRestart(eirtest.TestCase):
         return primary, replica
 
     def assert_waits_for(self, primary, replica):
-        for _ in range(2):  # start twice: after a clean stop the primary still awaits its replica
+        # Start the primary twice, to check that a clean stop does not end its wait for the absent
+        # replica.
+        for _ in range(2):
             primary.start()
             wait_until(lambda: re.search("not shut down cleanly|are missing", str(read(primary))))
             wait_until(lambda: int(primary.client().info()["uptime_in_seconds"]) > 3)

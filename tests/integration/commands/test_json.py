@@ -1,5 +1,5 @@
-"""JSON documents: the recorded replies and files of valkey-json, a model, limits, and a document as
-a value like the others."""
+"""Tests JSON documents: against replies and files recorded from valkey-json, against a model of the
+commands, at their limits, and with the features that apply to keys of any type."""
 import json
 import os
 import pathlib
@@ -15,7 +15,8 @@ from mock_primary import MockPrimary
 from resp_client import Client, ReplyError, encode
 
 DATA = pathlib.Path(__file__).resolve().parents[2] / "data" / "json"
-# The module type id, without its last byte: the encoding.
+# The module type id that marks a JSON value in an RDB file, without its last byte, which holds the
+# encoding version.
 JSON_ID = bytes.fromhex("8145e25238df912c")
 TOO_COSTLY = "LIMIT JSON path needs too much time or memory"
 ROWS = [{"id": number, "name": "row %d" % number} for number in range(3000)]

@@ -1,5 +1,5 @@
-"""Copies of a JSON document agree, or say that they do not: replicas, the AOF, and valkey-json at
-either end of a stream."""
+"""Tests that JSON writes give the same documents on replicas and from the AOF, or else fail
+visibly. This includes replication to and from Valkey with the valkey-json module."""
 import json
 import os
 

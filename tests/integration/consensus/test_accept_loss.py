@@ -22,9 +22,9 @@ def restart_all(cluster, value):
 
 
 def wait_noted(cluster):
-    """Waits until each node's metadata file names cluster-accept-loss in all its places: in the
-    shared settings, in what most members' configuration files agree on, and in the record of each
-    member's own files."""
+    """Waits until each node's metadata file has cluster-accept-loss everywhere that it is recorded:
+    once in the shared settings, once as the value that most members are configured with, and once
+    for each member's own configuration."""
     for node in cluster.nodes:
         path = pathlib.Path(voters.metadata_path(node))
         wait_until(lambda: path.read_bytes().count(OPTION.encode()) >= 2 + len(cluster.nodes))

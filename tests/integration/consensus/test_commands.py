@@ -1,4 +1,5 @@
-"""Operators' commands in consensus mode: the --cluster verbs of the clis, and pending orders."""
+"""Tests operator commands in consensus mode: the --cluster subcommands of eir-cli and valkey-cli,
+and commands whose outcome is still pending."""
 import json
 import os
 import shutil
@@ -28,7 +29,8 @@ def wait_consensus(nodes):
 
 
 class Verbs:
-    """The life of a cluster that is built by hand; the classes below say with which tool."""
+    """Tests that build and change a cluster by the --cluster subcommands of a command-line client.
+    Each subclass names its client in `path`."""
     path = None
 
     def tool(self, *words, answer=""):
@@ -129,7 +131,9 @@ class Orders(eirtest.TestCase):
             wait_until(lambda: b"eir-wait=deferred_reply" in primary.call("CLIENT", "LIST"))
             self.assertEqual(primary.call("CLIENT", "KILL", "ID", client_id), 1)
         wait_until(lambda: primary.call("CLUSTER", "BUMPEPOCH"))
-        primary.client().ask("CLUSTER", "ADDSLOTS", 5)  # DELSLOTS may or may not have run
+        # Assign the slot again, and ignore an error: the killed client's DELSLOTS may or may not
+        # have run.
+        primary.client().ask("CLUSTER", "ADDSLOTS", 5)
         wait_consensus(cluster.nodes)
         self.assertEqual(len(slots_of(primary)), 16384)
 

@@ -16,11 +16,14 @@ from web.pages import PagesCase, ask
 
 
 def fill_disk(node, suffixes=("later", "tmp")):
-    """Every save through these temporary files fails from now on. Returns what to remove."""
+    """Makes the node's saves of nodes.conf fail, by creating directories with the names of its
+    temporary files. Returns the directories to remove to undo that."""
     paths = [pathlib.Path(node.folder, "nodes.conf." + suffix) for suffix in suffixes]
 
     def is_blocked(path):
-        with contextlib.suppress(FileExistsError):  # the file exists while the node is saving
+        # While the node is saving, its temporary file occupies this path, and the directory cannot
+        # be created yet.
+        with contextlib.suppress(FileExistsError):
             (path / "full").mkdir(parents=True)
         return path.is_dir()
     for path in paths:
@@ -29,7 +32,8 @@ def fill_disk(node, suffixes=("later", "tmp")):
 
 
 class UnfinishedAof(PlannerCase):
-    """A promoted replica takes no write until its AOF has a base, so its sibling is preferred."""
+    """Tests that a failover prefers another replica to one that is still writing its AOF's base
+    file. If promoted, such a replica would accept no write until that file is complete."""
 
     def check_sibling_takes_over(self, end):
         for index in range(2):
@@ -123,7 +127,8 @@ class FullDisk(PlannerCase):
         cluster = self.new_cluster(1, 3).start()
         voters.wait_voters(cluster, 3)
         obstacles = [path for node in cluster.nodes for path in fill_disk(node)]
-        # A node's first keys make it save nodes.conf at once.
+        # Write keys to cause a failing save: a node saves nodes.conf as soon as it gets its first
+        # keys.
         voters.write_everywhere(cluster, "before")
         for node in cluster.nodes:
             wait_until(lambda: "Can't save nodes.conf" in node.log())
@@ -160,7 +165,8 @@ class FullDisk(PlannerCase):
                     wait_until(lambda: voters.info(node)["eir_losses_survived"] == count)
             wait_survived("1")
             obstacles = fill_disk(cluster.replicas_of(cluster.primary_of(0))[0])
-            # A node's first keys make it save nodes.conf at once.
+            # Write keys, so that the replica notices its failing disk: a node saves nodes.conf as
+            # soon as it gets its first keys.
             voters.write_everywhere(cluster, "first")
             wait_survived("0")
             for path in obstacles:
@@ -220,14 +226,17 @@ class FullDisk(PlannerCase):
         return cluster, disks
 
     def fail_over(self, replica, *manner):
-        def has_taken_over():  # retried, since the voters may be electing a leader at first
+        # Each poll sends CLUSTER FAILOVER again, because the voters may still be electing a leader
+        # at first.
+        def has_taken_over():
             replica.client().ask("CLUSTER", "FAILOVER", *manner)
             return voters.is_primary(replica)
         wait_until(has_taken_over, pause=0.5)
 
     def test_nodes_without_inodes_fail_over_on_command(self):
         cluster, disks = self.on_small_disks()
-        # The first failover must refill the disk reserve, which the second needs.
+        # Fail over twice on disks without free inodes. The second failover works only if the nodes
+        # have refilled their disk reserve after using it for the first.
         for attempt, manner in enumerate([(), ("FORCE",)]):
             for disk in disks:
                 with self.assertRaises(OSError):
@@ -242,8 +251,8 @@ class FullDisk(PlannerCase):
         self.assertEqual(cluster.running(), cluster.nodes)
 
     def test_a_primary_without_descriptors_outlives_a_planned_failover(self):
-        # The test writes no keys, because having keys would by itself keep the former primary from
-        # exiting when it cannot save nodes.conf.
+        # The former primary must not exit when it lacks the file descriptors to save nodes.conf.
+        # The test writes no keys, because a node with keys would stay up in any case.
         cluster = self.new_cluster(1, 3).start()
         voters.wait_voters(cluster, 3)
         primary = cluster.primary_of(0)
@@ -300,7 +309,8 @@ class SilentSeeds(PagesCase):
     def test_a_new_node_is_ready_only_when_its_seed_answers_or_refuses(self):
         port = eirtest.free_port()
         bus = ("127.0.0.1", port + 10000)
-        # A listener whose queue is full drops further attempts, as a firewall does.
+        # Simulate a seed node behind a firewall: a listener whose accept queue is full silently
+        # drops further connection attempts.
         with socket.create_server(bus, backlog=0), socket.create_connection(bus):
             node = self.start_with_pages(cluster_enabled="yes", cluster_shards=3,
                                          cluster_node_timeout=1000,

@@ -13,7 +13,8 @@ STOPPED, FAILED = "4", "5"  # the numbers of these states in the server's enum t
 
 
 def saved_state(voter, primary_id):
-    """The state of the primary's tenure in the voter's nodes.conf; None while the primary runs."""
+    """Returns the state digit that the voter has saved for this primary under eir-tenures in
+    nodes.conf. Returns None if there is no entry, as while the primary runs."""
     text = pathlib.Path(voter.folder, "nodes.conf").read_text()
     found = re.search(r" eir-tenures \S*%s:\d+:(\d)" % primary_id, text)
     return found and found[1]
@@ -34,8 +35,8 @@ def signal_twice(node):
 
 class StopOrFailure(voters.VotersCase):
     def expect_saved(self, state, *ends, pauses_voters=False):
-        """Ends the primary by each function in `ends`, and checks that both other voters save
-        `state` for it. No replica replaces the primary."""
+        """Each function in `ends` terminates the primary in some way. After each, checks that both
+        other voters have saved `state` as the primary's state. Failovers are disabled."""
         cluster = self.form(1, 3, appendonly="yes", cluster_replica_no_failover="yes",
                             shutdown_timeout=0)
 
@@ -96,7 +97,8 @@ class HungPrimary(voters.VotersCase):
         primary.call("SET", "key", "value")
         eirtest.wait_replicated(primary, 2)
         with voters.stopped(primary):
-            # Restart the only voter that would know whether the primary had gone on serving.
+            # While the primary is frozen, restart one replica. It is the only voter that could tell
+            # whether the primary went on serving, and the restart makes it forget.
             restarted.kill()
             restarted.start()
             successor = voters.wait_writer([running, restarted])

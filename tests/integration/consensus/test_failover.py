@@ -64,7 +64,7 @@ class Silence(voters.VotersCase):
             try:
                 self.assertIsInstance(client.read(), eirtest.ReplyError)
             except ConnectionError:
-                pass  # a replaced primary may close the connection instead
+                pass  # a replaced primary may close the connection instead of sending an error
         voters.wait_follows(old, new)
         self.assertEqual(new.call("GET", voters.KEY), b"accepted")
         self.expect_healed(cluster)
@@ -88,7 +88,8 @@ class Witness(voters.VotersCase):
         self.assertIs(voters.wait_writer([new, witness]), new)
         self.expect_healed(cluster)
         voters.wait_voters(cluster, 3)
-        # The witness does not become a replica, although the shard lacks one.
+        # The witness, a node that only votes and holds no data, must not become a replica, although
+        # the shard lacks one.
         self.assertTrue(voters.is_primary(witness))
         self.assertEqual(witness.call("DBSIZE"), 0)
         for order in ("REPLICATE", new.id), ("ADDSLOTS", 0):

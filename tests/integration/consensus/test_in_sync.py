@@ -83,7 +83,9 @@ class AllRestart(voters.VotersCase):
         leaving, staying = (node for node in cluster.nodes if node is not primary)
         leaving.stop()
         self.assertEqual(increment_at([primary]), 2)
-        staying.stop()  # the in-sync set cannot spare this replica
+        # This replica stays in the in-sync set when it stops, because the set would be too small
+        # without it.
+        staying.stop()
         primary.kill()
         cluster.start()
         self.assertEqual(increment(cluster), 3)

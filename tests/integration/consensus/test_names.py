@@ -1,4 +1,5 @@
-"""Members with names: restarts without disks, dead ids, and who may join."""
+"""Tests cluster-member-name: members that restart without their files, the node ids that they leave
+behind, and which nodes may join."""
 import glob
 import os
 import shutil

@@ -46,7 +46,8 @@ WORK = [("SET", "{a}s", "x" * 100, "PX", 1), ("APPEND", "{a}t", "x"), ("GET", "{
 
 @functools.lru_cache
 def table():
-    """The numeric options. No pattern matches a hidden one, so the names come from the source."""
+    """Returns the range of each numeric option, by name. The names are read from the C source,
+    because the server lists no hidden option for a wildcard pattern."""
     names = [name for path in pathlib.Path(eirtest.ROOT, "src", "config").glob("rows_*.c")
              for name in re.findall(r'\{ \.name = "([^"]+)"', path.read_text())]
     server = eirtest.Server()
@@ -61,8 +62,9 @@ def table():
 
 
 def is_port(name):
-    """Whether the option is a port. The test does not own the ports at the ends of the range, so it
-    may neither listen there nor have a node connect."""
+    """Whether the option sets a port. Such options are not tried at their minimum and maximum,
+    because those ports may belong to other programs: no node may listen on them or connect to
+    them."""
     return name.split("-")[-1] == "port"
 
 
@@ -90,7 +92,8 @@ def options(node, names):
 
 
 def work(node):
-    """Any reply will do: a limit may well refuse a command."""
+    """Sends the commands in WORK and ignores the replies, because an option at an extreme value may
+    rightly make a command fail."""
     with node.client() as client:
         client.pipeline(WORK)
 
@@ -119,7 +122,9 @@ class RangesCase(voters.VotersCase):
         return wait_until(holds, 30, what)
 
     def wait_primary(self, cluster):
-        """With the shortest timeouts the roles may change at any time, so nothing need settle."""
+        """Waits until all other nodes replicate from one primary, and returns that primary. It does
+        not wait for the cluster to settle, because with the shortest timeouts the roles may change
+        at any time."""
         def find():
             states = {node: (voters.info(node), node.client().info("replication"))
                       for node in cluster.running()}
@@ -171,8 +176,9 @@ class RangesCase(voters.VotersCase):
         with judge.client() as client:
             names = [name for name in values
                      if client.ask("CONFIG", "SET", "cluster-share", name) == "OK"]
-        # A node keeps an option's value when the option leaves cluster-share. The cluster-* options
-        # are shared last, so that they are still in that list at the restart.
+        # List the options in cluster-share one batch at a time; a node keeps an option's value
+        # after it leaves that list. The cluster-* options go in the last batch, so that they are
+        # still shared when the test restarts nodes.
         names.sort(key=lambda name: name.startswith("cluster-"), reverse=True)
         for first in reversed(range(0, len(names), SHARED_NAMES_MAX)):
             batch = {name: values[name] for name in names[first:first + SHARED_NAMES_MAX]}
@@ -332,8 +338,9 @@ class Warnings(RangesCase):
                 node.program, node.options["maxmemory"] = program, size
                 node.start()
                 cluster.wait_ok()
-            # Wait for the new maxmemory, which shows that the cluster has compared the digests of
-            # the nodes' configuration files. The other options must keep their values.
+            # Wait for the changed maxmemory, which proves that the cluster has checked the nodes'
+            # configuration files for changes. The options that did not change in the files must
+            # keep their current values.
             for node in cluster.nodes:
                 wait_until(lambda: int(node.call("CONFIG", "GET", "maxmemory")[1]) == size)
                 for name, value in later.items():

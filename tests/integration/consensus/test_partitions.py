@@ -1,4 +1,5 @@
-"""Partitions in consensus mode: a slot has one writer, whoever hears whom."""
+"""Tests network partitions in consensus mode: whichever links are cut, at most one node accepts
+writes for a slot."""
 import unittest
 
 import eirtest
@@ -58,7 +59,9 @@ class Partitions(voters.VotersCase):
 
         eirtest.wait_replicated(primary, 2)
         outages.wait_heartbeats(cluster)
-        primary.kill()  # with healthy links nobody waits for the node timeout
+        # Crash the primary again, now with working replication links. This time a replica must take
+        # over without waiting for the node timeout.
+        primary.kill()
         self.assertEqual(voters.wait_writer(replicas).call("GET", "late"), b"kept")
 
     def test_a_replaced_primary_keeps_no_other_one_writing(self):

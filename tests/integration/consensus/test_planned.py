@@ -11,7 +11,8 @@ class Planned(voters.VotersCase):
         self.assertEqual(writer.lost(cluster), {})
 
     def test_each_node_in_turn_becomes_the_primary(self):
-        # With two nodes the primary is the sole voter, so the vote moves to each new primary.
+        # Test shards of two and of three nodes. With two, the primary is the sole voter, so each
+        # failover must also make the new primary the voter.
         for size in 2, 3:
             with self.subTest(size=size):
                 cluster = self.form(1, size)

@@ -10,7 +10,8 @@ from web import pages
 class NoQuorum(voters.VotersCase):
     def keep_only(self, cluster, survivor):
         others = [node for node in cluster.nodes if node is not survivor]
-        with voters.stopped(*others):  # pause both nodes first, so that neither outlives the other
+        # Pause the nodes before killing them, so that none of them can react to another's death.
+        with voters.stopped(*others):
             for node in others:
                 node.kill()
         return others

@@ -35,8 +35,8 @@ class WithQuorum(RecoverCase):
         replica.kill()
         primary.call("SET", voters.KEY, "only here")
         lose_power(cluster, primary)
-        # The replica begins to wait a limited time for its primary. --cluster recover will cut that
-        # short.
+        # Wait until the replica has begun its time-limited wait for the lost primary. The test then
+        # uses `eir-cli --cluster recover` to end that wait early.
         wait_bound(replica)
 
         def plan():

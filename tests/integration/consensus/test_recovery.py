@@ -19,8 +19,8 @@ def health(node):
 
 
 def wait_awaiting(node):
-    """Waits until the node's shard awaits an absent node. Returns the milliseconds left of the
-    shard's wait, or None if it has no bound."""
+    """Waits until the node reports that its shard's recovery is waiting for an absent node. Returns
+    the milliseconds until the shard stops waiting, or None if there is no time limit."""
     def awaiting():
         copy = health(node)["copy"]
         return copy.get("wait") == b"awaits-node" and copy
@@ -28,8 +28,8 @@ def wait_awaiting(node):
 
 
 def wait_bound(node):
-    """Returns `wait-ms` of the shard's wait for an absent node, once the voters have answered that
-    the wait may end."""
+    """For a shard that waits for an absent node: waits until the voters have allowed a time limit
+    on that wait, and returns the field `wait-ms` of the node's health report."""
     return wait_until(lambda: health(node)["copy"].get("wait-ms"), 20, "the wait has a bound")
 
 
@@ -59,8 +59,8 @@ def fall_behind(primary, *replicas):
 
 
 def wait_offset_named(primary):
-    """Waits until the primary's heartbeats carry its present offset. They carry the offset of two
-    seconds ago."""
+    """Waits until the primary's heartbeats report its current replication offset. The offset in a
+    heartbeat lags by two seconds."""
     began = int(primary.client().info()["uptime_in_seconds"])
     wait_until(lambda: int(primary.client().info()["uptime_in_seconds"]) > began + 3)
 

@@ -1,4 +1,5 @@
-"""Most voters, or all nodes of a shard, lose their disks at once."""
+"""Tests how a cluster recovers when most voters, or all nodes of a shard, lose their disks at
+once."""
 import eirtest
 import voters
 from eirtest import wait_until
@@ -79,8 +80,9 @@ class KnownLoss(NamesCase):
             # members has it in their configuration.
             node.options["cluster-accept-loss"] = "yes"
         restart_without_disks(shard)
-        # A node briefly stops reporting the data as lost when another node joins, which might have
-        # them.
+        # Wait until both empty nodes have rejoined before checking that they report the shard's
+        # data as lost. A node briefly withdraws that report when another joins, since the newcomer
+        # might have the data.
         wait_until(lambda: all(sees_replicas(node, shard) for node in shard), 30, "both join")
         node = wait_known_loss(shard)
         self.assertIn("CLUSTERDOWN " + LOST, str(node.client().ask("SET", voters.KEY, "early")))

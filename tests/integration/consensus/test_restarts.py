@@ -40,7 +40,7 @@ class Restarts(voters.VotersCase):
         self.assertEqual([node.id for node in cluster.nodes], ids)
 
     def test_a_primary_that_returns_empty_before_it_is_missed_wipes_nobody(self):
-        for size in 2, 3:  # with two nodes, the primary is the sole voter
+        for size in 2, 3:  # a shard of two nodes covers a primary that is the sole voter
             with self.subTest(size=size):
                 cluster = self.form(1, size)
                 old = cluster.primary_of(0)
@@ -69,8 +69,8 @@ class LaggingReplica(voters.VotersCase):
                     client.call("SET", key, "last")
                     client.send("SHUTDOWN", "SAVE", "NOW")
                     wait_until(lambda: not old.is_running())
-                # Neither the refused connections nor the heartbeat timeout (2 s) may get the
-                # lagging replica promoted.
+                # The lagging replica must not be promoted, although the stopped primary refuses
+                # connections and is silent for longer than the heartbeat timeout (2 s).
                 until = time.monotonic() + 3
                 wait_until(lambda: voters.is_primary(replica) or time.monotonic() > until)
                 self.assertFalse(voters.is_primary(replica))
@@ -91,8 +91,8 @@ class StaleFile(voters.VotersCase):
                 with old.client() as client:
                     client.call("SET", "confirmed", 1)
                     self.assertEqual(client.call("WAIT", 1, 0), 1)
-                # Save nodes.conf now: its record for the restart check is otherwise saved in the
-                # background.
+                # Save nodes.conf before the kill. The restart check relies on what that file says
+                # about the node's data, and a background save might come too late.
                 old.call("CLUSTER", "SAVECONFIG")
                 with voters.stopped(replica):
                     old.kill()
@@ -164,7 +164,8 @@ class MetadataFile(voters.VotersCase):
         voters.kill_all(cluster)
         remove(old)
         old.start()
-        # Wait until the restart check has had time to end.
+        # Wait until the restarted primary has had time to finish its restart check, so that this
+        # check is not why it refuses the write.
         wait_until(lambda: int(old.client().info()["uptime_in_seconds"]) > 3)
         self.assertIn("CLUSTERDOWN", str(old.client().ask("SET", voters.KEY, "alone")))
         for node in set(cluster.nodes) - {old}:

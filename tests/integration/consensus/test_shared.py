@@ -93,7 +93,7 @@ class Users(SharedCase):
         self.assertEqual(second.call("ACL", "DELROLE", "reader", "none"), 1)
         self.wait_everywhere(cluster, lambda node: node.call("ACL", "ROLES"), [])
 
-        # The default user keeps its roles if the ACL file does not name that user.
+        # ACL LOAD must keep the default user's roles if the ACL file does not name that user.
         first.call("ACL", "SETROLE", "kept")
         first.call("ACL", "SETROLE", "dropped")
         first.call("ACL", "SETUSER", "default", "role=kept")
@@ -122,7 +122,8 @@ class Users(SharedCase):
         self.assertEqual(late.call("ACL", "LIST"), first.call("ACL", "LIST"))
         self.assertIn("differ from the cluster in the shared setting users", late.log())
 
-        # A restart without the others still knows the shared users.
+        # A node that restarts while all other nodes are down must still know the cluster's shared
+        # ACL users.
         cluster.nodes.append(late)
         self.settle(cluster)
         for node in cluster.nodes:

@@ -94,8 +94,9 @@ class Settings(voters.VotersCase):
         with node.client() as client:
             wait_until(lambda: client.ask(*lowering) == "OK", 40)
         voters.wait_voters(cluster, 3)
-        # Change another setting through the members' files. Once that has taken effect, the files
-        # have also had their chance to undo the command's cluster-sync-* values.
+        # Check that the members' own configuration does not undo the cluster-sync-* values set by
+        # the command. Change an unrelated option in that configuration: once this change has taken
+        # effect, any undoing would have happened too.
         for other in cluster.nodes[0], cluster.nodes[2]:
             other.options["cluster-accept-loss"] = "yes"
             other.restart()

@@ -58,7 +58,8 @@ def not_applying(replica):
 
 class Case(voters.VotersCase):
     def start_shard(self, copies, **options):
-        """The primary and the two replicas of a shard whose in-sync set is full."""
+        """Starts a shard of three nodes, and waits until all are in its in-sync set. Returns the
+        primary, followed by the two replicas."""
         self.cluster = self.new_cluster(1, 3, cluster_sync_copies=copies, **options).start()
         primary = self.cluster.primary_of(0)
         wait_copies(primary, 3)

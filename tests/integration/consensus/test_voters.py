@@ -18,8 +18,8 @@ class Floor(voters.VotersCase):
         primary = cluster.primary_of(0)
         away, current = cluster.replicas_of(primary)
         away.stop()
-        # Wait for the primary's warning about the absent voter. It comes after six seconds, which
-        # is ample time to replace a voter.
+        # Keep the replica down for long enough that it could have been replaced as a voter. The
+        # primary's warning about the absent voter comes after six seconds, which is ample.
         wait_until(lambda: "does not survive the loss of another voter" in primary.log(), 20)
         primary.kill()
         away.start()

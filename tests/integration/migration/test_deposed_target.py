@@ -1,11 +1,14 @@
-"""A primary dies after it has saved a claim of a slot that no other node has heard. It returns to
-find that its successor has the other slots, and that the one slot is still the source's."""
+"""Tests a slot move whose target dies after saving its claim to the slot, before any other node has
+heard that claim. When the target returns, its replica has taken over its other slots, and the
+claimed slot still belongs to the source."""
 import pathlib
 
 import eirtest
 from eirtest import key_in_slot, wait_replicated, wait_until
 
-UNHEARD = 0  # the slot whose claim no other node has heard; it is the source's first slot
+# The slot that a migration's target has claimed in its nodes.conf, without any other node hearing
+# of it. It is the first slot of the migration's source.
+UNHEARD = 0
 KEY = key_in_slot(6000)
 
 
@@ -18,8 +21,9 @@ def add_unheard_slot(node):
 
 class DeposedTarget(eirtest.TestCase):
     def test_keys_that_it_dropped_before_it_followed_come_back_with_the_sync(self):
-        """The deposed target may hear its successor and the source in either order, and in one
-        iteration of its event loop or in two."""
+        """The target of a slot move restarts after its replica has replaced it, and must end up
+        with the shard's keys. The test repeats this, because the node may hear from its successor
+        and from the move's source in either order, and in one turn or in two."""
         cluster = self.start_cluster(form="commands", appendonly="yes", repl_diskless_sync_delay=0)
         source = cluster.nodes[0]
         for count in range(1, 13):

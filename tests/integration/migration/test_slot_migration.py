@@ -85,7 +85,8 @@ class LongStrings(Moves):
         move(self.source, self.target, 0, 9)
         after = [int(node.client().info("memory")["used_memory_peak"]) for node in nodes]
         self.assertLess(after[0] - before[0], size // 2)
-        # The target's buffer grows by half of its size at a time.
+        # Allow the migration's target up to 1.9 times the string's size, because its buffer grows
+        # in steps of 50%.
         self.assertLess(after[1] - before[1], size * 1.9)
         self.assertEqual(self.target.call("DEBUG", "DIGEST-VALUE", KEY, KEY + "short"), digest)
         self.assertEqual(self.target.call("PEXPIRETIME", KEY), 9000000000000)

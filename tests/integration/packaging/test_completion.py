@@ -1,4 +1,5 @@
-"""The generated completion: what bash and zsh offer for a line."""
+"""Tests the generated shell completion scripts: which words bash and zsh offer for a partial
+command line."""
 import os
 import shutil
 import subprocess

@@ -20,7 +20,7 @@ from hosts.environments import may_unshare
 from hosts.namespaces import Namespace
 from resp_client import ClusterClient
 
-USER = "daemon"  # stands in for the image's user, valkey
+USER = "daemon"  # the local user that stands in for "valkey", the container image's user
 # The container's start script. It prints its process id on the host, and waits until its network is
 # set up.
 CONTAINER = """read -r pid _ < /proc/self/stat
@@ -67,7 +67,8 @@ class Container(unittest.TestCase):
         print(file=self.runtime.stdin, flush=True)
 
     def remove(self):
-        """--kill-child does not reach a process that has changed its user."""
+        """Kills the container's process directly, because `unshare --kill-child` does not reach a
+        process that has changed its user."""
         if self.runtime.poll() is None:
             os.kill(self.pid, signal.SIGKILL)
 

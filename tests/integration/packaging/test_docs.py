@@ -151,7 +151,7 @@ class Shell:
         return "10.0.0.%d" % (HOSTS.index(host) + 1)
 
     def run(self, script):
-        """Whether every command succeeded, and the output."""
+        """Runs a shell script. Returns whether all its commands succeeded, and its output."""
         write(os.path.join(self.state, "script"), script + "\n")
         self.process.stdin.write('failed=0; trap failed=1 ERR; . "$STATE/script" < /dev/null '
                                  '> "$STATE/output" 2>&1; echo $failed\n')

@@ -11,7 +11,8 @@ import eirtest
 SCRIPT = os.path.join(eirtest.ROOT, "packaging", "container", "docker-entrypoint.sh")
 TELLS = '#!/bin/sh\necho "${0##*/}"\nfor word in "$@"; do echo "<$word>"; done\n' \
         'id -u >&2\numask >&2\n'
-# Every system has this user, and a group of that name. In the image the user is valkey.
+# The user that the tests use in place of the image's user valkey. Every system has this user, and a
+# group of the same name.
 USER = "daemon"
 is_root = unittest.skipUnless(os.getuid() == 0, "only root can become somebody else")
 

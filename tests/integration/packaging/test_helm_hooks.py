@@ -143,8 +143,8 @@ class Hooks(JobsCase):
                         in client.call("CLUSTER", "SLOTS") if primary[1] == node.port)
             eirtest.wait_until(
                 lambda: client.call("LOADBACKUP", "CLOSE", 1, slots.to_bytes(2048, "little")) == 0)
-        # Only the leader reports shape_state:changing. The Job asks the first pod, so the leader
-        # gets that pod's name.
+        # Make the consensus leader the first pod, which is the one that the restore Job queries.
+        # Only the leader reports shape_state:changing.
         leader = eirtest.wait_until(lambda: next((
             node for node in nodes
             if b"shape_state:changing" in node.client(password="a").call("CLUSTER", "INFO")), None))

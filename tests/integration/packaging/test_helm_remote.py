@@ -1,5 +1,6 @@
-"""The chart's backups to remote storage: the manual's values, with real nodes, and with rclone as
-both the client and the S3 server. The containers of a Job run as processes."""
+"""Tests the Helm chart's backups to remote storage, configured as the manual shows. The nodes are
+real, rclone is both the S3 client and the S3 server, and the containers of a Kubernetes Job run as
+plain processes."""
 import json
 import os
 import pathlib
@@ -131,7 +132,7 @@ class Jobs(JobsCase):
             preexec_fn=eirtest._die_with_parent)
         self.addCleanup(self.stop_storage)
         wait_until(self.storage_listens, what="the storage listens")
-        # rclone's retries would take minutes to give up.
+        # Turn off rclone's retries, or a failing transfer would take minutes to give up.
         self.secret = {ENDPOINT: "http://127.0.0.1:%d" % self.port, KEY: "dummy",
                        SECRET: "dummy-secret", "RCLONE_RETRIES": "1",
                        "RCLONE_LOW_LEVEL_RETRIES": "1"}
@@ -145,7 +146,8 @@ class Jobs(JobsCase):
         self.storage.wait()
 
     def endpoint_that_cuts(self, after_bytes):
-        """Relays to the storage, and closes a connection once it has carried so much one way."""
+        """Starts a TCP relay to the S3 test server. The relay closes a connection once it has
+        carried `after_bytes` bytes in one direction."""
         listener = socket.create_server(("127.0.0.1", 0))
         self.addCleanup(listener.close)
         self.addCleanup(listener.shutdown, socket.SHUT_RDWR)
@@ -227,7 +229,8 @@ class Jobs(JobsCase):
             return client.info("persistence")[field]
 
     def ask_cluster(self, node, commands):
-        """The replies, without eir-cli's lines about redirects."""
+        """Runs the commands through eir-cli -c. Returns its output lines, except those about
+        redirects."""
         output = subprocess.check_output(
             [eirtest.eir_cli(), "-c", "-h", "127.0.0.1", "-p", str(node.port)], text=True,
             input="\n".join(commands) + "\n", env={"VALKEYCLI_AUTH": "a"})

@@ -1,7 +1,8 @@
-"""The test cluster of an image under crun, with published ports that the kernel chooses.
+"""Tests the cluster that Eir's container image can start, under the crun runtime. The kernel
+chooses the published ports.
 
-EIR_IMAGE names the OCI archive of a release (tests/packaging/release.sh). Without it, the slim
-image is packed from the programs of this build, and borrows the libraries of this machine."""
+EIR_IMAGE names the OCI archive of a release (tests/packaging/release.sh). Without it, the test
+builds the slim image from the programs of this build, and uses the libraries of this machine."""
 import os
 import shutil
 import socket
@@ -61,9 +62,10 @@ class Image(unittest.TestCase):
             client.wait(lambda: len(shards()) == 3, "writes to every shard")
 
     def expect_writes_beside_isolated_primary(self, clients, nodes):
-        """An isolated primary cannot name its successor. Of the clients that know that primary,
-        only ioredis asks other nodes, as in a partition of Valkey. Any client that connects to
-        another node now finds the successor."""
+        """Checks which clients can write to every shard while a replaced primary is isolated. That
+        primary cannot redirect to its successor. Of the existing clients only ioredis is checked,
+        because only it asks other nodes, as with Valkey. New clients that start from another node
+        must all find the successor."""
         self.expect_writes_to_every_shard([one for one in clients if one.name == "ioredis"])
         port = next(node["client_port"] for node in nodes if not node["is_isolated"])
         newcomers = self.start_clients(port)

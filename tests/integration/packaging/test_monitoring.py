@@ -63,18 +63,21 @@ class Files(unittest.TestCase):
 
 @unittest.skipUnless(PROMETHEUS, "prometheus is not installed")
 class RealNodes(PagesCase):
-    """One Prometheus scrapes three deployments. `store` and `cache` have the same job, as two
-    releases of the chart with one name have; `single` is no cluster, and has no namespace."""
+    """Tests monitoring with a real Prometheus that scrapes three deployments. The clusters `store`
+    and `cache` share a `job` label, as two Helm releases with the same name do. `single` is a
+    standalone server without a `namespace` label."""
 
     def start_nodes(self, count, **options):
         ports = [eirtest.free_port() for _ in range(count)]
-        # Without a heartbeat timeout, a loaded machine causes no failover.
+        # Turn off cluster-silence-timeout, so that late heartbeats on a busy test machine cause no
+        # failover.
         options = {"cluster_enabled": "yes", "cluster_seeds": "127.0.0.1:%d" % ports[0],
                    "cluster_silence_timeout": 0, **options}
         return [self.start_with_pages(port=port, **options) for port in ports]
 
     def start_store(self):
-        """One shard with a replica, and a witness; then a spare."""
+        """Starts a cluster of four nodes: a primary, its replica, a node that only votes, and then
+        a spare node. Returns the nodes."""
         options = dict(cluster_shards=1, cluster_replicas_per_shard=1, appendonly="yes",
                        maxmemory="64mb")
         data = self.start_nodes(2, **options)
@@ -160,7 +163,8 @@ class RealNodes(PagesCase):
         self.assertEqual(wanted, {})
 
     def check_names(self):
-        """A misspelt metric gives no error, only an alert that never fires."""
+        """Checks that the metrics named in the alert rules exist. Prometheus reports no error for a
+        misspelt metric; the alert just never fires."""
         used = re.findall(r"\b(?:redis|eir)_\w+", " ".join(rule["expr"] for rule in RULES))
         known = self.prometheus.get("label/__name__/values")
         self.assertEqual(set(used) - set(known), {"eir_version", "eir_silent_seconds"})

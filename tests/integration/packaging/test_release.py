@@ -95,7 +95,7 @@ class Release(unittest.TestCase):
         # Check the timestamps directly: two builds in the same second would be equal even if they
         # recorded the current time.
         for path in self.out.glob("eir*"):
-            self.assertEqual(first[path.name][4:8], bytes(4))  # the time in gzip's header
+            self.assertEqual(first[path.name][4:8], bytes(4))  # gzip's timestamp must be zero
             with tarfile.open(path) as archive:
                 self.assertEqual({(item.mtime, item.uid) for item in archive}, {(COMMITTED, 0)})
         git(self.folder, "clone", "checkout", "other")

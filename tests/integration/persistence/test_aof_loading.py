@@ -56,7 +56,8 @@ class Loading(aof_files.TestCase):
         self.assertEqual(self.server.call("LLEN", "l"), 90000)
 
     def test_a_long_string_is_loaded_without_a_copy(self):
-        # The value is just short of 12 MiB, so the rest of its command needs another memory page.
+        # Loading must not copy a long value, even if its whole SET command takes one more memory
+        # page than the value alone. A value just short of 12 MiB sets up that case.
         value = os.urandom(6 << 20).hex()[48:]
         self.write_log("SET before 1", "SET k %s PXAT 9000000000000" % value, "SET after 2")
         self.server.start()
@@ -256,7 +257,8 @@ class Damage(aof_files.TestCase):
 
 class Snapshots(aof_files.TestCase):
     def test_switching_on_starts_the_aof_from_the_snapshot(self):
-        # The snapshot comes from a machine whose clock is ahead.
+        # Date the snapshot in the future, as if by a wrong clock. The AOF that is started from it
+        # must still be loaded in its place.
         self.put("dump.rdb", snapshot(4000000000, k="old"))
         self.write_log("SET new 1")
         self.loads_to(k="old", new="1")
@@ -273,7 +275,9 @@ class Snapshots(aof_files.TestCase):
         self.loads_to()
 
     def test_a_snapshot_that_continues_the_stream_is_loaded_and_the_aof_is_kept_aside(self):
-        self.put("dump.rdb", snapshot(99, offset=1000, k="snapshot"))  # the clock was set back
+        # The snapshot has an earlier timestamp than the AOF, as if the clock had been set back. It
+        # must still be loaded, because its replication offset is higher.
+        self.put("dump.rdb", snapshot(99, offset=1000, k="snapshot"))
         os.utime(self.path("dump.rdb"), (1, 1))
         self.put_log(records("#ID:%s 0 0" % REPLICATION_ID, "#TS:100", "SET k log"))
         self.loads_to(k="snapshot")

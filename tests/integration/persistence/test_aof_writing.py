@@ -1,5 +1,5 @@
-"""Writing the AOF, with real processes: its contents, kills, disks that are slow, fail or
-are full, and replicas. EIR_KILLS=200 kills that often."""
+"""Tests how real server processes write the AOF: its contents, killed servers, slow, failing or
+full disks, and replicas. EIR_KILLS sets how many times the kill test kills the server."""
 import fcntl
 import glob
 import os

@@ -1,4 +1,5 @@
-"""The main thread appends to the AOF while the disk is quick, unless aof-inline-writes is no."""
+"""Tests that the main thread itself appends to the AOF as long as the disk is fast, unless
+aof-inline-writes is no."""
 import itertools
 
 import eirtest

@@ -140,7 +140,9 @@ class Payloads(Samples):
         eirtest.wait_replicated(primary, len(replicas))
         wanted = recorded("8.8")["contents"]
         self.assertEqual([contents(replica) for replica in replicas],
-                         [wanted, {**wanted, "libraries": []}, wanted])  # Eir 0.1 has no functions
+                         # The replica that runs Eir 0.1 gets no libraries, because that release
+                         # lacks FUNCTION.
+                         [wanted, {**wanted, "libraries": []}, wanted])
         self.assertEqual(primary.client().info("stats")["sync_full"], str(len(replicas)))
 
     def test_only_a_primary_may_leave_out_the_checksum(self):
@@ -212,7 +214,8 @@ class Unsupported(Samples):
         server = self.on_aof("8.8", "aof-unsupported")
         self.assertIn(REFUSAL, self.refuse_to_start(server))
         server.options["skip-unsupported-keys"] = "yes"
-        # The key "before" is missing, because a RESTORE in the AOF has replaced it.
+        # The key "before" must be missing: a RESTORE in the AOF has replaced its value with an
+        # unsupported one, which Eir skips.
         self.assertEqual(keys(server.start()), [b"after", b"last"])
 
     def test_a_refused_full_sync_leaves_the_old_data(self):

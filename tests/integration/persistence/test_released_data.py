@@ -15,7 +15,8 @@ SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released")
 
 
 def identity_of(node):
-    """The node's store id and group number, as its nodes.conf names them."""
+    """Returns the id of the node's saved consensus state and the number of its consensus group,
+    both read from nodes.conf."""
     with open(os.path.join(node.folder, "nodes.conf"), encoding="utf-8") as file:
         words = file.read().split()
     return [words[words.index(name) + 1].split(":")[0] for name in ("eir-store", "eir-group")]
@@ -23,7 +24,8 @@ def identity_of(node):
 
 class Samples(eirtest.TestCase):
     def each_release(self):
-        """Pairs of a release's directory and what must be found in it."""
+        """Yields, for each release, the directory of its sample files and their expected contents
+        (expected.json)."""
         found = sorted(glob.glob(os.path.join(SAMPLES, "*", "expected.json")))
         self.assertTrue(found, "no samples in " + SAMPLES)
         for path in found:
@@ -95,8 +97,9 @@ class Samples(eirtest.TestCase):
                               for key in server.start().call("KEYS", "*")}, json.load(file))
 
     def test_the_files_of_a_replica_of_redis_tell_whose_history_they_hold(self):
-        """A Valkey replica needs a full sync, because it may have skipped the BITOP DIFF that made
-        key `c`. A Redis replica has not skipped it, and may continue."""
+        """Eir loads the files that it wrote as a replica of Redis, and two replicas ask it for a
+        partial sync. The Valkey replica must get a full sync, because it may have skipped the BITOP
+        DIFF that made key `c`. The Redis replica has run that command, and may continue."""
         for appendonly in ("no", "yes"):
             server = self.new_server(appendonly=appendonly, repl_diskless_sync_delay=0)
             self.copy_into(server, os.path.join(SAMPLES, "marks", "redis"))
@@ -206,7 +209,8 @@ class Samples(eirtest.TestCase):
         eirtest.wait_until(
             lambda: cluster.primary_of(0).client().ask("FCALL", "sample", 0) == b"kept", 30)
 
-        # A node without files takes the place of the member with its name.
+        # Restart a node without its cluster files, so that it gets a new id. It must replace the
+        # old member that has the same member name.
         last.kill()
         for name in ("nodes.conf", voters.METADATA_FILE):
             os.remove(os.path.join(last.folder, name))

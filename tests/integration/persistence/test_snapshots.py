@@ -7,7 +7,9 @@ import eirtest
 from eirtest import wait_until
 
 KEYS = 4000
-VALUE_BYTES = 10000  # 40 MB in all: more than sockets and the spool's memory hold
+# The size of each value. The resulting 40 MB snapshot does not fit in the socket buffers and the
+# memory that the primary keeps for slow replicas.
+VALUE_BYTES = 10000
 
 
 def field(server, name):

@@ -1,4 +1,5 @@
-"""Who may use proxy-port, as whom a request runs, and how much a node takes on."""
+"""Tests who may use proxy-port, as which user a forwarded request runs, and the limits on the load
+that a node accepts."""
 import threading
 
 import encrypted
@@ -114,7 +115,7 @@ class Bounds(proxies.ProxyCase):
         sender.start()
         proxies.wait_blocked(primary)
         wait_until(lambda: counter(entry, "requests") == 1024)
-        self.assertLess(used() - before, 8 << 20)  # the client sends 26 MB
+        self.assertLess(used() - before, 8 << 20)  # far less than the 26 MB that the client sends
         primary.call("CLIENT", "UNPAUSE")
         sender.join()
         self.assertTrue(client.read_until_closed() == b"+OK\r\n" * (count + 1))

@@ -1,4 +1,5 @@
-"""proxy-announce in a cluster: sharing it, and what runs at a primary, as a user or over TLS."""
+"""Tests the option proxy-announce in a cluster: sharing it among the nodes, and its effect on
+requests that run at a primary, as an ACL user or over TLS."""
 import encrypted
 import eirtest
 import proxies

@@ -1,4 +1,5 @@
-"""WAIT, INFO, PUBSUB and EVALSHA through proxy-port are about the right shards."""
+"""Tests that WAIT, INFO, PUBSUB and EVALSHA, when sent through proxy-port, apply to the right
+shards."""
 import re
 
 import eirtest

@@ -155,7 +155,8 @@ class Lost(Case):
         entry, *others = self.form(3, 1, proxy_timeout=100, hz=1).nodes
         with voters.stopped(*others):
             wait_until(lambda: proxies.ask_anew(entry, "PING") is proxies.CLOSED)
-        # A node knows the leader only while it has a quorum.
+        # Wait until the quorum is back: a node reports a consensus leader only while it has a
+        # quorum.
         wait_until(lambda: voters.info(entry)["eir_consensus_leader"])
         self.assertEqual(connect(entry).ask("PING"), "PONG")
 

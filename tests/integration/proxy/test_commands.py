@@ -211,8 +211,9 @@ class Commands(eirtest.TestCase):
         primary.call("CLIENT", "PAUSE", 600000, "WRITE")
         gone.send_bytes(encode("SET", "seen", 1) + encode("BRPOP", "jobs", 0))
         proxies.wait_blocked(primary)
-        # The proxy takes a half-close as giving up only if the client has waited 100 ms for a
-        # reply. Sleeping longer does no harm.
+        # Sleep before the client closes its sending side. The proxy takes that as a sign that the
+        # client has gone only if the client has waited at least 100 ms for a reply. Sleeping longer
+        # does no harm.
         time.sleep(0.2)
         gone.socket.shutdown(socket.SHUT_WR)
         self.assertEqual(client.call("LLEN", "jobs"), 1)

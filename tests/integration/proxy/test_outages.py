@@ -48,7 +48,8 @@ class Case(proxies.ProxyCase):
 
 class Away(Case):
     def test_a_stopping_node_accepts_no_connection(self):
-        """A load balancer tries another node only if the connection is refused."""
+        """A node that is shutting down must refuse connections to its proxy-port, because only a
+        refusal makes a load balancer try another node."""
         self.form_shards(2)
         replica, = self.cluster.replicas_of(self.last)
         with voters.stopped(replica):  # the primary's shutdown waits for this replica
@@ -76,7 +77,9 @@ class Away(Case):
         wait_until(lambda: worker.ask("LPUSH", "jobs", 1) == 1)
 
     def test_a_client_that_has_found_its_database_ready_is_closed_and_gets_no_loading(self):
-        """ioredis expects LOADING only on a new connection, where it asks INFO and waits."""
+        """When the primary is down, the proxy must disconnect a client that has already seen its
+        database ready, and not answer LOADING. ioredis expects LOADING only on a new connection,
+        where it asks INFO and waits."""
         self.form_shards(1, proxy_timeout=300)
         served, informed, new = (connect(self.entry, PINNED) for _ in range(3))
         served.call("GET", "k")
@@ -94,8 +97,10 @@ class Away(Case):
         wait_until(lambda: ask_anew(self.entry, "INCR", "k", database=PINNED) == 1)
 
     def test_the_subscribers_of_a_lost_pinned_database_are_closed_once(self):
-        """A Celery worker whose other connections have failed starts over only when its subscriber
-        connection is closed too."""
+        """When the primary of a pinned database is lost, the proxy must close that database's
+        subscribers, but not those that connect afterwards. A Celery worker needs this: after its
+        other connections have failed, it starts over only when its subscriber connection is closed
+        too."""
         self.form_shards(1, proxy_timeout=300, node_timeout_ms=NEVER_MS)
         pinned, other = self.subscribe(database=PINNED), self.subscribe()
         self.assertEqual(self.primary.stop(), 0)
@@ -106,8 +111,9 @@ class Away(Case):
         self.assertEqual([again.read()[2], other.read()[2]], [b"still here"] * 2)
 
     def test_the_subscribers_of_a_pinned_database_are_closed_during_a_long_load(self):
-        """The subscriber is closed although its proxy forwards no request that would reveal that
-        the primary does not serve."""
+        """The proxy must disconnect a subscriber while the restarted primary takes long to load its
+        data. It must do so although it forwards no request whose reply would reveal that the
+        primary does not serve."""
         self.form_shards(1, proxy_timeout=3000, node_timeout_ms=NEVER_MS, save="3600 1")
         connect(self.entry, PINNED).pipeline([("SET", key, "v" * 1024) for key in range(6000)])
         subscriber = self.subscribe(database=PINNED)
@@ -118,7 +124,8 @@ class Away(Case):
         self.primary.kill()
 
     def test_ping_fails_while_the_pinned_database_is_not_served(self):
-        """The database's primary is down, or refuses requests because another shard is down."""
+        """PING through the proxy must fail while the primary of the client's pinned database cannot
+        serve: first because another shard is down, and then because that primary itself is down."""
         self.form_shards(1, proxy_timeout=1000)
         self.primary.call("CONFIG", "SET", "cluster-require-full-coverage", "yes")
         for absent in self.cluster.primary_of(8000), self.primary:
@@ -203,7 +210,8 @@ class Away(Case):
             with voters.stopped(self.entry):
                 for worker in workers:
                     worker.close()
-                # Lets time pass, so that the primary has not just heard from the paused node.
+                # Wait 0.3 s, so that the primary has no recent message from the paused proxy node
+                # when the jobs are pushed.
                 producer.call("BLPOP", "nothing", 0.3)
                 producer.call("LPUSH", "jobs", *range(5))
                 producer.call("BLPOP", "nothing", late_seconds)
@@ -225,8 +233,8 @@ class Away(Case):
         eirtest.wait_replicated(heir)
         for _ in range(5):
             worker.send("BRPOP", "jobs", 0)
-            # Let the worker be idle for so long that the primary pings the worker's node before it
-            # pops an element for it.
+            # Leave the blocked worker idle for 0.3 s. After that long, the primary pings the node
+            # that proxies the worker before it pops an element for the worker.
             producer.call("BLPOP", "nothing", 0.3)
             producer.call("LPUSH", "jobs", 1)
             self.assertEqual(worker.read(), [b"jobs", b"1"])
@@ -240,7 +248,8 @@ class Away(Case):
         subscriber, elsewhere = self.subscribe(), connect(self.primary)
         elsewhere.call("SUBSCRIBE", "news")
         self.primary.call("CLUSTER", "FORGET", self.entry.id)
-        # This subscriber may have missed the forgotten node's last message.
+        # The primary must disconnect its subscriber, which may have missed the last message
+        # published at the forgotten node.
         self.assertEqual(elsewhere.read_until_closed(), b"")
         self.entry.call("CLUSTER", "RESET", "SOFT")
         self.assertEqual(subscriber.read_until_closed(), b"")
@@ -331,7 +340,8 @@ class Cut(Case):
         with outages.cut(self.entry):
             self.entry.kill()
             producer = connect(self.primary, PINNED)
-            # Wait until the dead node no longer counts as recently heard.
+            # Wait 0.5 s, so that the primary has no recent message from the dead proxy node when
+            # the jobs are pushed.
             producer.call("BLPOP", "nothing", 0.5)
             producer.call("LPUSH", "jobs", "first")
             self.assertEqual(workers[1].read(), [b"jobs", b"first"])
@@ -340,8 +350,9 @@ class Cut(Case):
             self.assertEqual(producer.call("LLEN", "jobs"), 1)
 
     def test_workers_that_were_busy_until_their_node_fell_silent_take_no_job(self):
-        """Jobs are pushed only 50 ms after the workers' node freezes, as in a queue that gets
-        twenty jobs a second."""
+        """Workers are blocked in BRPOP through a proxy whose node freezes. Jobs pushed only 50 ms
+        later, as in a queue with twenty jobs a second, must stay in the queue and not be popped for
+        those workers."""
         self.form_shards(1, node_timeout_ms=NEVER_MS)
         workers = [connect(self.entry, PINNED) for _ in range(3)]
         producer = connect(self.primary, PINNED)
@@ -373,7 +384,8 @@ class Cut(Case):
         wait_blocked(self.primary)
         producer.pipeline([("SELECT", PINNED), ("BLPOP", "nothing", 0.02)])
         for count in range(400):
-            # Send the sleeps faster than the primary runs them, so that all of its turns are slow.
+            # Send DEBUG SLEEP faster than the primary runs it, so that every turn of the primary is
+            # slow.
             producer.send("DEBUG", "SLEEP", 0.025)
             if count == 10:
                 producer.send("LPUSH", "jobs", "job")
@@ -384,9 +396,9 @@ class Cut(Case):
         self.assertEqual(worker.read(), [b"jobs", b"job"])
 
     def test_a_hop_that_its_node_has_given_up_takes_no_job(self):
-        """The proxy gives up a blocked worker's connection to the primary, which must then pop no
-        job for it. The TCP reset never reaches the primary, and the proxy's node keeps answering on
-        the bus."""
+        """After the proxy has abandoned its connection to the primary for a client in BRPOP, the
+        primary must pop no element for that client. This must hold although the TCP reset never
+        reaches the primary, and the proxy's node keeps answering on the bus."""
         self.form_shards(1, wired=True, proxy_timeout=500, node_timeout_ms=NEVER_MS)
         workers = [connect(self.entry, PINNED) for _ in range(4)]
         for worker, queue in zip(workers, ["during", "after"] * 2):
@@ -411,7 +423,8 @@ class Cut(Case):
         wait_blocked(self.primary, 3)
         producer = connect(self.primary, PINNED)
         with outages.without_power(self.entry):
-            # Wait until the kernel has given up the dead node's sockets.
+            # Use BLPOP as a sleep, until the kernel has discarded the sockets of the node that lost
+            # power.
             producer.call("BLPOP", "nothing", 3)
             producer.call("LPUSH", "jobs", 1, 2, 3)
         self.entry.start()
@@ -492,8 +505,9 @@ class Cut(Case):
         self.assertIn("and answers other nodes", self.entry.log())
 
     def test_a_subscriber_is_closed_if_a_node_lives_briefly_behind_a_cut(self):
-        """A node runs briefly while it is cut off from the proxy, and exits before any gossip
-        mentions it. After a restart it has published no message."""
+        """A node starts while it is cut off from the proxy, publishes a message, and exits before
+        any gossip mentions it. The proxy must close its subscriber, which has missed the message.
+        That holds even if the node restarts, and its new process has published nothing."""
         self.form_shards(2, wired=True, proxy_timeout=1500, node_timeout_ms=NEVER_MS)
         other, = self.cluster.replicas_of(self.primary)
         third = self.primary.client()
@@ -526,8 +540,9 @@ class Cut(Case):
         self.assertEqual(subscriber.read_until_closed(), b"")
 
     def test_a_subscriber_learns_of_a_publisher_that_crashes_right_after_its_start(self):
-        """The subscriber's node is paused. Its host accepts the publisher's bus link, but the node
-        does not authenticate with the cluster secret."""
+        """A node starts, publishes a message and crashes, all while the subscriber's node is
+        frozen. The frozen node's kernel accepts the bus link, but the link is never authenticated.
+        The subscriber must be disconnected, so that it knows that it may have missed a message."""
         self.form_shards(2, proxy_timeout=2000, node_timeout_ms=NEVER_MS, cluster_secret="sesame")
         other, = self.cluster.replicas_of(self.primary)
         subscriber = self.subscribe()

@@ -1,4 +1,5 @@
-"""A long write reaches replicas and the AOF from the buffer that it was encoded in."""
+"""Tests very large writes, which go to replicas and the AOF directly from the buffer in which they
+were encoded."""
 import hashlib
 import os
 

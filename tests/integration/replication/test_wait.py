@@ -1,4 +1,5 @@
-"""WAIT counts only replicas that are members, and only writes that still exist."""
+"""Tests that WAIT counts no replica that the cluster has forgotten, and confirms no write that a
+full sync has discarded."""
 import eirtest
 from eirtest import wait_until
 
@@ -22,7 +23,8 @@ class Wait(eirtest.TestCase):
 
         old.call("REPLICAOF", "NO", "ONE")
         other.call("REPLICAOF", "127.0.0.1", old.port)
-        # Advance the replication offset beyond that of the discarded writes.
+        # Advance the replication offset beyond that of the writes that the full sync has discarded.
+        # A WAIT that only compared offsets would now wrongly confirm them.
         old.call("SET", "filler", "x" * 1000)
         eirtest.wait_replicated(old)
         self.assertIsNone(old.call("GET", "discarded"))

@@ -294,7 +294,8 @@ class BetweenTwoWrites(Case):
     def test_a_reader_on_a_replica_sees_neither_stream_nor_sync(self):
         primary, replica = self.start_pair()
         caller = begin(replica, "EVAL", GATE + "return redis.call('get', 'before')", 0)
-        # Change the replication id twice, so that the primary's former replication id changes too.
+        # Force a full sync. The replication id is changed twice, because the primary also remembers
+        # its previous id.
         primary.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2)
         primary.call("CLIENT", "KILL", "TYPE", "replica")
         primary.call("SET", "before", "new")
@@ -385,7 +386,7 @@ class WithALog(Case):
         server = self.start_server()
         caller = between_writes(server)
         server.signal(signal.SIGSTOP)
-        time.sleep(10.1)  # longer than the timeout for a stalled disk
+        time.sleep(10.1)  # stay paused for longer than it takes for a disk to count as stalled
         server.signal(signal.SIGCONT)
         release(server)
         self.assertEqual(caller.read(), "OK")

@@ -160,8 +160,8 @@ class Roles(Case):
 
     def test_sigterm_hands_over_without_the_script(self):
         primary, replica = self.start_shard(save=(3600, 1), shutdown_timeout=1)
-        # Forbid syncs: if the stopping primary got its successor's data, it would still have them
-        # after its restart.
+        # Keep the stopping primary from syncing with its successor. Otherwise it would restart with
+        # the successor's data, and not with its own, which the test wants to check.
         replica.call("ACL", "SETUSER", "default", "-psync", "-sync")
         with between_writes(primary):
             self.assertEqual(primary.stop(), 0)

@@ -10,7 +10,8 @@ GLOBALS = """_G _VERSION __redis__err__handler __server__err__handler ARGV KEYS 
     pairs pcall rawequal rawget rawset redis select server setmetatable string struct table tonumber
     tostring type unpack xpcall""".split()
 
-# Follows every way from the globals to a table, and tries every way to write to it.
+# A Lua script that visits every table that is reachable from the globals, and tries every way to
+# modify each.
 WRITABLE = """
 local seen, count, open = {[KEYS] = true, [ARGV] = true}, 0, {}
 local writes = {

@@ -61,7 +61,9 @@ class Scripts(script_stories.Stories):
         for server in self.start(), node:
             client = server.client()
             for name in client.call("COMMAND", "LIST"):
-                if name == b"migrate":  # MIGRATE would use the test's arguments as an address
+                # Skip MIGRATE, which would take the test's dummy arguments for an address to
+                # connect to.
+                if name == b"migrate":
                     continue
                 self.assertEqual(client.call("EVAL", """
                     redis.call('set', 'written', 1)

@@ -76,7 +76,9 @@ class LoggingIn(Users):
         taken = self.start_server().port
         self.assertEqual(self.admin.ask("CONFIG", "SET", "requirepass", "y", "port", taken).code,
                          "ERR")
-        self.admin.call("CONFIG", "SET", "requirepass", "")  # requirepass is empty already
+        # Requirepass is empty already, so this CONFIG SET must not change the default user's
+        # password.
+        self.admin.call("CONFIG", "SET", "requirepass", "")
         self.assertEqual(self.admin.ask("AUTH", "y").code, "WRONGPASS")
         self.assertEqual(self.admin.call("AUTH", "x"), "OK")
 

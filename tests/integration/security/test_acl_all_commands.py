@@ -49,7 +49,8 @@ class Rows(eirtest.TestCase):
             self.change("~* &* +@all -%s %s (~* &*)" % (rule, ways))
             shortest = (name.split("|") + ["1"] * 9)[:arities[name]]
             requests = self.requests(name) + [shortest]
-            # Name the server's own address, so that a command which wrongly runs reaches no other.
+            # Give these commands the server's own address, so that they contact no other server if
+            # the ACL fails to block them.
             if name in ("migrate", "replicaof", "slaveof"):
                 requests = [[name, "127.0.0.1", self.server.port, *words[3:]] for words in requests]
             self.admin.call("CONFIG", "RESETSTAT")

@@ -221,7 +221,8 @@ class Guarded(eirtest.Server):
 @eirtest.needs_release(1)
 class Upgrade(Case):
     def roll(self, cluster, writer, **options):
-        """Each node is restarted while it is a replica, and then takes over."""
+        """Restarts all nodes one by one: as the current build if `options` are given, otherwise as
+        the old release. A failover in each shard lets every node restart while it is a replica."""
         for primary in cluster.primaries():
             replica = cluster.replicas_of(primary)[0]
             for node in replica, primary:

@@ -49,7 +49,8 @@ class WaysIn:
     none of those nodes has got any data."""
 
     def form(self):
-        """A cluster that has changed its credential, with private data of every kind."""
+        """Starts a cluster, changes the credential that admits its members, and stores every kind
+        of data that must not leak to other nodes."""
         cluster = eirtest.Cluster(shards=1, replicas=2, repl_diskless_sync_delay=0,
                                   node_timeout_ms=3000)
         self._servers += cluster.nodes

@@ -70,13 +70,14 @@ class Clusters(ClusterCase):
             subprocess.run([*tool, "reshard", first, "--cluster-from", ends[0], "--cluster-to",
                             ends[1], "--cluster-slots", "2", "--cluster-yes", "--cluster-pipeline",
                             "10"], check=True)
-        self.fail_over(cluster)  # fail over to Valkey,
+        self.fail_over(cluster)  # fail over from Eir to Valkey
         self.fail_over(cluster)  # then fail over from Valkey back to Eir
         self.assertEqual(eirtest.read_slots(cluster, keys), before)
 
     def test_the_tls_port_is_known_from_the_first_answer_on(self):
         one, other = (self.start_encrypted(cluster_enabled="yes") for _ in range(2))
-        # Drop PINGs, because a PING would tell this node the TLS port too.
+        # Make the first node drop incoming PINGs, so that it can learn the other node's TLS port
+        # only from the answer to its MEET.
         one.call("DEBUG", "DROP-CLUSTER-PACKET-FILTER", 0)
         other.call("CLUSTER", "ADDSLOTS", 0)
         one.call("CLUSTER", "MEET", "127.0.0.1", other.port)
@@ -121,7 +122,7 @@ class Clusters(ClusterCase):
         one.call("DEBUG", "CLUSTERLINK", "KILL", "TO", slow_id)
         wait_until(lambda: has_links_to(one, [slow.port]))
         created = outbound_links()
-        time.sleep(1.5)  # longer than the timeout for connecting a bus link
+        time.sleep(1.5)  # stall the TLS handshake for longer than a bus link's connect timeout
         slow.signal(signal.SIGCONT)
         with slow.client() as subscriber:
             subscriber.call("SUBSCRIBE", "news")
@@ -265,7 +266,8 @@ class Clusters(ClusterCase):
 
 
 def has_links_to(client, ports):
-    """Whether the node is connected to every node, at the bus ports of these client ports."""
+    """Whether CLUSTER NODES shows a connected bus link to each node whose client port is in
+    `ports`."""
     lines = client.call("CLUSTER", "NODES").decode().splitlines()
     return all(any("@%d" % (port + eirtest.BUS_OFFSET) in line and " connected" in line
                    for line in lines) for port in ports)

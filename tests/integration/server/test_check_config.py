@@ -1,4 +1,5 @@
-"""eir-server --check-config agrees with a start, and changes nothing."""
+"""Tests that eir-server --check-config accepts and refuses the same configurations as a real start,
+and has no side effects."""
 import concurrent.futures
 import fcntl
 import grp
@@ -126,7 +127,8 @@ class Check(eirtest.TestCase):
         self.assertEqual(run(self.place, "--dir", "closed", "--check-config", prefix=prefix)[0], 0)
 
     def starts(self, folder, port, words):
-        """True when the server serves, and False when it exits first."""
+        """Starts a server with the arguments `words`. Returns True once it answers commands, and
+        False if it exits before that."""
         server = subprocess.Popen([*UNPRIVILEGED, eirtest.eir_server(), *words], cwd=folder,
                                   stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
 
@@ -257,13 +259,16 @@ class Check(eirtest.TestCase):
         base = next(pathlib.Path(server.folder).glob("appendonlydir/*.base.*"))
         manifest = next(base.parent.glob("*.manifest"))
         self.addCleanup(signal.signal, signal.SIGIO, signal.signal(signal.SIGIO, signal.SIG_IGN))
-        # A file lease holds the check in its open() of the manifest, until the file is closed here.
+        # Make --check-config block when it opens the AOF manifest, so that the server can rewrite
+        # its AOF meanwhile. A Linux file lease (F_SETLEASE) blocks that open() until the test
+        # closes the file.
         with concurrent.futures.ThreadPoolExecutor() as pool, manifest.open() as held:
             fcntl.fcntl(held, fcntl.F_SETLEASE, fcntl.F_WRLCK)
             check = pool.submit(run, server.folder, *server.process.args[1:], "--check-config")
             eirtest.wait_until(lambda: fcntl.fcntl(held, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
-            # Replace the manifest with a copy that has no file lease, so that the server does not
-            # block when it opens the manifest too.
+            # The test's file lease (F_SETLEASE) now blocks --check-config as it opens the AOF
+            # manifest. Replace the manifest with a copy, so that the lease does not block the
+            # running server too.
             manifest.unlink()
             manifest.write_text(held.read())
             server.call("BGREWRITEAOF")

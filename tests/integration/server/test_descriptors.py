@@ -19,8 +19,8 @@ from web.pages import ask
 
 LIMIT, RESERVED = 160, 32
 FLOOD = LIMIT + 20
-# A descriptor limit that leaves none free: stdin, stdout, stderr and the log file's spare
-# descriptor.
+# A limit of open files under which the server can open nothing more. The four allowed descriptors
+# are taken by stdin, stdout, stderr and a spare for the log file.
 NONE_LEFT = 4
 DISK_DEADLINE_SECONDS = 10
 

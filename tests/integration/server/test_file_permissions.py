@@ -105,8 +105,9 @@ class Locks(Place):
             self.assertIn("make sure that no other server uses these files", server.log())
 
     def test_only_a_snapshot_in_the_making_is_locked_and_not_by_a_shared_lock(self):
-        """SMB enforces file locks: a shared lock blocks its holder's writes, and an exclusive lock
-        blocks readers."""
+        """The server must lock a snapshot in progress exclusively, and must not lock its
+        incremental AOF file. The reason is that SMB file systems enforce locks: a shared lock
+        blocks its holder's writes, and an exclusive lock blocks readers."""
         server = self.start_server(appendonly="yes")
         server.call("SET", "k", "v")
         server.begin_endless_save()

@@ -14,7 +14,7 @@ UNSAVED = "Error trying to save the DB, can't exit."
 
 class Stops(eirtest.TestCase):
     def start_pair(self, **options):
-        """A primary and a replica that is up."""
+        """Starts a primary and a replica, and returns both once the replication link is up."""
         options = {"save": [""], "repl_diskless_sync_delay": 0, "shutdown_timeout": 120, **options}
         primary = self.start_server(**options)
         replica = self.start_server(replicaof=("127.0.0.1", primary.port))
@@ -211,7 +211,9 @@ class Exit(EncryptedCase):
                     server = start(pidfile="eir.pid", enable_debug_command="yes", **options)
                     server.call("DEBUG", "POPULATE", 200000)  # freeing these keys slows the exit
                     with server.client() as client:
-                        for _ in range(100):  # a busy connection moves to an I/O thread
+                        # Keep the connection busy, so that it moves to an I/O thread if the server
+                        # has any.
+                        for _ in range(100):
                             client.call("PING")
                         client.send("SHUTDOWN", "NOSAVE")
                         self.assertEqual(client.read_until_closed(), b"")

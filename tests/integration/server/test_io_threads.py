@@ -184,9 +184,10 @@ class FullQueues(eirtest.TestCase):
 class Replicas(eirtest.TestCase):
     @eirtest.quiet
     def test_no_reply_overtakes_its_write_on_the_way_to_a_replica(self):
-        """The main thread gets the CPU only while its I/O thread and this test are idle. So if a
-        reply can be sent before its write is replicated, that happens here. The primary is paused
-        after each reply, and the replica must still get the write."""
+        """Checks that an I/O thread sends no reply before the write has been sent to the replica.
+        To provoke that race, the main thread gets the CPU only while the I/O thread and this test
+        are idle. The primary is frozen after each reply, and the replica must still get the
+        write."""
         primary = self.start_server(repl_diskless_sync_delay=0, io_threads=2,
                                     io_threads_always_active="yes")
         replica = self.start_server(replicaof=("127.0.0.1", primary.port))
@@ -278,7 +279,9 @@ class Options(eirtest.TestCase):
     def test_a_thread_that_cannot_start_is_a_warning(self):
         server = self.start_server(io_threads=1, io_threads_always_active="yes")
         with server.client() as client:
-            client.call("CONFIG", "SET", "io-threads", 4)  # the next request starts a thread
+            # The server starts an I/O thread only at the next request. By then the test has lowered
+            # the limit of open files, so that this fails.
+            client.call("CONFIG", "SET", "io-threads", 4)
             limits = resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE)
             resource.prlimit(server.process.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
             self.assertEqual([client.call("PING") for _ in range(3)], ["PONG"] * 3)

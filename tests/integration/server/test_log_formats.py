@@ -4,7 +4,8 @@ import json
 import eirtest
 
 LOG = "redis.log(redis.LOG_WARNING, ARGV[1])"
-# The last text is longer than a log line, which then ends within a character.
+# The texts to log. The last one is too long for a log line, so that it is truncated in the middle
+# of a UTF-8 character.
 TEXTS = [b"\xff", b'quote " and \\', b"two\nlines", "é€".encode(), b"x" + "€".encode() * 400]
 
 

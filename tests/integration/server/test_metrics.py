@@ -30,11 +30,12 @@ def names_of(part):
 
 
 def documented(page):
-    """The rows of a page of the reference, as (pattern of a name, the other cells)."""
+    """Reads the tables in a page of the reference documentation. Returns a pair for each documented
+    name: a regular expression that matches it, and the other cells of its row."""
     with open(os.path.join(REFERENCE, page), encoding="utf-8") as file:
         rows = [line.split(" | ") for line in file if line.startswith("| `")]
-    # The reference writes the variable part of a name in capitals, as in eir_slow_turns_N. Turn
-    # that part into a wildcard.
+    # The pages in docs/reference write the variable part of a name in capitals, as in
+    # eir_slow_turns_N. Turn that part into a wildcard.
     return [(re.sub(r"[A-Z]+", r"\\w+", name), cells[1:])
             for cells in rows for name in re.findall(r"`(\w+)", cells[0])]
 
@@ -158,8 +159,8 @@ class Metrics(MetricsCase):
         if PROMTOOL:
             done = subprocess.run([PROMTOOL, "check", "metrics"], input=text.encode(),
                                   capture_output=True, timeout=60, check=False)
-            # promtool exits with 3 if it dislikes metric names, which we did not choose, and with 1
-            # if it cannot parse the page.
+            # Accept promtool's exit status 3, which means that it dislikes metric names that Eir
+            # did not choose. A page that it cannot parse gives status 1.
             self.assertIn(done.returncode, (0, 3), done.stderr)
 
     def test_time_that_writes_stand_alone(self):
@@ -174,7 +175,8 @@ class Metrics(MetricsCase):
 
     def test_slow_turns_are_counted_by_their_cause(self):
         server = self.start_with_pages()
-        # Each sleep is long enough to be the longest part of its turn, even on a busy machine.
+        # Cause two slow turns. Each sleep is long enough to be the longest part of its turn, even
+        # on a busy machine, so that DEBUG SLEEP is reported as the cause.
         server.call("DEBUG", "SLEEP", 0.2)
         server.call("DEBUG", "SLEEP", 0.2)
         # Run one more turn: a turn is counted only at its end, after it has produced its replies
@@ -216,8 +218,8 @@ class Metrics(MetricsCase):
             if not own.match(name):
                 self.assertEqual(ours.types.get(name), kind, name)
         for name, samples in theirs.samples.items():
-            # The exporter's redis_instance_info has no redis_mode for a Valkey server, so it is
-            # skipped too.
+            # Also skip the metric redis_instance_info, because the exporter leaves out its
+            # redis_mode for a Valkey server.
             if own.match(name) or name == "redis_instance_info":
                 continue
             for labels, value in samples:

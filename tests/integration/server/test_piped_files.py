@@ -1,4 +1,5 @@
-"""Configuration and ACL files in the forms that editors save and that shells pipe."""
+"""Tests reading configuration and ACL files from pipes, and in the text formats that various
+editors save."""
 import os
 import pathlib
 import threading
@@ -14,7 +15,8 @@ USERS = "user default off\nuser app on >secret ~* +@all\n"
 
 class Pipes(EncryptedCase):
     def pipe_with(self, name, text):
-        """A FIFO that is written once: whoever opened it again would wait for ever."""
+        """Creates a FIFO that delivers `text` once, and returns its path. A process that opened it
+        a second time would block forever."""
         path = pathlib.Path(self.folder, name)
         os.mkfifo(path)
         threading.Thread(target=path.write_text, args=(text,), daemon=True).start()

@@ -76,7 +76,8 @@ class Probes(PagesCase):
     def test_a_stalled_disk_delays_no_probe(self):
         server = self.start_with_pages()
         server.call("DEBUG", "POPULATE", 10000, "key", 100)
-        # What SAVE writes goes into a pipe, which takes 64 kB until somebody reads it.
+        # Simulate a stalled disk by making SAVE's temporary file a named pipe. SAVE then blocks
+        # after 64 kB, until the test reads the pipe.
         disk = os.path.join(server.folder, "temp-%d.rdb" % server.process.pid)
         os.mkfifo(disk)
         with server.client(timeout=60) as client:
@@ -136,7 +137,8 @@ class Probes(PagesCase):
         wait_until(lambda: first.client().cluster_info()["cluster_state"] == "ok", 30)
         wait_until(lambda: all(node["link"] == "connected"
                                for node in eirtest.cluster_nodes(first.client())))
-        # This request also makes the node check its state.
+        # Fetching /metrics also makes the node check its state, so it notices that the cluster is
+        # up before the other nodes are killed.
         self.assertEqual(ask(first.pages, "/metrics")[0], 200)
         self.assertEqual(ask(first.pages, "/ready")[0], 200)
         for node in others:

@@ -63,7 +63,8 @@ class Page(PagesCase, planner.PlannerCase):
         self.browser.complaints.clear()
 
     def scene(self, name):
-        """Nothing has gone wrong in the page, and it fits a phone."""
+        """Checks that the browser has reported no error, and that the status page fits a phone's
+        screen and a wide one. Saves screenshots if EIR_SCREENSHOTS is set."""
         directory = os.environ.get("EIR_SCREENSHOTS")
         for width, shape in (360, "narrow"), (1200, "wide"):
             for scheme in ("dark", "light") if directory else ("light",):

@@ -1,4 +1,5 @@
-"""A refused option is reported in Valkey's words, and then with what was probably meant."""
+"""Tests that a mistyped option is reported with Valkey's error message, followed by a hint about
+what was probably meant."""
 import subprocess
 
 import eirtest

@@ -1,5 +1,5 @@
-"""cluster-rebalance evens out memory, leaves pinned slots alone, names hot ones, and spreads the
-primaries."""
+"""Tests cluster-rebalance: it evens out the shards' memory, never moves pinned slots, reports hot
+slots, and spreads the primaries over the hosts."""
 import eirtest
 import voters
 from eirtest import wait_until

@@ -1,4 +1,5 @@
-"""CLUSTER SCALE and raised options: the cluster grows and shrinks, or says what it lacks."""
+"""Tests scaling by CLUSTER SCALE and by raising the configured cluster size: the cluster grows or
+shrinks, or reports what it lacks to do so."""
 import eirtest
 import voters
 from eirtest import wait_until
@@ -125,8 +126,9 @@ class Memory(PlannerCase):
         self.expect_shape(cluster, 1, 0)
         (primary,) = [node for node in cluster.nodes if node.call("DBSIZE") > 0]
         (spare,) = [node for node in cluster.nodes if node is not primary]
-        # Lower the spare's memory limit while the leader has a recent report with the old limit.
-        # The leader always has a recent report, because it balances memory.
+        # Lower the spare node's memory limit just before the drain. The leader still has a recent
+        # report of the old limit, since it collects such reports to balance memory. It must
+        # nevertheless move no data to the spare.
         self.limit(spare, 100_000)
         order(primary, "DRAIN")
         wait_plan(asked, state="waiting", reason=lambda text: "memory" in text)

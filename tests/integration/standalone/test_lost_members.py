@@ -81,9 +81,9 @@ class Relays(Case):
 
     @eirtest.long
     def test_a_cut_of_the_client_port_ends_requests_and_loses_no_job(self):
-        """Only the relay's connections to the primary's client port are cut. The relaying node
-        still answers on the bus, so the primary still pops jobs for the relayed clients in
-        BRPOP."""
+        """Cuts only the relay's connections to the primary's client port. The relaying node still
+        answers on the bus, so the primary still pops list elements for relayed clients that wait in
+        BRPOP. No element may be lost."""
         self.start(cluster_node_timeout=60000)
         worker, leaver, writer = (Client(self.lost.options["primary-port"], timeout=90)
                                   for _ in range(3))
@@ -93,8 +93,8 @@ class Relays(Case):
         wait_until(lambda: blocked_count(self.primary) == 2)
         with self.without_goodbyes():
             leaver.close()
-            # Pause for three seconds, so that the hop of the client `writer` times out after the
-            # other hops.
+            # Wait three seconds before `writer` sends, so that its relayed connection to the
+            # primary times out after those of the other clients.
             self.primary.call("BLPOP", "nothing", 3)
             writer.send("SET", "k", "old")
             self.assertEqual(writer.read_until_closed(), b"")
@@ -120,8 +120,9 @@ class Relays(Case):
         self.assertEqual(Client(self.lost.options["primary-port"]).call("PING"), "PONG")
 
     def test_a_client_that_comes_after_a_quiet_time_gets_a_new_wait(self):
-        """A later client waits for the lost primary anew: without clients, the relay cannot know
-        whether the primary was back meanwhile."""
+        """One client's wait for an unreachable primary times out. A client that connects some time
+        later must get a full wait of its own: while it has no clients, the relay cannot know
+        whether the primary has been back."""
         self.start(cluster_node_timeout=60000)
         port = self.lost.options["primary-port"]
         with self.without_goodbyes():
@@ -192,7 +193,8 @@ class Listeners(Case):
 
     def test_short_gaps_in_the_lease_close_none(self):
         """The primary loses its lease briefly, several times. Subscribers and caching clients must
-        stay connected, although one gap as long as the whole series would close them."""
+        stay connected. They would be closed if the primary were without a lease for that whole
+        time."""
         self.start(cluster_node_timeout=60000)
         listeners = self.listen(self.primary, "k")
         subscriber, cache = listeners[0], listeners[-1]

@@ -77,7 +77,8 @@ class Relaying(RelayCase):
         wait_until(lambda: field(self.primary, "pubsub_clients") == 0)
         wait_until(lambda: field(self.replica, "eir_relay_clients") == 0)
 
-        # As in a connection pool, all clients connect before the first one is answered.
+        # Open many connections before using any, as a connection pool does. The relay must serve
+        # them all.
         pool = [door(self.replica) for _ in range(300)]
         for client in pool:
             client.send("INCR", "pool")
@@ -92,7 +93,8 @@ class Relaying(RelayCase):
         self.assertEqual(door(self.replica).call("GET", "a"), b"2")
         self.replica.call("SCRIPT", "KILL")
 
-        # The relaying node receives a full sync.
+        # Force a slow full sync of the replica, and check that it still relays clients to the
+        # primary meanwhile.
         self.primary.call("DEBUG", "POPULATE", 2000)
         self.primary.call("CONFIG", "SET", "rdb-key-save-delay", 100000)
         self.primary.client().pipeline([("DEBUG", "CHANGE-REPL-ID")] * 2
@@ -135,7 +137,8 @@ class Relaying(RelayCase):
                        (seen[-1] > MIB // 8 and seen[-5:] == [seen[-1]] * 5))
             self.assertLess(field(self.replica, "used_memory") - before, 12 * MIB)
 
-        # A client that has closed its side, and does not read.
+        # A relayed client closes its sending side and does not read for a while. It must not hold
+        # up other clients, and must still get all its replies.
         reader = door(self.replica)
         # Send PING first, so that the client is already relayed to the primary. The relay then does
         # not take its half-closed socket as a sign that it has given up.
@@ -148,7 +151,8 @@ class Relaying(RelayCase):
             self.assertTrue(reader.read() == value)
         self.assertEqual(reader.read_until_closed(), b"")
 
-        # A primary that does not read.
+        # Block the client in BLPOP, so that the primary stops reading its requests. The relay must
+        # stall, and deliver all of them once BLPOP has returned.
         writer = door(self.replica)
         writer.send("BLPOP", "go", 0)
         sender = threading.Thread(target=writer.send_bytes, args=(encode("EXISTS", value) * 64,))
@@ -198,7 +202,8 @@ class SlowReader(threading.Thread):
             self.hurries.wait(0.25)
 
     def finish(self):
-        """Reads the rest at full speed, and returns how many expected bytes never arrived."""
+        """Makes the slow client read its remaining replies at full speed. Returns how many expected
+        bytes never arrived."""
         self.hurries.set()
         self.join(60)
         return 8 * (len("$%d\r\n\r\n" % MIB) + MIB) + len("+OK\r\n") - self.size
@@ -226,8 +231,8 @@ class Stalls(RelayCase):
 
     @eirtest.long
     def test_only_a_client_that_reads_nothing_is_closed_and_only_after_its_primary(self):
-        """This test runs all its cases during one wait, since the relay's timeout is half a
-        minute."""
+        """The relay closes a client that reads nothing only after half a minute. So this test sets
+        up all its kinds of client first, and waits for that timeout once."""
         gets, login = encode("GET", "big") * 32, {"password": "sesame"}
         self.start_with_value(loop_backend="epoll")
         draining = self.stall(gets, **login)
@@ -240,7 +245,8 @@ class Stalls(RelayCase):
         paused = self.stall(gets, **login)
         slow.append(SlowReader(door(self.replica, **login)))
         killed = self.stall(gets, **login)
-        # A client needs no login to pile up replies: each of these requests gets an error.
+        # Test an unauthenticated client too. It can also pile up unread replies, because each of
+        # its requests gets an error.
         stranger = self.stall(b"GET a\r\n" * 60000)
         quitter = self.stall(encode("GET", "big") + encode("QUIT"), **login)
         seen = []
@@ -337,7 +343,9 @@ class Failovers(RelayCase):
         client = door(self.replica)
         client.send("SET", "abandoned", 1)
         wait_until(lambda: field(self.replica, "eir_relay_waiting_clients") == 1)
-        time.sleep(0.2)  # wait, so that the relay does not take the close for a half-close
+        # Wait before closing. The relay takes a close right after a request for a half-close by a
+        # client that still wants its reply.
+        time.sleep(0.2)
         client.close()
         wait_until(lambda: field(self.replica, "eir_relay_waiting_clients") == 0)
         self.assertEqual(field(self.replica, "eir_relay_failures"), 0)
@@ -407,7 +415,8 @@ class Logins(RelayCase):
         for kind in range(3):
             self.assertIn(b"has not proved that it is a member", forge(self.primary, kind=kind))
         self.assertEqual(field(self.primary, "eir_relay_refusals"), 3)
-        # A relay's handshake sent to primary-port is treated as an ordinary client request.
+        # A client must not be able to pose as a relay by sending the relay's handshake to
+        # primary-port. There it is an ordinary request, and gets an error.
         for node in self.replica, self.primary:
             client = door(node)
             client.send_bytes(HELLO)
@@ -495,8 +504,8 @@ class Encryption(RelayCase):
         wait_until(lambda: str(door(self.replica, tls=self.alice).ask("PING"))
                    == "ERR The primary has no tls-port")
 
-    # Needs a quiet machine: if a new client takes over 100 ms to close, the relay takes it to have
-    # given up.
+    # This test needs an idle machine. Its client must half-close the connection within 100 ms of
+    # its request, or the relay may assume that the client no longer wants the reply.
     @eirtest.quiet
     def test_only_tls_and_no_password(self):
         self.shard = self.new_shard(each=lambda index: {"primary_port": eirtest.free_port()},
@@ -545,9 +554,9 @@ class Hosts(eirtest.TestCase):
         here, there = primary.machine, replica.machine
 
         self.assertEqual(here.cli("127.0.0.1", 6380, "PING"), "PONG\n")
-        # Each pair is a client's machine and the address that it connects to. In the last two, the
-        # client is on a cluster member's host, from where replication through the ordinary `port`
-        # is allowed.
+        # Protected mode must refuse each of these (client's machine, address) pairs on
+        # primary-port. That includes the last two, whose client is on a cluster member's host and
+        # so is admitted on the ordinary port, for replication.
         ways = [(outside, here.address), (outside, there.address), (there, "127.0.0.1"),
                 (there, here.address), (here, there.address)]
         for machine, host in ways:

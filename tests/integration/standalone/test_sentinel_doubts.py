@@ -1,5 +1,5 @@
-"""A node that cannot tell the primary sends every kind of Sentinel client on to the next node, and
-offers no replica that refuses reads."""
+"""Tests sentinel-port on a node that is unsure which node is the primary. Its replies must make
+every kind of Sentinel client try the next node, and must offer no replica that refuses reads."""
 import socket
 import unittest
 
@@ -44,8 +44,8 @@ class Doubts(sentinels.TestCase):
         wait_until(lambda: refuses(removed), 30, "the removed node refuses connections")
         self.assertEqual(pooled.read_until_closed(), b"")
         wait_named([primary, other], primary)
-        # The removed node is not told of its removal. If it accepted connections, it would name the
-        # former primary for ever.
+        # The removed node must keep refusing Sentinel clients after a failover. The cluster no
+        # longer informs it, so it would direct them to the former primary for ever.
         other.call("CLUSTER", "FAILOVER")
         wait_named([primary, other], other)
         self.assertTrue(refuses(removed))
@@ -138,8 +138,9 @@ class Doubts(sentinels.TestCase):
         primary.call("SET", "k", "v")
         eirtest.wait_replicated(primary, 2)
         wait_until(lambda: switched.application().ask("GET", "k").code == "MOVED")
-        # Wait for the replicas' offsets: the message that reports a replica's offset also says that
-        # the replica is in sync.
+        # Before checking the replicas' flags, wait until the Sentinel port shows their current
+        # offsets. The message that reports a replica's offset also says that the replica is in
+        # sync.
         offset = int(primary.client().info("replication")["master_repl_offset"])
         wait_until(lambda: all(int(sentinels.record_of(record)["slave-repl-offset"]) >= offset
                                for record in ask(primary, "REPLICAS", NAME)))

@@ -147,7 +147,9 @@ class Failover(sentinels.TestCase):
             wait_until(lambda: str(ask(old, "CKQUORUM", NAME)).startswith("OK 3")
                        and outages.has_short_lease(old))
             with connect(old, protocol=3) as client:
-                client.send("SUBSCRIBE", "+nothing")  # subscribing keeps the client connected
+                # Subscribe, because a node that knows no primary closes its Sentinel clients unless
+                # they are subscribers.
+                client.send("SUBSCRIBE", "+nothing")
                 client.read_push()
                 with fault(old):
                     wait_until(lambda: named_port(others[0]) not in (None, old.port), 30)

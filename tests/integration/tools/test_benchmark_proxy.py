@@ -1,4 +1,5 @@
-"""eir-benchmark --scenario proxy: every forwarder is measured under every load."""
+"""Tests that eir-benchmark --scenario proxy measures each way to forward requests (proxy-port,
+primary-port, twemproxy) under each kind of load."""
 import json
 import os
 import shutil

@@ -1,4 +1,5 @@
-"""eir-benchmark --scenario sweep: every row runs, and the summary follows from the rows."""
+"""Tests eir-benchmark --scenario sweep: every benchmark in the sweep runs, and the summary agrees
+with their results."""
 import json
 import statistics
 import subprocess

@@ -1,4 +1,5 @@
-"""eir-benchmark --scenario threads: every part runs, and reports only what its cores can tell."""
+"""Tests eir-benchmark --scenario threads: each of its measurements runs, and those that need more
+CPU cores than are available are skipped."""
 import json
 import os
 import subprocess

@@ -126,8 +126,9 @@ class Chaos(unittest.TestCase):
     @eirtest.long
     @eirtest.needs_peer
     def test_a_power_loss_is_no_worse_than_for_sentinel_or_valkey_cluster(self):
-        """In round 2 all hosts lose the end of their AOFs. In the cluster of six hosts, one returns
-        empty."""
+        """Runs round 2 of tools/chaos, in which a power loss cuts off the end of every host's AOF.
+        In the cluster of six hosts, one also returns empty. Both Eir and Valkey must recover
+        without an operator."""
         runs = [self.start("--beside", eirtest.peer("valkey-server"), "--cli", eirtest.eir_cli(),
                            *shape, "--seed", "1", "--only", "2", "--node-timeout", "2", "--json")
                 for shape in (["--shards", "1", "--replicas", "2"], [])]

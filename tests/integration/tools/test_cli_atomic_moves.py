@@ -68,7 +68,8 @@ class AtomicMoves(eirtest.TestCase):
             for node in self.cluster.nodes:
                 node.call("ACL", "SETUSER", "default", "+@all", "-cluster|" + denied)
             if denied == "countkeysinslot":
-                # The tool sends no COUNTKEYSINSLOT to an empty target.
+                # The target must have keys, or eir-cli would not send it the forbidden
+                # COUNTKEYSINSLOT, and this case would test nothing.
                 self.assertGreater(self.target.call("DBSIZE"), 0)
             self.assertNotIn("NOPERM", eir(*self.words(1)))
             self.assertEqual(self.target.call("GET", key_in_slot(slot)), b"v")

@@ -63,7 +63,8 @@ class Local(unittest.TestCase):
         return process
 
     def record(self, pid, started, **more):
-        """A directory as tools/cluster of release 0.2 leaves it."""
+        """Creates the directory of a local one-node cluster, in the format that tools/cluster of
+        release 0.2 wrote."""
         self.write(self.folder, "node-0", "log", text="first\nsecond\n")
         self.write(self.state, text=json.dumps({
             "shards": 1, "replicas": 0, "port": self.port, "form": "seeds",
@@ -200,7 +201,8 @@ class Foreground(Local):
         self.assertTrue(any("Node 0 (port %d) restarted" % self.port in line
                             for line in process.stdout))
         pids = self.column("pid")
-        # Node 1 is not restarted, although it has been down for longer than node 0 was.
+        # The supervisor must not restart node 1, which was ended by the tool's own `kill`. It has
+        # had time to: it has restarted node 0, which crashed later.
         self.assertIsNone(pids[1])
         self.assertNotIn(pids[0], (first, None))
         self.local("pause", "2")

@@ -1,4 +1,5 @@
-"""What the tools answer to typing errors, and the defaults of --cluster."""
+"""Tests the tools' messages for mistyped command lines, and the default values of eir-cli
+--cluster."""
 import os
 import tempfile
 

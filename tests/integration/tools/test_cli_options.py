@@ -160,7 +160,8 @@ class Options(cli.TestCase):
 
 
 class Replies(cli.TestCase):
-    """What a server may answer to a single command."""
+    """Tests how eir-cli handles the various replies that a server may give to a single command,
+    including malformed ones."""
 
     def test_a_malformed_reply_is_an_error(self):
         for reply in (b"HTTP/1.1 400 Bad Request\r\n\r\n", b"$-5\r\n", b"$99999999999999999999\r\n",

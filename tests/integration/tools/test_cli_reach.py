@@ -30,7 +30,8 @@ class PublishedPort(Forwarder):
 
 
 class Side:
-    """Where a tool runs, and the address that its user has for each node."""
+    """The machine on which the test runs eir-cli, and the address by which each node is reached
+    from there."""
 
     def __init__(self, machine, address_of=lambda node: node.address):
         self.machine, self.address_of = machine, address_of
@@ -135,8 +136,8 @@ class PublishedPorts(Containers):
         machine.run("sh", "-c", "ip link add a type veth peer name b; ip link set b up;"
                     "ip address add 10.77.0.1/24 dev a; ip link set a up;"
                     "ip neighbour add 10.77.0.9 lladdr 02:00:00:00:00:09 dev a")
-        # The first node announces no address, so the tool cannot tell that it runs inside the
-        # container.
+        # The first node announces no address. eir-cli then cannot tell that it is itself inside the
+        # nodes' container, and tries the unreachable address that the others announce.
         nodes = [self.start_in(machine, cluster_announce_client_ipv4=address)
                  for address in ("", "10.77.0.9", "10.77.0.9")]
         self.create(inside, nodes)

@@ -11,7 +11,8 @@ BOM = b"\xef\xbb\xbf"
 
 
 class Session:
-    """A client whose standard input stays open."""
+    """An eir-cli process whose standard input stays open, so that a test can send it lines one at a
+    time."""
 
     def __init__(self, test, server, *words):
         self.process = subprocess.Popen(

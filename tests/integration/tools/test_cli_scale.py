@@ -1,4 +1,5 @@
-"""eir-cli --cluster scale and drain, and what check says about the shape."""
+"""Tests eir-cli --cluster scale and drain, and what --cluster check reports about the wanted
+numbers of shards and replicas."""
 import json
 
 import eirtest

@@ -74,7 +74,7 @@ class Snapshots(cli.TestCase):
     def test_functions_are_in_the_file(self):
         for server in self.servers(repl_diskless_sync_delay=0):
             if isinstance(server.client().ask("FUNCTION", "LOAD", FUNCTION), eirtest.ReplyError):
-                continue  # a server without functions
+                continue  # skip a server that does not support FUNCTION LOAD
             self.ours(server, "--functions-rdb", self.path)
             self.assertIn(b"register_function", self.read())
 

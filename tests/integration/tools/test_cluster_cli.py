@@ -41,7 +41,8 @@ class TestCase(eirtest.TestCase):
         return nodes
 
     def document(self, *words, status=0):
-        """Standard output as a program reads it: one document and nothing else."""
+        """Runs eir-cli with --json, and returns its parsed output. Standard output must be exactly
+        one JSON document."""
         done = run(eirtest.eir_cli(), *words, "--json")
         self.assertEqual(done.status, status, done)
         return json.loads(done.out)
@@ -233,7 +234,8 @@ class Truth(TestCase):
     def test_a_host_that_answers_no_syn_is_left_out_and_the_status_says_so(self):
         gone = self.create(cluster_node_timeout=1000)[2]
         gone.vanish()
-        # A listener whose queue is full drops further SYNs.
+        # Simulate a host that does not answer: fill a listener's accept queue, so that the kernel
+        # drops further SYNs.
         self.enterContext(socket.create_server(("127.0.0.1", gone.port), backlog=0))
         for _ in range(3):
             filler = self.enterContext(socket.socket())

@@ -290,7 +290,8 @@ class Isolation(Local):
         self.assertEqual(call(new, "SET", "a", 1), "OK")
         self.assertIn(b"silence=1", call(new, "CLUSTER", "INFO"))
         self.assertRaisesRegex(eirtest.ReplyError, "CLUSTERDOWN", call, old, "SET", "a", 2)
-        # The old primary stays isolated when it restarts, and when another node does.
+        # The former primary must stay isolated from the cluster after its own restart, and after
+        # the restart of another node.
         call(old, "CONFIG", "REWRITE")
         self.assertFalse(self.local("restart", old["port"])["in_sync"])
         self.assertFalse(self.local("start", old["port"])["in_sync"])
@@ -307,8 +308,9 @@ class Isolation(Local):
         self.assertTrue(self.local("restart", old["port"])["in_sync"])
 
     def test_the_failover_does_not_wait_for_the_node_timeout(self):
-        """Isolates a primary whose node number is higher than its replica's. The node timeout is so
-        long that the tool's `wait` would give up first."""
+        """Isolates a primary whose node number is higher than its replica's, and expects a
+        failover. The node timeout is ten minutes, so `eir-cli --cluster local wait` would give up
+        if the failover waited for it."""
         nodes = self.up("--option", "cluster-node-timeout=600000")
         if owner(nodes, "a")["node"] < next(node["node"] for node in nodes
                                             if node["primary_id"] == owner(nodes, "a")["id"]):
@@ -333,8 +335,8 @@ class Isolation(Local):
         self.assertTrue(self.local("start", 0)["in_sync"])
 
     def test_the_nodes_of_one_start_give_up_on_an_isolated_primary_together(self):
-        """`start all` must wait for the five nodes that are not isolated at the same time. Waiting
-        for each in turn would exceed the timeout."""
+        """While one primary is isolated, `start all` must wait for the other five nodes in
+        parallel. Waiting for one after another would exceed the timeout."""
         self.up()
         self.local("isolate", "primary:0")
         self.local("kill", "all")

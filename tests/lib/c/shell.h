@@ -25,7 +25,8 @@ struct shell {
     bool are_syncs_stalled; /* background syncs are held back while this is set */
     bool is_in_turn;
     bool has_exited;
-    /* Optional. Sees each effect first, and returns true if the shell is not to perform it. */
+    /* An optional callback that gets each of the node's effects before the shell performs it. If it
+     * returns true, the shell skips that effect. */
     bool (*intercept)(struct shell *shell, struct node_effect *effect);
 };
 
@@ -80,7 +81,8 @@ static inline void shell_turn(struct shell *shell, const struct node_input *inpu
     shell_turn_of(shell, input, input != NULL);
 }
 
-/* Runs one job, even if the disk is stalled. Returns false if there is none. */
+/* Runs one of the node's background jobs, even if the simulated disk is stalled. Returns false if
+ * no job is queued. */
 static inline bool shell_step(struct shell *shell)
 {
     struct node_input input;
@@ -141,7 +143,8 @@ static inline void shell_configure(struct config *config, const char *lines)
     config_error_fini(&error);
 }
 
-/* Returns options for shell_init, whose node becomes the owner of their configuration. */
+/* Returns node options for shell_init, with a configuration parsed from `lines`. The node that is
+ * created with them owns that configuration. */
 static inline struct node_options shell_options(const char *lines)
 {
     struct config *config = config_create();
@@ -175,9 +178,9 @@ static inline connection_number shell_connect(struct shell *shell)
     return node_accept(shell->node, CONNECTION_CLIENT, &names, shell_clock(shell));
 }
 
-/* Starts a node with an AOF and clients, and runs it until it has loaded its data or has exited. A
- * stalled memory disk cannot hold up a turn, so inline writes are off unless `lines` ask for them.
- */
+/* Starts a node with an AOF and clients, and runs it until it has loaded its data or has exited.
+ * aof-inline-writes is off unless the configuration in `lines` turns it on, because a stalled
+ * in-memory disk cannot block the event loop. */
 static inline void shell_start_with(struct shell *shell, struct memory_disk *disk,
                                     const char *lines, bool saves_events)
 {

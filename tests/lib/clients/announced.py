@@ -17,7 +17,8 @@ from eirtest import wait_until
 
 DRIVERS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "announced_clients")
 WITH_GLIDE = ("@valkey/valkey-glide@2.5.2", "redis@5.12.5")
-# node-redis 5 follows no failover until the old primary is back, whichever server it talks to.
+# The npm packages of each Node.js client library. node-redis is at version 6, because version 5
+# follows no failover until the old primary is back, with Eir or any other server.
 NODE_PACKAGES = {"ioredis": frameworks.PACKAGES, "node-redis": ("redis@6.4.0",),
                  "glide": WITH_GLIDE}
 NAMES = ("redis-py", "go-redis", *NODE_PACKAGES)
@@ -50,7 +51,7 @@ class Driver(frameworks.Program):
         self.name = name
         # The client program's output: for each first word of a line, the remainders of those lines.
         self.said = collections.defaultdict(list)
-        self.others = []  # lines that no driver prints: what a library logs, or a crash
+        self.others = []  # the program's other output, such as a library's log or a crash
         super().__init__([*command, str(port)], environment)
 
     def read(self):
@@ -77,8 +78,8 @@ class Driver(frameworks.Program):
         print("scan", file=self.process.stdin, flush=True)
 
     def end_scan(self):
-        """Waits for the driver's scan to end. Returns the keys found, and the number of the first
-        write after the scan."""
+        """Waits until the client program has finished scanning the keys. Returns the keys found,
+        and the sequence number of its first write after the scan."""
         self.wait(lambda: self.said["scanned"], "the scan has ended")
         return set(self.said["found"]), self.numbers("scanned")[0]
 

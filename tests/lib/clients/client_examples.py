@@ -1,4 +1,5 @@
-"""The programs of docs/clients.md, each against a cluster such as the page starts."""
+"""Runs each example program of docs/clients.md against a cluster like the one that the page tells
+its reader to start."""
 import pathlib
 import re
 import signal
@@ -28,8 +29,8 @@ class TestCase(eirtest.TestCase):
         return str(path)
 
     def expect_greeting(self, command):
-        """Checks that the command prints "hello", also while the key's primary hangs and has not
-        been replaced yet."""
+        """Checks that the example program `command` prints "hello". It must do so even if it starts
+        while its key's primary hangs and has not been replaced yet."""
         self.assertEqual(subprocess.check_output(command, text=True, timeout=60), "hello\n")
         self.owner.signal(signal.SIGSTOP)
         self.addCleanup(self.owner.signal, signal.SIGCONT)

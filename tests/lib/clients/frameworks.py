@@ -45,7 +45,9 @@ def why_missing(name):
 def environment_of(name):
     if name in OF_NODE:
         return {"NODE_PATH": os.path.join(modules(PACKAGES), "node_modules")}
-    if COMMANDS[name][0] == PYTHON:  # unpacked packages have no bytecode, and compile for seconds
+    # Let Python cache bytecode: the unpacked packages come without any, and compiling them takes
+    # seconds.
+    if COMMANDS[name][0] == PYTHON:
         return {"PYTHONDONTWRITEBYTECODE": "", "PYTHONPYCACHEPREFIX": UNPACKED + "/bytecode"}
 
     def paths(*patterns):
@@ -74,8 +76,8 @@ class RoundRobin(Forwarder):
 
 
 class Program:
-    """A process that takes orders on its input. A thread runs `read` of the subclass on its output,
-    from the moment that this is constructed."""
+    """A child process that takes commands on its standard input. The constructor starts a thread
+    that consumes its output by the subclass's `read` method."""
 
     def __init__(self, command, environment, folder=None):
         self.process = subprocess.Popen(
@@ -181,7 +183,9 @@ def pause_until_idle(drivers, primary):
             return False
         with primary.client() as client:
             client.call("SELECT", driver.database)
-            if client.call("EXISTS", "unacked"):  # Celery would run these jobs again
+            # The worker is not idle while it has unacknowledged jobs, because Celery would run them
+            # again.
+            if client.call("EXISTS", "unacked"):
                 return False
             rows = [dict(field.split("=", 1) for field in line.split())
                     for line in client.text("CLIENT", "LIST").splitlines()]

@@ -70,7 +70,8 @@ class TestCase(eirtest.TestCase):
         self.put(MANIFEST, lines.encode())
 
     def write_log(self, *lines: str) -> bytes:
-        """Has the server run and sync each command. Returns the incremental file after its stop."""
+        """Starts the server with appendfsync always, runs each command, and stops the server.
+        Returns the contents of the incremental AOF file."""
         self.server.options["appendfsync"] = "always"
         self.server.start()
         for line in lines:

@@ -1,5 +1,6 @@
-"""Random JSON writes in all the syntax that servers read differently, and a model of valkey-json
-1.0 that refuses whatever the module is not known to read as Eir does."""
+"""Generates random JSON writes, using all the syntax that servers interpret differently. Also has a
+model of valkey-json 1.0, which accepts a write only if that module is known to interpret it as Eir
+does."""
 import json
 import random
 import re

@@ -20,7 +20,8 @@ def string(key: bytes, value: bytes = b"value") -> bytes:
 
 
 def members(key: bytes, *words: bytes) -> bytes:
-    """A set of fewer than 64 members."""
+    """Returns the RDB encoding of a key whose value is the set of `words`. There must be fewer than
+    64 of them."""
     return b"\x02" + text(key) + bytes([len(words)]) + b"".join(map(text, words))
 
 

@@ -1,4 +1,5 @@
-"""Random data of every type that Redis and Eir share, and all that ordinary commands tell of it."""
+"""Generates random data of every type that both Redis and Eir have, and reads back everything that
+ordinary commands can show about those data."""
 import os
 import random
 import sys
@@ -12,7 +13,7 @@ import streams  # noqa: E402
 
 DATABASES = (0, 1, 15)
 KINDS = ("string", "list", "set", "zset", "hash", "stream", "hll", "geo")
-FUTURE_MS = 4_000_000_000_000  # the year 2096: nothing expires while it is compared
+FUTURE_MS = 4_000_000_000_000  # an expiry time in 2096, so that nothing expires during a test
 # Collection sizes around the limits of the compact encodings, and of one node of a stream or a
 # list.
 SIZES = (1, 1, 2, 3, 5, 20, 100, 101, 128, 129, 513, 700)
@@ -30,7 +31,7 @@ def options_of(seed: int) -> dict[str, Any]:
 
 
 class Writer:
-    """Fills a Redis. Each further call of `write` changes the same keys."""
+    """Fills a Redis server with random data. Repeated calls of `write` change the same keys."""
 
     def __init__(self, client: Any, seed: int, databases: tuple[int, ...] = DATABASES) -> None:
         self.client, self.random, self.databases = client, random.Random(seed), databases
@@ -50,7 +51,8 @@ class Writer:
                          f"function() return {self.random.getrandbits(30)} end)")
 
     def write_expired(self) -> None:
-        """A key and fields that are past their time, but still in Redis's memory and files."""
+        """Creates a key and hash fields that have expired, but that Redis still keeps in its memory
+        and files."""
         def now_us() -> int:
             seconds, microseconds = self.client.call("TIME")
             return int(seconds) * 1_000_000 + int(microseconds)

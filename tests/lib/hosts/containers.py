@@ -17,8 +17,9 @@ from hosts import namespaces
 
 ADDRESS = "10.0.0.2"
 NODE_PORTS = range(7000, 7006)
-# crun 1.8 does not start where cgroups of both versions are mounted, even if it is to use none. So
-# it gets a mount namespace without the second. The container stays in the cgroups of the test.
+# A command prefix that runs crun in a mount namespace without cgroup v2. crun 1.8 does not start if
+# both cgroup v1 and v2 are mounted, even if it is to use neither. The container stays in the
+# cgroups of the test.
 ONE_CGROUP_VERSION = ["unshare", "-m", "sh", "-ec", """d=/sys/fs/cgroup/unified
     if mountpoint -q $d; then umount $d; fi; exec "$@" """, "sh"]
 READY = "* Ready to accept connections"
@@ -64,7 +65,8 @@ def publish(case, port, under=0):
 
 
 def unpack(archive, root):
-    """Returns the configuration of an OCI archive whose layers delete nothing."""
+    """Unpacks an OCI image archive into `root`, and returns the image's configuration. Layers that
+    delete files are not supported."""
     with tarfile.open(archive) as image:
         def blob(entry):
             return image.extractfile("blobs/" + entry["digest"].replace(":", "/"))
@@ -147,7 +149,8 @@ class Container:
         self.case.assertIn(text, self.log())
 
     def execute(self, *words, given=""):
-        """As `docker exec` does: with the user and the variables of the container."""
+        """Runs a command in the container, and returns its output. Like `docker exec`, it uses the
+        container's user and environment variables."""
         with open(self.bundle + "/exec.json", "w", encoding="utf-8") as file:
             json.dump(dict(self.config["process"], args=words), file)
         done = subprocess.run([*self.crun, "exec", "--process", file.name, "eir"], input=given,

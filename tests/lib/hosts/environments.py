@@ -23,7 +23,9 @@ class Place(eirtest.TestCase):
         server = self.new_server(**options)
         inner = "FOLDER=%s\n%s\nexec $WITH %s \"$@\"" % (shlex.quote(server.folder), script,
                                                          shlex.quote(eirtest.eir_server()))
-        path = os.path.join(server.folder, "eir-server")  # with this name, EIR_LOOP applies to it
+        # Name the script eir-server, because the test library applies EIR_LOOP (the event loop's
+        # back end) only to a program of that name.
+        path = os.path.join(server.folder, "eir-server")
         with open(path, "w", encoding="utf-8") as file:
             file.write("#!/bin/sh\nexec %s sh -c %s sh \"$@\"\n" % (prefix, shlex.quote(inner)))
         os.chmod(path, 0o755)

@@ -65,7 +65,8 @@ def helm(words, values, chart=CHART):
 
 
 def objects_of(done):
-    """What `helm template` has printed, by "Kind/name"."""
+    """Parses the output of `helm template`. Returns the Kubernetes objects, keyed by
+    "Kind/name"."""
     assert done.returncode == 0, done.stderr
     items = [item for item in yaml.safe_load_all(done.stdout) if item]
     objects = {"%s/%s" % (item["kind"], item["metadata"]["name"]): item for item in items}
@@ -147,7 +148,8 @@ def write_files(folder, files):
 
 
 def new_pod(test, objects, password, name="eir-0", seed="{port}", more=()):
-    """A node with the rendered start script and configuration, and the mounts in its folder."""
+    """Returns a server that stands in for a pod. It uses the start script and configuration
+    rendered from the Helm chart, and its own directory holds the pod's mounted volumes."""
     pod = pods_of(objects)["StatefulSet/eir"]
     args = [moved(word, "{folder}") for word in pod["spec"]["containers"][0].get("args", [])]
     start = '[ -z "$CONFIG" ] || CONFIG=$0$CONFIG; exec sh "$0/etc/eir/start" "$@"'
@@ -172,7 +174,8 @@ def new_pod(test, objects, password, name="eir-0", seed="{port}", more=()):
 
 
 class JobsCase(eirtest.TestCase):
-    """Runs the scripts of Jobs against real nodes."""
+    """A base class for tests that run the scripts of the Helm chart's Kubernetes Jobs against real
+    nodes."""
 
     password = "a"
 

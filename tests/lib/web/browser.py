@@ -24,7 +24,8 @@ KEYS = {"Tab": (9, ""), "Enter": (13, "\r"), " ": (32, " ")}
 
 
 class Browser:
-    """One tab. `complaints` has exceptions, and what the Content-Security-Policy refused."""
+    """One tab of a Chromium browser. `complaints` collects the page's JavaScript exceptions and its
+    violations of the Content-Security-Policy."""
 
     def __init__(self) -> None:
         program = shutil.which("chromium") or shutil.which("chromium-browser")

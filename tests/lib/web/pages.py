@@ -24,7 +24,8 @@ def ask(port, path, method="GET", headers=None):
 
 
 def firing_alerts(port):
-    """The metrics whose condition `name == value` in the manual's advice on alerts holds now."""
+    """Returns the names of the metrics that would raise an alert now, according to the `name ==
+    value` conditions under "What to alert on" in docs/monitoring.md."""
     manual = pathlib.Path(eirtest.ROOT, "docs", "monitoring.md").read_text()
     table = manual.split("## What to alert on")[1].split("\n## ")[0]
     samples = ask(port, "/metrics")[1].splitlines()
@@ -47,7 +48,7 @@ class PagesCase(eirtest.TestCase):
 
 
 def status(node):
-    """/status.json of a node whose attribute `pages` is its http-port."""
+    """Fetches and parses the node's /status.json. `node.pages` must be the node's http-port."""
     code, text = ask(node.pages, "/status.json", headers=PATIENT)
     assert code == 200, (code, text)
     return json.loads(text)

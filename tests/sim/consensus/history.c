@@ -1,5 +1,5 @@
-/* Histories of the consensus simulator. Each draws its own mix of faults, because a bug that needs
- * many of one kind is rarely found by a mix of all. */
+/* The random runs (histories) of the consensus simulator. Each run picks its own mix of faults,
+ * because an even mix of all kinds rarely finds a bug that needs many faults of one kind. */
 #include "history.h"
 
 #include <stdio.h>
@@ -182,10 +182,10 @@ static bool has_majority_left(const struct world *world, const struct voter_conf
     return left >= voter_config_majority(config);
 }
 
-/* Whether the consensus group can still commit after nodes have lost their metadata files. It may
- * be stuck for good if those nodes were a majority of a set of voters that may have to decide. It
- * may also be stuck if only their files had a version that one of two voters had committed
- * alone. */
+/* Whether the consensus group can still commit after some nodes have lost their metadata files. It
+ * may be stuck forever in two cases. Either those nodes were a majority of a voter set whose
+ * agreement may be needed. Or, in a group of two voters, one committed a version alone, and only
+ * the lost files had that version. */
 static bool can_progress(const struct world *world)
 {
     const struct proposal *committed = world_proposal(world, world->newest_committed);

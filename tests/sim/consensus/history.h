@@ -15,7 +15,8 @@ struct history_result {
     enum invariant violated;
     char violation[200];
     uint64_t commits, terms, digest;
-    /* A majority of the voters is lost for good, with their stores, so no progress was expected. */
+    /* A majority of the voters was lost for good, with their saved consensus state, so the run was
+     * not required to make progress. */
     bool has_lost_majority;
 };
 

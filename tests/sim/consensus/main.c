@@ -1,5 +1,6 @@
-/* The consensus simulator as a program. A run with a planted bug succeeds only if the invariant
- * named here for that bug is violated, in a history that passes without it. */
+/* The main program of the consensus simulator. A run may switch on a deliberate bug. It then
+ * succeeds only if a simulation that passes without the bug violates the invariant that this file
+ * lists for the bug. */
 #include "history.h"
 
 #include "base/number.h"
@@ -19,7 +20,8 @@ static const char *const invariant_names[INVARIANT_COUNT] = {
 
 struct plant {
     const char *name;
-    /* The bug to plant in the consensus core; none if the bug is in the simulated shell. */
+    /* The deliberate bug to switch on in the consensus core; none if this entry's bug is in the
+     * simulator's code around the core. */
     enum consensus_plant plant;
     enum invariant caught_by;
 };

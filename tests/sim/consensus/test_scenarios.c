@@ -184,8 +184,9 @@ START_TEST(a_store_that_was_restored_from_a_copy_stops_its_node)
     world_start(world, 1);
     world_run(world, 10);
     ck_assert(view_of(1).has_stopped);
-    /* The simulator's checker reports the node's stop as a false alarm. Expect and clear that
-     * report, because in this test the node is right to stop. */
+    /* The simulator's checker takes a node that halts itself for a violation
+     * (INVARIANT_NO_FALSE_ALARM). Expect and clear that violation, because in this test the node is
+     * right to halt. */
     ck_assert_int_eq(world->violated, INVARIANT_NO_FALSE_ALARM);
     world->violated = INVARIANT_NONE;
 }

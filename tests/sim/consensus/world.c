@@ -145,9 +145,10 @@ static void perform(struct world *world, unsigned index, struct consensus_effect
         case CONSENSUS_COMMITTED: check_commit(world, index, effect->value); break;
         case CONSENSUS_STORE_IS_STALE:
         case CONSENSUS_FORKED:
-            /* With the planted bug that lets a node keep its identity after losing its metadata
-             * file, the consensus core is right to stop. Reporting that as a false alarm would hide
-             * the planted bug. */
+            /* A consensus core that stops itself normally counts as a false alarm. The exception is
+             * a run with the deliberate bug that keeps a node's identity after its metadata file is
+             * lost. There the core is right to stop, and reporting a false alarm would hide that
+             * bug. */
             if (!world->keeps_lost_identity)
                 world_violate(world, INVARIANT_NO_FALSE_ALARM, "n%u has stopped", index);
             break;

@@ -1,5 +1,6 @@
-/* The consensus simulator: a few cores in virtual time, with a network that loses, repeats and
- * reorders messages, disks that are slow and fail, crashes, lost stores and false suspicions. */
+/* The consensus simulator runs a few consensus cores in virtual time. Its network loses, repeats
+ * and reorders messages, and its disks are slow and fail. Nodes crash, lose their saved state, and
+ * wrongly suspect each other of having failed. */
 #ifndef EIR_TESTS_SIM_CONSENSUS_WORLD_H
 #define EIR_TESTS_SIM_CONSENSUS_WORLD_H
 
@@ -17,7 +18,8 @@ enum invariant {
     /* A node saves its term, its vote and each value that it accepts before other nodes learn of
      * them. */
     INVARIANT_SAVED_BEFORE_SHOWN,
-    /* No consensus core halts itself as long as the protocol's assumptions hold. */
+    /* A consensus core halts when it detects that an assumption of the protocol is broken. It must
+     * never halt while the assumptions hold. */
     INVARIANT_NO_FALSE_ALARM,
     INVARIANT_PROGRESS, /* after healing, new values commit and reach every node */
     INVARIANT_QUIET,    /* once the healed cluster is at rest, nothing is sent or saved */

@@ -92,8 +92,9 @@ static void audit_read(struct deep *deep, const struct read *read)
         const struct write *write = ledger_write_at(ledger, number);
         if (write->end == 0 || write->state == WRITE_GONE) continue;
         if (write->acknowledged_ms >= read->sent_ms) continue;
-        /* A read from a later primary may lack a write that exists now: one failover may lose the
-         * write, which is allowed, and the next may bring it back. */
+        /* Tolerate a read that lacks this write, if the write was allowed to be lost and a later
+         * primary answered the read. One failover may have lost the write, and the next may have
+         * brought it back. */
         if (may_be_lost(ledger, write) && write->author.config_epoch < read->author.config_epoch)
             continue;
         if (write->given_up != 0 && write->author.config_epoch <= read->author.config_epoch &&
@@ -135,8 +136,8 @@ static void audit_missing(struct deep *deep, unsigned number)
     case WRITE_GONE: break;
     case WRITE_ACKNOWLEDGED:
         if (may_be_lost(ledger, write)) ledger->counts.lost_unconfirmed++;
-        /* No node has the write any more: its slot moved, and all nodes of the new shard
-         * restarted. */
+        /* Tolerate the loss of a write that no node is expected to hold any more: its slot moved,
+         * and all nodes of the new shard restarted. */
         else if (write->holders == 0)
             ledger->counts.lost_in_restarts++;
         else

@@ -1,5 +1,5 @@
-/* The simulated backup tool (backup.h). It is worse than the real one: it is sometimes slow to send
- * a step, asks the primaries of an earlier attempt, or dies. */
+/* The simulated backup tool (backup.h). It misbehaves on purpose: sometimes it delays its next
+ * command, contacts the nodes that were primaries in an earlier attempt, or dies. */
 #include "backup.h"
 
 #include "ledger.h"
@@ -16,7 +16,7 @@ enum step { STEP_NONE, STEP_HOLD, STEP_RELEASE, STEP_READ };
 struct shard {
     uint64_t wire; /* the backup tool's connection to the node; 0: the node takes no part */
     struct resp_reader *reader;
-    time_ms send_ms; /* when to send the current step; TIME_NEVER: already sent */
+    time_ms send_ms; /* when to send this node its next backup command; TIME_NEVER: already sent */
     bool is_done;    /* this shard has finished the backup's current step */
     int64_t key_count;
     struct buffer file;
@@ -130,7 +130,8 @@ static void check_cut(struct deep *deep)
     struct check check = { .deep = deep, .has = memory_alloc_zero(count + 1) };
     for (check.who = 0; check.who < DEEP_NODES_MAX; check.who++)
         if (tool->shards[check.who].wire != 0) read_file(&check, &tool->shards[check.who]);
-    /* Writes are numbered in the order in which they were sent. */
+    /* Find the last-sent write that the backup contains. Writes are numbered in the order in which
+     * they were sent. */
     unsigned end = count;
     while (end > 0 && !check.has[end - 1]) end--;
     for (unsigned number = 0; number < end; number++) {
@@ -191,7 +192,7 @@ static void begin_attempt(struct deep *deep)
     begin_step(deep, STEP_HOLD);
 }
 
-/* Sends the backup requests that are due. Returns false if this attempt at a cut has failed. */
+/* Sends the backup requests that are due. Returns false if this attempt at a backup has failed. */
 static bool send_due(struct deep *deep)
 {
     static const char *const requests[] = { [STEP_HOLD] = "CLUSTER BACKUP-HOLD\r\n",

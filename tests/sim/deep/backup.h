@@ -16,7 +16,8 @@ void backup_tool_create(struct deep *deep);
 void backup_tool_destroy(struct deep *deep);
 void backup_tool_turn(struct deep *deep);
 void backup_tool_received(struct deep *deep, const struct deep_event *event);
-/* Call backup_tool_audit after ledger_audit. */
+/* Reports a violation if a backup has a write but lacks an earlier one that the cluster has kept.
+ * Call it after ledger_audit. */
 void backup_tool_audit(struct deep *deep);
 
 #endif

@@ -22,8 +22,9 @@
     "    sizes[i] = redis.call('json.strappend', key, cjson.encode(ARGV[i])) end end "             \
     "return #KEYS == 1 and sizes[1] or sizes"
 
-/* A client that only reads never blocks on a write, so it stays with a replaced primary. A client
- * that does not use WAIT keeps writing while a replica is away. */
+/* The kinds of simulated client. One that only reads never blocks on a write, so it keeps reading
+ * from a primary that has been replaced. One that writes without WAIT keeps writing while a replica
+ * is away. */
 enum habit { READS, WRITES, WRITES_AND_WAITS };
 static const enum habit habits[DEEP_CLIENTS] = {
     READS, WRITES, WRITES, WRITES_AND_WAITS, WRITES_AND_WAITS, WRITES_AND_WAITS,
@@ -43,14 +44,16 @@ struct client {
     enum phase phase;
     enum request_type type;
     unsigned key, target;
-    bool is_asking;       /* the request follows an ASK redirect */
-    unsigned ask_target;  /* the node that an ASK has named for the next request, or DEEP_NOBODY */
-    unsigned ask_count;   /* ASK redirects among the request's replies so far */
-    unsigned write;       /* the number of the request's first write */
-    unsigned replies_due; /* outstanding replies, up to and including that to the main command */
+    bool is_asking;      /* the request follows an ASK redirect */
+    unsigned ask_target; /* the node that an ASK has named for the next request, or DEEP_NOBODY */
+    unsigned ask_count;  /* ASK redirects among the request's replies so far */
+    unsigned write;      /* the sequence number that the simulator gave the request's first write */
+    unsigned replies_due; /* replies still due for the request, not counting that to its WAIT */
     bool waits;           /* the reply to WAIT follows the command's reply */
-    node_set shard;       /* the nodes of the target's shard when the request was sent */
-    /* The target's config epoch when the request was sent; 0: the target was down. */
+    /* The nodes that were in the shard of the request's destination when the request was sent. */
+    node_set shard;
+    /* The config epoch of the node that the request was sent to, at the time of sending; 0: that
+     * node was down. */
     uint64_t epoch;
     time_ms since_ms;
 };
@@ -187,7 +190,8 @@ static void send_request(struct deep *deep, struct client *client, struct wire *
         client->replies_due++;
     }
     if (client->is_asking) buffer_append_text(&text, "ASKING\r\n");
-    /* Ask for redirects, or a replica would serve older data. */
+    /* In standalone client mode, send CLIENT CAPA redirect before a read. Otherwise a replica would
+     * answer with stale data instead of redirecting to its primary. */
     if (deep->options.hides_cluster && writes == 0) {
         buffer_append_text(&text, "CLIENT CAPA redirect\r\n");
         client->replies_due++;
@@ -348,8 +352,9 @@ static void take_reply(struct deep *deep, struct client *client, struct author a
     if (head.type == RESP_ERROR) take_error(deep, client, head.text);
     client->ask_count += head.type == RESP_ERROR && bytes_starts_with(head.text, BYTES("ASK "));
     if (--client->replies_due > 0) return;
-    /* Follow an ASK redirect for a transaction only if each of its commands got ASK. The
-     * migration's target may hold copies of keys that are still at the source. */
+    /* Follow an ASK redirect for a transaction only if each of its commands got ASK. Otherwise some
+     * of its keys are still at the migration's source, and the transaction might run on duplicates
+     * of them at the target. */
     if (client->ask_count < write_count(client) && bytes_starts_with(head.text, BYTES("EXECABORT")))
         client->ask_target = DEEP_NOBODY;
     take_result(deep, client, author, head, bytes_from(reply, head.consumed));

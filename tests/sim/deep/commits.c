@@ -37,7 +37,8 @@ struct commits {
     unsigned leader;
     struct holding holdings[GROUP_COUNT];
 
-    struct buffer lost; /* a struct voter_identity for each voter that has lost its store */
+    /* An array of struct voter_identity: the voters that have lost their metadata files. */
+    struct buffer lost;
 };
 
 void commits_create(struct deep *deep)
@@ -224,9 +225,9 @@ static void take_commit(struct deep *deep, unsigned who, struct consensus_value 
     situations_note_commit(deep);
 }
 
-/* Records accepted metadata as committed if they switch consensus mode off. That commit cannot be
- * observed directly, because a node leaves consensus mode in the same turn in which it learns of
- * it. But the first node to leave has accepted those metadata before. */
+/* Records a proposal that a node has accepted as committed, if it switches consensus mode off. The
+ * checker cannot see that commit directly, because a node leaves consensus mode in the turn in
+ * which it learns of the commit. But the first node to leave has accepted the proposal earlier. */
 static void take_end(struct deep *deep, unsigned who, struct consensus_value *accepted)
 {
     struct metadata *metadata;

@@ -7,11 +7,13 @@
 
 void commits_create(struct deep *deep);
 void commits_destroy(struct deep *deep);
-/* Called after each iteration of a node. */
+/* Records any metadata that node `who` newly shows as committed, and notices when it leaves
+ * consensus mode. Call it after each turn of the node. */
 void commits_observe(struct deep *deep, unsigned who);
-/* Called before a node loses its metadata file. */
+/* Tells the checker of metadata commits that node `who` is about to lose its metadata file. */
 void commits_note_lost_store(struct deep *deep, unsigned who);
-/* Called before an operator ends consensus mode without a commit. */
+/* Tells the checker of metadata commits that an operator is about to end consensus mode without a
+ * commit (CLUSTER ABANDON). */
 void commits_note_abandonment(struct deep *deep);
 
 /* Whether consensus is on in the newest commit. The functions below describe that commit, and

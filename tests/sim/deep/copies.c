@@ -21,10 +21,10 @@ struct run {
 };
 
 struct copies {
-    struct buffer runs; /* a struct run for each node process seen so far */
+    struct buffer runs; /* an array of `struct run`, one for each node process seen so far */
     uint32_t observed[DEEP_NODES_MAX];
-    /* For each node, the incarnation (process number) up to which the data files of its processes
-     * are lost. */
+    /* For each node, the number of its last process whose data files are lost. The files of all its
+     * earlier processes are lost too. */
     uint32_t lost_until[DEEP_NODES_MAX];
     struct {
         unsigned count;

@@ -8,7 +8,8 @@
 #include "internal.h"
 
 void copies_init(struct deep *deep);
-void copies_fini(struct deep *deep); /* may be called even if copies_init was not */
+/* Frees the checker of in-sync sets. It may be called even if copies_init was not. */
+void copies_fini(struct deep *deep);
 
 /* Lets the checker of in-sync sets inspect a node. Call it after each turn of the node, before its
  * metadata commits are checked. */
@@ -17,7 +18,7 @@ void copies_take_commit(struct deep *deep, const struct metadata *metadata);
 /* Call this after a node's process has ended. It exempts keys from the linearizability check if no
  * node in their shard's in-sync set has kept its data. */
 void copies_note_end(struct deep *deep);
-/* Called after a node that is down has lost its data files. */
+/* Tells the checker of in-sync sets that node `who`, which is down, has lost its data files. */
 void copies_note_lost_disk(struct deep *deep, unsigned who);
 /* Checks one group of keys: every running member of the in-sync set must have the last bytes of
  * their values that clients have seen in replies. Reports a violation otherwise. */

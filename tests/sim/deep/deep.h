@@ -49,11 +49,11 @@ struct deep_options {
     bool has_aof;   /* appendonly yes, with a rewrite every few seconds */
     bool shares; /* nodes use cluster-share, and simulated administrators change shared settings */
     bool has_documents; /* in each group of test keys, the last is a JSON document of one string */
-    /* Nodes have an optional cluster-secret, so bus links wait for the proof of a member key, as
-     * they do with a password. */
+    /* Whether the nodes have a cluster-secret, configured as optional. A bus link then waits until
+     * the peer proves that it has a member's key, as it does with a password. */
     bool has_credential;
     bool hides_cluster; /* the nodes run with `cluster-client-mode standalone` */
-    bool pins;          /* every other group of keys is in a pinned database */
+    bool pins; /* every second group of test keys is in a database that is pinned to one slot */
     /* Nodes have a proxy-port with clients. Odd-numbered nodes set proxy-split-databases to 0. */
     bool has_proxy;
     bool restores;         /* the simulation restores backups, and its clients stay paused */
@@ -126,8 +126,8 @@ enum deep_cut {
     CUT_REJECTS = 8, /* added to another CUT_ flag: a connect fails as if nobody listened */
 };
 void deep_cut(struct deep *deep, node_set from, node_set to, unsigned what);
-/* Cuts these nodes from all others, whose connections to them are reset and refused. They
- * themselves notice nothing. */
+/* Cuts `nodes` off from the other nodes. The others see their connections to `nodes` reset, and new
+ * ones refused. `nodes` themselves get no error. */
 void deep_reject(struct deep *deep, node_set nodes, unsigned what);
 /* Ends the network cuts that block what these nodes send. */
 void deep_mend(struct deep *deep, node_set from);

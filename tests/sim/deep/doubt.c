@@ -1,5 +1,5 @@
-/* Slot moves in consensus mode with more faults at once than a trap (trap.h) can inject. Each
- * scenario is the case for which one rule of the protocol exists. */
+/* Scripted slot moves in consensus mode, with more simultaneous faults than trap.h can inject. Each
+ * scenario builds the case that makes one rule of the slot move protocol necessary. */
 #include "faults.h"
 
 #include "client.h"
@@ -16,7 +16,7 @@
 enum mishap {
     UNHARMED,
     DEAF, /* on the bus, the node can send but not receive */
-    MUTE, /* on the bus, the node can receive, but what it sends arrives only when it is healed */
+    MUTE, /* the node receives bus messages, but those it sends are held until the fault ends */
     RESTARTS,
     /* The node's outgoing bus messages are held back, and then an operator ends consensus mode at
      * all nodes. */
@@ -29,7 +29,9 @@ enum mishap {
 static const struct script {
     const char *name;
     enum mishap source, target;
-    time_ms target_ms; /* time until the target is healed; the source is healed a second later */
+    /* The time until the fault at the slot move's target ends. The fault at the source ends a
+     * second later. */
+    time_ms target_ms;
 } scripts[] = {
     { "the source misses the commit", DEAF, UNHARMED, 1000 },
     { "the target misses the commit", UNHARMED, DEAF, 2000 },
@@ -101,8 +103,8 @@ void fault_move_in_doubt(struct deep *deep, struct episode *episode)
     allow_failover(deep, replicas, true);
 }
 
-/* Moves a slot while the target's replicas are cut off. The replicas return when the target stands
- * still. */
+/* Moves a slot while the target's replicas are cut off. Then pauses the target, and reconnects its
+ * replicas during that pause. */
 void fault_move_unreplicated(struct deep *deep, struct episode *episode)
 {
     unsigned target = fault_draw_target(deep, episode);
@@ -119,9 +121,9 @@ void fault_move_unreplicated(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * deep->options.node_timeout_ms);
 }
 
-/* An operator takes the slot from an owner that is cut off, as `--cluster fix` does. There are two
- * cases. Either the owner has failed, or it still has a lease although a replica's forced failover
- * has ended its tenure; that replica then leaves the shard. */
+/* Cuts off a slot's owner, and forcibly assigns the slot to another primary, as `--cluster fix`
+ * does. In one variant the owner has failed by then. In the other it still has a lease, although a
+ * replica's forced failover has deposed it in the metadata; that replica then leaves the shard. */
 void fault_forced_move(struct deep *deep, struct episode *episode)
 {
     unsigned target = fault_draw_target(deep, episode);

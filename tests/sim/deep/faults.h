@@ -28,20 +28,27 @@ struct episode {
 enum fault_need {
     NEEDS_AOF = 1,
     NEEDS_TWO_REPLICAS = 2,
-    NEEDS_FOUR_SHARDS = 4,   /* in classic mode the fault needs four shards, so that three remain */
-    NEEDS_SHORT_SILENCE = 8, /* a silence timeout far below the node timeout */
-    NEEDS_TO_BE_ALONE = 16,  /* this fault must be the only one in its simulator run */
+    /* In classic mode the fault needs four shards, so that three remain after it has emptied
+     * one. */
+    NEEDS_FOUR_SHARDS = 4,
+    /* The fault needs a cluster-silence-timeout far below the node timeout. */
+    NEEDS_SHORT_SILENCE = 8,
+    NEEDS_TO_BE_ALONE = 16, /* this fault must be the only one in its simulator run */
     NEEDS_TWO_SHARDS = 32,
     NEEDS_CONSENSUS = 64,
     NEEDS_LONG_LEASE = 128, /* the fault also needs so many voters that two may be cut off */
-    /* The fault needs cluster-member-name. Without --names, it is chosen only if no other fault is
-     * allowed. */
+    /* The fault needs nodes with a cluster-member-name. Unless the simulator runs with --names, it
+     * picks this fault only if no other is allowed. */
     NEEDS_NAMES = 512,
-    NEEDS_ITS_KEYS = 1 << 14, /* the fault checks keys of its own, which a restore would flush */
+    /* The fault checks keys of its own, so it cannot run together with the restore of a backup,
+     * which would delete them. */
+    NEEDS_ITS_KEYS = 1 << 14,
     /* The fault moves slots even with one shard, so it cannot run in standalone client mode. */
     NEEDS_SLOT_MOVES = 1 << 20,
-    NEEDS_FIXED_ROLES = 1024, /* the planner would upset the fault's fixed sequence */
-    NEEDS_SYNC = 1 << 15,     /* the run must have clients that send synchronous commands */
+    /* The fault needs the nodes to keep their roles: changes by the planner would upset its fixed
+     * sequence of steps. */
+    NEEDS_FIXED_ROLES = 1024,
+    NEEDS_SYNC = 1 << 15, /* the run must have clients that send synchronous commands */
     /* The simulated run must take no backups: the fault breaks leases, and a consistent backup of
      * all shards relies on them. */
     NEEDS_NO_BACKUP = 1 << 17,
@@ -63,7 +70,9 @@ struct fault {
 };
 
 extern const struct fault faults[]; /* the kinds of fault; a row without a name ends the table */
-extern const struct fault fault_outage; /* an outage, the only fault of its simulated run */
+/* The fault in which nodes fail and return late, empty or never (sim/outage/outage.h). A run with
+ * this fault has no other. */
+extern const struct fault fault_outage;
 
 /* Reports a violation unless the slot is served again within the time that an election may take.
  * In consensus mode, nothing is expected if too many voters are among the nodes that are `away`. */

@@ -39,7 +39,8 @@ static unsigned draw_traffic(struct deep *deep)
     return prng_chance(&deep->prng, 1, 2) ? CUT_BUS : CUT_BUS | CUT_DATA;
 }
 
-/* Some clients stay with the former primary, while the others look for its successor. */
+/* Runs the simulation during a network partition. Some clients keep sending to the former primary,
+ * while the others look for its successor. */
 static void run_split(struct deep *deep, unsigned primary, time_ms duration_ms)
 {
     sync_clients_pin(deep, primary);
@@ -59,8 +60,8 @@ static void run_split(struct deep *deep, unsigned primary, time_ms duration_ms)
     sync_clients_pin(deep, DEEP_NOBODY);
 }
 
-/* Sometimes begins a slot move. The second primary that serves the slot is then the move's target,
- * not a successor. */
+/* Begins a slot move with a chance of one in three. If a fault then makes two primaries serve the
+ * slot at once, the second is the move's target instead of a promoted replica. */
 static void maybe_begin_move(struct deep *deep, const struct episode *episode)
 {
     if (prng_chance(&deep->prng, 2, 3)) return;
@@ -133,8 +134,8 @@ void fault_blackout(struct deep *deep, struct episode *episode)
 
 /* ---- scripts ---- */
 
-/* Picks, in random order, the two living replicas in the in-sync set of the episode's shard.
- * Returns false unless there are exactly two. */
+/* Picks, in random order, the two running replicas in the in-sync set of the shard that the current
+ * fault hits. Returns false unless there are exactly two. */
 static bool draw_replicas(struct deep *deep, const struct episode *episode, unsigned *one,
                           unsigned *other)
 {
@@ -168,9 +169,10 @@ void fault_outsider(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * deep->options.node_timeout_ms + 2000);
 }
 
-/* Keeps a primary from learning the outcome of its change of the in-sync set. Either a replica
- * loses its replication stream while the primary can commit no metadata. Or the replica returns,
- * and loses the stream again while the primary cannot hear what is committed. */
+/* A fault that keeps a primary from learning whether its change of the in-sync set was committed.
+ * In one variant, a replica loses its replication stream while the primary cannot send on the bus.
+ * In the other, the replica returns and loses the stream again, while the primary cannot hear what
+ * is committed. */
 void fault_set_in_doubt(struct deep *deep, struct episode *episode)
 {
     unsigned replica, other;
@@ -192,8 +194,9 @@ void fault_set_in_doubt(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep));
 }
 
-/* The replica `outsider` leaves the in-sync set. Then the primary's clock stops and the other
- * replica replaces it, adds `outsider` to the set and acknowledges writes. */
+/* Replaces a primary without its knowledge. First the replica `outsider` drops out of the in-sync
+ * set. Then the primary's clock stops, and the other replica takes over, adds `outsider` to the
+ * in-sync set again, and acknowledges writes. */
 static void replace_unawares(struct deep *deep, const struct episode *episode, unsigned outsider,
                              unsigned delayed)
 {

@@ -83,7 +83,8 @@ static void delete_as_redis(struct move *move, const char *key)
                         key);
     struct bytes words[] = { BYTES("DELEX"), bytes_text(key) };
     backlog_append_command(move->deep->nodes[REDIS].node->backlog, 0, COUNT_OF(words), words);
-    (void)operator_call(move->deep, REDIS, "PING"); /* causes a turn, which sends the DELEX */
+    /* Make the node run a turn, in which it sends the DELEX in its backlog to its replicas. */
+    (void)operator_call(move->deep, REDIS, "PING");
 }
 
 static void write_some(struct move *move)
@@ -199,8 +200,8 @@ static void take_over(struct move *move)
     unsigned heir = FIRST + draw(move, OLDER - FIRST);
     deep_kill(deep, REDIS);
     deep_run(deep, STOP_MS); /* let paused nodes resume, so that they get the next commands */
-    /* Make the node OLDER replicate the dead Redis, so that it adds nothing to the full syncs that
-     * are counted after the takeover. */
+    /* Point the node that acts as an older release (OLDER) at the dead Redis. It then causes no
+     * full sync, which would spoil the count of full syncs after the takeover. */
     follow(move, OLDER, REDIS);
     deep_run(deep, 100);
     if (draw(move, 2) == 0) restart(move, heir);

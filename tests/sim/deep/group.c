@@ -1,4 +1,5 @@
-/* Faults of consensus mode: of the leader, of the metadata files, and while the mode changes. */
+/* Faults that the deep simulator injects in consensus mode: failures of the consensus leader,
+ * faults of the metadata files, and faults while the mode is switched on or off. */
 #include "faults.h"
 
 #include "commits.h"
@@ -126,7 +127,8 @@ void fault_lose_store(struct deep *deep, unsigned who)
     }
 }
 
-/* The primary or a voter returns without its metadata file, or many nodes do. */
+/* Restarts the primary or a voter without its metadata file. Sometimes many other nodes lose that
+ * file too. */
 void fault_lost_store(struct deep *deep, struct episode *episode)
 {
     unsigned first = episode->primary;
@@ -143,8 +145,8 @@ void fault_lost_store(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * harm_draw_duration(deep));
 }
 
-/* The primary commits the promotion of a replica, which is cut off from it by then. The primary
- * then loses its metadata file. */
+/* A fault in which a primary commits the promotion of its replica, is cut off from that replica at
+ * once, and then loses its metadata file. */
 void fault_lost_promotion(struct deep *deep, struct episode *episode)
 {
     unsigned primary = episode->primary;

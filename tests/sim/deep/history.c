@@ -24,8 +24,8 @@
 #define EPISODES_MAX 4
 #define REST_MS      30000
 
-/* The shapes of a cluster in consensus mode. 0 shards means the size that a cluster in classic mode
- * gets. */
+/* The numbers of shards and replicas from which a run in consensus mode picks at random. The entry
+ * with 0 shards selects the same cluster size as in classic mode. */
 static const struct shape {
     unsigned shards, replicas;
     bool has_witness;
@@ -237,8 +237,8 @@ static void heal_and_audit(struct deep *deep)
     }
 }
 
-/* Checks that a client can make a synchronous write. The cluster's health shows only that the
- * in-sync sets are full. */
+/* Checks that a client can make a synchronous write once the cluster has healed. The health check
+ * does not prove that: it shows only that each shard has enough in-sync replicas. */
 static void expect_sync_service(struct deep *deep, const struct episode *episode)
 {
     if (deep_violation(deep) != NULL || clients_are_paused(deep) || !operator_heal(deep)) return;
@@ -261,7 +261,8 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
     if (epoch != commits_highest_epoch(deep))
         deep_violate(deep, "no rest: a primary or an owner changes without a fault");
     if (!operator_heal(deep)) return;
-    /* An earlier episode may have emptied a shard. */
+    /* Skip a fault that needs two shards if only one still owns slots. An earlier fault may have
+     * moved all slots out of the other. */
     if (episode->fault->needs & NEEDS_TWO_SHARDS && __builtin_popcount(look_owners(deep)) < 2) {
         episode->is_past_last_step = true;
         heal_and_audit(deep);

@@ -11,8 +11,8 @@ enum history_mode { HISTORY_ANY_MODE, HISTORY_CLASSIC, HISTORY_CONSENSUS };
 
 struct history_plan {
     uint64_t seed;
-    /* A fixed scenario, or NULL. If it is set, all other fields but the seed and the trace are
-     * ignored. */
+    /* The scripted scenario to run, or NULL. If it is set, the run ignores all other fields of this
+     * struct except `seed` and the trace setting. */
     const struct script *script;
     enum history_mode mode;
     uint64_t kinds; /* a bit for each row of `faults` that may be chosen */
@@ -20,8 +20,8 @@ struct history_plan {
      * POINT_ANY: the run is not limited in this way. */
     unsigned point;
     bool reshapes;        /* the faults happen while the planner changes the cluster's shape */
-    bool has_outage;      /* the run's only fault is an outage */
-    bool draws_outages;   /* one seed in eight has an outage */
+    bool has_outage;      /* the run's only fault is an outage, as sim/outage/outage.h defines it */
+    bool draws_outages;   /* whether one run in eight, chosen by its seed, simulates an outage */
     bool takes_backups;   /* a simulated tool takes backups during the faults */
     bool reads_when_down; /* this field and the following are explained in deep_options */
     bool has_names;
@@ -36,8 +36,8 @@ struct history_plan {
     /* The run moves a standalone server's data into a cluster (way_in.c). Of the other fields, only
      * the seed and the trace apply. */
     bool moves_in;
-    /* The run simulates a migration from Redis (from_redis.c). Of the other fields, only the seed
-     * and the trace apply. */
+    /* If set, the run simulates a migration from Redis (from_redis.c), and ignores all other fields
+     * of this struct except `seed` and the trace setting. */
     bool is_from_redis;
     bool shares;
     bool snapshot_iterators_miss;
@@ -53,8 +53,8 @@ struct history_result {
     char invariant[64]; /* the violated invariant's name: `why` up to its first colon */
     uint64_t digest;
     unsigned episodes;
-    /* When runs inject a fault at each step of an operation in turn: no later step is left to
-     * try. */
+    /* For a series of runs that inject a fault at each step of an operation in turn: true if no
+     * later step is left to try. */
     bool is_past_last_step;
     struct ledger_counts counts;
     struct outage_counts outage;

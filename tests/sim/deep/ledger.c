@@ -26,8 +26,9 @@ struct ledger *ledger_create(bool pins)
                      text, 'a' + i);
         group++;
     }
-    /* The odd groups of keys use the pinned databases 16 to 31. Each of those is pinned to the
-     * first slot of its group's slot range, although its keys hash to other slots. */
+    /* Put the odd-numbered groups of test keys into the databases 16 to 31. These are pinned: all
+     * keys of one belong to a single slot, whatever they hash to. That slot is the first of the
+     * group's slot range. */
     for (unsigned group = 1; pins && group < GROUP_COUNT; group += 2) {
         ledger->slots[group] = group * (SLOT_COUNT / GROUP_COUNT);
         for (unsigned i = 0; i < KEYS_A_GROUP; i++)
@@ -223,14 +224,17 @@ void ledger_group_moved(struct deep *deep, unsigned group, struct author source,
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
         if (write->key / KEYS_A_GROUP != group || write->holders == 0) continue;
-        /* Count only the writes that the source acknowledged in its present config epoch as
-         * confirmed. Earlier ones may have been lost when a failover replaced it. */
+        /* A write must survive the slot move if the move's source acknowledged it in its present
+         * config epoch, so mark it as confirmed. Writes from earlier epochs may have been lost in a
+         * failover. */
         if (write->state == WRITE_ACKNOWLEDGED && write->author.who == source.who &&
             write->author.config_epoch >= source.config_epoch)
             write->state = WRITE_CONFIRMED;
         if (write->state != WRITE_CONFIRMED && write->state != WRITE_OLD) continue;
         write->is_moved = true;
-        /* A node that is down may have the write from the last time that its shard had the slot. */
+        /* Do not presume that a node which is down has received the write with this slot move, if
+         * it held the write before. It may have it from the last time that its shard owned the
+         * slot. */
         node_set stale = write->former & ~loaded;
         if (target != DEEP_NOBODY) stale &= ~NODE_BIT(target);
         write->former |= write->holders;

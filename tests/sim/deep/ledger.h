@@ -26,7 +26,7 @@ enum write_state {
 struct write {
     enum write_state state;
     unsigned key;
-    bool has_partner; /* the next write is of the same transaction or script */
+    bool has_partner; /* this write and the next belong to one transaction or script */
     /* Since the last audit, a commit of the metadata has moved the written key's slot to another
      * shard. */
     bool is_moved;
@@ -96,16 +96,18 @@ struct ledger {
     /* For each group of keys: its keys have at some time been migrated one by one. */
     bool was_split[GROUP_COUNT];
     /* The following fields are reset by each audit, the simulator's check of the nodes' keys. */
-    /* A slot is migrated key by key, so the guarantees of a move by a metadata commit do not
-     * apply. */
+    /* Whether a slot has been migrated key by key. If so, the checks do not demand the guarantees
+     * that hold when a metadata commit moves a whole slot. */
     bool moves_by_keys;
     /* The index of the group of test keys whose slot an operator has reassigned without moving the
      * keys. GROUP_COUNT if there is none. */
     unsigned forced_group;
     /* A fault has falsified clocks or crash detection, so two primaries may serve the same slot. */
     bool has_void_leases;
-    bool has_lost_voters; /* most voters are lost, and maybe the newest in-sync sets with them */
-    bool is_rolling;      /* a rolling restart is under way, which is no excuse for a lost write */
+    /* A majority of the voters is lost, so the latest changes to the in-sync sets may be lost
+     * too. */
+    bool has_lost_voters;
+    bool is_rolling; /* a rolling restart is under way; the checks allow it to lose no write */
     /* For each group of keys, the nodes that were outside the in-sync set when a recovery replaced
      * that set. */
     node_set unawaited[GROUP_COUNT];
@@ -119,8 +121,8 @@ void ledger_destroy(struct ledger *ledger);
 unsigned ledger_write_count(const struct ledger *ledger);
 /* Returns the write with this number, borrowed until the next write is added. */
 struct write *ledger_write_at(const struct ledger *ledger, unsigned number);
-/* Returns the number of the write at this offset of a value, or UINT32_MAX if it is not a write to
- * this key. */
+/* Each simulated write appends its number to a key's value. Returns the number found at offset `at`
+ * of `value`, or UINT32_MAX if that is not the number of a write to `key`. */
 unsigned ledger_token(const struct ledger *ledger, unsigned key, struct bytes value, size_t at);
 
 /* ---- what clients see ---- */
@@ -142,7 +144,8 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
 /* Allows these nodes to lose writes that they have acknowledged to clients, unless the writes were
  * also confirmed, as by WAIT. */
 void ledger_excuse(struct deep *deep, node_set nodes);
-/* Allows the loss of the writes so far that only these nodes hold, confirmed or not. */
+/* Tells the checker that any write so far which only `nodes` hold may be lost, even if it was
+ * confirmed, as by WAIT. */
 void ledger_give_up(struct deep *deep, node_set nodes);
 /* Marks as confirmed each acknowledged write that all of `nodes` hold now, even though other
  * replicas are away. */
@@ -153,7 +156,8 @@ void ledger_group_moved(struct deep *deep, unsigned group, struct author source,
                         node_set shard);
 /* Records which nodes hold each write. Call this before a node's process ends. */
 void ledger_note_holders(struct deep *deep);
-/* Called when a process has loaded its files. */
+/* Call this when a restarted node has loaded its data files. Records which writes the node no
+ * longer has. */
 void ledger_node_loaded(struct deep *deep, unsigned who);
 
 /* Checks everything that has happened since the last call (audit.c). The simulated cluster must be

@@ -9,7 +9,7 @@
 struct queue {
     size_t popped;       /* the total bytes of the elements that are known to have left the queue */
     size_t pops;         /* pop commands that have removed an element, or still may */
-    struct buffer taken; /* a byte for each element, set once a reply has returned that element */
+    struct buffer taken; /* a flag byte per queue element; set once a pop has returned it */
 };
 
 struct linear {
@@ -137,8 +137,8 @@ void linear_read(struct deep *deep, const struct linear_reply *reply, struct byt
         show(deep, reply, bytes_from(value, at), at);
 }
 
-/* Returns a checksum that is equal for two values that hold the writes of the same transactions and
- * scripts. */
+/* Returns a checksum of the transactions and scripts whose writes are in `value`. Each of them
+ * writes to a pair of keys, so both keys give the same checksum if no write is missing. */
 static uint64_t sum_of_pairs(const struct ledger *ledger, unsigned key, struct bytes value)
 {
     uint64_t sum = 0;
@@ -186,8 +186,9 @@ void linear_pop_refused(struct deep *deep, unsigned group)
     deep->linear->queues[group].pops--;
 }
 
-/* Notes a reply which shows that a queue was popped up to byte `end` of the key that logs its
- * elements. Reports a violation if there were too few pops for that. */
+/* Records a reply that shows how far a queue has been popped. A separate key logs all pushed
+ * elements, and `end` is a byte offset in that log. Reports a violation if more elements have left
+ * the queue than there were pops. */
 static void show_popped(struct deep *deep, const struct linear_reply *reply, size_t end)
 {
     struct queue *queue = &deep->linear->queues[reply->key / KEYS_A_GROUP];
@@ -261,7 +262,8 @@ static void audit_queue(struct deep *deep, const struct linear_reply *reply)
     if (is_checked(deep, reply) && (gone < queue->popped / TOKEN_SIZE || gone > queue->pops))
         refute(deep, reply, "in the end %zu elements have left its queue, not %zu to %zu", gone,
                queue->popped / TOKEN_SIZE, queue->pops);
-    queue->pops = gone; /* pops that got no reply will not run any more */
+    /* The number of successful pops is now exact, since unanswered pops can no longer run. */
+    queue->pops = gone;
 }
 
 void linear_audit(struct deep *deep)

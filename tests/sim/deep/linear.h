@@ -15,19 +15,22 @@
 
 /* Indexes of the keys within each group of test keys. Ordinary and synchronous clients share the
  * first two keys, and only synchronous clients use the others. */
-#define SHARED_KEYS  2
-#define OWN_KEY      2
-#define LOG_KEY      3
-#define QUEUE_FORMAT "%s:queue" /* a queue's key; %s is the name of the key LOG_KEY */
+#define SHARED_KEYS 2
+#define OWN_KEY     2
+#define LOG_KEY     3
+/* The format of a test queue's key name. %s is the name of the key that logs the queue's elements
+ * (LOG_KEY). */
+#define QUEUE_FORMAT "%s:queue"
 
-/* The sizes of the values, and how much of the queue was popped, as replies had shown them when a
- * command was sent. All are in bytes. */
+/* Lower bounds for what a command's reply must show: the size of each key's value, and how much of
+ * the queue has been popped, all in bytes. They come from the replies received before the command
+ * was sent. */
 struct linear_floor {
     size_t sizes[KEYS_A_GROUP];
     size_t popped;
 };
 
-/* A reply, and the command that it answers. */
+/* What the linearizability checker needs to know about one command and its reply. */
 struct linear_reply {
     unsigned key;
     unsigned who; /* the node that sent the reply */
@@ -36,7 +39,8 @@ struct linear_reply {
 };
 
 void linear_create(struct deep *deep);
-void linear_destroy(struct deep *deep); /* may be called even if linear_create was not */
+/* Frees the linearizability checker. It is safe to call without linear_create. */
+void linear_destroy(struct deep *deep);
 struct linear_floor linear_floor(const struct deep *deep, unsigned group);
 /* Returns the key's value, at the greatest length that any reply has shown. Bytes whose content no
  * reply has revealed yet are zero. */
@@ -55,8 +59,9 @@ void linear_wrote(struct deep *deep, const struct linear_reply *reply, unsigned 
 
 void linear_pop_sent(struct deep *deep, unsigned group);
 void linear_pop_refused(struct deep *deep, unsigned group);
-/* Reports a pop's reply. The popped element is the token of write `number`, which ends at byte
- * `end` of the value of LOG_KEY. */
+/* Tells the linearizability checker that a pop has returned the unique text of write `number`. The
+ * key LOG_KEY lists all elements of the queue in order, and this one ends at byte `end` of its
+ * value. */
 void linear_popped(struct deep *deep, const struct linear_reply *reply, unsigned number,
                    size_t end);
 void linear_found_empty(struct deep *deep, const struct linear_reply *reply);

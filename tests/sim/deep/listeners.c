@@ -9,8 +9,9 @@
 
 /* A caching client sends no more reads while this many requests are unanswered. */
 #define WINDOW 4
-/* The time within which listening clients must be notified after the cluster has healed. It covers
- * a report on the bus or a probe, plus the cron period of an idle node. */
+/* The time after the cluster has healed within which the proxy must notify its subscribers and
+ * caching clients. It allows for a report on the cluster bus or a probe, plus the cron period of an
+ * idle node. */
 #define NOTICE_MS 1500
 
 enum role { SUBSCRIBER, SHARD_SUBSCRIBER, PUBLISHER, CACHE, BROADCAST_CACHE, ROLE_COUNT };

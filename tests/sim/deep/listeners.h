@@ -10,7 +10,9 @@
 #define FIRST_LISTENER (FIRST_PROXY_CLIENT + PROXY_CLIENTS)
 
 void listeners_create(struct deep *deep);
-void listeners_destroy(struct deep *deep); /* may be called without listeners_create */
+/* Frees the simulated listening clients. It is safe to call even if listeners_create was not
+ * called. */
+void listeners_destroy(struct deep *deep);
 /* Call listeners_audit only while the cluster is at rest. */
 void listeners_audit(struct deep *deep);
 

@@ -36,8 +36,8 @@ struct author look_author(struct deep *deep, unsigned who)
 {
     struct cluster_status status;
     cluster_status(cluster_of(deep, who), &status);
-    /* Consensus mode guarantees one writer per slot in a cluster of any shape, whatever guarantee
-     * the node reports. */
+    /* Decide whether the checker may rely on one writer per slot. In consensus mode it may, with
+     * any number of shards and replicas, even if the node does not report GUARANTEE_LEASE. */
     bool is_guaranteed = status.guarantee == GUARANTEE_LEASE || commits_are_on(deep);
     if (deep->ledger->has_void_leases) is_guaranteed = false;
     return (struct author){ .who = who,
@@ -297,7 +297,8 @@ static const char *why_not_in_sync(struct deep *deep, unsigned who)
 
 const char *look_why_unhealthy(struct deep *deep, unsigned *who)
 {
-    /* Each check may assume that the earlier ones passed for all nodes. */
+    /* Each health check runs on all nodes before the next begins, so it may assume that the earlier
+     * checks have passed everywhere. */
     static const char *(*const checks[])(struct deep *, unsigned) = {
         why_not_running,  why_not_in_mode, why_not_serving,
         why_not_agreeing, why_not_planned, why_not_in_sync,

@@ -31,9 +31,9 @@ node_set look_owners(struct deep *deep);
 unsigned look_owner(struct deep *deep, unsigned slot);
 /* Whether the shard of node `who` owns or imports the slot, in that node's own view. */
 bool look_keeps_slot(struct deep *deep, unsigned who, unsigned slot);
-/* Some node would run a write to this slot now. */
+/* Whether any node would accept a write to this slot now. */
 bool look_is_served(struct deep *deep, unsigned slot);
-/* Every running member knows this node by its id. */
+/* Whether every running cluster member knows node `who` by its id. */
 bool look_is_known(struct deep *deep, unsigned who);
 
 /* Returns NULL if all members run, serve and agree, replicas are attached, no slot migration runs,
@@ -48,7 +48,7 @@ bool look_is_at_rest(struct deep *deep);
 /* Returns a key's string value, from the database that the key's name indicates; empty if the key
  * is absent. It is borrowed until the node runs again. */
 struct bytes look_value(struct deep *deep, unsigned who, const char *key);
-/* The string that is the whole of a document, without its quotes. */
+/* For a JSON document that consists of a single string, returns that string without its quotes. */
 struct bytes look_in_document(const struct json_document *document);
 /* The length of a list of database 0; 0 when absent. */
 size_t look_list_length(struct deep *deep, unsigned who, const char *key);

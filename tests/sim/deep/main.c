@@ -1,5 +1,6 @@
-/* The deep simulator's program: runs a number of histories, runs for a time, or sweeps a slot
- * move. */
+/* The main program of the deep simulator. It runs random simulations (histories), either a given
+ * number or for a given time. With --sweep it instead injects faults at the steps of a slot move,
+ * one after another. */
 #include "history.h"
 
 #include "hooks/marks.h"
@@ -100,7 +101,7 @@ struct run {
     double minutes;
     bool has_seed, repeats;
     const char *expected;
-    const char *mark;          /* the coverage mark that a history must reach; NULL: none */
+    const char *mark;          /* the COVERAGE_MARK that a simulated run must reach; NULL: none */
     const struct plant *plant; /* the deliberate bug to switch on; NULL: none */
 
     uint64_t histories, episodes, failed, shared_changes;

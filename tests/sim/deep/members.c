@@ -1,5 +1,5 @@
-/* Faults of identity: an address or a seed leads to a different node than before, or than
- * intended. */
+/* Simulated faults in which a member's address, or an address in cluster-seeds, leads to an
+ * unexpected node. */
 #include "faults.h"
 
 #include "cluster/view.h"
@@ -71,7 +71,8 @@ void fault_wipe(struct deep *deep, struct episode *episode)
      * member that it was before. If that member was the sole voter, only an operator can replace
      * it. */
     if (!has_successor && commits_are_on(deep) && !commits_survive(deep, 0)) {
-        /* With cluster-sync-copies, a takeover is refused unless the group is abandoned first. */
+        /* With cluster-sync-copies, CLUSTER FAILOVER TAKEOVER is refused here unless the operator
+         * first abandons the consensus group. */
         if (deep->options.sync_copies > 0) operator_abandon(deep);
         operator_call(deep, harm_draw_node(deep, shard & ~NODE_BIT(who)),
                       "CLUSTER FAILOVER TAKEOVER");
@@ -98,11 +99,12 @@ static void swap_addresses(struct deep *deep, unsigned one, unsigned other)
     trace_note(deep, "n%u and n%u swap their addresses", one, other);
 }
 
-/* Two nodes go down together, and one is soon back at the address of the other, as pods do. */
+/* Kills two nodes together, and soon restarts one at the other's address, as can happen to
+ * Kubernetes pods. */
 void fault_reused_address(struct deep *deep, struct episode *episode)
 {
     node_set others = look_owners(deep) & ~NODE_BIT(episode->primary);
-    if (others == 0) return; /* the cluster has shrunk to one shard */
+    if (others == 0) return; /* this fault needs two shards, and only one is left */
     unsigned other = harm_draw_node(deep, others);
     if (prng_chance(&deep->prng, 1, 3)) other = harm_draw_node(deep, look_shard(deep, other));
     harm_apply(deep, HARM_KILL, episode->primary);
@@ -113,7 +115,8 @@ void fault_reused_address(struct deep *deep, struct episode *episode)
     deep_run(deep, harm_draw_duration(deep) + 2000);
 }
 
-/* Starts enough empty nodes to form their own cluster. Their seeds are one of them and a member. */
+/* Starts enough empty nodes to form a separate cluster. Their cluster-seeds option lists the first
+ * new node and node `seed`, a member of the existing cluster. */
 static node_set start_strangers(struct deep *deep, unsigned seed, unsigned shards,
                                 enum membership membership)
 {
@@ -153,8 +156,9 @@ void fault_fresh_nodes(struct deep *deep, struct episode *episode)
     node_set owners = look_owners(deep) & fresh;
     for (unsigned who = 0; who < deep->node_count; who++) {
         if (!(fresh & NODE_BIT(who))) continue;
-        /* Newly started nodes may own slots if they have joined the cluster: if they are most of
-         * its members, their options may have made it add shards. */
+        /* New nodes must not form a second cluster and give themselves slots. Their slots are
+         * tolerated if they have joined the existing cluster: as a majority of its members, they
+         * may have made it add shards through their options. */
         bool has_joined = commits_are_on(deep) && look_is_known(deep, who);
         if (owners & NODE_BIT(who) && (look_shard(deep, who) & ~fresh) == 0 && !has_joined)
             deep_violate(deep, "second cluster: the fresh node n%u has given itself slots", who);

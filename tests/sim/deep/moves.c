@@ -95,8 +95,8 @@ static bool is_struck_or_over(struct deep *deep)
 
 static void migrate_slots(struct deep *deep, struct move *move)
 {
-    /* Runs with restores allow MIGRATESLOTS to fail, since a node that is closed for a restore must
-     * refuse it. */
+    /* A refused MIGRATESLOTS is a violation, except in runs that restore backups: a node must
+     * refuse the command during a restore. */
     if (!order_migration(deep, move) && !deep->options.restores)
         deep_violate(deep, "no move: MIGRATESLOTS is refused");
     deep_run_until(deep, is_struck_or_over, MOVE_MS);
@@ -104,7 +104,8 @@ static void migrate_slots(struct deep *deep, struct move *move)
 
 /* ---- key by key ---- */
 
-/* Moves keys like `--cluster reshard`, which stops at any error. `--cluster fix` adds REPLACE. */
+/* Migrates a slot key by key, and stops at any error, as `--cluster reshard` does. With
+ * `is_repair`, MIGRATE gets REPLACE, as in `--cluster fix`. */
 static bool migrate_keys(struct deep *deep, const struct move *move, unsigned source,
                          unsigned target, bool is_repair)
 {
@@ -147,7 +148,8 @@ static bool is_open_at(struct deep *deep, unsigned who, unsigned slot)
     return view.state != SLOT_STABLE;
 }
 
-/* Finishes an interrupted move, towards whichever shard does not own the slot. */
+/* Finishes an interrupted slot move. If the source still owns the slot and no restore is due, its
+ * keys are migrated to the target. Otherwise CLUSTER SETSLOT STABLE ends the move at both nodes. */
 static void repair_open_slot(struct deep *deep, const struct move *move)
 {
     for (int tries = 0; tries < 5 && operator_heal(deep); tries++) {
@@ -179,7 +181,8 @@ static bool has_primary(struct deep *deep, unsigned shard)
     return false;
 }
 
-/* A target that has died with keys of the slot is replaced, even if it owns no slot yet. */
+/* If the target of a slot migration was killed and its replica has keys of the slot, checks that
+ * the target's shard gets a new primary, even if that shard owns no slot yet. */
 static void expect_successor(struct deep *deep, const struct move *move)
 {
     unsigned replica = move->nodes[TARGET_REPLICA];
@@ -302,13 +305,13 @@ static void move_to_new_shard(struct deep *deep, struct episode *episode, struct
         operator_introduce(deep, further);
         if (operator_heal(deep)) operator_replicate(deep, further, primary);
     }
-    /* With cluster-seeds, the new primary or the new replica may have joined another shard that
-     * lacks a replica. */
+    /* Attach the new replica to the new primary, and give up if they do not end in those roles.
+     * With cluster-seeds, either node may have joined another shard that lacked a replica. */
     if (!operator_heal(deep) || !operator_replicate(deep, replica, primary)) return;
     if (!operator_heal(deep) || !look_is_primary(deep, primary)) return;
     if (!copies_are_enough(deep, primary)) return;
     episode->primary = look_owner(deep, episode->slot);
-    /* The planner has given the slot to the new shard meanwhile. */
+    /* There is nothing to move if the planner has already given the slot to the new shard. */
     if (episode->primary == primary) return;
     play_move(deep, episode, move, primary);
 }

@@ -15,12 +15,14 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define CALL_MS   6000
-#define TRIES     5 /* attempts at a command, which may fail while a leader is being elected */
+#define CALL_MS 6000
+/* How often the simulated operator tries a command, which may fail while a leader is being
+ * elected. */
+#define TRIES     5
 #define JOIN_MS   30000
 #define RESCUE_MS 20000
-/* The time that the cluster gets to become healthy. It exceeds repl-timeout, which ends the links
- * to a host without power. */
+/* The time that the cluster gets to become healthy. It exceeds repl-timeout, because replication
+ * links to a host that has lost power stay open until that timeout. */
 #define HEAL_MS 90000
 
 static void converse(struct deep *deep, unsigned who, const char *command, time_ms timeout_ms,
@@ -114,8 +116,8 @@ static unsigned start_node(struct deep *deep, const char *own_lines)
                  "cluster-shards %u\ncluster-replicas-per-shard %u\n"
                  "cluster-seeds node0:7000 node1:7000\n%s",
                  deep->options.shards, deep->options.replicas, own_lines);
-    /* A node with a member name forms a cluster only when all seeds are fresh, so list every
-     * initial node as a seed. */
+    /* A node with a cluster-member-name forms a cluster only if all nodes in its cluster-seeds are
+     * new, so list every initial node there. */
     unsigned count = deep->options.shards * (1 + deep->options.replicas);
     for (unsigned who = 0; who < count && deep->options.has_names; who++) {
         size_t size = strlen(config);
@@ -192,8 +194,8 @@ void operator_create_cluster(struct deep *deep)
 }
 
 /* Once all nodes of a shard report lost data, sends CLUSTER SERVE-EMPTY to the one with the newest
- * data, as the nodes advise. If the shard's synchronous writes should have survived, no command is
- * sent, so the shard fails to recover. */
+ * data, as the nodes advise. Sends nothing if the faults should not have lost the shard's
+ * synchronous writes. That bug then shows as a shard that does not recover. */
 static void accept_sync_loss(struct deep *deep, unsigned group)
 {
     unsigned best = DEEP_NOBODY;
@@ -252,15 +254,16 @@ void operator_abandon(struct deep *deep)
         operator_ask(deep, who, "CLUSTER ABANDON");
 }
 
-/* The operator sends CLUSTER ABANDON if most voters are lost, and the remaining members have not
- * managed to go on without them. With cluster-sync-copies, consensus mode never ends by itself, not
- * even if they cannot go on. */
+/* Sends CLUSTER ABANDON, as an operator would, if most voters are lost and the remaining members
+ * have not recovered without them. This is needed with cluster-sync-copies, where nodes never leave
+ * consensus mode by themselves. */
 static void abandon_unless_rescued(struct deep *deep)
 {
     if (deep->options.sync_copies == 0 || !deep->ledger->has_lost_voters) return;
     deep_run_until(deep, is_healthy_once_started, RESCUE_MS);
-    /* Check again whether most voters are lost: the newest commit may name a voter that never
-     * received that commit. */
+    /* Abandon the consensus group if most voters are still lost after the wait for its recovery.
+     * That can happen because the newest commit may name a voter that never received that
+     * commit. */
     if (commits_are_on(deep) && commits_have_lost_majority(deep)) operator_abandon(deep);
 }
 

@@ -8,8 +8,8 @@
 /* A node's id. Print it with "%.40s". */
 #define ID_OF(deep, who) ((deep)->nodes[who].id.hex)
 
-/* The reply that the node gives at once, in RESP; "" when it gives none. Borrowed until the next
- * command. */
+/* Sends a command to node `who`. Returns its immediate reply in RESP, or "" if there is none. The
+ * reply is borrowed until the next command. */
 const char *operator_ask(struct deep *deep, unsigned who, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Sends a command like operator_ask, but runs the simulation for some seconds if the reply is

@@ -1,6 +1,6 @@
-/* Outages (sim/outage/outage.h) in the deep simulator. The check of the data afterwards allows the
- * loss of a confirmed write only if the recovery rules, or the operator, have given up all nodes
- * that held it. */
+/* Runs outages (sim/outage/outage.h) in the deep simulator. The data are checked afterwards. A
+ * confirmed write may be missing only if the recovery rules, or the operator, chose to go on
+ * without every node that held it. */
 #include "faults.h"
 
 #include "bounds.h"

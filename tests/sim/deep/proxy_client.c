@@ -12,7 +12,7 @@
 
 #define WINDOW       24 /* the maximum number of unanswered requests of a client */
 #define UNWAITED_MAX 16
-#define JOBS_FORMAT  "%s:jobs" /* %s is the first key of a group of keys */
+#define JOBS_FORMAT  "%s:jobs" /* a job queue's name; %s is the first test key of its slot */
 /* How long a client may wait for a reply: twice what the longest fault, a failure detection and
  * proxy-timeout need together. */
 #define ANSWER_MS 45000
@@ -28,7 +28,8 @@ enum request_type {
     SCRIPT,
     SCRIPT_BY_DIGEST,
     SCRIPT_THAT_SAYS_MOVED,
-    /* A request of any type from here on waits for the replies to earlier requests. */
+    /* Requests of the types listed below wait until the client's earlier requests have been
+     * answered. */
     TRANSACTION,
     WAIT,
     PUSH,
@@ -42,8 +43,9 @@ static const unsigned write_counts[SELECT + 1] = {
     [TRANSACTION] = 2,
 };
 
-/* A SELECT, or a request for another shard, waits for earlier replies and so hides most races. The
- * first two clients avoid both: they keep to two neighbouring slots of database 0. */
+/* The roles of the proxy's clients. The proxy delays a SELECT, or a request for another shard,
+ * until earlier requests are answered, which hides most races. So the first two clients use only
+ * two neighbouring slots of database 0. */
 enum { ORDINARY_CLIENT, SPLIT_CLIENT, LOCAL_CLIENTS, LATE_CLIENT = LOCAL_CLIENTS };
 
 /* For each client: the range of request types from which it picks at random, and how many requests
@@ -64,17 +66,17 @@ struct plain_request {
     enum request_type type;
     unsigned key;
     unsigned write;       /* the number that identifies the request's first write */
-    unsigned replies_due; /* outstanding replies; the last is the request's result */
+    unsigned replies_due; /* how many replies are still due; the last is the request's result */
 };
 
 struct proxy_client {
     unsigned number;
     uint64_t wire; /* the client's simulated connection; 0: none */
     unsigned target;
-    uint32_t incarnation; /* the incarnation of the node `target` */
+    uint32_t incarnation; /* tells whether node `target` has restarted since the client connected */
     unsigned database;
     struct resp_reader *reader; /* owned; the reply parser; NULL until the connection is open */
-    /* The unanswered requests, oldest first. The extra element is for a SELECT. */
+    /* The unanswered requests, oldest first: up to WINDOW requests, plus one SELECT. */
     struct plain_request requests[WINDOW + 1];
     unsigned count;
     time_ms heard_ms; /* since when the client has waited for a reply from a running node */
@@ -409,8 +411,8 @@ static bool take_error(struct deep *deep, struct proxy_client *client,
         ledger_database(deep->ledger->keys[request->key]) != 0 || request->type == BLOCKING_POP;
     bool has_timed_out = bytes_starts_with(
         error->text, is_like_one_server ? BYTES("LOADING MASTERDOWN ") : BYTES("MASTERDOWN "));
-    /* UNCONFIRMED is allowed only in a database that the proxy splits by slot: only there do later
-     * requests run before this one is answered. */
+    /* Tolerate the error UNCONFIRMED only in a database that the proxy splits by slot. Only there
+     * can the client's later requests run before this one is answered. */
     bool spares_later = resp_value_is_error(error, "UNCONFIRMED") &&
                         runs_are_split(deep, client->target, request->key);
     bool may_have_run = resp_value_is_error(error, "IOERR") || spares_later;

@@ -10,12 +10,15 @@
 #define FIRST_PROXY_CLIENT (FIRST_SYNC_CLIENT + SYNC_CLIENTS)
 
 void proxy_clients_create(struct deep *deep);
-void proxy_clients_destroy(struct deep *deep); /* may be called even if no clients were created */
+/* Frees the proxy's simulated clients. It may be called even if none were created. */
+void proxy_clients_destroy(struct deep *deep);
 bool proxy_clients_are_idle(const struct deep *deep);
-/* Until the next audit only planned changes happen. They may close no connection to a node that
- * keeps running, and may lose no element of a queue. */
+/* Declares that only planned changes, and no failures, happen until the next audit. Until then, the
+ * checker tolerates no closed connection to a node that keeps running, and no lost element of a
+ * queue. */
 void proxy_clients_expect_calm(struct deep *deep);
-/* Runs the audit of the proxy's clients. Call it while the cluster is at rest. */
+/* Checks that the proxy's clients have lost or duplicated no queue element, if only planned changes
+ * have happened, and resets their counts. Call it while the cluster is at rest. */
 void proxy_clients_audit(struct deep *deep);
 
 void proxy_client_received(struct deep *deep, unsigned who, const struct deep_event *event);

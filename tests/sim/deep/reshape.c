@@ -93,8 +93,8 @@ static void pause_plan(struct deep *deep, const struct episode *episode)
     order(deep, "CLUSTER PAUSE-PLAN %u", (unsigned)prng_between(&deep->prng, 1, 3));
 }
 
-/* Runs until the planner has done a few steps. A trap (trap.h) counts changes of state for this,
- * and each step of the planner makes many of them. */
+/* Runs the simulation until the planner has done a few steps. Progress is measured by counting
+ * changes in the nodes' state (trap.h); each step of the planner makes many such changes. */
 static void run_some_steps(struct deep *deep, const struct episode *episode)
 {
     struct trap trap = { .slot = episode->slot, .victim = DEEP_NOBODY };

@@ -147,7 +147,8 @@ static bool settle(struct deep *deep)
     return deep_violation(deep) == NULL;
 }
 
-/* Makes writes that reach the replicas but not the primary's disk, then cuts its power. */
+/* Makes writes that reach the replicas but not the primary's disk, then cuts the primary's
+ * power. */
 static void lose_tail(struct deep *deep, unsigned primary, char name)
 {
     memory_disk_set_stalled(deep_disk(deep, primary), true);

@@ -142,8 +142,8 @@ static void write_part(struct deep *deep, unsigned part)
     keyspace_destroy(keyspace);
 }
 
-/* Counts the keys of the group that the node has. Sets `*run` to the number of the restore that
- * wrote the last of them. */
+/* Counts how many keys of `group`, a set of test keys in one slot, node `who` has. Sets `*run` to
+ * the number of the restore that wrote the last of them. */
 static unsigned count_keys(struct deep *deep, unsigned who, unsigned group, uint64_t *run)
 {
     unsigned count = 0;
@@ -226,8 +226,8 @@ static void check_complete(struct deep *deep, unsigned who, const struct slot_se
     }
 }
 
-/* Checks that a primary and its replicas have all restored keys, when the primary reports so. A
- * replica that the primary has marked FAIL may lag. */
+/* Call this when a primary reports that its restore is complete. Checks that the primary and its
+ * replicas have all of the restored keys. A replica that the primary has marked FAIL is exempt. */
 static void check_copies(struct deep *deep, const struct target *target)
 {
     const struct cluster *cluster = deep->nodes[target->who].node->cluster;
@@ -418,7 +418,8 @@ static void work(struct deep *deep)
     }
 }
 
-/* A shard may restart from a snapshot that it saved during the restore. */
+/* Whether a restore keeps some primary closed to clients. This may also be because a shard has
+ * restarted from a snapshot that it saved during the restore. */
 static bool has_closed_owner(struct deep *deep)
 {
     node_set owners = look_owners(deep);
@@ -461,8 +462,9 @@ static void await_rest(struct deep *deep)
         deep_violate(deep, "no recovery: replicas do not catch up after a restore");
 }
 
-/* Checks the data of the shards that have the restore mark, and returns whether all have it. A
- * shard lacks the mark if it has lost all its copies, or has got its slots after the restore. */
+/* Checks the data of the shards that have a record of the restore (the restore mark), and returns
+ * whether all shards have one. A shard lacks it if all its nodes have lost their data, or if it got
+ * its slots after the restore. */
 static bool check_marked_shards(struct deep *deep)
 {
     bool are_all_marked = true;
@@ -484,7 +486,8 @@ static bool check_marked_shards(struct deep *deep)
 void restoring_audit(struct deep *deep)
 {
     await_rest(deep);
-    /* An operator who forces a slot to another shard gives up its keys. */
+    /* Do not check the restored data if an operator has reassigned a slot by force, because that
+     * loses the slot's keys. */
     bool was_forced = deep->ledger->forced_group != GROUP_COUNT;
     deep->ledger->forced_group = GROUP_COUNT;
     if (deep_violation(deep) != NULL || (!was_forced && check_marked_shards(deep))) return;

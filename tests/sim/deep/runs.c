@@ -58,7 +58,8 @@ static size_t find_end(struct deep *deep, unsigned who, unsigned number)
         token[i] = (char)('0' + rest % 10);
     size_t found = 0, first = value.size - MIN(value.size, SEARCHED_SIZE);
     for (size_t end = first + TOKEN_SIZE; end <= value.size; end += TOKEN_SIZE) {
-        /* Compare the last digit first, because most tokens differ there. */
+        /* Each write appends its number to the value. Compare the last digit first, because most
+         * numbers differ there. */
         if (value.data[end - 2] != token[TOKEN_SIZE - 2]) continue;
         if (memcmp(value.data + end - TOKEN_SIZE, token, TOKEN_SIZE) != 0) continue;
         if (found != 0) deep_violate(deep, "duplicate: write %u is twice in %s", number, name);

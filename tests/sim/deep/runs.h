@@ -13,11 +13,13 @@
 bool runs_are_split(const struct deep *deep, unsigned who, unsigned key);
 /* Records that a client is sending the write `number` on the simulated connection `wire`. */
 void runs_expect(struct deep *deep, unsigned number, const struct wire *wire);
-/* After a turn of the node: no write may run twice, or after a later one of its connection. */
+/* Call this after each turn of node `who`. It checks that no write has run twice, or after a write
+ * that was sent later on the same connection. */
 void runs_observe(struct deep *deep, unsigned who);
-/* Notes a reply which says that the key's value was `end` bytes long after this write. */
+/* Records the reply to the write `number`, which says that the key's value was `end` bytes long
+ * after that write. */
 void runs_answered(struct deep *deep, unsigned number, size_t end);
-/* The reply says that the write has not run, and never will. */
+/* Notes a reply which says that write `number` has not run, and never will. */
 void runs_refused(struct deep *deep, unsigned number);
 /* Stops tracking a write whose reply leaves open whether it runs, and in which order. */
 void runs_forget(struct deep *deep, unsigned number);

@@ -15,8 +15,8 @@
 struct scan {
     unsigned database;
     uint64_t cursor;
-    /* For each key that the SCAN must still return, a number that tells it from a later key of the
-     * same name (mark_of); 0 for other keys. */
+    /* For each key that the SCAN must still return, a number from mark_of, which changes if the key
+     * is lost and created again. 0 for all other keys. */
     uint64_t marks[SCANNED_KEYS];
 };
 

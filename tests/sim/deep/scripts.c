@@ -15,7 +15,7 @@
 #include "trace.h"
 #include <stdio.h>
 
-#define STEP_MS       20000 /* the timeout for one step of a scripted scenario; none needs it all */
+#define STEP_MS       20000 /* a generous timeout for one step of a scripted scenario */
 #define CUT_ALL       (CUT_BUS | CUT_DATA)
 #define AOF_DIRECTORY "appendonlydir/"
 #define PATH_SIZE     128
@@ -182,9 +182,9 @@ void script_tear_increment(struct deep *deep, unsigned who)
 
 /* ---- restarts ---- */
 
-/* Only one node's AOF has the last write. Its incremental file is torn, so only its base file
- * records the config epoch under which the data were written. Recovery must still prefer it to the
- * AOF of a replica that has missed a failover. */
+/* Scenario: after a power cut, only one node's AOF has the last write. That AOF's incremental file
+ * is torn, so only its base file records the config epoch of the data. Recovery must still prefer
+ * this node to a replica that has missed a failover. */
 static void torn_increment(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -201,8 +201,8 @@ static void torn_increment(struct deep *deep, struct episode *episode)
     script_tear_increment(deep, former);
 }
 
-/* A replica is promoted with just its snapshot, writes, and restarts while its own replica hangs.
- */
+/* A replica is promoted with only the data that it loaded from its snapshot. It accepts writes, and
+ * then restarts while its own replica hangs. */
 static void promoted_snapshot(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -210,8 +210,8 @@ static void promoted_snapshot(struct deep *deep, struct episode *episode)
     pause_clients(deep);
     harm_apply(deep, HARM_SHUTDOWN, successor);
     await(deep, has_exited, successor);
-    /* Makes the successor's first connect to the primary hang, since a replication stream would
-     * move its offset. */
+    /* Keep the restarted replica from connecting to its primary. It must be promoted with only its
+     * snapshot, and a replication stream would advance its offset. */
     deep_cut(deep, NODE_BIT(former), NODE_BIT(successor), CUT_DATA);
     deep_start(deep, successor);
     deep_run(deep, 300);
@@ -224,7 +224,8 @@ static void promoted_snapshot(struct deep *deep, struct episode *episode)
     deep_run(deep, 3000);
 }
 
-/* The primary loses its AOF before nodes.conf says that it has keys, and its replica hangs. */
+/* Scenario: the primary loses power and its AOF after a write, before it has recorded in nodes.conf
+ * that it has keys. It restarts empty while its replica, which has the write, is frozen. */
 static void lost_first_record(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -279,7 +280,8 @@ static void late_reply(struct deep *deep, struct episode *episode)
         deep_violate(deep, "wrong ledger: n%u counts as a holder of write %u", primary, number);
 }
 
-/* A replica returns with a snapshot from before a slot moved away, and is promoted unsynced. */
+/* A replica restarts from a snapshot taken before a slot moved to another shard, and is promoted
+ * before it can sync. It must drop the keys of that slot. */
 static void promoted_orphans(struct deep *deep, struct episode *episode)
 {
     unsigned former = episode->primary, successor = draw_replica(deep, former, 0);
@@ -287,7 +289,8 @@ static void promoted_orphans(struct deep *deep, struct episode *episode)
     write_at_both(deep, episode, former, successor);
     operator_call(deep, successor, "SAVE");
     fault_begin_move(deep, episode, fault_draw_target(deep, episode));
-    /* Lets the successor record the slot move in its nodes.conf too. */
+    /* Wait, so that the replica that will be promoted also records the slot move in its
+     * nodes.conf. */
     deep_run(deep, deep->options.node_timeout_ms);
     harm_apply(deep, HARM_KILL, successor);
     deep_cut(deep, NODE_BIT(former), NODE_BIT(successor), CUT_DATA);
@@ -308,9 +311,10 @@ static void kill_when_promoted(struct deep *deep, void *context)
     harm_apply(deep, HARM_KILL, who);
 }
 
-/* A replica is promoted, and restarts with an old snapshot before it has saved that the promotion
- * is committed. So its former primary, which has more data, learns of the promotion only when the
- * voters are back. */
+/* Scenario: a replica is promoted, but is killed before it has saved that the promotion is
+ * committed. It restarts from an old snapshot while its shard is cut off from all other nodes. So
+ * the former primary, which has more data, learns of the promotion only when it reaches the voters
+ * again. */
 static void former_without_quorum(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -378,7 +382,8 @@ static void idle_blackout(struct deep *deep, struct episode *episode)
     operator_ask(deep, episode->primary, "CONFIG SET repl-ping-replica-period 1");
     size_t sizes[DEEP_NODES_MAX] = { 0 };
     for (unsigned who = 0; who < deep->node_count; who++) sizes[who] = increment_of(deep, who).size;
-    /* The next ping may still be scheduled by the default repl-ping-replica-period. */
+    /* Wait until the primary has pinged its replicas. Its next PING may still be scheduled by the
+     * default repl-ping-replica-period, not by the new value. */
     deep_run(deep, 12000);
     /* Change a shared option to force a commit of the metadata. Every node then updates what its
      * nodes.conf records about its AOF. */
@@ -480,8 +485,9 @@ static void newest_outside_set(struct deep *deep, struct episode *episode)
 
 /* ---- failovers ---- */
 
-/* A deposed primary returns, and hears only its successor. The successor dies, and the third node,
- * which has the successor's writes, stands for election only later. */
+/* A replaced primary returns, but can neither sync nor reach the shard's third node. Then the new
+ * primary dies. The third node has the new primary's writes, but is kept from standing for election
+ * for a while, which gives the outdated node a chance to run first. */
 static void deposed_returns(struct deep *deep, struct episode *episode)
 {
     avoid_leader(deep, episode);
@@ -522,9 +528,10 @@ static void claim_slot(struct deep *deep, unsigned who, unsigned slot)
     operator_ask(deep, who, "CLUSTER ADDSLOTS %u", slot);
 }
 
-/* A node that imports its first slot raises its epoch while nobody hears it, and its replica is
- * elected in that same epoch. The node follows that replica, and only then does the node's old bus
- * header arrive, on the other link. */
+/* Scenario: a primary that imports its first slot raises its epoch while it is cut off, and its
+ * replica is elected in that same epoch. The old primary becomes a replica of the new one. Only
+ * then does one of its earlier bus messages arrive, on the second link between them. The new
+ * primary must not step down for it. */
 static void old_header(struct deep *deep, struct episode *episode)
 {
     unsigned slot = episode->slot + 1; /* a slot without keys */
@@ -542,8 +549,8 @@ static void old_header(struct deep *deep, struct episode *episode)
                   ID_OF(deep, look_owner(deep, slot)));
     deep_run(deep, deep->options.node_timeout_ms);
     operator_ask(deep, successor, "CONFIG SET cluster-allow-replica-migration no");
-    /* Block bus messages to the target, so that it claims the slot with a low epoch and no node can
-     * correct it. */
+    /* Block bus messages to the node that imports the slot, so that it claims the slot with a low
+     * epoch and no other node can correct it. */
     deep_cut(deep, ALL_NODES, NODE_BIT(target), CUT_BUS);
     claim_slot(deep, target, slot);
     deep_run(deep, 20);
@@ -686,8 +693,9 @@ static void cut_member_without_list(struct deep *deep, void *context)
     }
 }
 
-/* Consensus mode is switched off and on again. One member does not get the list of shared settings
- * from the new group's founder in time, and administrators send changes to that member. */
+/* Scenario: consensus mode is switched off and on again. The list of shared settings, which the
+ * founder of the new consensus group provides, reaches one member late. Meanwhile clients ask that
+ * member to change shared settings. */
 static void late_list(struct deep *deep, struct episode *episode)
 {
     clients_pause(deep, true);
@@ -706,9 +714,9 @@ static bool is_in_classic_mode(struct deep *deep, unsigned who)
     return mode_of(deep, who) == MODE_CLASSIC;
 }
 
-/* Two of three voters act on a commit, and then lose their metadata files. They do not hear each
- * other, so only the third voter knows that no majority is left. It asks the members to continue
- * from its own metadata (a rescue), although it lacks that commit. */
+/* Two of three voters act on a metadata commit that the third has missed, and then lose their
+ * metadata files. The two do not hear each other, so only the third knows that no majority is left.
+ * It asks the members to continue from its own metadata (a rescue), which lack that commit. */
 static void lost_commit(struct deep *deep, struct episode *episode)
 {
     unsigned former = episode->primary, leader = commits_leader(deep);

@@ -12,7 +12,9 @@ struct script {
     struct fault fault;
     /* The scenario's simulator options, where they differ from the defaults in script_options. */
     struct deep_options options;
-    bool moves_in; /* way_in.c runs this scenario, on a cluster that it builds itself */
+    /* True if the scenario imports a server's data into a cluster. way_in.c runs such a scenario,
+     * and builds the cluster itself. */
+    bool moves_in;
 };
 
 extern const struct script scripts[]; /* all scripted scenarios; a row without a name ends them */
@@ -22,7 +24,7 @@ const struct script *script_find(const char *name);
 struct deep_options script_options(const struct script *script, uint64_t seed,
                                    enum deep_trace trace);
 
-/* Orders a rewrite, and waits until the node's AOF has a new base. */
+/* Starts an AOF rewrite at the node, and waits until its AOF has a new base file. */
 void script_rewrite_aof(struct deep *deep, unsigned who);
 /* Truncates the node's last incremental AOF file to its first line, as a power cut just after a
  * rewrite may do. */

@@ -235,8 +235,9 @@ static bool are_all_equal(struct deep *deep)
     return find_unequal(deep) == DEEP_NOBODY;
 }
 
-/* Each simulated administrator writes command numbers to its own option and function library.
- * Returns the number that `text` shows in the one that `record` changes, or 0 if there is none. */
+/* Each simulated administrator stores the numbers of its commands in an option and a function
+ * library of its own. Finds in `text` the option or library that `record` changes, and returns the
+ * number stored there, or 0 if there is none. */
 static unsigned number_held(const char *text, const struct record *record)
 {
     char before[64];
@@ -251,8 +252,9 @@ static unsigned number_held(const char *text, const struct record *record)
     return number_parse_unsigned(bytes_of(at, strcspn(at, " \n")), &number) ? (unsigned)number : 0;
 }
 
-/* Checks one recorded change against the shared settings in `text`. A change from an earlier group
- * may be missing, because a new group starts with the settings of the node that founds it. */
+/* Checks one recorded change against the shared settings in `text`. Tolerates a missing change if
+ * it was made in an earlier consensus group, because a new group starts with the settings of the
+ * node that founds it. */
 static void check_record(struct deep *deep, const char *text, unsigned index, uint64_t group_number)
 {
     const struct record *record = &deep->sharing->records[index];

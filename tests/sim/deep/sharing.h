@@ -1,5 +1,5 @@
-/* Administrators who change the shared settings at random nodes, whatever fault is under way, and
- * the audit of what the nodes hold afterwards. */
+/* Simulated clients that change the shared settings (cluster-share) at random nodes, even during
+ * faults, and the check of the settings that the nodes have afterwards. */
 #ifndef EIR_TESTS_DEEP_SHARING_H
 #define EIR_TESTS_DEEP_SHARING_H
 

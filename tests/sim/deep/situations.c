@@ -9,9 +9,9 @@
 #include "node/aof/aof.h"
 #include "node/core/state.h"
 
-#define RECORD_MS 1000 /* what nodes.conf says about the node's data may be this old */
-/* At shutdown, the hand-over to a replica times out this long before the node gives up waiting for
- * the cluster core. */
+#define RECORD_MS 1000 /* how far the record of a node's data in nodes.conf may lag behind them */
+/* A primary that shuts down first tries to fail over to a replica. That attempt times out this long
+ * before `stop.hand_over_by_ms`, when the shutdown stops waiting for the cluster core. */
 #define PASS_ON_MS 2500
 
 static int64_t offset_of(const struct deep_node *shell)
@@ -36,8 +36,8 @@ void situations_observe(struct deep *deep, unsigned who)
     shell->past.unwritten_ms = offset_of(shell) == shell->past.replica_offset ? deep->now_ms : 0;
 }
 
-/* The successor that the newest commit names while this node still acts as the primary, or
- * DEEP_NOBODY. */
+/* If node `who` still acts as a primary although the newest committed metadata name another primary
+ * for its shard, returns that other node. Otherwise returns DEEP_NOBODY. */
 static unsigned unheard_successor(struct deep *deep, unsigned who)
 {
     if (!(look_owners(deep) & NODE_BIT(who))) return DEEP_NOBODY;
@@ -62,8 +62,9 @@ void situations_note_commit(struct deep *deep)
         if (node == NULL || node->cluster == NULL) continue;
         struct group_view view;
         cluster_group_view(node->cluster, &view);
-        /* A primary is replaced, without knowing it, while it is still switching to consensus mode.
-         * This matters with one or two shards, where it has needed no lease in classic mode. */
+        /* Note when a run reaches this rare case: a primary is replaced, without knowing it, while
+         * it is still switching to consensus mode. The case matters with one or two shards, where a
+         * primary in classic mode writes without a lease. */
         COVERAGE_MARK("switching-primary-replaced",
                       view.mode == MODE_PREPARING && deep->options.shards <= 2 &&
                           unheard_successor(deep, who) != DEEP_NOBODY);
@@ -82,9 +83,9 @@ static bool runs_alone_in_shard(struct deep *deep, unsigned who)
     return true;
 }
 
-/* Sets a coverage mark if a power cut hits the last running process of a shard long after its last
- * AOF sync. The AOF then ends in annotations, which need no sync, and nodes.conf has had time to
- * record their replication offset. */
+/* Records (by a coverage mark) that the run has reached this rare case: a power cut hits a shard's
+ * last running process long after its last AOF sync. The AOF then ends in annotations, which are
+ * not synced, while nodes.conf has had time to record their replication offset. */
 void situations_note_power_cut(struct deep *deep, unsigned who)
 {
     bool is_old = deep->now_ms - deep->nodes[who].past.synced_ms > RECORD_MS;

@@ -5,12 +5,14 @@
 
 #include "internal.h"
 
-/* Called when a process has loaded its files. */
+/* Call this when a node has loaded its data files. It resets what is tracked about the node to
+ * detect rare situations (coverage marks). */
 void situations_note_load(struct deep *deep, unsigned who);
 /* Call this after each turn of a simulated node, to record the rare situations (coverage marks)
  * that it has reached. */
 void situations_observe(struct deep *deep, unsigned who);
-/* Call this after each new commit of the metadata, to record the coverage marks that it reaches. */
+/* Call this after each new commit of the metadata, to record which rare situations (coverage marks)
+ * the simulation has reached. */
 void situations_note_commit(struct deep *deep);
 /* Called before a running node loses power. */
 void situations_note_power_cut(struct deep *deep, unsigned who);

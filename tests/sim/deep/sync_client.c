@@ -36,7 +36,8 @@ struct command {
     struct linear_reply reply;
     unsigned write;       /* the number of the command's first write in the ledger */
     unsigned replies_due; /* the number of replies still due; the last is the command's result */
-    bool has_failed;      /* a reply before the command's last one was an error */
+    /* Whether one of the replies that precede the command's result was an error. */
+    bool has_failed;
 };
 
 struct sync_client {
@@ -115,8 +116,8 @@ bool sync_clients_await_write(struct deep *deep, unsigned group, time_ms duratio
     return true;
 }
 
-/* Clients that are never pinned to a node connect through proxy-port, if the nodes have that
- * port. */
+/* Whether this simulated client connects through proxy-port. If the nodes have that port, all
+ * clients do, except those that a fault may tie to one node. */
 static bool is_proxied(const struct deep *deep, const struct sync_client *client)
 {
     return deep->options.has_proxy && client->number >= PINNED_CLIENTS;
@@ -239,7 +240,8 @@ static void print_command(struct deep *deep, struct sync_client *client, struct 
     const char *key = deep->ledger->keys[command->reply.key];
     const char *form = forms[command->type].text;
     if (command->type == GREET && deep->options.stays_asynchronous) form = "ping\r\n";
-    /* With READONLY, a replica's only reason to redirect a read is that the read is synchronous. */
+    /* A client that only reads also sends READONLY, so that a replica's only reason to redirect its
+     * reads is CLIENT SYNC ON. */
     else if (command->type == GREET && habits[client->number].only_reads)
         form = "readonly\r\nclient sync on\r\n";
     for (; *form != 0; form++) {
@@ -407,8 +409,8 @@ static void take_refusal(struct deep *deep, const struct command *command)
     if (forms[command->type].pops) linear_pop_refused(deep, command->reply.key / KEYS_A_GROUP);
 }
 
-/* The rest of a pipeline runs after the command that was just answered. So its replies must show at
- * least `end` bytes of that command's key. */
+/* Records that the pipeline's remaining replies must show a value of at least `end` bytes for the
+ * key of `command`. The remaining commands run after `command`, which was just answered. */
 static void raise_floors(struct sync_client *client, const struct command *command, size_t end)
 {
     for (unsigned i = client->answered + 1; i < client->sent; i++) {

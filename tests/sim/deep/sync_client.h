@@ -1,6 +1,7 @@
-/* The synchronous clients of the deep simulator. They send pipelines of reads, writes,
- * transactions, scripts and pops, and give every reply to the checker (linear.h). They keep the
- * pace and the focus of the other clients (client.h), and never send a write twice. */
+/* The deep simulator's clients that send synchronous commands. They send pipelines of reads,
+ * writes, transactions, scripts and pops, and give every reply to the linearizability checker
+ * (linear.h). They follow the request rate and the preferred keys of the ordinary clients
+ * (client.h), and never send a write twice. */
 #ifndef EIR_TESTS_DEEP_SYNC_CLIENT_H
 #define EIR_TESTS_DEEP_SYNC_CLIENT_H
 
@@ -14,7 +15,8 @@
 #define SYNC_SERVICE_MS 30000
 
 void sync_clients_create(struct deep *deep);
-void sync_clients_destroy(struct deep *deep); /* safe even if no clients were created */
+/* Frees the synchronous clients. It may be called even if none were created. */
+void sync_clients_destroy(struct deep *deep);
 bool sync_clients_are_idle(const struct deep *deep);
 /* Makes the first two clients send all requests to node `who`, and the other clients none. A call
  * with DEEP_NOBODY ends that. */

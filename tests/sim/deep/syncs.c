@@ -8,7 +8,8 @@
 #include "node/core/state.h"
 #include "operator.h"
 
-/* A shard has about thirty keys, so a sync takes about six seconds. */
+/* The rdb-key-save-delay that makes a full sync slow. A shard has about thirty keys, so the sync
+ * takes about six seconds. */
 #define SLOW_KEY_US 200000
 #define SYNC_MS     30000
 
@@ -48,8 +49,9 @@ static void leave_behind(struct deep *deep, const struct episode *episode, node_
     deep_run(deep, 100);
 }
 
-/* Harms the primary during a full sync. A replica that is in sync must win the election over one
- * that is not, so its writes count as confirmed and must not be lost. */
+/* Makes the primary fail during a full sync. A replica that is in sync must win the election over
+ * one that is not. So the writes that the synced replicas hold count as confirmed, and must not be
+ * lost. */
 static void harm_during_sync(struct deep *deep, unsigned primary, node_set slowed)
 {
     deep_run(deep, prng_between(&deep->prng, 0, prng_chance(&deep->prng, 1, 4) ? 20 : 3000));
@@ -93,7 +95,8 @@ static bool has_own_data(struct deep *deep, unsigned who)
     return look_is_attached(deep, who) && !look_has_foreign_data(deep, who);
 }
 
-/* A replica changes its shard, and ends with a snapshot of the new one beside an AOF of the old. */
+/* Moves a replica to another shard, and crashes it while its snapshot has the new shard's data but
+ * its AOF still has the old shard's. */
 void fault_files_of_two_shards(struct deep *deep, struct episode *episode)
 {
     unsigned group = draw_other_group(deep, episode->primary);
@@ -148,9 +151,9 @@ void fault_old_history(struct deep *deep, struct episode *episode)
     harm_during_sync(deep, successor, behind);
 }
 
-/* No replica is current, and the primary pauses for longer than cluster-silence-timeout but less
- * than the node timeout. Valkey would wait, so nothing may be lost and the other shards must
- * serve. */
+/* Pauses a primary while none of its replicas is up to date, for longer than
+ * cluster-silence-timeout but less than the node timeout. Valkey would not fail over here, so Eir
+ * must lose no write, and the other shards must keep serving. */
 void fault_short_pause(struct deep *deep, struct episode *episode)
 {
     node_set replicas = look_replicas(deep, episode->primary);

@@ -149,8 +149,8 @@ static void harm(struct way_in *way)
     if (kind == 6) deep_cut(deep, NODE_BIT(who), ALL_NODES, CUT_BUS);
     if (kind == 7) deep_cut(deep, NODE_BIT(OLD), ALL_NODES, CUT_DATA);
     if (kind == 8) (void)operator_ask(deep, who, "CLUSTER FAILOVER");
-    /* Kill all three nodes only if they have an AOF. Otherwise the data would be left on the source
-     * alone, or nowhere. */
+    /* Kill all three cluster members at once only if they have an AOF. Otherwise the data would
+     * survive only on the standalone server from which they were imported, or nowhere. */
     for (unsigned i = 0; kind == 9 && deep->options.has_aof && i < 3; i++)
         deep_kill(deep, way->first + i);
     if (draw(way, 3) == 0) deep_start_later(deep, who, draw(way, 300));

@@ -120,8 +120,8 @@ static bool is_prompt(const struct sim *sim, const struct sim_node *node,
     return ack != NULL && sim->now_us - ack->at_us < 3 * period_us;
 }
 
-/* Updates the list of replicas that are joining the in-sync set. They all begin together, and so
- * have one offset to reach. */
+/* Updates the primary's list of replicas that are joining the in-sync set. New replicas are added
+ * only when the list is empty, so all in it must reach the same replication offset. */
 static void review_joining(struct sim *sim, struct sim_node *node, const struct in_sync_view *view)
 {
     struct processes *joining = &node->sync.joining;

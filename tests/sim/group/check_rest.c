@@ -36,8 +36,8 @@ static unsigned count_with_data(const struct metadata *metadata)
     return count;
 }
 
-/* Counts the members that could be voters: those that run and are not draining. Of three voters, an
- * absent one stays unless such a member can replace it. */
+/* Counts the members that could be voters: those that run and are not draining. In a group of three
+ * voters, an absent voter keeps its vote unless such a member can replace it. */
 static unsigned count_candidates(const struct sim *sim, const struct metadata *metadata)
 {
     unsigned count = 0;
@@ -79,9 +79,10 @@ static bool has_final_value(struct sim *sim, struct sim_node *node, const struct
     for (size_t i = 0; i < view->metadata->shard_count && !sim->members_may_change; i++)
         if (view->metadata->shards[i].state == SHARD_FENCING)
             return complain(sim, node, "a fence is not complete");
-    /* Three voters are chosen at once, and the final voters only when nothing has changed for a
-     * minute. The return of a node is a change too, and a simulated outage may end before that
-     * minute is over. */
+    /* Demand the final set of voters only after more than a minute without changes. The cluster
+     * chooses three voters at once, but improves on that choice only after such a minute. In a
+     * simulated outage a node's return counts as a change too, and the run may end less than a
+     * minute later. */
     time_us changed_us = sim->group.committed_us;
     if (sim->options.has_outage) changed_us = MAX(changed_us, sim->group.changed_us);
     bool is_settled = sim->now_us - changed_us > (VOTER_IMPROVEMENT_WAIT_MS + 9000) * MS;

@@ -79,16 +79,17 @@ static bool has_quorum(const struct sim *sim, const struct group_record *record,
     return true;
 }
 
-/* Whether the node's data are recent enough to serve the slot. The node must have everything that
- * the slot's last writing primary had before its last write, or lag by no more than is allowed. */
+/* Whether the node's data are recent enough to serve the slot. They are compared with those of the
+ * last primary that wrote to the slot: the node may lack only that primary's last write, or lag by
+ * no more than is allowed. */
 static bool is_fit(const struct sim *sim, const struct sim_node *node, unsigned sample)
 {
     const struct writer_record *writer = &sim->group.writers[sample];
     if (!writer->is_set) return false;
     if (writer->node == node->index) {
-        /* If the primary that last wrote the slot has become a replica, its data count as recent
-         * enough only if it handed over its role itself. Otherwise it cannot know that its
-         * successor has written nothing. */
+        /* This node was the last primary to write to the slot. If it has since become a replica,
+         * its data count as recent enough only if it handed over its role voluntarily. Otherwise it
+         * cannot know whether its successor has accepted writes. */
         bool is_deposed = node->data.follows_ip != NOBODY && node->data.active_ms == 0 &&
                           node->core->positions.handed_over_ms == 0;
         COVERAGE_MARK("last-writer-is-deposed", is_deposed &&
@@ -157,7 +158,8 @@ static bool follows_a_lone_death(const struct sim *sim, time_ms settle_ms)
         const struct sim_node *node = &sim->nodes[i];
         if (node->state == NODE_DOWN ? node->down_us != world->died_us : !is_well(node))
             return false;
-        /* A node that started at the very moment when another node died has not seen that death. */
+        /* Return false if a node started at the very moment when another node died, because the
+         * starting node has not seen that death. */
         if (node->started_us == world->died_us && node->down_us != world->died_us) return false;
     }
     return world->died_us == world->changed_us && !sim->has_cuts &&

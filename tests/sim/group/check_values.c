@@ -284,8 +284,8 @@ static bool is_member_in_force(const struct sim *sim, const struct sim_node *nod
     return !node->is_classic && metadata_find_member(record->metadata, &node->id) != NULL;
 }
 
-/* Checks that no member of the active group has returned to classic mode. This includes a node that
- * left when it had only prepared to enter the group. */
+/* Checks that no member of the active consensus group has returned to classic mode, not even a
+ * member that had only prepared to enter consensus mode. */
 static void check_stays(struct sim *sim, const struct sim_node *node)
 {
     if (node->group.left_number == 0 || !is_member_in_force(sim, node)) return;
@@ -332,8 +332,9 @@ void check_group_step(struct sim *sim, struct sim_node *node)
         seen->left_number = seen->group_number;
         check_stays(sim, node);
     }
-    /* A node that prepares for consensus mode again no longer counts as having left it: if it
-     * crashed before it agreed to the switch, it has only forgotten that it was prepared. */
+    /* If the node is preparing for consensus mode again, forget that it was seen to leave that
+     * mode. It may merely have crashed before it agreed to the switch, and so lost its prepared
+     * state. */
     if (view.mode == MODE_PREPARING) seen->left_number = 0;
     if (is_new && view.mode == MODE_CONSENSUS && seen->mode != MODE_CONSENSUS)
         for (uint32_t i = 0; i < sim->node_count; i++) check_stays(sim, &sim->nodes[i]);
@@ -380,8 +381,8 @@ void check_group_second(struct sim *sim)
         struct sim_node *node = &sim->nodes[i];
         if (node->is_classic && node->core != NULL) sim->group.valkey_us = sim->now_us;
         if (node->state != NODE_RUNNING || node->group.orders_pending == 0) continue;
-        /* Allow a tenth more than the order's timeout, for a slow clock. A node that was frozen
-         * answers only when it runs again. */
+        /* A node must answer an operator's command within ORDER_TIMEOUT_MS. Allow a tenth more for
+         * a slow clock, and let a frozen node answer just after it resumes. */
         time_us due_us = node->group.order_turn_us + ORDER_TIMEOUT_MS * MS * 11 / 10;
         if (sim->now_us > MAX(due_us, node->thaw_us + 100 * MS))
             sim_fail(sim, "order-answered", "node %u has not answered a pending order", i);

@@ -135,7 +135,8 @@ void check_moved_slots(struct sim *sim, const struct metadata *before, const str
         const struct metadata_shard *source = &before->shards[before->owners[slot]];
         const struct metadata_shard *now = metadata_find_shard(after, &source->id);
         if (now == NULL || now == &after->shards[after->owners[slot]]) continue;
-        /* The slots of a shard without a primary are taken by force. */
+        /* Check for keys left behind only if the slot's last writer is still its old shard's
+         * primary. A shard without a primary may lose its slots by force, without their keys. */
         const struct writer_record *writer = &sim->group.writers[sample];
         const struct sim_node *node = &sim->nodes[writer->node];
         if (!writer->is_set || node->process != writer->process) continue;

@@ -93,7 +93,7 @@ void disk_save_conf_later(struct sim *sim, struct sim_node *node)
 void disk_on_conf_saved(struct sim *sim, struct sim_node *node)
 {
     struct buffer *next = &node->group.conf_next;
-    if (next->size == 0) return; /* an urgent save has overtaken this background save */
+    if (next->size == 0) return; /* an urgent save of nodes.conf made this background save moot */
     if (node->group.disk_hangs) {
         put_end_of_save(sim, node, EVENT_CONF_SAVED);
         return;

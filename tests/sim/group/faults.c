@@ -114,7 +114,7 @@ void fault_say_no(struct sim *sim, const struct fault *fault)
 
 void fault_say_yes(struct sim *sim, const struct fault *fault)
 {
-    if (fault->mask / 8 % 4 == 0) return; /* consensus mode stays off */
+    if (fault->mask / 8 % 4 == 0) return; /* in one case of four, leave consensus mode off */
     sim_set_consensus(sim, fault->a, CONSENSUS_YES);
 }
 
@@ -136,7 +136,8 @@ void fault_downgrade(struct sim *sim, const struct fault *fault)
 {
     if (sim->nodes[fault->a].options.is_witness) return;
     if (has_unsaved_promotion(sim, &sim->nodes[fault->a])) return;
-    /* Valkey takes no part in a formation. */
+    /* Do not downgrade the node to Valkey while the cluster may still be forming itself, because
+     * Valkey takes no part in automatic formation. */
     bool is_down = sim->nodes[fault->a].core == NULL;
     if (sim->options.by_formation && (is_down || !sim_is_healthy(sim))) return;
     if (fault->mask % 4 != 0) nobody_says(sim, CONSENSUS_YES);

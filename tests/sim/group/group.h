@@ -85,7 +85,7 @@ void check_copy_died(struct sim_node *node);
 void check_consent_needed(struct sim *sim, const struct sim_node *node);
 
 /* check_service.c: checks how long a slot is without a node that accepts writes. */
-void check_changed(struct sim *sim); /* a fault begins or ends */
+void check_changed(struct sim *sim); /* call this whenever a fault begins or ends */
 /* Notes that the node's process has died. Call it after the node's links have ended. */
 void check_death(struct sim *sim, const struct sim_node *node);
 void check_service(struct sim *sim);

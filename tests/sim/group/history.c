@@ -432,8 +432,9 @@ void group_history_operate(struct sim *sim)
         introduce(sim, node);
         close_open_slots(sim, node);
         consent_to_loss(sim, node);
-        /* While all nodes run, a shard needs the operator's CLUSTER SERVE-EMPTY only if none of its
-         * nodes has data (recovery rule 2), and only if the members have a cluster-member-name. */
+        /* Act as the operator, and send CLUSTER SERVE-EMPTY where it is justified. With all nodes
+         * running, a shard may need that command only if none of its nodes has data (recovery rule
+         * 2) and the members have a cluster-member-name. */
         bool may_wait = sim->options.has_names || sim->members_may_change;
         if (may_wait && node->status.needs_operator && node->group.orders_pending == 0 &&
             node->group.mode == MODE_CONSENSUS && has_lost_all(sim, node)) {
@@ -505,7 +506,8 @@ static bool is_final(struct sim *sim)
 
 void group_history_judge(const struct history *history, struct sim *sim)
 {
-    /* A group is founded ten seconds after the last one has ended. */
+    /* The time that the cluster gets to settle. It includes the ten seconds that nodes wait after
+     * one consensus group has ended, before they found the next. */
     time_ms bound_ms = 10 * history->options.node_timeout_ms + 25000;
     /* The leader switches to better voters only after a minute. One simulated run in eight waits
      * long enough to see that. */

@@ -26,7 +26,7 @@
 #define LOSSES     6
 #define TIMEOUT_MS 1000
 #define WAYS       4
-#define SAMPLE     6 /* sequences of losses played for each shape, without --all */
+#define SAMPLE     6 /* sequences of node failures tried per cluster layout, without --all */
 
 static const struct shape {
     const char *name;

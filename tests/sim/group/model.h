@@ -16,25 +16,27 @@
 struct sim_keys {
     /* The number of the last write, or deletion, in each sample slot. */
     uint32_t writes[SAMPLE_SLOTS];
-    uint64_t filled; /* a bitmap of the slots used by the simulation; set if the slot has keys */
+    uint64_t filled; /* a bit for each slot that the simulation writes to; set if it has keys */
 };
 
 struct group_node {
-    struct buffer file;       /* the durable metadata file */
-    struct buffer file_older; /* the older metadata file that a roll-back restores */
+    struct buffer file;       /* the content of the node's metadata file on the simulated disk */
+    struct buffer file_older; /* the previous metadata file, which a simulated fault may restore */
     struct list saves;        /* pending saves of the metadata file, oldest first; owned */
-    struct buffer conf_next;  /* nodes.conf on its way to the disk; empty: none is */
+    struct buffer conf_next;  /* the nodes.conf text being saved; empty if no save is running */
     bool gets_no_writes;      /* the replication link is up, but too slow to deliver any write */
     bool disk_hangs;          /* the node's saves to disk never finish */
-    time_us stalled_us;       /* since when the disk raises alarms (stalls.c); 0: it does not */
-    bool wants_successor;     /* a replica is to take over, to undo a half-done Lua script */
+    /* The time since which the node's stalled disk raises alarms (stalls.c), or 0 if it raises
+     * none. */
+    time_us stalled_us;
+    bool wants_successor; /* a replica is to take over, to undo a half-done Lua script */
 
     /* The pending answers to CLUSTER_CHECK_KEYS, one bit each, the oldest in the lowest bit. */
     uint64_t key_answers;
     unsigned key_answer_count;
 
     uint64_t ticket;         /* identifies the operator's last command to this node */
-    unsigned orders_pending; /* orders that the node's current process has not answered yet */
+    unsigned orders_pending; /* operator commands that this process has not answered yet */
     time_us order_turn_us;   /* when the oldest pending operator command became first in line */
     struct cluster_answer answer; /* the node's latest answer to an operator's order */
     /* The change of the shared settings that the last ORDER_SHARE asked for. The order borrows this
@@ -69,8 +71,8 @@ struct sim_ack {
 
 struct sim_barrier {
     uint64_t offset; /* the replication offset that a synchronous reply waits for; 0: none waits */
-    /* A bit for each sample slot whose data the simulated reply shows to the client. `keys` holds
-     * those data. */
+    /* Which of the slots that the simulator checks have data in the waiting reply, one bit for
+     * each. `keys` holds those data. */
     uint64_t samples;
     struct sim_keys keys;
     uint32_t shown_before[SAMPLE_SLOTS];
@@ -79,14 +81,17 @@ struct sim_barrier {
 /* What the checkers know of a node's data. It is kept when the node restarts. */
 struct sim_copy {
     uint64_t incarnation; /* the process whose acknowledged writes are all on the disk; 0: none */
-    /* The incarnation that an operator last told to take over despite data loss. */
+    /* Identifies the process of this node (its incarnation) that an operator last told to take over
+     * the shard, even if that loses data. */
     uint64_t consent;
 };
 
 struct sync_node {
     struct sim_ack ack;
     struct sim_copy copy;
-    uint64_t tenure; /* the node's period as primary to which `barrier` and `joining` belong */
+    /* Identifies the node's period as a primary in which the fields `barrier` and `joining` were
+     * set. */
+    uint64_t tenure;
     struct sim_barrier barrier;
     struct processes joining;
     uint64_t joining_offset;
@@ -166,15 +171,16 @@ struct group_world {
     /* The time limit of the invariant service-in-time; 0: derived from the timeouts and the
      * faults. */
     time_ms service_bound_ms;
-    /* For the invariant service-in-time, a replica with this much lag is still fit to serve. */
+    /* The replication lag up to which a replica counts as able to take over, for the invariant that
+     * limits how long a slot may be unserved (service-in-time). */
     time_ms service_lag_ms;
     time_us operated_us;       /* when the operator began its repairs; 0: not yet */
     time_us changed_us;        /* when a fault last began or ended */
     time_us changed_before_us; /* the time of the second most recent start or end of a fault */
     time_us died_us;           /* when a process last died */
     bool death_is_evident;     /* all processes that died at `died_us` closed their links cleanly */
-    /* For each sample slot, since when a node could have accepted its writes and none has; 0 while
-     * one does. */
+    /* For each slot that the simulator samples, since when no node has accepted its writes although
+     * one should be able to. It is 0 while the slot is served. */
     time_us unserved_us[SAMPLE_SLOTS];
     time_us stall_us; /* when the voters last became unable to save to their disks */
     /* A bit for each primary that was required to keep serving reads since the voters' disks

@@ -1,6 +1,6 @@
-/* Rolling restarts, upgrades and downgrades, as a StatefulSet makes them: one node is stopped,
- * comes back with its disk, and is ready before the next one is stopped. No write may be lost.
- * Named nodes come back without their disks. */
+/* Simulates rolling restarts, upgrades and downgrades, as a Kubernetes StatefulSet makes them: one
+ * node is stopped, comes back, and is ready before the next is stopped. No write may be lost. A
+ * node keeps its disk, unless it has a cluster-member-name. */
 #include "sim/world.h"
 
 #define STEP_MS 30000
@@ -86,7 +86,8 @@ static void all_say(struct sim *sim, enum consensus_setting setting)
 void sim_roll(struct sim *sim, enum sim_roll roll)
 {
     for (uint32_t i = 0; i < sim->member_count; i++) await(sim, &sim->nodes[i], is_ready, "ready");
-    sim_run(sim, sim->options.node_timeout_ms); /* primaries have heard that replicas are in sync */
+    /* Give the primaries time to hear that their replicas are in sync. */
+    sim_run(sim, sim->options.node_timeout_ms);
     sim->group.keeps_writes = true;
     if (roll != ROLL_RESTART) all_say(sim, CONSENSUS_AUTO);
     roll_once(sim, roll != ROLL_RESTART);

@@ -11,10 +11,10 @@
 #include "cluster/group/state.h"
 #include "sim/world.h"
 
-/* The time until a stalled disk raises an alarm; a real server takes ten seconds, which few
- * histories would reach. */
+/* The time until a stalled disk raises an alarm in the simulator. A real server waits ten seconds,
+ * but few simulated stalls last that long. */
 #define ALARM_MS 1500
-#define POLL_MS  50 /* how often a save that hangs is looked at */
+#define POLL_MS  50 /* the interval between checks whether a stalled save can finish */
 
 /* --- the fault --- */
 
@@ -87,8 +87,8 @@ void fault_end_stall(struct sim *sim, const struct fault *fault)
 
 /* --- the invariant --- */
 
-/* Whether a node has accepted a new set of voters that is not committed yet. Such a voter grants no
- * lease under the former set (tenure.c). */
+/* Whether some node has accepted a proposal for a new set of voters that is not committed yet. That
+ * node no longer grants leases as a member of the old set (tenure.c). */
 static bool are_voters_changing(const struct sim *sim, const struct group_record *record)
 {
     for (uint32_t i = 0; i < sim->node_count; i++) {

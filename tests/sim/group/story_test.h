@@ -65,7 +65,8 @@ static inline struct group_view view_of(struct sim *sim, sim_who who)
     return view;
 }
 
-/* store_of and metadata_of need a node that runs and is in a group. */
+/* Returns a node's consensus state. Here and in metadata_of, the node must be running and in a
+ * consensus group. */
 static inline const struct consensus_store *store_of(struct sim *sim, sim_who who)
 {
     const struct consensus_store *store = view_of(sim, who).store;
@@ -121,8 +122,9 @@ static inline struct sim *shape_in_classic(unsigned primaries, unsigned replicas
         .primaries = primaries, .replicas = replicas, .seed = (uint64_t)seed });
 }
 
-/* Creates a cluster in consensus mode, and sets all nodes to CONSENSUS_AUTO. That must precede any
- * fault, because the last setting of a node that is down still counts. */
+/* Creates a cluster in consensus mode, and sets all nodes to CONSENSUS_AUTO, so that the mode can
+ * be switched off later. The setting must be made before any fault, because the last setting of a
+ * node that is down still counts. */
 static inline struct sim *shape_that_may_switch_off(unsigned primaries, unsigned replicas, int seed)
 {
     struct sim *sim = shape_in_consensus(primaries, replicas, seed);

@@ -26,8 +26,8 @@ START_TEST(a_value_may_be_committed_by_a_voter_that_has_abandoned_the_group_sinc
 {
     struct sim *sim = shape_that_may_switch_off(3, 0, _i);
     unsigned leader = sim_leader(sim), voter = (leader + 1) % 3;
-    /* Gives the voter the highest epoch first. If the leader had it, the leader's bump below would
-     * change nothing. */
+    /* First give another voter the highest config epoch. If the leader had the highest, its
+     * BUMPEPOCH below would propose no change of the metadata. */
     order_about(sim, voter, ORDER_BUMP_EPOCH, voter);
     sim_run(sim, 100);
     uint64_t version = view_of(sim, leader).version;

@@ -27,9 +27,9 @@ START_TEST(a_primary_speaks_again_when_its_valkey_replica_is_cut_off_and_upgrade
 }
 END_TEST
 
-/* The primary restarts without data, and stops answering PINGs so that its Valkey replica takes
- * over. The Eir replica has less data, and returns before the primary or, with `is_eir_late`, after
- * it has fallen silent. */
+/* Restarts a primary without its data, so that it stops answering PINGs to make its Valkey replica
+ * take over. A second replica runs Eir, has less data, and is down. That replica restarts before
+ * the primary or, with `is_eir_late`, after the primary has stopped answering. */
 static void await_valkey_replica(struct sim *sim, sim_who valkey, sim_who eir, bool is_eir_late)
 {
     sim_restart_as(sim, valkey, true);
@@ -88,8 +88,10 @@ START_TEST(a_valkey_replica_that_keeps_crashing_is_given_up)
 }
 END_TEST
 
-/* In odd runs the voters keep running, so there is a quorum, but they never hear the Valkey
- * replica. */
+/* An Eir replica waits a limited time for a Valkey replica with more data to be elected. In even
+ * runs the voters are frozen; that time must not count, and the Valkey replica must win afterwards.
+ * In odd runs the voters run but never hear the Valkey replica, so the wait ends and the Eir
+ * replica must win. */
 START_TEST(the_wait_for_a_valkey_replica_counts_only_while_there_is_a_quorum)
 {
     const sim_who valkey = REPLICA(0, 0), eir = REPLICA(0, 1);

@@ -1,5 +1,6 @@
-/* Scenarios of elections in which a message or a death comes at a rare moment. Random histories
- * have found each of them, and a coverage mark proves that the script still meets that moment. */
+/* Scenarios of elections in which a message arrives or a node dies at a rare moment. Each was first
+ * found by a random simulation. A COVERAGE_MARK proves that the scripted version still reaches the
+ * same situation. */
 #include "sim/group/story_test.h"
 
 #include "cluster/state/rules.h"
@@ -22,7 +23,8 @@ static void thaw(struct sim *sim, sim_who who)
     node_thaw(sim, sim_node(sim, who));
 }
 
-/* The voters' answers take longer than the head start that a replica has over the next in rank. */
+/* The replica with more data asks for votes first, but a busy voter delays the result beyond that
+ * replica's head start. The other replica must still let it win. */
 START_TEST(a_replica_yields_to_a_better_sibling_that_asked_before_the_ranks_were_known)
 {
     struct sim *sim = shape_in_classic(3, 2, _i);
@@ -55,15 +57,16 @@ START_TEST(a_primary_takes_its_slots_back_if_its_successor_dies_before_the_first
 }
 END_TEST
 
-/* If both replicas won the election, each would replace its primary as the only voter, and grant
- * itself a lease. */
+/* In a cluster of one shard, the primary is the only voter. If it voted for both replicas, each
+ * would become the only voter in its own view, and grant itself a lease. */
 START_TEST(a_restarted_primary_votes_for_only_one_of_its_replicas)
 {
     struct sim *sim = shape_in_classic(1, 2, _i);
     sim_restart(sim, 0, RESTART_EMPTY);
     expect_within(sim, !are_replicas_idle(sim), 3000);
     unsigned first = election_of(sim, 1) != ELECTION_IDLE ? 1 : 2, second = 3 - first;
-    sim_set_disk(sim, 0, false, 20); /* the vote leaves only after its save */
+    /* Slow down the primary's disk. This delays its vote, which is sent only after it is saved. */
+    sim_set_disk(sim, 0, false, 20);
     expect_within(sim, sim_core(sim, 0)->voting.cast_count > 0, 1000);
     sim_set_disk(sim, 0, false, 0);
     sim_keep_busy(sim, first, 1000);
@@ -74,7 +77,8 @@ START_TEST(a_restarted_primary_votes_for_only_one_of_its_replicas)
 }
 END_TEST
 
-/* Delivers a FAIL message as if the network had delayed it until the subject was back. */
+/* Sends an outdated FAIL message about node `subject`, as if the network had delayed the message
+ * until that node had recovered. */
 static void send_late_fail(struct sim *sim, sim_who from, sim_who to, sim_who subject)
 {
     struct sim_node *sender = sim_node(sim, from);
@@ -88,8 +92,9 @@ static void send_late_fail(struct sim *sim, sim_who from, sim_who to, sim_who su
 START_TEST(three_replicas_do_not_pass_a_late_fail_around)
 {
     struct sim *sim = shape_in_classic(3, 3, _i);
-    /* Send the late FAIL up to ten times: the replica repeats it when it stands for election, but
-     * not if a PONG of its primary comes first. */
+    /* Send a replica an outdated FAIL message about its primary, until the replica stands for
+     * election and passes the FAIL on. That may take several tries, because a PONG from the primary
+     * can arrive first. */
     for (int i = 0; i < 10 && !marks_was_reached("sibling-repeats-old-fail"); i++) {
         send_late_fail(sim, PRIMARY(1), REPLICA(0, 0), PRIMARY(0));
         expect_throughout(sim, sim_is_primary(sim, PRIMARY(0)), 1600);

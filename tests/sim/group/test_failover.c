@@ -31,8 +31,8 @@ START_TEST(three_shards_and_a_witness_lose_all_primaries_at_once)
     struct sim *sim = world_in_consensus((struct sim_options){
         .primaries = 3, .replicas = 1, .witnesses = 1, .seed = (uint64_t)_i });
     for (unsigned i = 0; i < 3; i++) sim_crash(sim, PRIMARY(i));
-    /* If even one link was reset instead of closed, the crash is noticed only by the heartbeat
-     * timeout. */
+    /* Allow the failover more time if any link of a crashed primary was reset instead of closed.
+     * The crash is then noticed only by the heartbeat timeout. */
     time_ms bound_ms = sim->group.death_is_evident ? 500 : 5000;
     expect_within(sim,
                   sim_may_write(sim, REPLICA(0, 0)) && sim_may_write(sim, REPLICA(1, 0)) &&
@@ -42,9 +42,10 @@ START_TEST(three_shards_and_a_witness_lose_all_primaries_at_once)
 }
 END_TEST
 
-/* P, V and W are primaries. In classic mode this partition would allow two writers: V is replaced
- * without hearing of it, and P keeps its lease by the grants of V and W while the other nodes
- * replace P. */
+/* In consensus mode, a lasting partial partition must leave one writer per shard. In classic mode
+ * this one would allow two. Primary `p` reaches only the primaries `v` and `w`, and `v` is replaced
+ * without learning of it. Both would keep renewing the lease of `p`, while the other nodes replace
+ * `p`. */
 START_TEST(a_partial_partition_that_lasts_leaves_one_writer)
 {
     struct sim *sim = shape_in_consensus(5, 1, _i);
@@ -60,8 +61,9 @@ START_TEST(a_partial_partition_that_lasts_leaves_one_writer)
 }
 END_TEST
 
-/* The primary reaches a bare majority of the voters, itself included. The leader could give the
- * primary's vote only to a node that does not hear the primary either. */
+/* A primary is cut off from the leader, but reaches a bare majority of the voters, itself included.
+ * It must keep that majority. The leader could replace it as a voter only by a node that does not
+ * hear it either. */
 START_TEST(a_primary_that_the_leader_does_not_hear_keeps_its_majority)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 5,
@@ -163,8 +165,9 @@ START_TEST(a_replica_that_is_behind_waits_for_a_current_one_that_hangs_at_a_cras
 }
 END_TEST
 
-/* In this test the lost writes are so recent that the paused replica has not seen their offset in
- * any bus message of the primary. */
+/* A lagging replica takes over when its primary and the other replica freeze. It must report a data
+ * loss, although the lost writes are so recent that no bus message from the primary has told it
+ * their offset. */
 START_TEST(a_classic_replica_reports_the_loss_if_primary_and_sibling_fall_silent)
 {
     struct sim *sim =
@@ -195,8 +198,9 @@ START_TEST(a_replica_that_has_waited_in_vain_for_a_current_one_reports_the_loss)
 }
 END_TEST
 
-/* The replica hears its primary on the bus until the voters mark it as failed, so the time of that
- * FAIL does not show whether the replica is up to date. In odd runs it lags. */
+/* A primary is cut off from all nodes but its replica, which hears it on the bus until the voters
+ * mark it FAIL. That recent contact does not prove that the replica has all writes. Once promoted,
+ * the replica must report a data loss if it lagged (odd runs), and none otherwise. */
 START_TEST(a_replica_that_still_hears_its_failed_primary_reports_a_loss_if_it_lags)
 {
     struct sim *sim =
@@ -205,7 +209,8 @@ START_TEST(a_replica_that_still_hears_its_failed_primary_reports_a_loss_if_it_la
         all_say(sim, CONSENSUS_NO);
         wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
     }
-    /* With slow voters, the primary also answers its replica between the FAIL and the promotion. */
+    /* In some runs, slow down the voters' disks to delay the promotion. The replica then still
+     * hears from its primary after that primary is marked FAIL. */
     for (unsigned shard = 1; _i > 8 && shard < 3; shard++)
         sim_set_disk(sim, PRIMARY(shard), false, 1500);
     bool lags = _i % 2 == 1;
@@ -223,7 +228,8 @@ START_TEST(a_replica_that_still_hears_its_failed_primary_reports_a_loss_if_it_la
 }
 END_TEST
 
-/* Each vote takes longer to save than the candidate's first attempts last. */
+/* The voters' disks are so slow that a candidate's first election attempts time out before the
+ * votes are saved. The replica with the most data must still win. */
 START_TEST(the_best_replica_wins_although_classic_voters_have_slow_disks)
 {
     struct sim *sim =
@@ -286,7 +292,9 @@ START_TEST(one_broken_link_costs_no_vote_and_deposes_no_primary)
 }
 END_TEST
 
-/* The voters that have heard the primary last know that its replica is behind. */
+/* A primary is cut off from its replica, and later crashes. The voters that last heard from the
+ * primary know that the replica is behind, so it must not be promoted even if the set of voters
+ * changes. */
 START_TEST(a_change_of_voters_does_not_promote_a_replica_that_is_behind)
 {
     struct pair pair;
@@ -341,7 +349,9 @@ static unsigned count_verdicts(struct sim *sim, struct node_id primary,
     return count;
 }
 
-/* The replica lacks less than two seconds of writes. Odd runs are in classic mode. */
+/* A primary with an AOF crashes. Its replica must not take over at once while it lacks writes, even
+ * if those span less than two seconds. An up-to-date replica must take over at once. Odd runs are
+ * in classic mode. */
 START_TEST(a_crash_with_an_aof_fails_over_at_once_only_without_a_loss)
 {
     struct sim *sim = shape_at_default_timeouts(
@@ -428,8 +438,8 @@ START_TEST(a_restarted_primary_waits_briefly_for_one_replica_when_the_other_is_b
     sim_stop(sim, 0);
     expect_within(sim, sim_core(sim, 0) == NULL, 12000);
     sim_restart(sim, back, RESTART_EMPTY);
-    /* Freeze the replica briefly, so that the restarted primary is connected to it before it
-     * answers. */
+    /* Freeze the replica briefly, so that the restarting primary first has a connection to it, and
+     * only later gets the replica's answer. */
     sim_freeze(sim, back, 200);
     sim_restart(sim, 0, RESTART_WITH_DATA);
     expect_within(sim, writer_of(sim, 0) == 0, 4000);
@@ -442,12 +452,14 @@ START_TEST(a_replica_with_the_data_of_another_shard_never_wins_and_syncs_again)
     struct sim *sim = shape_in_consensus(3, 1, _i);
     const unsigned mover = sim_index(sim, REPLICA(0, 0));
     order_about(sim, PRIMARY(0), ORDER_BUMP_EPOCH, PRIMARY(0));
-    sim_run(sim, 1000); /* now `mover` has data of a later epoch than the second shard */
+    /* Wait until the data of the replica `mover` have a higher epoch than the shard that it is
+     * about to join. */
+    sim_run(sim, 1000);
     cut_both_ways(sim, mover, PRIMARY(1));
     order_about(sim, mover, ORDER_REPLICATE, PRIMARY(1));
     sim_restart(sim, mover, RESTART_WITH_DATA);
     sim_crash(sim, REPLICA(1, 0));
-    sim_run(sim, 8000); /* the voters are chosen anew */
+    sim_run(sim, 8000); /* give the cluster time to choose new voters after the replica's crash */
     sim_crash(sim, PRIMARY(1));
     sim_heal(sim);
     expect_throughout(sim, !sim_is_primary(sim, mover), 8000);
@@ -577,8 +589,8 @@ START_TEST(a_dead_member_that_returns_while_its_removal_is_being_saved_joins_aga
 }
 END_TEST
 
-/* The primary cannot save the last step of its hand-over, so the effect CLUSTER_HANDED_OVER, which
- * lets it exit, is dropped. */
+/* A stopping primary must exit even if it cannot save the last step of its hand-over to a replica.
+ * The failed save drops CLUSTER_HANDED_OVER, the effect that normally lets it exit. */
 START_TEST(a_classic_primary_whose_disk_fails_still_stops)
 {
     struct sim *sim = shape_in_classic(3, 1, 1);
@@ -603,7 +615,9 @@ START_TEST(the_last_two_nodes_of_several_shards_stop_at_once_and_keep_their_vote
 }
 END_TEST
 
-/* Node n is in zone n % 3. Maintenance goes on to the next zone when the replicas are in sync. */
+/* All nodes of one zone crash and return; node n is in zone n % 3. Half a second later, no zone may
+ * hold half of the votes, because maintenance may take down the next zone as soon as the replicas
+ * are in sync. */
 START_TEST(a_zone_that_returns_has_its_share_of_the_votes_at_once)
 {
     struct sim *sim = world_in_consensus((struct sim_options){
@@ -623,8 +637,9 @@ START_TEST(a_zone_that_returns_has_its_share_of_the_votes_at_once)
 }
 END_TEST
 
-/* The new voter must not be added as a fourth beside the dead one. That would raise the quorum to
- * three, and the proposal could not be withdrawn if the new voter died too. */
+/* A new voter must replace the dead one of three voters in a single step. Adding it as a fourth
+ * would raise the quorum to three, and that proposal could not be withdrawn if the new voter died
+ * too. */
 START_TEST(a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing)
 {
     struct sim *sim = shape_in_consensus(1, 3, _i);
@@ -645,8 +660,9 @@ START_TEST(a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing)
 }
 END_TEST
 
-/* Two nodes return, and one is killed while they are being made voters again. The kill comes a
- * millisecond later in each run. */
+/* Two nodes return to a cluster with a sole voter, and one is killed while they are being made
+ * voters again. The sole voter must keep serving. The kill comes a millisecond later in each
+ * run. */
 START_TEST(a_sole_voter_goes_on_whenever_a_returning_node_dies)
 {
     struct sim *sim = shape_in_consensus(1, 2, 1);

@@ -26,7 +26,8 @@ START_TEST(a_replica_that_takes_over_before_it_is_a_member_gives_the_slots_back)
 }
 END_TEST
 
-/* At first a shard has the id of its primary. */
+/* Replaces the shard id `from` with `to` in the text of a nodes.conf. The arguments are node ids,
+ * because a new shard takes the id of its primary. */
 static void rename_shard(struct buffer *conf, struct node_id from, struct node_id to)
 {
     static const char key[] = "shard-id=";
@@ -108,8 +109,9 @@ static bool sees_failed(struct sim *sim, sim_who viewer, sim_who who)
     return index >= 0 && (cluster_peer_flags(sim_core(sim, viewer), (size_t)index) & NODE_FAIL);
 }
 
-/* A spare that was down can easily miss a failure: the FAIL message is sent only once, and gossip
- * does not mention a dead node without slots or replicas. */
+/* A spare that was down when a node failed must still learn of the failure, and replace that node.
+ * It could easily miss it: the FAIL message is sent only once, and gossip does not mention a dead
+ * node without slots or replicas. */
 START_TEST(a_spare_that_has_missed_a_fail_learns_of_it_and_takes_the_place)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 3,

@@ -244,8 +244,9 @@ START_TEST(a_dead_member_is_removed_and_sets_its_data_aside_when_it_joins_again)
 }
 END_TEST
 
-/* A shard goes on without the data of an absent node: the primary in odd runs, the replica in even
- * runs. In runs 0 and 1 that node crashes; in later runs it is only cut off. */
+/* A shard resumes service without an absent node, which must set its data aside when it returns.
+ * The absent node is the primary in odd runs, and the replica in even runs. In runs 0 and 1 it
+ * crashes; in later runs it is only cut off. */
 START_TEST(a_node_that_was_given_up_sets_its_data_aside_before_it_syncs)
 {
     struct sim *sim = named_world(3, 1, _i + 1);
@@ -264,7 +265,9 @@ START_TEST(a_node_that_was_given_up_sets_its_data_aside_before_it_syncs)
     uint64_t offset = data->offset;
     expect_within(sim, data->set_aside_count == 1, 20000);
     ck_assert_uint_eq(data->offset, offset);
-    sim_node(sim, other)->data.was_emptied = false; /* only now may a sync replace the data */
+    /* The returned node has saved its old data, so from now on the checker allows it to sync from
+     * the primary that restarted empty. */
+    sim_node(sim, other)->data.was_emptied = false;
     expect_within(sim, replicates(sim, absent, 0), 20000);
     ck_assert_uint_eq(data->set_aside_count, 1);
     heal_and_finish(sim, sim_has_consensus);
@@ -325,8 +328,9 @@ START_TEST(named_nodes_form_no_second_cluster_while_a_seed_is_down)
 }
 END_TEST
 
-/* The spare is not a seed, and looks for the seeds only now and then. So each run wipes the seeds
- * at a different moment. */
+/* Both seed nodes restart with empty disks, and must rejoin the cluster of the remaining spare
+ * node. The spare is not a seed, and looks for the seeds only now and then, so each run erases
+ * their disks at a different moment. */
 START_TEST(empty_seeds_form_no_second_cluster_beside_a_member_without_slots)
 {
     struct sim *sim = world_with_a_node_to_start(2, 0, _i);
@@ -392,7 +396,8 @@ START_TEST(a_replica_that_was_asked_and_then_given_up_does_not_depose_its_primar
     sim_restart(sim, PRIMARY(1), RESTART_EMPTY);
     expect_within(sim, writer_of(sim, SLOT_COUNT / 2) != NOBODY, 15000);
     unsigned writer = writer_of(sim, SLOT_COUNT / 2);
-    /* If the replica was frozen after it had asked to take over, it may have won already. */
+    /* The restarted primary must be the node that serves, unless the replica was frozen only after
+     * it had asked to take over. In that case the replica may have won already. */
     ck_assert(writer == PRIMARY(1) || teller == replica);
     expect_throughout(sim, sim_is_primary(sim, writer), 6000);
     heal_and_finish(sim, sim_is_healthy);
@@ -408,7 +413,8 @@ START_TEST(a_request_that_a_replica_reads_late_does_not_depose_a_primary_that_se
     sim_crash(sim, REPLICA(1, 1));
     sim_mark(sim);
     sim_restart(sim, PRIMARY(1), RESTART_EMPTY);
-    /* The primary learns the position of one replica, and waits for the other. */
+    /* Let the restarted primary learn the replication position of the running replica. It keeps
+     * waiting for that of the crashed replica. */
     sim_run(sim, 2500);
     if (_i % 2 == 0)
         sim_freeze(sim, REPLICA(1, 0), 80000);

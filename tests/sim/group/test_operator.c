@@ -10,7 +10,8 @@ static bool is_repaired(struct sim *sim)
     return sim_is_healthy(sim);
 }
 
-/* Only nodes without keys give up slots. */
+/* Creates a simulated cluster in classic mode that gets no writes, because a node gives up its
+ * slots only if it has no keys. */
 static struct sim *classic_without_keys(unsigned primaries, unsigned replicas, int seed)
 {
     return world_in_classic((struct sim_options){

@@ -1,5 +1,6 @@
-/* Scenarios of the planner. The checks of shape/check.c watch all of them. Those in the table are
- * also played with a planted bug, which the named invariant must catch. */
+/* Simulated scenarios for the planner, all run under the invariant checks of shape/check.c. The
+ * scenarios in this file's table are also run with a deliberate bug, which the invariant named in
+ * their row must catch. */
 #include "cluster/plan_view.h"
 #include "sim/group/faults.h"
 #include "sim/group/story_test.h"
@@ -155,7 +156,8 @@ START_TEST(options_that_most_members_have_raised_grow_the_cluster_once)
 }
 END_TEST
 
-/* One shard grows to two, or two shrink to one; the leader dies at a commit, or at a step. */
+/* The cluster scales from one shard to two, or from two to one. The consensus leader dies after
+ * each metadata commit or planner step in turn, and the next leader must finish the change. */
 START_TEST(a_new_leader_goes_on_wherever_the_last_one_died)
 {
     bool grows = _i % 2;
@@ -218,7 +220,8 @@ START_TEST(a_dead_replica_can_go_once_the_shape_is_reached_without_it)
 }
 END_TEST
 
-/* The shards are {0, 3}, {1, 4} and {2, 5}, so each is in one of the three zones at first. */
+/* By node number, the shards are {0, 3}, {1, 4} and {2, 5}. So at first both nodes of each shard
+ * are in the same zone, and the planner has to spread them. */
 START_TEST(shards_are_spread_and_repaired_when_a_zone_is_lost_and_spread_when_it_is_back)
 {
     struct sim *sim = world(
@@ -348,7 +351,8 @@ END_TEST
 
 /* --- primaries --- */
 
-/* The hosts are {0}, {1, 2}, {3, 4} and {5}, and the shards {0, 3}, {1, 4} and {2, 5}. */
+/* Builds a cluster in which the primaries 1 and 2 share a host. By node number, the hosts are {0},
+ * {1, 2}, {3, 4} and {5}, and the shards are {0, 3}, {1, 4} and {2, 5}. */
 static struct sim *world_with_two_primaries_on_a_host(enum cluster_plant plant)
 {
     struct sim *sim = world((struct sim_options){
@@ -403,7 +407,8 @@ END_TEST
 
 /* --- one rule each --- */
 
-/* The slots are so large that the new shard needs many moves. */
+/* A new shard must get its full share of the slots, even if they hold so much data that this takes
+ * many migrations. */
 static void a_new_shard_gets_all_of_its_share(struct sim *sim)
 {
     load_set_slot_bytes(sim, 0, SLOT_COUNT - 1, 200000);
@@ -469,7 +474,8 @@ static void a_pause_holds_every_step_until_it_ends(struct sim *sim)
     expect_even_and_still(sim);
 }
 
-/* The primaries have enough memory for the shard's data, but their replicas do not. */
+/* Scaling from three shards to two must wait while the removed shard's data would fit into the
+ * memory of the remaining primaries, but not into that of their replicas. */
 static void a_shard_stays_while_its_data_would_not_fit_elsewhere(struct sim *sim)
 {
     for (unsigned i = 0; i < 3; i++)
@@ -483,8 +489,8 @@ static void a_shard_stays_while_its_data_would_not_fit_elsewhere(struct sim *sim
 
 static void a_draining_replica_stays_until_another_is_synced(struct sim *sim)
 {
-    /* Wait until the invariant checker no longer allows for the planner acting on outdated
-     * reports. */
+    /* For a while, the invariant checker excuses planner steps that may be based on outdated
+     * reports from nodes. Let that time pass, so that a wrong step is detected. */
     sim_run(sim, 15000);
     order_about(sim, PRIMARY(1), ORDER_DRAIN, REPLICA(0, 0));
     expect_even_and_still(sim);

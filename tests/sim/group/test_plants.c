@@ -38,7 +38,8 @@ static unsigned a_restarted_primary_is_cut_off(struct sim *sim)
     return replica;
 }
 
-/* The primary must not fall back to classic mode, where a cluster of one shard has no lease. */
+/* Restarts an isolated primary without its metadata file. It must not fall back to classic mode,
+ * where the primary of a single shard needs no lease to accept writes. */
 static unsigned a_primary_loses_its_store_and_is_cut_off(struct sim *sim)
 {
     sim_crash(sim, PRIMARY(0));
@@ -76,8 +77,9 @@ static unsigned a_prepared_primary_misses_the_outcome(struct sim *sim)
     return sim_is_primary(sim, 1) ? 1 : 2;
 }
 
-/* Node 4 agrees to switch to consensus mode, forgets that in a downgrade, and refuses when the
- * primary asks it again. */
+/* A primary proposes the switch to consensus mode, and is cut off before it hears the answers.
+ * Later it reaches only node 4, which had agreed, but has forgotten that in a downgrade and now
+ * refuses. The primary must still not write beside the replica that has replaced it. */
 static unsigned a_prepared_primary_hears_only_a_node_with_a_new_store(struct sim *sim)
 {
     cut_off_prepared_primary(sim);
@@ -119,8 +121,9 @@ static unsigned cut_off_from_primaries_then_from_all(struct sim *sim)
     return primary;
 }
 
-/* Two of the three voters that have granted the lease are forgotten, so the two other primaries
- * become a majority. */
+/* Scenario: an isolated primary holds a lease from three of the five voters. CLUSTER FORGET removes
+ * two of those three, so the two voters that granted no lease become a majority. The primary's
+ * replica is then told to force a failover. */
 static unsigned the_voters_change_during_a_lease(struct sim *sim)
 {
     unsigned primary = cut_off_from_primaries_then_from_all(sim), other = (primary + 1) % 3;
@@ -130,8 +133,8 @@ static unsigned the_voters_change_during_a_lease(struct sim *sim)
     return sim_index(sim, REPLICA(primary, 0));
 }
 
-/* Consensus mode ends while an isolated primary holds a lease. The two other primaries, which vote
- * in classic mode, have had no part in granting that lease. */
+/* Ends consensus mode while an isolated primary still holds a lease, and forces a failover. The two
+ * other primaries then vote in classic mode, although they had no part in granting that lease. */
 static unsigned the_group_ends_during_a_lease(struct sim *sim)
 {
     all_say(sim, CONSENSUS_AUTO);
@@ -147,7 +150,8 @@ static unsigned the_group_ends_during_a_lease(struct sim *sim)
 
 /* A network cut leaves the primary in contact with three of the five voters. One of the three
  * accepts the removal of another, but never hears that the removal was committed. After a second
- * change of the voters, the leader and the primary's replica are a majority by themselves. */
+ * change of the voters, the leader and the primary's replica are a majority by themselves. The
+ * primary must stop writing before they promote that replica. */
 static unsigned a_primary_misses_two_changes_of_the_voters(struct sim *sim)
 {
     unsigned primary = primary_without_vote(sim), leader = sim_leader(sim);
@@ -158,8 +162,9 @@ static unsigned a_primary_misses_two_changes_of_the_voters(struct sim *sim)
         cut_both_ways(sim, i, leader);
         cut_both_ways(sim, i, replica);
     }
-    /* During this partial network cut the voters change only if one of them has to leave, so the
-     * leader is told to forget one. Silent voters are removed first. */
+    /* Force a change of the voters by telling the leader to forget one of them; this partial
+     * network cut alone would cause none. The voters that the leader cannot hear are then removed
+     * first. */
     sim_run(sim, 6000);
     sim_order(sim, leader,
               &(struct cluster_order){ .type = ORDER_FORGET, .id = sim_id(sim, helper) }, NULL);

@@ -8,7 +8,9 @@
 /* The time allowed for a failover: to elect a leader of the voters, mark the primary FAIL, and wait
  * out its lease. Any wait that the recovery rules require comes on top. */
 #define HEALS_MS 15000
-#define AGE_MS   30000 /* the maximum age of a replica's data, at a node timeout of 2 s */
+/* How far a replica's data may be out of date for it to replace a failed primary, at a node timeout
+ * of 2 s. */
+#define AGE_MS 30000
 
 static struct sim *world_of(unsigned primaries, unsigned replicas, enum cluster_plant plant)
 {
@@ -83,8 +85,9 @@ START_TEST(a_cluster_that_accepts_no_loss_waits_for_a_failed_primary)
 }
 END_TEST
 
-/* The former primary was paused, or has handed over and restarted. Its successor dies right after
- * its promotion. */
+/* A replica is promoted because its primary is paused or shuts down, and then crashes at once. The
+ * former primary returns. It must wait about a minute for the crashed node, and then serve
+ * again. */
 START_TEST(a_former_primary_serves_again_when_its_successor_dies)
 {
     struct sim *sim = world_of(3, 1, PLANT_NONE);
@@ -101,7 +104,8 @@ START_TEST(a_former_primary_serves_again_when_its_successor_dies)
 }
 END_TEST
 
-/* The voters hear the primary announce its stop, and still know of it after they have restarted. */
+/* A shard must wait for a primary that was shut down cleanly, and not promote an outdated replica.
+ * The voters must remember the announced shutdown even after they have restarted. */
 START_TEST(a_primary_that_was_stopped_is_awaited)
 {
     struct sim *sim = world_of(3, 1, _i ? PLANT_STOP_IS_FAILURE : PLANT_NONE);
@@ -137,8 +141,9 @@ START_TEST(a_replica_that_is_still_catching_up_awaits_a_primary_that_was_stopped
 }
 END_TEST
 
-/* A replica that is also a voter is paused, so the offset that it remembers of its primary becomes
- * outdated. Its own data reach that offset, but this must not make it count as up to date. */
+/* A replica that is also a voter is frozen while its primary keeps writing. On waking, it has all
+ * data up to the last offset that it heard from the primary. That offset is outdated, so the
+ * replica must not count as up to date. */
 START_TEST(a_replica_that_was_paused_does_not_vouch_for_itself)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
@@ -204,7 +209,8 @@ START_TEST(a_replica_with_a_failing_disk_leaves_the_shard_to_its_sibling)
 }
 END_TEST
 
-/* The order of the nodes in a loss record matters, because reports name the first one. */
+/* CLUSTER RECOVER records the nodes whose data it gives up. The shard's last primary must come
+ * first in that record, because reports of the loss name the first node. */
 START_TEST(cluster_recover_records_the_last_primary_first)
 {
     struct sim *sim = shape_in_classic(1, 2, 1);
@@ -238,7 +244,8 @@ START_TEST(a_replica_whose_disk_has_only_just_failed_comes_last_too)
 }
 END_TEST
 
-/* The hanging disk has raised no alarm yet, because the replica has had nothing to save. */
+/* One replica's disk hangs, but no node has noticed, because that replica has had nothing to save.
+ * When the primary crashes, the other replica must take over. */
 START_TEST(a_replica_whose_disk_hangs_unnoticed_leaves_the_shard_to_its_sibling)
 {
     struct sim *sim = world_of(3, 2, PLANT_NONE);
@@ -290,8 +297,9 @@ START_TEST(a_primary_of_an_earlier_release_counts_as_stopped)
 }
 END_TEST
 
-/* One voter is cut off, so that the primary seems silent to it, and is then stopped. The primary
- * keeps serving, and is the last node to be stopped. */
+/* One voter is cut off, so that the primary seems silent to it, and that voter is then stopped. The
+ * primary keeps serving, and is stopped last. When the other nodes restart, they must not conclude
+ * from the earlier silence that the primary has failed. */
 START_TEST(a_lease_after_the_silence_shows_that_the_primary_has_not_failed)
 {
     struct sim *sim = world_of(3, 1, PLANT_NONE);
@@ -309,7 +317,8 @@ START_TEST(a_lease_after_the_silence_shows_that_the_primary_has_not_failed)
 }
 END_TEST
 
-/* The age that the voters have counted for a replica's data survives a power loss of the voters. */
+/* A replica is down for too long to replace its primary, and then all nodes lose power. The
+ * restarted voters must still know how old the replica's data are, and not promote it. */
 START_TEST(a_copy_that_has_missed_too_much_replaces_no_failed_primary)
 {
     struct sim *sim = world_of(3, 1, _i ? PLANT_AGE_NOT_COUNTED : PLANT_NONE);
@@ -322,7 +331,8 @@ START_TEST(a_copy_that_has_missed_too_much_replaces_no_failed_primary)
 }
 END_TEST
 
-/* When a member is removed, the voters forget their measure of how far out of date its data are. */
+/* A stopped replica is removed from the cluster, and later returns as the only running node with
+ * data. It must not be promoted: at its removal the voters forgot how outdated its data are. */
 START_TEST(a_copy_that_returns_after_its_removal_is_too_old)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
@@ -360,8 +370,9 @@ START_TEST(a_replica_does_not_grow_old_while_nothing_can_be_written)
 }
 END_TEST
 
-/* Each replica waits a minute for the absent primary, counted from its own restart. So the replica
- * with less data, which restarts first, ends its wait first. */
+/* Two replicas restart while their primary stays down, and each waits a minute for it. The replica
+ * with less data restarts first, so its wait ends first. It must still let the other replica take
+ * over. */
 START_TEST(the_worse_of_two_restarted_replicas_waits_for_the_better)
 {
     struct sim *sim = world_of(3, 2, PLANT_NONE);
@@ -380,7 +391,9 @@ START_TEST(the_worse_of_two_restarted_replicas_waits_for_the_better)
 }
 END_TEST
 
-/* When the paused replica wakes up, it hears of the failure before it has a link to its sibling. */
+/* A paused replica resumes, and hears that its primary has failed before it has a link to the
+ * shard's other replica. It must still let that replica win, which has restarted and has more
+ * data. */
 START_TEST(a_replica_that_was_paused_lets_a_restarted_sibling_with_more_data_win)
 {
     struct sim *sim = sim_create(&(struct sim_options){ .primaries = 3,
@@ -400,15 +413,16 @@ START_TEST(a_replica_that_was_paused_lets_a_restarted_sibling_with_more_data_win
     sim_restart(sim, REPLICA(0, 1), RESTART_WITH_DATA);
     uint64_t best = sim_offset(sim, REPLICA(0, 1));
     expect_service(sim, true);
-    /* For some seeds the paused replica finds the whole replication stream in its socket, and may
-     * win the election. */
+    /* Check only the new primary's offset, not which replica won. For some seeds the paused replica
+     * finds the whole replication stream in its socket, and may win the election. */
     ck_assert_uint_ge(sim_offset(sim, writer_of(sim, 0)), best);
     sim_destroy(sim);
 }
 END_TEST
 
-/* The FAIL message waits in the frozen replica's socket, and the replica later passes it on to the
- * leader. In each run the replica wakes at another moment between two heartbeats. */
+/* A primary crashes, is marked FAIL and recovers, all while its replica is frozen. On waking, the
+ * replica reads the outdated FAIL message and passes it on to the voters' leader. That must cause
+ * no failover. In each run the replica wakes at another moment between two heartbeats. */
 START_TEST(a_replica_that_wakes_to_an_old_fail_does_not_depose_its_primary)
 {
     struct sim *sim = world_of(3, 1, PLANT_NONE);
@@ -417,8 +431,8 @@ START_TEST(a_replica_that_wakes_to_an_old_fail_does_not_depose_its_primary)
     sim_run(sim, 3500);
     sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
     expect_within(sim, sim_may_write(sim, PRIMARY(0)), 4000);
-    /* Without this partition, the replica's own PING would clear the primary's old FAIL mark too
-     * early. */
+    /* Cut the link from the replica to the restarted primary. The test needs the replica to keep
+     * its outdated FAIL mark on the primary, which an answered PING would clear. */
     sim_cut(sim, REPLICA(0, 0), PRIMARY(0));
     sim_mark(sim);
     expect_throughout(sim, sim_is_primary(sim, PRIMARY(0)), 8000);
@@ -448,8 +462,8 @@ START_TEST(a_replica_replaces_the_sole_voter_whose_load_keeps_crashing)
     ck_assert_int_eq(sim_may_write(sim, REPLICA(0, 0)), !_i);
     if (!_i) {
         expect_given_up(sim, PRIMARY(0));
-        /* The new primary becomes the voter, so another crash of the old primary does not stop the
-         * service. */
+        /* The new primary must replace the old one as the sole voter, so that the shard keeps
+         * serving when the old primary crashes again. */
         expect_within(sim, !is_voter(sim, REPLICA(0, 0), PRIMARY(0)), 3000);
         sim_crash(sim, PRIMARY(0));
         expect_throughout(sim, is_served(sim), 5000);
@@ -458,8 +472,9 @@ START_TEST(a_replica_replaces_the_sole_voter_whose_load_keeps_crashing)
 }
 END_TEST
 
-/* A restarted primary waits a minute for its replica. That replica is needed for the quorum, but
- * keeps crashing while it loads, each time before the minute is over. */
+/* A restarted primary must serve after waiting one minute in all for its replica. That replica is
+ * needed for the quorum, but keeps crashing while it loads its data, each time before the minute is
+ * over. */
 START_TEST(a_replica_whose_load_keeps_crashing_holds_its_primary_up_for_a_minute)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
@@ -478,8 +493,9 @@ START_TEST(a_replica_whose_load_keeps_crashing_holds_its_primary_up_for_a_minute
 }
 END_TEST
 
-/* The quorum also needs the replica that keeps crashing, and none of that replica's processes runs
- * for as long as a node timeout. */
+/* The primary is dead, and one replica keeps crashing while it loads, always within a node timeout
+ * of its start. The other replica must still take over, although it needs the crashing replica for
+ * a quorum. */
 START_TEST(a_replica_whose_load_keeps_crashing_lets_its_sibling_replace_a_dead_primary)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,

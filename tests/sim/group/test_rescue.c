@@ -1,5 +1,6 @@
-/* Scenarios in which most voters, or all nodes of a shard, are gone: rescue, recovery and known
- * loss. */
+/* Scenarios in which most voters, or all nodes of a shard, are gone. They test the rescue of the
+ * consensus group by the remaining nodes, the recovery of shards, and shards whose data are known
+ * to be lost. */
 #include "sim/group/story_test.h"
 
 #include "cluster/election/recovery_rules.h"
@@ -141,8 +142,8 @@ static const struct {
     unsigned primaries, replicas;
 } shapes[] = { { 1, 1 }, { 1, 2 }, { 1, 4 }, { 2, 1 }, { 3, 1 }, { 3, 2 } };
 
-/* In the first cluster, of one primary and one replica, this tests that a fresh node can replace
- * the only voter. */
+/* Most voters restart without their files, and the cluster must recover with its data. With one
+ * primary and one replica, this means that an empty node must replace the only voter. */
 START_TEST(a_cluster_whose_voters_are_gone_goes_on_with_its_data)
 {
     size_t row = (size_t)_i / 2;
@@ -163,8 +164,9 @@ START_TEST(a_cluster_whose_voters_are_gone_goes_on_with_its_data)
 }
 END_TEST
 
-/* The wiped nodes that replace the lost members restart once more, each with a nodes.conf that
- * shows a primary without replicas. */
+/* Two of three members lose their files. The empty nodes that replace them restart once more, each
+ * with a nodes.conf that shows a primary without replicas. They must still count as new nodes, so
+ * that the cluster recovers. */
 START_TEST(successors_that_restart_before_the_rescue_stay_fresh)
 {
     struct sim *sim = named_world(1, 2, _i, PLANT_NONE);
@@ -179,8 +181,9 @@ START_TEST(successors_that_restart_before_the_rescue_stay_fresh)
 }
 END_TEST
 
-/* The leader's last proposal admits a new node in place of a member whose disk was wiped. The
- * proposal is never committed, because the only other voter cannot save it. */
+/* The leader proposes to admit a new node in place of a member whose disk was wiped. The only other
+ * voter cannot save that proposal, so it is never committed. When that voter is wiped too, the
+ * rescue must not wait for the new node. */
 START_TEST(a_rescue_does_not_wait_for_a_successor_whose_admission_is_not_committed)
 {
     struct sim *sim = named_world(1, 2, 1, PLANT_NONE);
@@ -214,8 +217,9 @@ START_TEST(voters_that_lose_their_stores_keep_the_group_and_every_write)
 }
 END_TEST
 
-/* With some of the seeds, the surviving node that has the older metadata and data would be the
- * first to attempt the rescue. */
+/* Most voters are lost, and one of the two surviving nodes has older metadata and data. With some
+ * seeds, that node would be the first to attempt the rescue. The newest metadata and data must
+ * still be kept. */
 START_TEST(a_rescue_waits_for_every_member_and_keeps_the_newest_commit_and_data)
 {
     struct sim *sim = named_world(1, 4, _i, PLANT_NONE);
@@ -276,8 +280,8 @@ static bool has_anybody_voted(struct sim *sim)
     return false;
 }
 
-/* Injects a fault into the rescue of a cluster that has lost most voters. For various n, it hits
- * the node that takes the n-th protocol step after the first vote. */
+/* A cluster that has lost most voters must recover even if another fault interrupts the recovery.
+ * For various n, the fault hits the node that takes the n-th protocol step after the first vote. */
 START_TEST(a_rescue_survives_a_fault_at_each_step)
 {
     bool has_names = _i / STEP_FAULTS % 2 == 0;
@@ -357,7 +361,9 @@ END_TEST
 
 /* --- two rules of the rescue, each with the bug that breaks it --- */
 
-/* While one survivor is down, the other becomes the primary and the sole voter, and is cut off. */
+/* Scenario: most voters stop one by one, and lose their files. Of the two surviving nodes, one is
+ * down meanwhile; the other becomes the primary and the sole voter, and is then cut off. The first
+ * survivor returns unaware of this, and is told to force a failover. */
 static void a_survivor_has_become_the_sole_voter(struct sim *sim)
 {
     uint64_t lost = most_voters(sim), survivors = all_but(sim, lost);
@@ -376,9 +382,10 @@ static void a_survivor_has_become_the_sole_voter(struct sim *sim)
     sim_run(sim, 8000);
 }
 
-/* The primary commits a change that the survivors do not hear of. When one survivor has voted for
- * the rescue and the other has begun it, the primary starts from its old disk, in place of its
- * successor. */
+/* The primary commits a metadata change while two nodes are down. Then most voters, including the
+ * primary, lose their disks, and those two nodes attempt a rescue. When one has voted for the
+ * rescue and the other has begun it, the primary restarts from a copy of its old disk, in place of
+ * the empty node that replaced it. */
 static void a_gone_node_returns_during_the_rescue(struct sim *sim)
 {
     unsigned primary = writer_of(sim, 0);
@@ -436,7 +443,9 @@ static unsigned find_saying_lost(struct sim *sim)
     return NOBODY;
 }
 
-/* With two shards, this test also covers a rescue, if the lost shard had most of the voters. */
+/* A shard whose nodes have all lost their data must accept no write until an operator allows it. In
+ * the runs with two shards, that shard may hold most of the voters, so the test also covers
+ * recovery from their loss (a rescue). */
 START_TEST(a_shard_without_a_copy_waits_for_the_operator)
 {
     struct sim *sim = named_world(2 + (unsigned)_i / 2 % 2, 1, _i, PLANT_NONE);

@@ -1,4 +1,5 @@
-/* Planned failovers while disks stall or fail: none begins unless the voters can save. */
+/* Tests planned failovers while disks stall or fail. No such failover may begin unless the voters
+ * can write to their disks. */
 #include "sim/group/story_test.h"
 
 enum cause { BY_ALARM, BY_SCRIPT, BY_ORDER, BY_CANCELLED_STOP, CAUSE_COUNT };
@@ -31,8 +32,8 @@ static void ask_for_failover(struct sim *sim, enum cause cause)
     primary->data.is_stopping = false; /* cancel the stop, as when SHUTDOWN's final save fails */
 }
 
-/* Provokes a failover while most voters cannot write to disk. `index` selects its cause. The bad
- * disks raise no alarms, so they cause no failover themselves. */
+/* Provokes a failover while most voters cannot write to disk. `index` selects the failover's cause.
+ * The nodes do not report their bad disks, so the disks cause no failover themselves. */
 static struct sim *play(int index, enum cluster_plant plant)
 {
     enum cause cause = (enum cause)(index % CAUSE_COUNT);
@@ -77,8 +78,9 @@ START_TEST(without_the_commit_it_loses_its_lease_until_they_can)
 }
 END_TEST
 
-/* The primary is also the leader of the voters, of which there are three or five. Its stalled disk
- * raises the first alarm after 1.5 s. */
+/* Only one disk stalls or fails: that of a primary that also leads the three or five voters.
+ * Another node must take over its slots soon after the first disk alarm, which comes after 1.5
+ * s. */
 START_TEST(a_primary_whose_disk_alone_fails_hands_over_at_the_first_alarm)
 {
     struct sim *sim = shape_in_consensus(shapes[_i % 2].primaries, shapes[_i % 2].replicas, _i);
@@ -93,8 +95,9 @@ START_TEST(a_primary_whose_disk_alone_fails_hands_over_at_the_first_alarm)
 }
 END_TEST
 
-/* In each run a different replica has a failing disk too, so in one run the primary asks the
- * failing replica first. */
+/* A primary with a failing disk must hand over to its healthy replica, although the other replica's
+ * disk fails too. The two runs swap the replicas, so in one the primary asks the failing replica
+ * first. */
 START_TEST(a_primary_whose_disk_fails_asks_its_replicas_in_turn)
 {
     struct sim *sim =

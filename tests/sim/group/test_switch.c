@@ -42,7 +42,8 @@ START_TEST(a_founder_that_was_cut_off_at_once_joins_the_group_of_the_others)
     for (unsigned i = 1; i < 3; i++)
         if (node_id_compare(&sim->nodes[i].id, &sim->nodes[founder].id) < 0) founder = i;
     sim_run(sim, 100);
-    /* Slow the founder's disk: it tells nobody of the group before it has saved. */
+    /* Slow the disk of the node that founds the consensus group. It announces the group only after
+     * saving it, so the test can cut it off before any other node knows. */
     sim_set_disk(sim, founder, false, 20);
     expect_within(sim, view_of(sim, founder).mode == MODE_PREPARING, 5000);
     sim_isolate(sim, founder);
@@ -129,7 +130,8 @@ END_TEST
 START_TEST(a_primary_in_doubt_about_its_hand_over_writes_again_when_the_group_ends)
 {
     struct sim *sim = shape_that_may_switch_off(3, 1, _i);
-    /* Without this network cut, the replica might be promoted before it crashes. */
+    /* Cut the network from the primary to the replica, so that the planned failover is still
+     * unfinished when the replica crashes. */
     sim_cut(sim, PRIMARY(0), REPLICA(0, 0));
     sim_failover(sim, REPLICA(0, 0), FAILOVER_PLAIN);
     expect_within(sim, !sim_may_write(sim, PRIMARY(0)), 100);
@@ -210,7 +212,8 @@ START_TEST(a_node_that_was_added_takes_a_replica_and_a_slot)
 }
 END_TEST
 
-/* `--cluster fix` sends DELSLOTS, ADDSLOTS and BUMPEPOCH in one transaction. */
+/* An operator can take a slot from an unreachable owner by DELSLOTS, ADDSLOTS and BUMPEPOCH. The
+ * test lets no time pass between them, because `--cluster fix` sends them in one transaction. */
 START_TEST(the_slot_of_a_silent_owner_can_be_taken_by_order)
 {
     struct sim *sim = shape_in_consensus(3, 0, _i);

@@ -135,8 +135,9 @@ START_TEST(takeover_without_a_quorum_is_refused)
 }
 END_TEST
 
-/* Node 1 takes over and accepts writes, and node 2 never replicates from it. Then node 1 either
- * crashes, or is stopped and replaced by an operator before it is even marked FAIL. */
+/* Node 1 becomes the primary and accepts writes that its replica, node 2, never receives. Node 2
+ * then replaces it: after a crash, or after a shutdown, on an operator's command and before node 1
+ * is marked FAIL. Either way, node 2 must record a loss of data. */
 START_TEST(a_member_that_replaces_a_primary_without_having_had_its_stream_records_the_loss)
 {
     struct sim *sim = world_with_copies((struct sim_options){ .primaries = 1,
@@ -235,7 +236,8 @@ START_TEST(a_power_cut_of_all_heals_by_itself_if_every_write_is_synced)
     for (int cuts = 0; cuts < 3; cuts++) {
         cut_power(sim);
         start_all(sim);
-        /* The second power cut comes during the recovery from the first. */
+        /* Run only briefly after the first power cut, so that the second one interrupts the
+         * recovery. */
         sim_run(sim, cuts == 0 ? 30 : 8000);
     }
     ck_assert_uint_ge(sim->sync.recovery_count, 2 * sim->options.primaries);
@@ -296,8 +298,9 @@ START_TEST(consent_at_every_node_promotes_only_one)
 }
 END_TEST
 
-/* The nodes sync every write to disk only since a power cut. The in-sync set names their processes
- * from before it, which did not, so the shard must still wait for the operator's consent. */
+/* After a power cut, the nodes restart and now sync every write to disk. But the in-sync set lists
+ * their earlier processes, which did not, so writes may be lost. The shard must not serve until the
+ * operator consents. */
 START_TEST(a_later_process_does_not_vouch_for_an_earlier_one)
 {
     struct sim *sim = one_shard(2, 0, 0);
@@ -442,8 +445,9 @@ START_TEST(after_a_rescue_a_shard_that_has_lost_nodes_waits_for_consent)
 }
 END_TEST
 
-/* The two nodes that are gone may have removed the remaining replica from the in-sync set, and
- * acknowledged writes without it. */
+/* Two of a shard's three nodes lose their disks. The remaining replica needs the operator's consent
+ * to serve: the two may have removed it from the in-sync set, and acknowledged writes without it.
+ * The emptied nodes must refuse that consent. */
 START_TEST(after_a_rescue_only_the_replica_that_remains_takes_consent)
 {
     struct sim *sim = world_with_copies((struct sim_options){
@@ -565,7 +569,7 @@ static void the_only_other_member_returns_with_less(struct sim *sim)
     leave_out(sim, 2);
     sim_power_off(sim, 0);
     sim_power_off(sim, 1);
-    /* Node 1's data files have lost their end. */
+    /* Simulate truncated data files: node 1 restarts without the writes that it had. */
     sim_node(sim, 1)->data.keys = (struct sim_keys){ 0 };
     sim_restart(sim, 1, RESTART_WITH_DATA);
 }
@@ -593,8 +597,9 @@ static void a_replica_is_cut_off_while_it_is_added(struct sim *sim)
     cut_both_ways(sim, 0, 2);
 }
 
-/* The former primary is still in the in-sync set. Its files end in writes that its successor never
- * had. */
+/* Scenario: after a failover, the former primary and its successor both lose power and restart. The
+ * former primary is still in the in-sync set and has the higher offset, but only through writes
+ * that its successor never had. */
 static void a_former_primary_returns_with_a_high_offset(struct sim *sim)
 {
     struct sim_data old = sim_node(sim, 0)->data;

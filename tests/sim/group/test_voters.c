@@ -84,9 +84,9 @@ START_TEST(the_voters_get_over_a_heartbeat_timeout_of_a_millisecond)
 }
 END_TEST
 
-/* One voter is paused, and another is stopping. The leader removes the paused voter, so that it can
- * do without the stopping voter. The runs end the pause at different moments of that removal, which
- * slow disks prolong. */
+/* Of three voters, one is paused and another is shutting down. The latter must keep running until
+ * the leader has removed the paused voter, because that change needs its vote. Each run ends the
+ * pause at a different moment of the removal, which slow disks prolong. */
 START_TEST(a_stopping_voter_stays_for_a_change_that_needs_it)
 {
     struct sim *sim = world_in_consensus((struct sim_options){

@@ -100,13 +100,14 @@ static void check_deadline(struct outage *outage, struct outage_shard *shard, bo
         shard->overhead_ms = 0;
     }
     if (due.wait_ms == TIME_NEVER) return;
-    /* The shard's time limit for serving again includes an overhead. Keep the highest overhead so
-     * far: the limit must not shrink when the election's winner becomes the primary, a moment
-     * before it serves. */
+    /* The shard must serve again within its prescribed wait plus an overhead for steps such as
+     * elections. Use the highest overhead so far: the limit must not shrink when the election's
+     * winner becomes the primary, a moment before it serves. */
     shard->overhead_ms = MAX(shard->overhead_ms, overhead_ms(outage, &facts));
     time_ms bound_ms = (due.wait_ms + shard->overhead_ms) * (100 + DRIFT_PERCENT) / 100;
-    /* Double the time allowed for each node that has crashed while loading. Each restart of a voter
-     * costs an election, and perhaps a wait for the old primary's lease to end. */
+    /* Double the shard's recovery deadline once for each node that has crashed while loading. Each
+     * restart of a voter costs an election, and perhaps a wait for the old primary's lease to
+     * end. */
     NODES_EACH(outage, node) if (knowledge_has_crashed_load(outage, node, false)) bound_ms *= 2;
     time_ms since_ms = MAX(shard->due_since_ms, outage->changed_ms);
     NODES_EACH(outage, node) if (node->is_heard) since_ms = MAX(since_ms, node->doubted_until_ms);
@@ -117,7 +118,7 @@ static void check_deadline(struct outage *outage, struct outage_shard *shard, bo
 
 /* --- not too early --- */
 
-/* Returns the time since the last of the shard's absent nodes has left. */
+/* Returns the time since any of the shard's absent nodes was last heard from. */
 static time_ms absent_ms(struct outage *outage, const struct outage_shard *shard)
 {
     time_ms left_ms = 0;
@@ -128,9 +129,9 @@ static time_ms absent_ms(struct outage *outage, const struct outage_shard *shard
     return outage->now_ms - left_ms;
 }
 
-/* Returns how much of the recovery's one-minute wait has passed. If the primary is gone for good,
- * the shard waits for the other absent nodes, and these may have left before the primary last
- * served. */
+/* A recovering shard may have to wait one minute for absent nodes. Returns how much of that minute
+ * has passed. It counts from when the shard last served. If the primary is gone for good, it counts
+ * from when the other absent nodes left, if that was earlier. */
 static time_ms minute_so_far_ms(struct outage *outage, const struct outage_shard *shard,
                                 const struct oracle_shard *facts)
 {
@@ -138,13 +139,15 @@ static time_ms minute_so_far_ms(struct outage *outage, const struct outage_shard
     return MAX(shard->unserved_ms, absent_ms(outage, shard));
 }
 
-/* A promotion cannot be taken back, so a process that was once allowed to serve stays so. */
+/* Records which nodes the recovery rules allow to serve the shard. A process that was once allowed
+ * stays allowed, because a promotion cannot be taken back. */
 static void note_allowed(struct outage *outage, struct outage_shard *shard, bool has_quorum)
 {
     const struct outage_settings *settings = outage->settings;
     struct oracle_shard facts = truth_of_shard(outage, shard, true);
     struct oracle_answer answer = oracle_ask(settings, &facts);
-    /* Time may count towards the wait for a failover even without a quorum, because a failure is
+    /* Decide whether this poll interval counts towards the time that the shard must wait before it
+     * recovers. With an eligible replica it counts even without a quorum, because a failure is
      * timed from the primary's last message. */
     bool is_timed = has_quorum || facts.has_eligible || settings->accept_loss == LOSS_YES;
     /* In classic mode a voter that hangs counts for the quorum until it is suspected. */
@@ -157,11 +160,13 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
     shard->unserved_ms += OUTAGE_POLL_MS;
     time_ms waited_ms =
         answer.row == TABLE_OTHER ? minute_so_far_ms(outage, shard, &facts) : shard->waited_ms;
-    /* The wait for an absent primary also runs while the eligible replica hangs. */
+    /* Count the whole time for which the primary has been absent and the shard unserved, even if
+     * the replica that may take over was frozen for part of it. */
     if (facts.has_eligible && facts.primary != ORACLE_HEARD)
         waited_ms = MAX(waited_ms, MIN(shard->unserved_ms, absent_ms(outage, shard)));
     waited_ms = waited_ms * (100 + DRIFT_PERCENT) / 100 + 5 * OUTAGE_POLL_MS;
-    /* Allow for the time between two pings. */
+    /* A failure is timed from the primary's last message, so tolerate a failover that comes early
+     * by one ping interval (half a node timeout). */
     if (facts.has_eligible) waited_ms += settings->node_timeout_ms / 2;
     uint32_t unheard = 0;
     NODES_EACH(outage, node)
@@ -180,16 +185,17 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
 static bool was_heard_in_time(struct outage *outage, const struct outage_node *node,
                               const struct outage_node *winner)
 {
-    /* Do not require the new primary to have heard `node` if some restarted node was still being
-     * ignored. A replica that ignores a restarted node misses that node's question or FAIL message,
-     * and another eligible replica does not wait for it. */
+    /* Do not require the new primary to have heard from `node` if peers were still ignoring some
+     * restarted node as a possible duplicate of its previous process. A replica that ignores such a
+     * node misses its query or FAIL message, and another eligible replica does not wait for it. */
     NODES_EACH(outage, other)
     {
         bool was_ignored =
             other->doubted_until_ms > MAX(other->heard_ms, winner->process.allowed_ms);
         if (other->is_heard && was_ignored && winner->process.tenure != 0) return false;
     }
-    /* A restarted primary asks a better replica to take over for a minute, not for ever. */
+    /* Tolerate a restarted primary that serves although a replica has more data, once it has asked
+     * that replica in vain for a minute to take over. */
     if (winner->shard->unelected_ms >= ORACLE_MINUTE_MS && !winner->process.was_replica)
         return false;
     bool was_awaited = winner->process.allowed_row == TABLE_ALL_HEARD;
@@ -206,8 +212,9 @@ static void check_winner(struct outage *outage, struct outage_node *winner)
         outage_fail(outage, "stops-lose-nothing", "node %u serves slot %u without its last writes",
                     winner->who, shard->slot);
     const struct outage_node *server = shard->server;
-    /* Skip this check if the former primary is stopping: its successor may have attached to it
-     * since the last poll. */
+    /* A new primary must not replace a running primary whose data are from a newer epoch. A
+     * stopping primary is exempt: its successor may have begun to replicate from it since the
+     * checker last looked. */
     if (server != NULL && server->is_heard && server->heard_ms <= shard->began_ms &&
         !server->process.is_stopping &&
         data_epoch_compare(&winner->copy.epoch, &shard->served.epoch) < 0)
@@ -269,9 +276,9 @@ static void check_shard(struct outage *outage, struct outage_shard *shard)
     }
 }
 
-/* Checks that three or more members are not left with a sole voter without cause. No outage lasts
- * the ten minutes after which a voter is dropped. A rescue is exempt, since it begins with a sole
- * voter. */
+/* Checks that a cluster of three or more members does not shrink to one voter without cause.
+ * Absence is no cause: a voter is dropped only after ten minutes, and no simulated outage lasts
+ * that long. Recovery from the loss of most voters is exempt, since it begins with one voter. */
 static void check_voters(struct outage *outage)
 {
     if (outage->voters.count != 1 || outage->settings->node_count < 3) return;

@@ -39,16 +39,17 @@ struct outage_node {
      * only after it is admitted. */
     bool is_placed;
     bool hangs, is_powered_off, is_heard, serves, was_struck;
-    time_ms heard_ms; /* when `is_heard` last changed */
-    /* After a power loss, peers may take this node for a duplicate of its previous process until
-     * this time. */
+    /* When `is_heard` last changed. That flag means that the node runs and has finished loading. */
+    time_ms heard_ms;
+    /* The time until which peers may reject this node as a duplicate of its previous process, which
+     * ended in a power loss. */
     time_ms doubted_until_ms;
     uint64_t in_sync_incarnation;
     /* What has happened to the node since it last served, or replicated from a primary that
      * served. */
     bool has_lost_power, has_lost_files, has_crashed;
-    /* The node's last process that a fault has struck, its last process that was stopped cleanly,
-     * and the time of that fault. */
+    /* The numbers of two of the node's processes: the last that a fault has hit, and the last that
+     * was stopped cleanly. `struck_ms` is the time of that fault. */
     uint64_t struck_incarnation, stopped_incarnation;
     time_ms struck_ms;
     /* A process of the node has crashed while loading its data, and no process has finished loading
@@ -57,8 +58,8 @@ struct outage_node {
      * loading. */
     bool has_crashed_load, has_marked_load;
     time_ms highest_age_ms; /* upper bound of the age that any voter gives this node's data */
-    /* As a voter, this node counts how outdated each node's data are. This is a lower bound on that
-     * count, for each node. */
+    /* A voter counts for how long each node has not replicated from its shard's serving primary.
+     * These are lower bounds on this node's counts, indexed by node. */
     time_ms counted_ms[OUTAGE_NODES_MAX];
     struct {
         time_ms started_ms, unstreamed_ms;
@@ -66,8 +67,8 @@ struct outage_node {
         bool was_replica; /* the process has been a replica since it last served as a primary */
         /* When the process last had the replication stream of a serving primary. */
         time_ms streamed_ms;
-        /* When the replication stream had last flowed, as of the moment at which the process last
-         * hung. */
+        /* The replication link's time of last activity, as recorded when this process last hung.
+         * While the link still shows that time, the resumed process has received nothing. */
         time_ms hung_link_ms;
         /* The tenure of the primary that this process last replicated from; 0: none. */
         unsigned tenure;
@@ -108,10 +109,12 @@ struct outage_shard {
     time_ms began_ms; /* when the shard's latest primary began to serve */
     struct oracle_answer due;
     time_ms due_since_ms, overhead_ms;
-    time_ms waited_ms; /* an upper bound on how long a time-limited wait of the recovery has run */
+    /* The most time that the shard can have counted towards a recovery timeout. */
+    time_ms waited_ms;
     time_ms quorum_ms; /* when the shard last had a quorum while it waited for recovery */
     time_ms unserved_ms;
-    /* The part of `unserved_ms` in which no voters could elect a better replica. */
+    /* The part of the shard's time without service (`unserved_ms`) in which too few voters were
+     * available to elect a better replica. */
     time_ms unelected_ms;
 };
 
@@ -145,7 +148,8 @@ void truth_note_service(struct outage *outage, struct outage_node *server);
 struct outage_node *truth_find_node(struct outage *outage, const struct node_id *id);
 bool truth_has_quorum(struct outage *outage);
 bool truth_allows_rescue(struct outage *outage);
-/* In classic mode: an absent replica has got votes against the primary, and may have won. */
+/* Whether, in classic mode, an absent replica has received votes to replace the shard's primary,
+ * and so may have won that election. */
 bool truth_awaits_candidate(struct outage *outage, const struct outage_shard *shard);
 bool truth_has_more(const struct outage_copy *a, const struct outage_copy *b);
 /* Whether `node` has already synced from `winner`, the shard's new primary. A replica can sync, and

@@ -1,8 +1,10 @@
-/* What the voters can know, by the rules of docs/internals/elections.md: whether an absent primary
- * has failed, and how old a copy is. It follows from the faults alone, not from any node's records.
+/* Models what the voters can know, by the rules of docs/internals/elections.md: whether an absent
+ * primary has failed, and how old a node's data are. The model uses only the injected faults, not
+ * any node's records.
  *
- * Much depends on which packet or save came first. So each fact has two values: one that holds at
- * worst, by which a shard must serve, and one that holds at best, without which it must not. */
+ * Much depends on which packet or save came first, so each fact has a worst-case and a best-case
+ * value. A shard must serve when the worst case allows it, and must not serve unless the best case
+ * does. */
 #include "sim/outage/internal.h"
 
 #include "cluster/in_sync_view.h"
@@ -68,8 +70,9 @@ static void refresh_age(struct outage *outage, struct outage_node *node, bool ha
     bool is_primary = node_id_equal(&node->id, &shard->primary);
     bool has_stream = node->core != NULL && node->core->facts.link_is_up;
     if (!has_stream || node->hangs) node->process.unstreamed_ms = outage->now_ms;
-    /* Voters count how outdated this node's data are; update the upper bound on their counts. An
-     * absent voter keeps its count, and the counts grow until the primary's absence is noticed. */
+    /* Each voter measures how outdated this node's data are. Update `highest_age_ms`, the most that
+     * any voter can have measured. An absent voter keeps its old value, and the values keep growing
+     * until the voters notice that the primary is gone. */
     bool is_known = is_primary || outage->now_ms - node->process.unstreamed_ms >= SETTLE_MS;
     if (is_known && have_all_settled)
         node->highest_age_ms = 0;
@@ -97,8 +100,9 @@ void knowledge_refresh(struct outage *outage)
     NODES_EACH(outage, node) if (node->shard != NULL) refresh_age(outage, node, have_all_settled);
 }
 
-/* Whether a replica's data of this age are certainly too old for a failover. The limit has a margin
- * for clock drift, and for the time until a voter misses a replica. */
+/* Whether a replica whose data are `counted_ms` old is certainly too stale for a failover. The age
+ * limit has a margin for clock drift, and for the time that a voter needs to notice that a replica
+ * is absent. */
 static bool is_surely_too_old(const struct outage *outage, time_ms counted_ms)
 {
     time_ms limit_ms = PING_PERIOD_MS + VALIDITY_FACTOR * outage->settings->node_timeout_ms;
@@ -137,8 +141,8 @@ void knowledge_note_action(struct outage *outage, struct outage_node *node,
     }
     if (action == OUTAGE_START_WIPED) {
         memset(node->counted_ms, 0, sizeof(node->counted_ms));
-        /* To the voters, a wiped node's data count as too old until it replicates from its
-         * primary. */
+        /* After a node's disk is erased, the voters count its data as too old for a failover, until
+         * it replicates from its primary again. */
         node->highest_age_ms = UINT32_MAX;
         node->has_crashed_load = node->has_marked_load = false;
     }

@@ -7,8 +7,9 @@
 static enum outage_row row_of(const struct outage_settings *settings,
                               const struct oracle_shard *shard)
 {
-    /* A rescue (going on without a majority of voters) empties the in-sync set, because the nodes
-     * that are gone may have acknowledged writes without the others. */
+    /* Detect an in-sync set that was emptied when the cluster went on without a majority of its
+     * voters (a rescue). A rescue empties the set because the lost nodes may have acknowledged
+     * writes that the survivors lack. */
     bool is_set_emptied = shard->in_sync.exists && !shard->in_sync.has_process;
     COVERAGE_MARK("rescue-doubts-running-primary", shard->has_same_primary && is_set_emptied);
     if (shard->has_same_primary && !is_set_emptied) return TABLE_SAME_PRIMARY;

@@ -27,9 +27,11 @@ struct oracle_shard {
     bool is_primary_complete;
     bool has_primary_aof;
     bool has_eligible, has_up_to_date;
-    bool is_best_eligible; /* an eligible replica has more data than every restarted node */
-    bool has_failed;       /* the voters know that the absent primary failed and was not stopped */
-    bool is_recent; /* the shard's newest available data are recent, as voters count their age */
+    /* Whether a replica that is eligible for a failover has more data than every restarted node of
+     * the shard. */
+    bool is_best_eligible;
+    bool has_failed; /* the voters know that the absent primary failed and was not stopped */
+    bool is_recent;  /* the voters consider the shard's newest available data to be recent */
     struct {
         bool exists, has_process, has_unheard, has_complete;
     } in_sync;

@@ -95,9 +95,10 @@ static void let_replica_go_first(struct outage *outage, struct prng *prng, struc
     }
 }
 
-/* Makes a primary fail after the other failing nodes, and stay away for over a minute after they
+/* Schedules a primary to fail last, and to stay away for over a minute after the other failed nodes
  * return. So its shard has to decide whether to go on without it. With `only_stops`, all nodes are
- * shut down, since a voter that kept running would simply hear the primary announce its stop. */
+ * shut down, since a voter that kept running would simply hear the primary announce its
+ * shutdown. */
 static void let_primary_stay_away(struct outage *outage, struct prng *prng, bool only_stops,
                                   const struct outage_node *primary, struct fate *fates)
 {
@@ -229,7 +230,8 @@ static void let_successor_die(struct outage *outage, struct prng *prng)
     bring_back(outage, first, OUTAGE_START);
 }
 
-/* The crash of a replica loses nothing, and must not make later stops look like failures. */
+/* Crashes a random node unless it is a serving primary, and sometimes restarts it. This loses no
+ * data, so the outage is still checked as one of clean stops if it has no other failure. */
 static void crash_one_replica(struct outage *outage, struct prng *prng)
 {
     struct outage_node *node = &outage->nodes[prng_below(prng, outage->settings->node_count)];
@@ -247,7 +249,8 @@ static bool is_anything_due(struct outage *outage)
     NODES_EACH(outage, node) if (outage_node_runs(node) && !node->is_heard) return true;
     SHARDS_EACH(outage, shard)
     {
-        /* Without a quorum, a primary serves for the rest of its lease. */
+        /* Keep watching a shard that still serves although the quorum is lost: its primary serves
+         * only until its lease ends. */
         if (shard->is_served
                 ? outage->now_ms - outage->changed_ms < outage->settings->node_timeout_ms &&
                       !truth_has_quorum(outage)

@@ -37,7 +37,7 @@ struct outage_settings {
     enum loss_policy accept_loss;
     bool has_consensus, has_names;
     bool keeps_files, has_aof, syncs_every_write;
-    bool can_load_for_ever; /* the simulator knows OUTAGE_START_LOADING */
+    bool can_load_for_ever; /* the simulator can start a node that never finishes loading */
     uint32_t earlier;       /* a bit for each node that runs release 0.4 */
 };
 
@@ -59,7 +59,8 @@ enum outage_action {
     OUTAGE_ACTION_COUNT
 };
 
-/* The argument of OUTAGE_RECOVER. */
+/* Returns the id of the node's primary, or its own id if it has none. The action OUTAGE_RECOVER
+ * passes this id to CLUSTER RECOVER. */
 const struct node_id *outage_primary_id(const struct cluster *core);
 
 struct outage_process {
@@ -75,7 +76,8 @@ struct outage_world {
     /* Runs the simulation for `duration_ms`. Returns false if an invariant is violated. */
     bool (*run)(void *context, time_ms duration_ms);
     struct outage_process (*look)(void *context, unsigned who);
-    /* Counts the writes in the node's memory, in any unit. */
+    /* Returns a measure of how many writes the node holds in memory. Each simulator may choose its
+     * own unit. */
     uint64_t (*count_writes)(void *context, unsigned who);
     void (*act)(void *context, unsigned who, enum outage_action action);
     void (*forget)(void *context, unsigned who, const struct node_id *id);
@@ -97,7 +99,7 @@ struct outage_result {
     struct outage_counts counts;
     /* A bit for each forgotten node, which must not return. All other nodes have returned. */
     uint32_t forgotten;
-    bool is_alone; /* only one node is left, so it need not return to consensus mode */
+    bool is_alone; /* only one node is left, so the cluster may stay out of consensus mode */
     bool has_only_stops;
 };
 

@@ -1,5 +1,6 @@
-/* The steps of `eir-cli --cluster recover`, for a cluster that need not heal by itself. They must
- * bring back every shard, and the former mode (invariant recover-works). */
+/* Simulates `eir-cli --cluster recover` after an outage from which the cluster is not required to
+ * heal by itself. Afterwards every shard must serve, and the cluster must be in the same mode
+ * (classic or consensus) as before. This is the invariant recover-works. */
 #include "sim/outage/internal.h"
 
 #include "cluster/recovery_view.h"
@@ -83,7 +84,8 @@ static void promote_best_copies(struct outage *outage)
         if (is_classic(outage) && (!can_vote || outage->settings->has_consensus))
             outage_act(outage, best, OUTAGE_RECOVER);
         else if (can_vote && peer_is_owner(best->core->me) && lineage_serves(best->core))
-            /* The node with the best data is already the primary, and lacks only its lease. */
+            /* The node with the best data is already the primary, and lacks only its lease. So
+             * promote no node, and only forget the shard's absent nodes. */
             forget_absent_of(outage, shard);
         else if (cluster_peer_slot_count(best->core, 0) > 0)
             outage_act(outage, best, OUTAGE_SERVE_EMPTY);

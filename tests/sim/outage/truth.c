@@ -6,7 +6,8 @@
 #include "cluster/state/lease_grant.h"
 #include "cluster/state/rules.h"
 
-#define UP_TO_DATE_MS 2000 /* a heartbeat carries the offset that the primary had this long ago */
+/* A primary's heartbeat carries the replication offset that the primary had this long ago. */
+#define UP_TO_DATE_MS 2000
 
 struct outage_node *truth_find_node(struct outage *outage, const struct node_id *id)
 {
@@ -57,8 +58,8 @@ static void refresh_role(struct outage *outage, struct outage_node *node, time_m
             shard->primary = peer->id;
         }
         if (owner != 0 || !node->is_heard) continue;
-        /* Whether the node serves is not taken from cluster_state, because another shard may be
-         * down. */
+        /* Decide from the node's own status and lease whether it serves. cluster_state cannot tell,
+         * because it also depends on whether other shards are down. */
         struct cluster_status status;
         cluster_status(core, &status);
         node->serves = status.serves && lease_allows_writes(status.lease_until_ms, local_ms) &&
@@ -120,7 +121,8 @@ static void refresh_metadata(struct outage *outage, const struct outage_node *te
         memset(&shard->last, 0, sizeof(shard->last));
         shard->last.version = tenure->version;
         shard->last.incarnation = tenure->incarnation;
-        /* A shard's first tenure counts as having begun long before the outage. */
+        /* A primary that already serves when the simulation starts counts as having begun its term
+         * long before the outage. */
         shard->last.began_ms = outage->now_ms > 0 ? outage->now_ms : -ORACLE_MINUTE_MS;
     }
     NODES_EACH(outage, node)
@@ -218,9 +220,9 @@ bool truth_has_quorum(struct outage *outage)
         }
         return count > outage->shard_count / 2;
     }
-    /* Also require a majority of the voters named in the newest proposal that a running node has
-     * accepted. A proposal cannot be withdrawn, and a sole voter's last commit may have reached
-     * nobody. */
+    /* For a quorum, the checker also requires a majority of the voters named in the newest proposal
+     * that a running node has accepted. That proposal matters because it cannot be withdrawn, and a
+     * sole voter may have committed it without any other node learning so. */
     const struct consensus_value *newest = NULL;
     NODES_EACH(outage, node)
     {
@@ -268,10 +270,11 @@ static void add_primary(const struct outage *outage, const struct outage_node *n
     bool is_synced = !node->has_lost_power || settings->syncs_every_write;
     facts->has_same_primary = shard->server == node;
     facts->has_primary_aof = settings->has_aof && has_files;
-    /* An AOF may lack writes that were not acknowledged. A crash may come before the node has
-     * recorded which data it has. */
-    /* The node counts as having all data only if it was the last to serve the shard. If its process
-     * ended just as it was promoted, its files still record it as a replica. */
+    /* It is uncertain whether the primary counts as having all its data. Its AOF may lack
+     * unacknowledged writes, and it may have crashed before it recorded which data it has. */
+    /* The node counts as having all of the shard's data only if it was the last to serve the shard.
+     * Being promoted is not enough: if its process ended just then, its files still record it as a
+     * replica. */
     has_all &= node_id_equal(&node->id, &shard->server_id);
     if (at_best)
         has_all = facts->has_primary_aof || !truth_has_more(&shard->served, &node->copy);
@@ -295,8 +298,9 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
                                  (has_ended && outage->settings->silence_timeout_ms == 0);
         return;
     }
-    /* Leave the ping period out of the limit on a replica's age: the stream may already have been
-     * silent for that long. */
+    /* Test whether the replica's data may be too old for a failover. Unlike the server's limit,
+     * this one does not add repl-ping-replica-period, because the replication stream may already
+     * have been silent for that long. */
     time_ms age_ms = outage->now_ms - node->process.streamed_ms;
     if (age_ms > VALIDITY_FACTOR * outage->settings->node_timeout_ms &&
         !knowledge_is_recent(outage, node, false))
@@ -315,11 +319,13 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
      * forgets when it restarts. */
     bool is_offset_known = !node->was_struck;
     NODES_EACH(outage, other) is_offset_known &= other->shard == shard || !other->was_struck;
-    /* A successor that failed right after its promotion has not told the voters any offset. */
+    /* The voters do not know the replication offset of a primary that failed right after its
+     * promotion, because it has not reported one yet. */
     is_offset_known &=
         shard->tenure == 1 || node->process.streamed_ms - shard->began_ms >= UP_TO_DATE_MS;
-    /* Without an AOF, a lagging replica may count as up to date. The primary's heartbeats then
-     * require only a replication offset that every healthy replica has reached. */
+    /* Without an AOF, a lagging replica may count as up to date for a failover. The minimum offset
+     * that the primary announces in its heartbeats is then one that every healthy replica has
+     * reached. */
     bool may_lag = outage->settings->silence_timeout_ms > 0 && !outage->settings->has_aof &&
                    shard->tenure == 1;
     facts->has_up_to_date |=

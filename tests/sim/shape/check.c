@@ -15,7 +15,9 @@
 #include "sim/world.h"
 
 #define FASTEST_CLOCK_PERCENT 106
-#define REPORT_AGE_US         (14000 * MS) /* the planner may act on reports of this age */
+/* The maximum age of a node's report on its memory and replication that the planner may still act
+ * on. */
+#define REPORT_AGE_US (14000 * MS)
 
 /* --- steps --- */
 
@@ -27,7 +29,8 @@ static const struct metadata *metadata_at(const struct sim_node *node)
     return view.metadata;
 }
 
-/* Whether the planner must still be paused. A node may end that pause up to a second early. */
+/* Whether the pause that was ordered for the planner is certainly still in force. Its last second
+ * does not count, because a node may end the pause that much early. */
 static bool is_paused(const struct sim *sim, const struct metadata_shape *shape)
 {
     if (shape->pause_s == 0 || shape->pause_version != sim->shape.pause_version) return false;
@@ -275,8 +278,9 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
     }
     if (before->shape.wanted.shards == 0) {
         world->began_us = sim->now_us;
-        /* If slots have moved before a number of shards was declared, an earlier consensus group
-         * ended halfway through its plan. */
+        /* Slot moves from before the number of shards was declared mean that an earlier consensus
+         * group ended halfway through its plan. The checker then tolerates shards with unequal
+         * numbers of slots. */
         world->was_hindered |= world->exports > 0;
     }
     if (after->shape.wanted.shards == 0 || sim->group.was_rolled_back) return;

@@ -1,6 +1,7 @@
-/* Atomic slot migrations, as node/migrate/ shows them to the cluster core: a copy that takes time,
- * a grant at the source, a claim at the target. Each end has its own state and its own ticks, so
- * either can stand still, die or be cut off between any two steps. */
+/* Simulates atomic slot migrations as the cluster core sees them (the real code is in
+ * node/migrate/). Copying the keys takes time; then the source allows the target to claim the
+ * slots, and the target claims them. Source and target advance independently, so either can hang,
+ * die or be cut off between any two steps. */
 #include "sim/world.h"
 
 #define SILENCE_US   (10000 * MS) /* the repl-timeout of simulated slot migrations */

@@ -9,8 +9,8 @@ static unsigned data_node_count(const struct sim *sim)
     return sim->member_count - sim->options.witnesses;
 }
 
-/* Picks the shape to scale to. Mostly there are enough nodes for it. It often has one shard, and
- * sometimes more shards than there are nodes for. */
+/* Picks random numbers of shards and replicas to scale to. The result often has one shard. It
+ * usually fits the available nodes, but sometimes needs more. */
 static struct shape_size size_of(const struct sim *sim, const struct fault *fault)
 {
     unsigned replicas = fault->mask % 3 != 0 ? sim->options.replicas : fault->mask / 3 % 3;
@@ -82,7 +82,8 @@ void fault_resume_plan(struct sim *sim, const struct fault *fault)
     if (fault->number % 2) sim_pause_plan(sim, fault->b, 0);
 }
 
-/* A range of slots becomes empty, or up to ten times as large; a single slot a thousand times. */
+/* Sets the memory use of a range of slots to between 0 and 10 times the default. For a single slot
+ * the factor is a thousand times larger. */
 void fault_skew(struct sim *sim, const struct fault *fault)
 {
     uint64_t times = (fault->mask >> 32) % 11 * (fault->number == 1 ? 1000 : 1);

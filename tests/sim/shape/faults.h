@@ -1,5 +1,5 @@
-/* Orders and faults that the simulator picks only in histories whose cluster has a shape. They are
- * listed in the table of ../history.c. */
+/* Operator commands and faults that the simulator picks only if the cluster has a shape: a declared
+ * number of shards and replicas. They are listed in the table in ../history.c. */
 #ifndef EIR_TESTS_SIM_SHAPE_FAULTS_H
 #define EIR_TESTS_SIM_SHAPE_FAULTS_H
 

@@ -156,7 +156,8 @@ static bool has_planner_ended(struct sim *sim)
     return state != SHAPE_PAUSED && state != SHAPE_CHANGING;
 }
 
-/* A cluster that has left consensus mode has no shape. */
+/* Whether the planner has finished, and the cluster has its wanted numbers of shards and replicas.
+ * A cluster that has left consensus mode has no wanted numbers, and counts as finished. */
 static bool has_reached_shape(struct sim *sim)
 {
     if (!has_planner_ended(sim)) return false;
@@ -195,9 +196,10 @@ static void crowd_primaries(struct sim *sim)
     }
 }
 
-/* Expects `quiet_ms` in which no slot or node changes its place. With `may_balance`, a change
- * restarts the wait: recently moved slots may move again for balance later, and primaries are
- * spread after a calm period. */
+/* Expects a period of `quiet_ms` in which no slot or node moves to another shard. With
+ * `may_balance`, a move only restarts that period, because the planner acts late in two cases: it
+ * may move recently moved slots again to balance the load, and it spreads primaries only after a
+ * calm period. */
 static void expect_stillness(struct sim *sim, time_ms quiet_ms, bool may_balance)
 {
     time_us since_us = sim->now_us, until_us = sim->now_us + 4 * quiet_ms * MS;
@@ -225,8 +227,8 @@ void shape_history_judge(const struct history *history, struct sim *sim, sim_con
     sim->shape.is_judged = true;
     if (history->seed % 3 == 0) scale_once_more(sim, metadata);
     if (sim->options.rebalances && sim->options.nodes_per_host > 1) crowd_primaries(sim);
-    /* Only some runs wait for ten simulated minutes, because that costs as much as ten whole
-     * runs. */
+    /* Check that the planner makes no more changes. Only some runs watch for ten simulated minutes,
+     * because that costs as much as ten whole runs. */
     bool waits_long = sim->options.rebalances || history->seed % 16 == 0;
     sim->options.no_writes = waits_long;
     expect_stillness(sim, waits_long ? SLOT_REST_MS + 60000 : 10000, sim->options.rebalances);

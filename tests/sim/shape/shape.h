@@ -40,7 +40,8 @@ void check_shape_commit(struct sim *sim, const struct metadata *before,
                         const struct metadata *after, uint64_t version);
 void check_shape_rescued(struct sim *sim);
 
-/* Helpers for checking a cluster that has reached its shape (check_rest.c). */
+/* Helpers for checking a cluster that has reached its wanted numbers of shards and replicas
+ * (check_rest.c). */
 unsigned shape_count_primaries_at(struct sim *sim, const char *ip);
 /* True if no failover could move a primary to a host with at least two fewer primaries than its
  * present host. */

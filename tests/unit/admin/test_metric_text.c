@@ -33,7 +33,8 @@ TEST(samples_are_grouped_by_metric_in_any_order_of_adding)
     add(page, &keys, 3);
     add(page, &calls, -4);
     metric_label(page, NULL, 0);
-    char same_name[] = "db_keys"; /* the same metric name, but a different pointer */
+    /* Samples must be grouped by the text of a metric's name, not by its pointer. */
+    char same_name[] = "db_keys";
     add(page, &(struct metric){ same_name, "Keys", METRIC_GAUGE, NULL }, 5);
     expect(page, "# HELP redis_db_keys Keys\n"
                  "# TYPE redis_db_keys gauge\n"

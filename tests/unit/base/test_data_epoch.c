@@ -1,4 +1,5 @@
-/* The epoch of a data set: its order and its text. */
+/* Tests how data epochs are compared, printed and parsed. A data epoch tells which primary last
+ * wrote to a data set. */
 #include "base/data_epoch.h"
 
 #include "lib/unit.h"

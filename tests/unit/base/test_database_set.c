@@ -36,7 +36,8 @@ TEST(a_bad_text_leaves_the_set_alone)
     ck_assert(database_set_equal(&set, &before));
 }
 
-/* Files and other nodes depend on which slot each pinned database has. */
+/* The mapping from a pinned database to its slot must never change, because saved files and other
+ * nodes depend on it. */
 TEST(a_slot_is_the_number_with_its_bits_reversed)
 {
     for (uint32_t db = 0; db < SLOT_COUNT; db++) {

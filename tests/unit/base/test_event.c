@@ -19,7 +19,8 @@
 static const struct event_node node_a = { ID_A, "10.0.0.1", 7000, true };
 static const struct event_node node_b = { ID_B, "::1", 7001, false };
 
-/* An unknown placeholder aborts. */
+/* This test also finds unknown placeholders in the events' texts, because event_text aborts on
+ * one. */
 TEST(every_kind_has_a_level_and_a_sentence_of_its_own_that_begins_with_a_capital)
 {
     struct event event = { .node = node_a, .other = node_b, .cause = "Cause" };

@@ -1,4 +1,5 @@
-/* Records of events: their fields, and what they leave out. */
+/* Tests the records that are kept of operator events: which fields they contain, and which they
+ * leave out. */
 #include "base/event_record.h"
 
 #include "base/memory.h"

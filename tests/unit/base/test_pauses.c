@@ -16,12 +16,12 @@ TEST(only_the_part_of_a_pause_that_lies_within_a_wait_is_left_out)
     static const struct {
         time_ms from_ms, until_ms, running_ms;
     } waits[] = {
-        { 200, 1000, 800 },    /* the wait lies before the event loop's first turn */
-        { 1000, 1500, 500 },   /* a gap of 500 ms between turns is not yet a pause */
-        { 1500, 9000, 0 },     /* the process is paused for the whole wait */
-        { 1000, 20300, 900 },  /* the process is paused twice during the wait */
-        { 5000, 9100, 100 },   /* the wait begins within a pause, as after DEBUG SLEEP */
-        { 1200, 9050, 350 },   /* the wait ends before the last pause of the process */
+        { 200, 1000, 800 },   /* the wait lies before the event loop's first turn */
+        { 1000, 1500, 500 },  /* a gap of 500 ms between turns is not yet a pause */
+        { 1500, 9000, 0 },    /* the process is paused for the whole wait */
+        { 1000, 20300, 900 }, /* the process is paused twice during the wait */
+        { 5000, 9100, 100 }, /* a wait that starts while the process is paused, as by DEBUG SLEEP */
+        { 1200, 9050, 350 }, /* a pause of the process after the wait's end is not subtracted */
         { 20000, 20400, 400 }, /* the current turn is too short to count as a pause */
         { 20000, 30000, 300 }, /* the current turn is long enough to count as a pause */
         { 25000, 30000, 0 },   { 20400, 20300, -100 },

@@ -158,7 +158,8 @@ int main(void)
     result = area_create();
     expected = area_create();
     at_every_length(1, check_span);
-    memset(first - AREA_SIZE, UINT8_MAX, AREA_SIZE); /* all bits set, for popcount's highest sums */
+    /* Set all bits of the input, to test popcount with the highest possible sums. */
+    memset(first - AREA_SIZE, UINT8_MAX, AREA_SIZE);
     size = AREA_SIZE;
     gap = 0;
     expect(simd()->popcount(first - size, size) == 8 * size);

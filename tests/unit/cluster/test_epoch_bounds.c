@@ -7,7 +7,8 @@
 #define ID_A "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
 #define ID_B "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
 
-/* Starts a node whose nodes.conf has these variables, and lets it raise its epoch. */
+/* Starts a cluster core whose nodes.conf has `vars` in its "vars" line, and makes it bump its
+ * epoch. */
 static enum err start_and_bump(const char *vars)
 {
     struct buffer conf = { 0 };

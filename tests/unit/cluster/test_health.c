@@ -1,11 +1,13 @@
-/* The health verdict, as a table of situations; and the message that carries a report. */
+/* Tests how the cluster's health is judged, with a table of situations. Also tests the message that
+ * carries a node's health report. */
 #include "cluster/health.h"
 #include "lib/unit.h"
 
 #define NOW_MS     100000
 #define TIMEOUT_MS 2000
 
-/* Two primaries with half of the slots each, and the replicas of B. A node's port is its number. */
+/* The test's nodes: the primaries A and B, with half of the slots each, and B's replicas B1 and B2.
+ * Each node's port equals its value in this enum. */
 enum { A, B, B1, B2, NODE_COUNT };
 
 enum condition {
@@ -20,8 +22,8 @@ enum condition {
     FULL_DISKS = 256,
     UNACKED = 512, /* B reports that its replica B1 does not acknowledge */
     SYNCING = 1024,
-    WANTS_REPLICAS = 2048, /* replicas are wanted, and primary A has none */
-    REPORT_DUE = 4096,     /* B's health report may still be on its way */
+    WANTS_REPLICAS = 2048, /* each shard should have replicas, but primary A has none */
+    REPORT_DUE = 4096,     /* the health report of primary B may still be on its way */
 };
 
 static const struct situation {
@@ -69,8 +71,9 @@ static const struct situation {
     { "down fail 16384/8192/0 primary-down", REFUSING, { [B] = CONTACT_FAILED },
       { [A] = PROBLEM_SEES_DOWN } },
 
-    /* A replica's report explains why its shard is down, but does not overrule a primary that may
-     * be serving. */
+    /* In these cases a replica reports a problem. If its shard is down, that problem is given as
+     * the reason. If its primary may still be serving, the report must not make the shard count as
+     * down. */
     { "partly-down fail 8192/8192/0 not-replaced", 0, { [B] = CONTACT_CRASHED },
       { [B1] = PROBLEM_NOT_REPLACED } },
     { "partly-down fail 8192/8192/0 awaits-node", 0, { [B] = CONTACT_CRASHED },
@@ -222,7 +225,9 @@ TEST_LOOP(a_node_that_is_shut_out_advises_an_empty_directory_and_nothing_else, 0
     health_fini(&health);
 }
 
-/* A's trouble begins at 30, B's at 10; B is marked FAIL at 20, and the quorum is lost at 40. */
+/* Each row has a situation, and the time from which the health verdict must date it. Where the
+ * situation has these events, contact with node B is lost at 10 ms, B is marked FAIL at 20, contact
+ * with node A is lost at 30, and the quorum is lost at 40. */
 static const struct {
     time_ms since_ms;
     struct situation situation;

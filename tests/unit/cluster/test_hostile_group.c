@@ -1,7 +1,7 @@
-/* Well-formed nonsense in consensus mode: group messages, requests and values whose fields are
- * drawn by chance, from members. It may ruin the cluster, but must not break an invariant of any
- * node. Most fields are drawn near their true values, or the first check would refuse nearly all.
- */
+/* Tests nodes in consensus mode with well-formed but random messages, requests and metadata that
+ * seem to come from members. These may make the cluster unusable, but must not break an invariant
+ * of any node. Most fields get values close to the true ones, because otherwise the first validity
+ * check would refuse nearly every message. */
 #include "cluster/consensus/delta.h"
 #include "cluster/consensus/group_messages.h"
 #include "cluster/consensus/messages.h"

@@ -1,4 +1,4 @@
-/* The toy network in consensus mode. */
+/* Helpers for unit tests that run the small simulated cluster of toy_net.h in consensus mode. */
 #ifndef EIR_TESTS_TOY_GROUP_H
 #define EIR_TESTS_TOY_GROUP_H
 

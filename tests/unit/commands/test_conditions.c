@@ -1,4 +1,5 @@
-/* Conditions of Valkey 9.2: those of EXEC, MOVE with REPLACE, and XX on reads. */
+/* Tests command options from Valkey 9.2: conditions on EXEC, REPLACE on MOVE, and XX on read
+ * commands. */
 #include "commands/commands.h"
 #include "engine/wait/synchronous.h"
 #include "engine/wait/uncommitted.h"

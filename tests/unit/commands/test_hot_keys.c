@@ -1,4 +1,4 @@
-/* HOTKEYS in virtual time. */
+/* Tests the HOTKEYS command with a simulated clock. */
 #include "commands/commands.h"
 #include "engine/builtin/hot_keys.h"
 #include "lib/unit.h"
@@ -46,7 +46,8 @@ TEST(the_last_complete_window_is_reported_hottest_first)
                      "*2\r\n*6\r\n$3\r\nkey\r\n$1\r\na\r\n$2\r\ndb\r\n:3\r\n$3\r\nqps\r\n:3\r\n"
                      "*6\r\n$3\r\nkey\r\n$1\r\na\r\n$2\r\ndb\r\n:0\r\n$3\r\nqps\r\n:2\r\n");
     world_ask(world, "GET a");
-    /* The last GET was two sampling windows ago, and the window after it had no requests. */
+    /* Two sampling windows after the last GET, no hot key may be reported, because the last
+     * complete window had no requests. */
     ck_assert_uint_eq(look_after(2000, &keys), 0);
     world_ask(world, "GET a");
     ck_assert_uint_eq(look_after(1000, &keys), 1);

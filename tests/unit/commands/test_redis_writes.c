@@ -143,8 +143,9 @@ TEST(the_only_module_is_json)
            "-ERR MODULE command not allowed. This server does not support modules\r\n");
 }
 
-/* A client sends each command just after the primary has sent the same command, so the engine may
- * have cached the command's row. */
+/* Command forms that only Redis has are accepted from a primary, but must be refused for clients.
+ * The client sends each one right after the primary has, when the engine may still have that
+ * command's lookup cached. */
 TEST(clients_do_not_get_what_only_redis_has)
 {
     static const struct exchange exchanges[] = {
@@ -170,7 +171,8 @@ TEST(clients_do_not_get_what_only_redis_has)
 
 TEST(bitop_selects_bits)
 {
-    /* The digits 7, 1 and 3 are the bytes 0x37, 0x31 and 0x33. */
+    /* The operands consist of the characters 7, 1 and 3, so BITOP combines the bytes 0x37, 0x31 and
+     * 0x33. */
     replay("MSET x 77777777777 y 1111111111 z 333333333");
     replay_new("BITOP DIFF d x y z");
     expect("GET d", "$11\r\n\4\4\4\4\4\4\4\4\4\0067\r\n");

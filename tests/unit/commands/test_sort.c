@@ -16,8 +16,8 @@ static void set_up(void)
     struct prng prng;
     prng_init(&prng, 3);
     char line[64];
-    /* Each number occurs about three times, so that some elements tie by value only, and others by
-     * text too. */
+    /* Give SORT ties to break. Each number occurs about three times, written like "5" or "5.0", so
+     * some elements are equal only as numbers, and others as text too. */
     for (int i = 0; i < ELEMENTS; i++) {
         int number = (int)prng_below(&prng, ELEMENTS / 3) - 50;
         snprintf(line, sizeof(line), "RPUSH list %d%s", number, i % 2 == 0 ? "" : ".0");

@@ -1,4 +1,5 @@
-/* Deleting and trimming with regard to groups, and the writes that only Redis replicates. */
+/* Tests how deleting and trimming stream entries treats consumer groups (KEEPREF, DELREF, ACKED),
+ * and the stream writes that only a Redis primary sends to its replicas. */
 #include "commands/commands.h"
 #include "lib/unit.h"
 #include "unit/engine/runner.h"
@@ -44,7 +45,8 @@ static void tear_down(void)
 
 TEST_FIXTURE(set_up, tear_down);
 
-/* The values of a reply, without its framing. */
+/* Runs a command, and returns the values in its reply separated by spaces, without the RESP
+ * framing. */
 static const char *ask(const char *line)
 {
     buffer_clear(&shown);

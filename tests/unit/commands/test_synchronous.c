@@ -98,8 +98,9 @@ TEST(an_error_replaces_no_reply_that_waits_only_for_the_aof)
     ck_assert_str_eq(world_heard(world, world->me), "-LATE x\r\n-LATE x\r\n+OK\r\n:3\r\n");
 }
 
-/* Runs the requests as a synchronous client, and lets their barrier pass after `delay_ms`. Returns
- * whether a reply has expired by then, and so stays unconfirmed. */
+/* Runs the requests with CLIENT SYNC ON, and confirms their writes after `delay_ms`. Returns
+ * whether a withheld reply stays unconfirmed, because a TTL that its command set has run out by
+ * then. */
 static bool expires(const char *requests, time_ms delay_ms)
 {
     struct session *session = world_session(world);

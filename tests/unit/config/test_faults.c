@@ -1,4 +1,5 @@
-/* Tests the option that injects a fault: who may set it, and that no file keeps it. */
+/* Tests the fault injection option debug-unreachable-ports: which clients may set it, and that it
+ * is never kept in a configuration file. */
 #include "config/config.h"
 
 #include "lib/unit.h"

@@ -1,4 +1,5 @@
-/* Listing the keys of a slot while they are deleted, as a reshard does. */
+/* Tests emptying a slot as a reshard does: by repeatedly listing a few of its keys and deleting
+ * them. */
 #include "keyspace/internal.h"
 #include "lib/unit.h"
 #include <stdio.h>
@@ -52,8 +53,8 @@ TEST(a_slot_that_is_drained_has_no_long_run_of_empty_buckets)
     uint32_t slot = key.slot;
     for (int left = KEYS; left > 0; left -= STEP) {
         const struct table *table = database_table(keyspace_database(keyspace, 0), slot);
-        /* If each listing of keys began at the same bucket, a third of all buckets would form one
-         * run of empty buckets. */
+        /* The deletions must be spread over the hash table. If each listing of keys began at the
+         * same bucket, a third of all buckets would form one empty stretch. */
         if (left % 2000 == 0) ck_assert_uint_lt(longest_empty_run(table), KEYS / 50);
         struct listed listed = { .count = 0 };
         ck_assert_uint_eq(keyspace_visit_slot(keyspace, 0, slot, STEP, list_key, &listed), STEP);

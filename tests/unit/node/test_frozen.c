@@ -1,6 +1,7 @@
-/* The machine of two nodes freezes at each step of an exchange between them, for longer than any
- * timeout but cluster-node-timeout. The exchange must end as it does without the pause. This finds
- * timeouts that count a pause, without a list of them. */
+/* Freezes two nodes together, at each step of an exchange of messages between them, for longer than
+ * any timeout except cluster-node-timeout. The exchange must end as it does without the freeze.
+ * This finds any timeout that wrongly counts frozen time, without needing a list of all
+ * timeouts. */
 #include "fuzz/two_nodes.h"
 #include "lib/unit.h"
 #include "node/migrate/migrate.h"
@@ -29,7 +30,7 @@ static const struct exchange {
     int side;
     enum connection_kind kind;
     const char *request;
-    int holder; /* the node that has the key in the end */
+    int holder; /* the index of the node that must have the test's key after the request */
 } exchanges[] = {
     { "proxy", SECRET "cluster-consensus yes\nproxy-port 6379", ALL MEET, 1, CONNECTION_PROXIED,
       "SET a 1", 0 },
@@ -68,8 +69,9 @@ static unsigned count_open(void)
     return count;
 }
 
-/* The first turn has no input, as when a signal has interrupted the loop's wait. Returns how many
- * connections the nodes close in it. */
+/* Simulates a freeze of both nodes by advancing their clocks. Each then runs one turn without
+ * input, as when a signal has interrupted the event loop's wait. Returns how many connections they
+ * close in that turn. */
 static unsigned freeze(void)
 {
     unsigned open_count = count_open();

@@ -28,7 +28,8 @@ TEST(it_wakes_a_loop_each_time_and_never_early)
     ck_assert_int_eq(loop_adopt(loop, fd, TAG, &handle), ERR_NONE);
     for (int i = 0; i < 5; i++) {
         uint64_t at_ns = clock_ticks() + 300000;
-        alarm_set(fd, at_ns + 3600000000000u); /* the next call replaces this alarm */
+        /* Set the alarm an hour ahead first, to show that a second alarm_set replaces the first. */
+        alarm_set(fd, at_ns + 3600000000000u);
         alarm_set(fd, at_ns);
         wait_for_alarm(loop);
         ck_assert_uint_ge(clock_ticks(), at_ns);

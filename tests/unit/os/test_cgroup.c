@@ -110,7 +110,8 @@ TEST(what_cannot_be_a_limit_is_none)
     }
 }
 
-/* What cpu_limit() gives under a quota of so many CPUs, on this machine. */
+/* Returns the expected result of cpu_limit() under a cgroup quota of `quota` CPUs: the quota, or
+ * the number of CPUs available to this process if that is lower. */
 static unsigned allowed_of(unsigned quota)
 {
     cpu_set_t set;

@@ -18,7 +18,7 @@ static void crash_again(void *context)
     abort();
 }
 
-/* Simulates the report's timeout, which fires when it blocks on a lock. */
+/* Simulates a crash report that blocks on a lock, by raising the signal of the report's timeout. */
 static void hang(void *context)
 {
     (void)context;

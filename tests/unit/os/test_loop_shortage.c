@@ -1,4 +1,5 @@
-/* Tests the loop when the kernel has no descriptors, or no room in epoll. */
+/* Tests the event loop when file descriptors have run out, or when epoll can watch no more of
+ * them. */
 #include "os/loop.h"
 
 #include "lib/unit.h"
@@ -48,7 +49,8 @@ static void caller_destroy(struct caller *caller)
     loop_destroy(caller->loop);
 }
 
-/* Waits without a timeout, so the loop has to end a pause by itself. */
+/* Waits until the event loop accepts a connection. The wait has no timeout, so a loop that has
+ * paused accepting must resume by itself. */
 static struct loop_event await_accepted(struct loop *loop)
 {
     struct loop_event events[EVENTS];

@@ -11,13 +11,15 @@
 #include <stdio.h>
 
 #define FAR_MS INT64_C(4102444800000)
-#define FAR    "\x00\xd8\xc3\x2c\xbb\x03\x00\x00" /* FAR_MS, little-endian */
+#define FAR    "\x00\xd8\xc3\x2c\xbb\x03\x00\x00" /* the time FAR_MS as 8 little-endian bytes */
 #define END    "\xff\0\0\0\0\0\0\0\0"
 #define KEY    "\x01k"
-#define JSON   "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x04" /* ReJSON-RL in the encoding of Redis 8.8 */
-#define ITEMS  "\x01\x05\x02\x06\x03....\x04.eight..\x05\x03xyz\x00"
-#define ID_1   "\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\1"
-#define ID_2   "\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\1"
+/* The RDB module id of a JSON value (type ReJSON-RL), with the encoding version that Redis 8.8
+ * writes. */
+#define JSON  "\x81\x45\xe2\x52\x38\xdf\x91\x2c\x04"
+#define ITEMS "\x01\x05\x02\x06\x03....\x04.eight..\x05\x03xyz\x00"
+#define ID_1  "\0\0\0\0\0\0\0\1\0\0\0\0\0\0\0\1"
+#define ID_2  "\0\0\0\0\0\0\0\2\0\0\0\0\0\0\0\1"
 /* The start of a Redis RDB file with an empty stream (type 27). The stream has one consumer group,
  * in which the id 1-1 is pending. The bytes end before the group's consumers. */
 #define GROUP                                                                                      \
@@ -209,7 +211,7 @@ TEST(hashes_with_field_expiry_are_checked)
     expect(BYTES("REDIS0012\x17" KEY "\x0e\x0e\0\0\0\x03\0\x01\x01\x01\x01\x81x\x02\xff"),
            ERR_MALFORMED, "invalid expiry time"); /* the expiry time is a string, not a number */
     expect(BYTES("REDIS0012\x17" KEY "\x0e\x0e\0\0\0\x03\0\x01\x01\x01\x01\xdf\xfe\x02\xff"),
-           ERR_MALFORMED, "invalid expiry time"); /* the expiry time is -2 */
+           ERR_MALFORMED, "invalid expiry time"); /* the field's expiry time is negative (-2) */
     expect(BYTES("REDIS0012\x18" KEY "\xfe\xff\xff\xff\xff\xff\xff\xff\x01\x01\x01x\x01v"),
            ERR_MALFORMED, "invalid expiry time");
 }

@@ -38,7 +38,8 @@ TEST(compressing_pauses_behind_much_noise_and_comes_back_when_it_pays)
     prng_init(&prng, 1);
     rdb_writer_init(&writer, &sink, true, false);
     put_noise(&writer, &prng, 1001);
-    /* The writer always tries to compress long strings. */
+    /* After much incompressible data the RDB writer pauses compression, but it must still compress
+     * a long string. */
     ck_assert(gets_shorter(&writer, bytes_of(zeros, sizeof(zeros))));
     unsigned missed = 0;
     for (; missed < 100 && !gets_shorter(&writer, plain); missed++)

@@ -1,4 +1,5 @@
-/* Tests the spool: every reader gets every byte, however the disk fails. */
+/* Tests the spool, a byte stream that spills to a file for slow readers. Every reader must get
+ * every byte, in whatever way the disk fails. */
 #include "base/ensure.h"
 #include "base/hash.h"
 #include "base/memory.h"

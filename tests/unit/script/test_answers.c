@@ -1,5 +1,5 @@
-/* Hundreds of scripts and a running Valkey's replies (tests/data/scripting): what the libraries
- * return and the text of their errors. */
+/* Runs hundreds of Lua scripts, and compares the libraries' results and error texts with replies
+ * recorded from Valkey (tests/data/scripting). */
 #include "lib/c/interpreter.h"
 #include "lib/unit.h"
 #include <stdio.h>

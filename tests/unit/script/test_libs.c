@@ -1,4 +1,5 @@
-/* The libraries of scripts under limits: long work is counted, and memory may run out anywhere. */
+/* Tests Eir's Lua libraries under limits: a long library call must count its work, and must cope
+ * with running out of memory at any point. */
 #include "lib/c/interpreter.h"
 #include "lib/unit.h"
 
@@ -68,7 +69,7 @@ TEST_LOOP(under_any_limit_there_is_the_result_or_an_error, 0, COUNT_OF(hungry))
 static const char *const sorted[] = {
     "math.random(-50, 50) / 4",
     "({ 1/0, -1/0, 0, 2^-1074, -2^-1074, 2^53, -1e300 })[math.random(7)]",
-    "math.random(3) == 1 and 0 * -i or math.random(0, 1)", /* includes both 0 and -0 */
+    "math.random(3) == 1 and 0 * -i or math.random(0, 1)", /* these values include 0 and -0 */
     "i == 9 and 0/0 or math.random(9)",
     "'job:' .. math.random(1e6)",
     "('\\0'):rep(math.random(0, 10)) .. ('\\255'):rep(math.random(0, 2)) .. ('\\0a'):rep(i % 3)",
@@ -77,7 +78,8 @@ static const char *const sorted[] = {
     "i ~= 3 and i or nil",
 };
 
-/* With a comparison function, table.sort is Lua's own. */
+/* Compares Eir's table.sort with Lua's original sort, which Eir still uses when a comparison
+ * function is passed. */
 TEST_LOOP(sorting_gives_what_lua_gives, 0, COUNT_OF(sorted))
 {
     static const char code[] =

@@ -13,15 +13,17 @@ TEST_LOOP(the_wanted_limit_has_room_for_all_clients_and_all_links, 0, COUNT_OF(p
     struct budget_needs needs = { .maxclients = 10000, .has_bus = true, .peer_count = peers };
     struct budget budget = budget_divide(&needs, budget_wanted(&needs));
     const size_t *ceilings = budget.ceilings;
-    /* Each peer has four bus links, and two of them count towards maxclients. */
+    /* The file descriptor budget must cover all clients and four bus links per peer. Two of those
+     * four are already counted in maxclients. */
     ck_assert_uint_gt(ceilings[BUDGET_CLIENT], needs.maxclients + 2 * peers + 100);
     ck_assert_uint_gt(ceilings[BUDGET_CALLER] - ceilings[BUDGET_CLIENT], 2 * peers);
     ck_assert_uint_gt(ceilings[BUDGET_LINK] - ceilings[BUDGET_CALLER], 2 * peers);
     ck_assert_uint_gt(budget.callers_max, 2 * peers);
 }
 
-/* Open links mostly have low descriptor numbers, so a large reserve of descriptors for them would
- * stay unused. */
+/* Under a low limit of open files, only a few of the highest descriptor numbers may be reserved for
+ * bus links. Links that are already open mostly have low numbers, so a large reserve would stay
+ * unused. */
 TEST(a_large_cluster_under_a_low_limit_leaves_most_of_it_to_clients_and_open_links)
 {
     struct budget_needs needs = { .maxclients = 992, .has_bus = true, .peer_count = 99 };

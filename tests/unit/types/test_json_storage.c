@@ -1,4 +1,5 @@
-/* How JSON documents are stored: random edits against a plain text, and what edits cost. */
+/* Tests how JSON documents are stored. Random edits are compared with the same edits of a plain
+ * text, and the cost of edits is checked. */
 #include "base/memory.h"
 #include "base/prng.h"
 #include "base/slabs.h"
@@ -91,8 +92,9 @@ static struct json_value child_at(size_t index)
 
 /* ---- Invariants ---- */
 
-/* Checks a subtree of runs, and returns their total size and number of children. `*last` is the run
- * before the subtree on entry, and the subtree's last run on return. */
+/* Checks a subtree of runs (pieces of JSON text). Returns the runs' total size, and the number of
+ * JSON elements in them. On entry, `*last` is the run before the subtree; on return, it is the
+ * subtree's last run. */
 static struct json_sums check_subtree(const struct json_run *runs, uint32_t parent,
                                       enum json_side side, uint32_t *last)
 {

@@ -1,4 +1,5 @@
-"""Runs each round on both servers, and sums up. Every trial is a process with its own network."""
+"""Runs each round of faults against both Eir and Valkey, and sums up the results. Each run against
+one of them (a trial) is a process with its own network."""
 import collections
 import contextlib
 import ctypes
@@ -56,7 +57,8 @@ def run_all(tasks: list[Task],
     thread of its own, and the children would take the end of that thread for the death of their
     parent."""
     waiting = collections.deque(tasks)
-    running: dict[Any, tuple[Task, Any]] = {}  # maps each pipe to its task and process
+    # The running tasks and their child processes, by the pipe from each child.
+    running: dict[Any, tuple[Task, Any]] = {}
     try:
         while waiting or running:
             if waiting and len(running) < jobs:
@@ -97,7 +99,7 @@ def compare(eir: Setup, valkey: Setup, plans: list[Round], jobs: int, directory:
     with contextlib.closing(run_all(tasks, jobs)) as results:
         for (setup, plan, _), outcome in results:
             if isinstance(outcome, FAILURES):
-                if not outcomes:  # no task has succeeded yet, so probably none will
+                if not outcomes:  # give up: no trial has succeeded yet, so probably none will
                     raise outcome
                 troubles.append("round %d, %s: %s" % (plan.number, setup.program, outcome))
                 say(troubles[-1])

@@ -95,8 +95,8 @@ class Host:
             Path(process.directory, "server.conf").write_text("\n".join(lines) + "\n", "ascii")
 
     def measure_aof(self) -> None:
-        """Records the sizes of the AOF's increments, to which a power loss truncates them. Call it
-        in each tick before a power loss."""
+        """Records the current sizes of the incremental AOF files. A simulated power loss truncates
+        the files to sizes recorded earlier, so call this in each tick before one."""
         sizes = {}
         for path in glob.glob(glob.escape(self.node.directory) + "/appendonlydir/*.incr.aof"):
             with contextlib.suppress(FileNotFoundError):  # an AOF rewrite has removed the file
@@ -183,7 +183,8 @@ def form(hosts: list[Host], setup: Setup) -> dict[Role, Host]:
         host.install()
         host.node.start()
     if setup.has_sentinels:
-        # A Sentinel that starts before the replicas finds them only ten seconds later.
+        # Wait for the replicas to attach before starting the Sentinels, which would otherwise
+        # discover them only ten seconds later.
         cluster.retry(lambda: [replica_offset(node, nodes[0]) for node in nodes[1:]])
         for host in hosts:
             host.supervise()

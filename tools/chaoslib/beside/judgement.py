@@ -101,8 +101,8 @@ def all_replicas_lost(case: Case) -> bool:
 
 
 def most_voters_lost(case: Case) -> bool:
-    """Whether Eir has lost most of its voters, although most primaries are left. True only if every
-    primary was a voter, since otherwise the lost quorum is no excuse for an outage."""
+    """Whether Eir has lost its quorum of voters, although most primaries are left. That excuses an
+    outage only if every primary was a voter, so the result is false otherwise."""
     primaries = {Role(shard, 0) for shard in range(case.shards)}
     return (case.lacks_quorum() and primaries.issubset(case.eir.voters)
             and 2 * len(primaries & case.lost_nodes()) < case.shards)
@@ -143,8 +143,9 @@ def is_awaited_for_ever(case: Case, primary: Role) -> bool:
 
 
 def only_restarted_replicas(case: Case) -> bool:
-    """Whether Eir waits for ever for a lost primary whose replicas have all lost their processes.
-    This applies only to the comparison with Sentinel. For Valkey Cluster, see `lost_successors`."""
+    """Whether Eir waits for ever for a lost primary, because all its replicas have been stopped or
+    restarted. This applies only when Eir is compared with Sentinel; for the comparison with Valkey
+    Cluster, see `lost_successors`."""
     return case.shards == 1 and not case.lacks_quorum() and any(
         hit.end is None and is_awaited_for_ever(case, hit.role)
         for hit in case.plan.hits if hit.role in case.possible_primaries())
@@ -187,8 +188,9 @@ def successor_of(case: Case, write: Acknowledged) -> Acknowledged | None:
 
 
 def is_among_last(case: Case, write: Acknowledged, kinds: tuple[str, ...], count: int) -> bool:
-    """Whether the write's node was replaced after a fault of one of `kinds`, and went on writing
-    for fewer than `count` ticks after this write."""
+    """Whether `write` was among the last that its primary accepted before a failover: a fault of
+    one of `kinds` hit that primary, which stopped accepting writes fewer than `count` ticks after
+    `write`."""
     successor = successor_of(case, write)
     if not successor or successor.node == write.node:
         return False
@@ -223,7 +225,8 @@ def bound_has_passed(case: Case, write: Acknowledged) -> bool:
     if failure and needs_last_resort(case, failure, successor):
         return (failure.kind != STOP
                 and case.eir.seconds_between(failure.start, successor.tick) >= MINUTE_SECONDS)
-    # Look one second back: the successor is chosen a moment before its first write.
+    # Test for a fault one second before the new primary's first write, because that primary is
+    # chosen a moment before it writes.
     return successor.tick - last.tick >= ticks(case.node_timeout) and any(
         hit.lasts_at(successor.tick - ticks(1)) and write.tick < hit.start for hit in hits)
 

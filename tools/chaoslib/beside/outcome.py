@@ -20,7 +20,8 @@ class Outcome:
     needs_operator: bool = False
     # How long at least one shard accepted no write, counted until an operator intervened.
     seconds_without_service: float = 0.0
-    # The acknowledged writes by time step (tick), until an operator had to intervene, if at all.
+    # The acknowledged writes, each with the time step (tick) in which it was sent. Writes after an
+    # operator's intervention are left out.
     writes: list[Acknowledged] = dataclasses.field(default_factory=list)
     # For each kind of anomaly that was found, the description of its first occurrence.
     anomalies: dict[str, str] = dataclasses.field(default_factory=dict)
@@ -31,8 +32,9 @@ class Outcome:
     refusals: list[str] = dataclasses.field(default_factory=list)
 
     def seconds_between(self, first: int, last: int) -> float:
-        """Returns the real time between two ticks. Ticks are longer on a busy machine, and a
-        server's timeouts go by its clock."""
+        """Returns the seconds that really passed between two steps (ticks) of the fault schedule.
+        Counting ticks is not enough: they take longer on a busy machine, while a server's timeouts
+        run in real time."""
         return self.times[last] - self.times[first] if self.times else (last - first) * TICK_SECONDS
 
     def lost(self) -> list[Acknowledged]:

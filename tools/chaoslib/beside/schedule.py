@@ -1,4 +1,5 @@
-"""The faults of a round, as a function of the seed, the shape and the round's number.
+"""Computes the faults for one round of the comparison between Eir and Valkey. They depend only on
+the seed, the cluster's layout and the round's number.
 
 Time is counted in ticks. In each tick the faults come first and the writes after them, so both
 servers get them in the same order, however busy the machine is."""
@@ -150,14 +151,15 @@ def lagging(dice: Dice) -> list[Hit]:
     return [*(Hit(role, kind, FIRST_TICK, end) for role in replicas), failure]
 
 
-# With nine entries here and four kinds of persistence, 36 rounds cover every combination.
+# The fault scenarios, which the rounds of a comparison use in turn. With nine entries and four
+# persistence settings, 36 rounds cover every combination.
 STORIES = [one_primary, power_loss, one_shard, one_site, maintenance, any_hosts, lagging, stops,
            power_loss]
 
 
 def round_of(seed: int, number: int, shards: int, replicas: int, node_timeout: float) -> Round:
-    """Draws the faults of one round. In each shard at least one node keeps its id, because no
-    server could recover otherwise."""
+    """Picks the random faults of one round of the comparison with Valkey. The faults never destroy
+    all nodes of a shard for good, because neither server could recover from that."""
     dice = Dice("%d/%d/%d/%d" % (seed, number, shards, replicas))
     dice.shards = [[Role(shard, rank) for rank in range(1 + replicas)] for shard in range(shards)]
     dice.node_timeout = node_timeout

@@ -43,7 +43,7 @@ class Trial:
         self.began = 0.0
         self.times: list[float] = []  # the time at which each tick began
         self.writes: dict[tuple[str, int], Write] = {}
-        # By key and tick: the nodes that have acknowledged the write.
+        # Maps (key, tick) to the nodes that have acknowledged a write to that key in that tick.
         self.takers: dict[tuple[str, int], set[int]] = collections.defaultdict(set)
         self.history, self.outcome = History(), Outcome()
 
@@ -148,7 +148,8 @@ class Trial:
         return tool.returncode == 0
 
     def recover(self) -> None:
-        """Notes why Eir is down, and does what its manual tells an operator to do."""
+        """Records why the Eir cluster is down, and then takes the recovery steps that Eir's manual
+        gives to an operator."""
         lost = [self.host_of[hit.role] for hit in self.plan.hits if hit.is_final]
         members = [host.node for host in self.hosts if host not in lost]
         groups, known = [], set[str]()
@@ -231,7 +232,8 @@ class Trial:
 
 
 def run_trial(setup: Setup, plan: Round, directory: str) -> Outcome:
-    """Moves the calling process into a new network. The logs are left in `directory`."""
+    """Runs one round of faults against one cluster, and returns the outcome. Moves the calling
+    process into a new network namespace, and leaves the logs in `directory`."""
     os.makedirs(directory, exist_ok=True)
     with workspace() as space, contextlib.closing(Trial(setup, plan, space, directory)) as trial:
         trial.execute()

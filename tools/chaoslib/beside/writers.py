@@ -72,7 +72,7 @@ class Writer:
         self.node, self.keys, self.began = node, keys, began
         self.connection = Connection(node.address, PORT)
         self.sent: list[Write] = []
-        self.refusals: dict[str, str] = {}  # the last refusal for each key
+        self.refusals: dict[str, str] = {}  # for each key, the error that refused its last write
 
     def turn(self, tick: int) -> Iterator[Write]:
         """Sends this tick's writes. Yields each write twice: with an unknown outcome when it is
@@ -108,8 +108,9 @@ class Writer:
 
 
 class SentinelWriter(Writer):
-    """Writes only while the Sentinel on its host names its node. A former primary restarts as a
-    primary, and it would be unfair to count writes that no client of Sentinel would send there."""
+    """A client that writes to its node only while the Sentinel on the same host names that node as
+    the primary. A replaced primary restarts as a primary, and it would be unfair to count writes
+    that no real client of Sentinel would send to it."""
 
     def __init__(self, node: Node, keys: list[str], began: float) -> None:
         super().__init__(node, keys, began)

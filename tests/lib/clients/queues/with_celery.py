@@ -1,8 +1,10 @@
-"""A Celery worker for the ports of stand-alone mode, and a producer beside it.
+"""Runs a Celery worker and a producer of jobs against Eir's ports for clients without cluster
+support.
 
-When redis-py finds a connection of its pool closed, it connects again and raises nothing. If kombu
-5.5 has polled any connection by then, it takes that for the end of all and never polls again
-(celery/kombu#2492). So this worker polls only one: it has no mingle, gossip or remote control."""
+When redis-py finds a pooled connection closed, it reconnects without raising an error. If Celery's
+transport, kombu 5.5, has polled any connection by then, it treats all connections as closed and
+never polls again (celery/kombu#2492). So this worker polls only one connection: Celery's mingle,
+gossip and remote control features are off."""
 import celery
 import celery.signals
 

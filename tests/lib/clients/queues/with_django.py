@@ -1,4 +1,5 @@
-"""Django's cache, by its own backend and by django-redis. A job's keys fall into several slots."""
+"""A test client that uses Django's cache, both through Django's own Redis backend and through
+django-redis. The keys of each of its jobs fall into several slots."""
 import threading
 
 from django.conf import settings

@@ -1,5 +1,6 @@
-"""A Celery worker that is told nothing but the address, and a producer beside it. So it has a pool
-of processes, mingle, gossip and remote control, and it ends on an error reply."""
+"""Runs a Celery worker with default settings, and a producer of jobs. By default the worker has a
+process pool, uses Celery's mingle, gossip and remote control features, and exits on an error
+reply."""
 import os
 import time
 

@@ -1,7 +1,7 @@
-"""An RQ worker, and a producer beside it.
+"""Runs a worker of the RQ job queue, and a producer of jobs.
 
-The worker quits if it loses its server in the middle of a job, with Valkey too. Nothing starts it
-again, so a test lets it become idle before a fault."""
+The worker exits if it loses its server in the middle of a job, whether that server is Eir or
+Valkey. Nothing restarts the worker, so a test lets it become idle before injecting a fault."""
 import datetime
 import time
 

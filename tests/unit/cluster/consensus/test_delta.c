@@ -200,8 +200,8 @@ TEST(no_cut_and_no_changed_bit_gives_another_value)
         uint8_t *byte = (uint8_t *)delta.data + bit / 8;
         *byte ^= 1U << bit % 8;
         struct consensus_value *read;
-        /* The damaged delta may still be valid: a copy instruction may find the same bytes at
-         * another offset. */
+        /* A delta with a flipped bit may be accepted only if it still yields the original value.
+         * That happens when a changed copy instruction finds the same bytes at another offset. */
         if (delta_read(base, buffer_bytes(&delta), &read) == ERR_NONE)
             ck_assert(consensus_value_equal(read, value));
         consensus_value_destroy(read);

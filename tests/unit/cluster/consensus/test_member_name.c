@@ -35,11 +35,11 @@ TEST(names_are_read_as_they_were_written)
 TEST(a_malformed_section_of_names_is_refused)
 {
     const struct bytes sections[] = {
-        BYTES("\0\0\0\1\0\1\0\1x"), /* this first section is valid; all others are malformed */
+        BYTES("\0\0\0\1\0\1\0\1x"), /* the only valid encoding of member names in this list */
         BYTES("\0\0\0\0"),          /* a section without names */
         BYTES("\0\0\0\1\0\2\0\1x"), /* a name for a member that does not exist */
         BYTES("\0\0\0\2\0\1\0\1x\0\1\0\1y"), /* two names for the same member */
-        BYTES("\0\0\0\1\0\1\0\0x"),          /* an empty name */
+        BYTES("\0\0\0\1\0\1\0\0x"),          /* a member name of length 0 */
         BYTES("\0\0\0\1\0\1\0\2x"),          /* a name shorter than its stated length */
         BYTES("\0\0\0\1\0\1\0\2x\n"),        /* a newline, which would break a line of the log */
         BYTES("\0\0\0\1\0\1\0\1\377"),

@@ -436,9 +436,10 @@ TEST_LOOP(a_damaged_section_of_sets_is_refused, 0, 6)
     ck_assert_int_eq(set_in_sync('a', "12"), REQUEST_APPLIED);
     struct buffer bytes = { 0 };
     metadata_write(metadata, &bytes);
-    /* Each damage sets the low byte of a number, `back` bytes before the end. In order, they make:
-     * an incarnation of 0; a member that is listed twice; a member of a shard without an in-sync
-     * set; a witness; a member that does not exist; a shard that does not exist. */
+    /* Each entry corrupts an in-sync set in the encoded metadata, by setting the low byte of a
+     * number `back` bytes before the end. In order, the results are: an incarnation of 0; a member
+     * that is listed twice; a member of a shard without an in-sync set; a witness as a member; a
+     * member that does not exist; a shard that does not exist. */
     static const struct {
         size_t back;
         char value;

@@ -115,8 +115,8 @@ static void note(const char *digits, const char *value)
     note_entry(digits, SETTING, value, false);
 }
 
-/* Checks that the shared setting is due to change to `value`, or with NULL that no change is due.
- * Then settles the change, as a member would. */
+/* Checks that the metadata have a pending change of the shared setting to `value`, or none if
+ * `value` is NULL. Then commits that the change has been dealt with, as a member would. */
 static void expect_due(const char *setting, const char *value)
 {
     const struct shared_item *agreed =
@@ -201,8 +201,10 @@ TEST(a_malformed_change_or_note_is_impossible)
         BYTES("\0\0\0\2" ITEM("\0", "\0", "a")),
         BYTES("\0\0\0\2" ITEM("\0", "\0", "b") ITEM("\0", "\0", "a")),
         BYTES("\0\0\0\2" ITEM("\0", "\0", "a") ITEM("\0", "\0", "a")),
-        BYTES("\0\0\0\1" ITEM("\0", "\1", "a")), /* a removed item that still has a value */
-        BYTES("\0\0\0\1" ITEM("\4", "\0", "a")), /* SHARED_NOTE is not allowed in a change */
+        BYTES("\0\0\0\1" ITEM("\0", "\1", "a")), /* malformed: marked as removed, but has a value */
+        /* Malformed: a change of shared settings may not contain an item of type SHARED_NOTE
+         * (digests of a member's configuration files). */
+        BYTES("\0\0\0\1" ITEM("\4", "\0", "a")),
         BYTES("\0\0\0\1" ITEM("\5", "\0", "a")),
     };
     struct metadata_request request = { .type = REQUEST_SHARE, .change_id = 1 };
@@ -270,7 +272,8 @@ TEST(files_that_the_nodes_have_rewritten_undo_no_later_command)
     expect_due(SETTING, NULL);
 }
 
-/* A node that has lost its disk cannot know what its configuration file said before. */
+/* A node that has lost its disk cannot tell whether its configuration file has changed. So it
+ * inherits the metadata's record of that file from the former member with the same name. */
 TEST(a_successor_inherits_the_note_by_its_name)
 {
     for (size_t i = 0; i < 5; i++) metadata->members[i].name[0] = (char)('a' + i);

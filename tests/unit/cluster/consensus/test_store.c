@@ -1,4 +1,5 @@
-/* The consensus store's file: it is read back whole, and any damage makes it a lost store. */
+/* Tests the file in which a node saves its consensus state: everything saved is read back, and a
+ * file with any damage is treated as lost. */
 #include "cluster/consensus/store.h"
 
 #include "lib/unit.h"

@@ -80,7 +80,8 @@ TEST(a_failed_voter_is_removed_before_another_is_added)
     ck_assert_uint_eq(settle(0), 0xb);
 }
 
-/* A letter for each member: healthy, stopping, failed or removed. A capital one votes. */
+/* Test cases that show the members before and after the voters are chosen anew. Each letter is one
+ * member: (h)ealthy, (s)topping, (f)ailed or (r)emoved. A capital letter marks a voter. */
 static const struct {
     unsigned primaries;
     const char *before, *after;
@@ -88,23 +89,30 @@ static const struct {
     { 0x1, "HHF", "HHF" },   /* no member can replace the failed voter */
     { 0x1, "HHFf", "HHFf" }, /* a failed member cannot replace a failed voter */
     { 0x1, "HHFh", "HHfH" }, /* a healthy member replaces the failed voter */
-    { 0x1, "HHSh", "HHSh" }, /* the running voters are a majority */
+    { 0x1, "HHSh", "HHSh" }, /* a stopping voter is kept while healthy voters are a majority */
     /* Most voters are stopping or have failed, so the primary becomes the sole voter and can serve
      * alone. */
     { 0x1, "HSF", "Hsf" },
-    { 0x2, "SHF", "sHf" },       /* the primary becomes the sole voter even if it does not lead */
-    { 0x3, "HSFf", "HSFf" },     /* with two primaries, neither may become the sole voter */
-    { 0x1, "HSFh", "HSfH" },     /* two healthy members remain, so no sole voter is needed */
+    { 0x2, "SHF", "sHf" },   /* the primary becomes the sole voter even if it is not the leader */
+    { 0x3, "HSFf", "HSFf" }, /* with two primaries, neither may become the sole voter */
+    { 0x1, "HSFh", "HSfH" }, /* two healthy members remain, so no sole voter is needed */
     { 0x7, "HHSFFf", "HHSfff" }, /* five voters become three */
     { 0x2, "HHR", "hHr" },   /* with only two members left, the primary becomes the sole voter */
     { 0x3, "HHRf", "HHrF" }, /* three members remain after the one marked R is removed */
-    { 0x3, "HRFf", "Hrff" }, /* three members remain, of which no majority would run */
-    { 0x3, "HHf", "HHF" },   /* two voters are a passing state: add a third, even a failed one */
-    { 0x1, "Hhf", "HHF" },   /* one other healthy member lets a sole voter grow to three voters */
-    { 0x1, "Hsf", "Hsf" },   /* a sole voter adds no voter that is stopping */
-    { 0x1, "Hff", "Hff" },   /* a sole voter adds no voter if the others have failed */
-    { 0x1, "Hhr", "Hhr" },   /* a sole voter adds no voters if no third member can return */
-    { 0x1, "Shf", "sHf" },   /* a sole voter that stops passes its vote on */
+    /* Two of the three members left after the removal have failed, so the healthy member becomes
+     * the sole voter. */
+    { 0x3, "HRFf", "Hrff" },
+    /* Two voters are allowed only temporarily, so a third is added even if it has failed. */
+    { 0x3, "HHf", "HHF" },
+    /* A sole voter makes both other members voters, although one has failed: two healthy voters are
+     * a majority of three. */
+    { 0x1, "Hhf", "HHF" },
+    { 0x1, "Hsf", "Hsf" }, /* a sole voter adds no voter that is stopping */
+    { 0x1, "Hff", "Hff" }, /* a sole voter adds no voter if the others have failed */
+    /* A sole voter stays alone if only one other member is left, because three voters are then
+     * impossible. */
+    { 0x1, "Hhr", "Hhr" },
+    { 0x1, "Shf", "sHf" }, /* a sole voter that stops passes its vote on */
     { 0x1, "Hhh", "HHH" },
 };
 

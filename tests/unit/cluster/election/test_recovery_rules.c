@@ -20,10 +20,10 @@
 static const struct {
     const char *nodes, *settings;
     enum recovery_row row;
-    enum recovery_reason reason; /* the expected reason for waiting, until `bound_ms` passes */
+    enum recovery_reason reason; /* why the recovery is expected to wait, up to `bound_ms` */
     int node;
     time_ms bound_ms;
-    int winner; /* the node expected to serve after `bound_ms` */
+    int winner; /* the node expected to serve the shard once the wait of `bound_ms` is over */
     bool gives_up;
 } cases[] = {
     /* clang-format off */

@@ -66,8 +66,8 @@ TEST(a_restarted_primary_is_judged_by_the_offset_of_its_files)
     toy_set_offset(toy, FIRST, 1100);
     toy_run(toy, 200);
     toy_crash(toy, 0);
-    /* The primary has loaded offset 1000, and deleting expired keys has taken it past its
-     * replica. */
+    /* The primary restarts from files at offset 1000, and deleting expired keys raises its offset
+     * to 1200. The replica, at 1100, has more of the clients' writes, and must take over. */
     toy->nodes[0].facts.fork_offset = 1000;
     toy->nodes[0].facts.offset = 1200;
     toy_restart(toy, 0);
@@ -97,7 +97,9 @@ TEST(a_restarted_replica_does_not_take_over_while_another_one_is_absent)
 TEST_LOOP(a_replica_that_is_connected_and_slow_to_answer_is_waited_for, 0, 2)
 {
     struct toy *toy = toy_settled(9, 3, 1);
-    toy->nodes[SECOND].facts.is_loading = true; /* a loading replica reports no position */
+    /* Make the second replica slow to answer: while it is loading, it does not report its
+     * replication position. */
+    toy->nodes[SECOND].facts.is_loading = true;
     toy_set_offset(toy, SECOND, 1100);
     toy_run(toy, 2000);
     toy_crash(toy, 0);
@@ -108,7 +110,8 @@ TEST_LOOP(a_replica_that_is_connected_and_slow_to_answer_is_waited_for, 0, 2)
         toy->nodes[SECOND].facts.is_loading = false;
         toy_facts(toy, SECOND);
     } else {
-        /* While the replica SECOND is loading, FIRST waits for it without a time limit. */
+        /* The replica FIRST must not take over while the other replica, SECOND, is loading its
+         * data, however long that takes. */
         ck_assert_int_eq(toy_await(toy, FIRST, 0, 10000), -1);
         toy->nodes[SECOND].is_cut = true;
     }
@@ -201,7 +204,9 @@ TEST_LOOP(a_replica_waits_for_a_sibling_that_is_still_applying_the_stream, 0, 6)
 {
     struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
     toy->nodes[SECOND].drains_slowly = true;
-    toy_set_offset(toy, SECOND, 1100); /* no bus header has shown this offset yet */
+    /* Advance this replica's offset just before the primary crashes, so that no bus message has
+     * told the other nodes of it. */
+    toy_set_offset(toy, SECOND, 1100);
     toy_crash(toy, 0);
     ck_assert_int_ge(toy_await(toy, SECOND, 0, 1000), 0);
     toy_destroy(toy);

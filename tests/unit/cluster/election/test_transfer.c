@@ -1,11 +1,11 @@
-/* The end of a slot migration, with a fault at every step of it; and other config epochs that must
- * not give a replaced node its slots back. */
+/* Tests the handover at the end of a slot migration, with a fault at each step. Also tests that
+ * other changes of config epochs do not give a replaced primary its slots back. */
 #include "lib/unit.h"
 #include "unit/cluster/toy_story.h"
 
 /* Three shards; node i + 3 replicates node i. */
 enum { SOURCE, TARGET, VOTER, SOURCE_REPLICA, TARGET_REPLICA, VOTER_REPLICA, NODES };
-#define MOVED       100  /* a slot of the source */
+#define MOVED       100  /* the slot that the tests migrate; the node SOURCE owns it at first */
 #define OF_TARGET   6000 /* a slot of the target that never moves */
 #define STEPS       7    /* a slot transfer without a fault ends within this many steps of 1 ms */
 #define REPAIRED_MS 7000
@@ -14,7 +14,8 @@ enum fault { CRASH, QUICK_RESTART, CUT, PLANNED_FAILOVER, FAULTS };
 
 struct story {
     struct toy *toy;
-    /* The shard that has ended up with the slot since the source offered it; -1: none yet. */
+    /* The shard that has won the transferred slot, and alone may serve it from now on; -1:
+     * undecided. */
     int winner;
     bool has_failed_over[3];
 };
@@ -174,7 +175,9 @@ TEST_LOOP(a_fault_of_any_node_at_any_step_leaves_one_owner_that_has_the_keys, 0,
     watch(&story, _i / NODES / FAULTS);
     inflict(&story, fault, victim);
     watch(&story, REPAIRED_MS);
-    /* A replaced source drops the keys of its other slots, too. */
+    /* If the migration's source has dropped keys, the target must end up with the slots. That does
+     * not follow if the source was replaced in a failover, since it then drops the keys of all its
+     * slots. */
     if (toy->nodes[SOURCE].drops > 0 && !story.has_failed_over[SOURCE]) decide(&story, TARGET);
     all_agree(&story);
 }
@@ -197,7 +200,8 @@ TEST_LOOP(a_claim_that_was_saved_and_hardly_heard_wins_nothing_back, 0, 2 * NODE
     ck_assert(story.has_failed_over[TARGET] && story.winner >= 0);
     toy->nodes[TARGET].is_cut = false;
     if (_i >= NODES) toy_restart(toy, TARGET);
-    /* Cut off the other primaries, so that the old target hears its successor first. */
+    /* Cut off the other primaries, so that the slot move's target, on its return, first hears from
+     * the replica that has replaced it. */
     toy->nodes[SOURCE].is_cut = toy->nodes[VOTER].is_cut = true;
     watch(&story, 300);
     toy->nodes[SOURCE].is_cut = toy->nodes[VOTER].is_cut = false;
@@ -241,7 +245,8 @@ TEST(a_replica_stays_with_the_source_until_its_last_slots_are_confirmed_elsewher
     toy_run(toy, 100);
     ck_assert(is_in_doubt(toy, TARGET));
     ck_assert_uint_eq(toy->nodes[SOURCE_REPLICA].follows, follows);
-    /* The source's replica must now learn by itself that the slots have moved. */
+    /* Crash the source of the slot move, so that its replica must learn without the source that the
+     * slots have moved. */
     toy_crash(toy, SOURCE);
     toy->nodes[VOTER].save_fails = false;
     toy_run(toy, 2000);
@@ -250,9 +255,10 @@ TEST(a_replica_stays_with_the_source_until_its_last_slots_are_confirmed_elsewher
     toy_destroy(toy);
 }
 
-/* Five shards, so that two can fail at once. The target's successor is elected without the slots
- * and drops their keys: the source's replica has the last copy, and it alone has heard the claim.
- */
+/* The source and the target of a slot transfer crash together; with five shards, a majority
+ * remains. Only the source's replica has heard the target claim the slots. The target's replica is
+ * elected without the slots, and drops their keys. So the source's replica, now the only node with
+ * those keys, must take the slots back. */
 TEST_LOOP(the_successor_of_the_source_takes_back_slots_that_were_never_confirmed, 0, 8)
 {
     enum { SHARDS = 5, REPLICA = SOURCE + SHARDS };
@@ -267,7 +273,9 @@ TEST_LOOP(the_successor_of_the_source_takes_back_slots_that_were_never_confirmed
     toy_run(toy, REPAIRED_MS);
     ck_assert(toy_status(toy, TARGET + SHARDS).is_primary);
     ck_assert(!toy_owns(toy, TARGET + SHARDS, MOVED));
-    if (_i % 4 >= 2) { /* nodes.conf keeps the transfer in doubt across a restart */
+    /* In half of the runs, restart the source's replica. Through nodes.conf it must still know that
+     * the slot transfer's outcome is undecided. */
+    if (_i % 4 >= 2) {
         toy_crash(toy, REPLICA);
         toy_restart(toy, REPLICA);
         toy_set_offset(toy, REPLICA, 1000);
@@ -321,7 +329,8 @@ TEST(votes_do_not_elect_a_candidate_whose_primary_has_gained_slots_since)
     uint64_t epoch = toy_self(toy, TARGET_REPLICA).config_epoch;
     toy_destroy(toy);
 
-    /* Repeat the forced failover, now with a slot claim that arrives just before the votes. */
+    /* Repeat the forced failover, but let the candidate's primary gain a slot just before the votes
+     * arrive. Those votes must not elect the candidate. */
     toy = begin_forced_failover();
     toy_run(toy, won_ms - 2 - toy->now_ms);
     struct slot_set slots = one_slot();
@@ -343,7 +352,9 @@ TEST(setslot_node_is_refused_without_a_lease_while_an_election_has_no_known_outc
         .type = ORDER_SET_SLOT, .slot = MOVED, .set_slot = SET_SLOT_NODE, .id = toy_id(toy, TARGET)
     };
     uint64_t epoch = toy_self(toy, TARGET).config_epoch;
-    toy_run(toy, 1); /* the target hears its replica's request, and nothing after that */
+    /* Let the replica's request for votes reach its primary, which is then cut off and does not
+     * learn the election's outcome. */
+    toy_run(toy, 1);
     toy->nodes[TARGET].is_cut = true;
     while (lease_allows_writes(toy_status(toy, TARGET).lease_until_ms, toy->now_ms))
         toy_run(toy, 1);
@@ -370,8 +381,9 @@ TEST(a_planned_failover_begins_when_no_write_is_unfinished)
     toy_destroy(toy);
 }
 
-/* A node takes an epoch without votes by SETSLOT NODE, or in a slot hand-over with Valkey. The
- * seeds vary whether that node or its successor has the lower id. */
+/* An isolated primary raises its config epoch without an election, as in SETSLOT NODE or a slot
+ * hand-over with Valkey. Its replica is elected meanwhile, and must keep the slots when the old
+ * primary returns. The seeds vary which of the two has the lower node id. */
 TEST_LOOP(an_unheard_epoch_without_votes_loses_against_the_elected_successor, 0, 8)
 {
     struct toy *toy = toy_settled(NODES, 3, (uint64_t)_i);

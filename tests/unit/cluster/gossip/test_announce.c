@@ -89,16 +89,17 @@ TEST_LOOP(changes_in_a_loop_are_told_ten_times_a_second, 0, 2)
         configure(toy, 4);
         toy_run(toy, 1);
     }
-    /* Allows eleven rounds of announcements on both links of each peer, plus the usual PINGs of one
-     * second. */
+    /* In one second the node may announce its changed address at most eleven times, each with a
+     * PING on both links to each peer. Its usual PINGs come on top. */
     ck_assert_uint_le(pings_sent(toy, 4) - before, 11 * 2 * (NODES - 1) + usual);
     toy_run(toy, 103);
     expect_known(toy, 4);
     toy_destroy(toy);
 }
 
-/* Two nodes change their announced ports. The second change follows the first so soon that an
- * ordinary save of nodes.conf would not have recorded it before the crash. */
+/* Two nodes change their announced ports, and a third node crashes right afterwards. After its
+ * restart it must know both ports, although the second change came too soon after the first for an
+ * ordinary save of nodes.conf. */
 TEST_LOOP(a_node_that_crashes_right_after_a_change_remembers_it, 0, 2)
 {
     struct toy *toy = formed(_i);
@@ -133,8 +134,8 @@ TEST_LOOP(the_first_ping_after_a_restart_has_the_new_address, 0, 4)
     toy_run(toy, 200);
     toy->nodes[4].options.client_port = _i < 2 ? 2000 : 0;
     toy_restart(toy, 4);
-    /* Node 4 refuses connections, so that peers cannot learn of its change from an answer to their
-     * own PINGs. */
+    /* Make the restarted node refuse connections. Its peers can then learn its new address only
+     * from the PINGs that it sends, not from answers to theirs. */
     toy->nodes[4].refuses = true;
     uint64_t before = pings_received(toy, 0);
     for (int ms = 0; pings_sent(toy, 4) < NODES - 1; ms++) {
@@ -147,8 +148,9 @@ TEST_LOOP(the_first_ping_after_a_restart_has_the_new_address, 0, 4)
     toy_destroy(toy);
 }
 
-/* The restarted node's peers announce nothing, so in classic mode they might run Redis. The node
- * asks them before it tells its address. */
+/* A restarted node that accepts no connections must still tell its peers its announced address. The
+ * peers announce no address of their own, so in classic mode they might run Redis, and the node
+ * must first ask them to find out. */
 TEST_LOOP(a_restarted_node_tells_its_address_to_peers_that_cannot_ask, 0, 2)
 {
     struct toy *toy = formed(_i);

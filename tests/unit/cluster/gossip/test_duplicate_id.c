@@ -1,5 +1,6 @@
-/* Duplicate node ids: a data directory was copied and both processes run. One of them is the node,
- * whatever their addresses, and a node that restarts elsewhere is not mistaken for a copy. */
+/* Tests duplicate node ids: a data directory was copied, and both processes run. The cluster must
+ * accept only one of them as that node, whatever their addresses. A node that merely restarts at
+ * another address must not be taken for a duplicate. */
 #include "lib/unit.h"
 #include "unit/cluster/toy_net.h"
 
@@ -49,7 +50,8 @@ static void check_is_at(struct toy *toy, int node, int process)
 
 TEST(of_a_node_and_its_copy_only_the_first_serves)
 {
-    for (int of = 1; of < 6; of += 3) { /* duplicate a primary first, then a replica */
+    /* The first iteration copies a primary's directory, and the second a replica's. */
+    for (int of = 1; of < 6; of += 3) {
         struct toy *toy = formed(1 + (uint64_t)of);
         copy_directory(toy, of);
         toy_restart(toy, COPY);

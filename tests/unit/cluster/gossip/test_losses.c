@@ -53,8 +53,8 @@ static void hold(struct toy *toy, int index, char history, uint64_t offset, bool
     toy_facts(toy, index);
 }
 
-/* Restarts the absent node with these data. Returns whether it is allowed to sync from its primary
- * at any moment soon afterwards. */
+/* Restarts node ABSENT with the given replication history and offset, with or without keys. Returns
+ * whether it is allowed to sync from its primary within SPREAD_MS. */
 static bool returns_and_syncs(struct toy *toy, char history, uint64_t offset, bool has_keys)
 {
     toy_create_core(toy, ABSENT);
@@ -112,7 +112,8 @@ TEST_LOOP(a_node_that_may_have_more_saves_once_before_it_syncs, 0, COUNT_OF(copi
     struct toy *toy = given_up_at_offset_5000(0);
     bool syncs = returns_and_syncs(toy, copies[_i].history, copies[_i].offset, copies[_i].has_keys);
     ck_assert_int_eq(syncs, !copies[_i].saves);
-    /* A node without keys may have lost them, or have deletions that its shard lacks. */
+    /* Only a node with keys may log that it has no writes that its shard lacks. A node without keys
+     * cannot know: it may have lost them, or have deleted keys that the shard still has. */
     ck_assert_int_eq(toy_trace_has(toy, ABSENT, "no writes"), syncs && copies[_i].has_keys);
     toy->nodes[ABSENT].facts.set_aside_count += copies[_i].saves;
     toy_facts(toy, ABSENT);
@@ -161,7 +162,8 @@ TEST(stored_records_are_read_again)
     buffer_clear(&toy->nodes[0].disk);
     buffer_append(&toy->nodes[0].disk, bytes_of(text, size));
     toy_restart(toy, 0);
-    /* nodes.conf also records a second data loss, which is acknowledged and so not counted. */
+    /* The sample nodes.conf records two data losses. Only one counts, because the other is marked
+     * as acknowledged. */
     ck_assert_uint_eq(cluster_loss_count(toy->nodes[0].core), 1);
     const struct loss_record *loss = cluster_loss_at(toy->nodes[0].core, 0);
     ck_assert_int_eq(loss->wall_ms, TOY_WALL_MS);

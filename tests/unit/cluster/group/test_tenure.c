@@ -1,6 +1,7 @@
-/* Tenures in consensus mode: a primary's lease, and the fence before its successor starts. The
- * first nodes are primaries, the others their replicas in turn. toy_watch and toy_await check every
- * millisecond that no slot has two writers. */
+/* Tests a primary's term of office (tenure) in consensus mode: its lease, and the wait for that
+ * lease to end before a successor starts (the fence). The lowest-numbered nodes are primaries, and
+ * the others are assigned to them in turn as replicas. toy_watch and toy_await check every
+ * millisecond that no two nodes accept writes for one slot. */
 #include "lib/unit.h"
 #include "unit/cluster/toy_group.h"
 
@@ -106,7 +107,8 @@ TEST_LOOP(a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved, 0, 2)
     struct node_id first = toy_id(toy, 0);
     int primary = node_id_equal(&first, &leader) ? 1 : 0;
     ck_assert_uint_eq(toy_group(toy, 0).voter_count, 7);
-    /* Node 5 is a replica, so it is not the leader. */
+    /* Unless `can_save` is set, make one voter's saves of the metadata fail. Node 5 is chosen
+     * because it is a replica, and so not the leader. */
     toy->nodes[5].metadata_save_fails = !can_save;
     toy_crash(toy, primary);
     toy_watch(toy, TIMEOUT_MS);
@@ -120,7 +122,9 @@ TEST_LOOP(a_voter_confirms_no_fence_by_a_value_that_it_has_not_saved, 0, 2)
 TEST(a_primary_that_has_offered_its_place_writes_again_only_after_a_commit)
 {
     struct toy *toy = toy_in_group(6, 3, 8);
-    toy_set_offset(toy, 0, 2000); /* the replica never catches up */
+    /* Put the primary ahead of its replica, which never catches up, so that the planned failover
+     * cannot finish. */
+    toy_set_offset(toy, 0, 2000);
     ck_assert_str_eq(toy_do(toy, 3, (struct cluster_order){ .type = ORDER_FAILOVER }), "OK");
     toy_watch(toy, 100);
     ck_assert_int_le(toy_status(toy, 0).lease_until_ms, toy->nodes[0].paused_until_ms);
@@ -143,7 +147,8 @@ TEST(a_replica_opens_no_stream_while_its_promotion_is_in_doubt)
     ck_assert(cluster_primary_is_checked(replica, 7));
     toy->nodes[3].is_cut = true;
     toy_order(toy, 3, (struct cluster_order){ .type = ORDER_FAILOVER, .failover = FAILOVER_FORCE });
-    for (int round = 0; round < 80; round++) { /* the failover times out meanwhile */
+    /* Run for eight seconds, long enough for the forced failover to time out. */
+    for (int round = 0; round < 80; round++) {
         toy_run(toy, 100);
         ck_assert(!cluster_primary_is_checked(replica, 7));
     }

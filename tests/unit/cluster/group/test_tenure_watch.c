@@ -24,7 +24,8 @@ static const struct {
     { "eir-tenures 7,," OTHER ":3:5:1000", false },
     { "eir-tenures 7," OTHER ":3:5", false },
     { "eir-tenures 7," OTHER ":3:5:1000:1", false },
-    /* Invalid: state 1 means that the primary still runs, and such a tenure is never listed. */
+    /* This line must be refused: state 1 means that the primary is still in office, and eir-tenures
+     * never lists such a primary. */
     { "eir-tenures 7," OTHER ":3:1:1000", false },
     { "eir-tenures 7," OTHER ":3:6:1000", false },
     { "eir-tenures 7," OTHER ":" HUGE ":5:1000", false },
@@ -59,7 +60,7 @@ TEST_LOOP(a_node_starts_only_with_well_formed_variables, 0, COUNT_OF(variables))
 }
 
 #define CRC_SIZE       4
-#define HEADER_SIZE    25 /* header bytes: type 1, incarnation 8, group number 8, version 8 */
+#define HEADER_SIZE    25 /* 1 byte for the type; 8 each for incarnation, group number, version */
 #define STATUS_BITS_AT (HEADER_SIZE + 27)
 
 /* Parses a message after cutting it to `size` bytes and appending a valid checksum. */

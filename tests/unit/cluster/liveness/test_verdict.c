@@ -36,18 +36,21 @@ static const struct row {
     { CRASHED,   { 50, 0 },        0, OPEN,   50, FAILOVER_DUE,             NEVER },
     { CRASHED,   { 50, 0 },        0, CLOSED, 49, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { CRASHED,   { 50, 0 },        0, ABSENT,  0, FAILOVER_NO_REPLICA,      NEVER },
-    /* In these rows the crashed primary either has an AOF, or has named no successor. */
+    /* In these cases the crashed primary has an AOF, or its heartbeats said that no replica can
+     * take over. For a failover without delay, the replica must then have the primary's latest
+     * reported offset. */
     { CRASHED,   { 50, 90 },       0, CLOSED, 90, FAILOVER_DUE,             NEVER },
     { CRASHED,   { 50, 90 },       0, CLOSED, 89, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { CRASHED,   { 50, 90 },       0, OPEN,   99, FAILOVER_LINK_OPEN,       TIMEOUT_MS },
     { CRASHED,   { UNNAMED, 90 },  0, CLOSED, 90, FAILOVER_DUE,             NEVER },
     { CRASHED,   { UNNAMED, 90 },  0, CLOSED, 89, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
-    /* The offset that the primary's earlier process reported applies until its present process
-     * reports an offset. */
+    /* After a primary restarts, its replica is compared with the offset that the primary reported
+     * before the restart, until the new process reports an offset. */
     { CRASHED,   { UNNAMED, 0 },  70, CLOSED, 70, FAILOVER_DUE,             NEVER },
     { CRASHED,   { UNNAMED, 0 },  70, CLOSED, 69, FAILOVER_REPLICA_BEHIND,  TIMEOUT_MS },
     { CRASHED,   { 50, 0 },       70, CLOSED, 50, FAILOVER_DUE,             NEVER },
-    /* After the node timeout any eligible replica will do. */
+    /* After the node timeout, any eligible replica may take over, even if it lags behind its
+     * primary. */
     { SUSPECTED, { 50, 90 },       0, OPEN,    1, FAILOVER_TOO_FEW_REPORTS, NEVER },
     { FAILED,    { 50, 90 },       0, OPEN,    1, FAILOVER_DUE,             NEVER },
     { FAILED,    { 50, 90 },       0, ABSENT,  0, FAILOVER_NO_REPLICA,      NEVER },
@@ -74,6 +77,8 @@ TEST_LOOP(each_situation_has_its_verdict, 0, COUNT_OF(rows))
     ck_assert_int_eq(verdict.until_ms, row->until_ms);
     ck_assert_ptr_nonnull(verdict.text);
     if (!facts.has_crashed) return;
-    facts.now_ms = TIMEOUT_MS - 1; /* the heartbeat timeout does not apply to a crash */
+    /* For a crashed primary, the verdict must be the same until just before the node timeout: the
+     * shorter heartbeat timeout does not apply to a crash. */
+    facts.now_ms = TIMEOUT_MS - 1;
     ck_assert_int_eq(failover_decide(&facts).obstacle, row->obstacle);
 }

@@ -31,7 +31,8 @@ static const struct {
     { "8192 a1 a2, 8192 a3 a4", 1, 3, "16384 a3 a1 a2 a4", SHAPE_OK, "" },
     { "16384 a1 a2 a3 a4", 2, 1, "8192 a1 a2, 8192 a3 a4", SHAPE_OK, "" },
     { "9000 a1, 7384 a2", 1, 1, "16384 a1 a2", SHAPE_OK, "" },
-    /* Repairs come before growth, and a node that may return is waited for. */
+    /* In these cases the planner must replace lost replicas before it adds shards, and must wait
+     * for a node that is down but may return. */
     { "16384 a1 a2!, 0 a3, 0 a4", 2, 1, "16384 a1 a2 a3, 0 a4",
       SHAPE_WAITING, "needs 1 more node" },
     { "16384 a1 a2?, 0 a3", 1, 1, "16384 a1 a2, 0 a3", SHAPE_DEGRADED, "is down" },

@@ -1,4 +1,5 @@
-/* Spreading the primaries over the hosts. Here a node's letter is its host too. */
+/* Tests how the planner spreads primaries over hosts. In a node's name, such as a1, the letter
+ * gives both its zone and its host. */
 #include "base/prng.h"
 #include "lib/unit.h"
 #include "model.h"
@@ -38,7 +39,8 @@ static const struct {
     { "5461 a1 b2, 5461 a3 c4, 5462 b5 c6", "5461 a1 b2, 5461 c4 a3, 5462 b5 c6", 1 },
     /* The hosts differ by only one primary, so a failover would just reverse the imbalance. */
     { "5461 a1 b2, 5461 a3 b4, 5462 b5 a6", "5461 a1 b2, 5461 a3 b4, 5462 b5 a6", 0 },
-    /* Host b must pass its primary role to host c before it can take one from host a. */
+    /* Host a has two primaries, b has one, and c has none. Evening this out takes two failovers:
+     * first from b to c, and then from a to b. */
     { "5461 a1 b2, 5461 a3 b4, 5462 b5 c6", "5461 b2 a1, 5461 a3 b4, 5462 c6 b5", 2 },
     /* clang-format on */
 };
@@ -83,8 +85,8 @@ TEST_LOOP(a_replica_that_should_not_be_a_primary_is_passed_over, 0, 4)
     ck_assert_str_eq(model_text(), "8192 a1 b2, 8192 b4 a3");
 }
 
-/* Only each shard's last replica is on the other host, and the in-sync set is full without that
- * replica. */
+/* Both primaries are on one host. Each shard's only replica on the other host is outside the
+ * in-sync set, which is full. So the planner must order no failover to spread the primaries. */
 TEST(a_replica_outside_the_in_sync_set_does_not_take_over)
 {
     model_begin();

@@ -47,7 +47,8 @@ static void check_step(const struct plan_step *step, bool *is_touched)
     ck_assert_uint_eq(pinned, 0);
 }
 
-/* Some steps fail, and are not carried out. */
+/* Runs the planner up to `count` times, and checks and applies its steps. About one step in four is
+ * not applied, to simulate its failure. */
 static void run_plans(unsigned count)
 {
     for (size_t steps = 1; count-- > 0 && steps > 0;) {
@@ -140,7 +141,8 @@ static double cpu_ms(void)
     return (double)now.tv_sec * 1e3 + (double)now.tv_nsec / 1e6;
 }
 
-/* Prints how long the slowest plan took, at its best of three. */
+/* Runs the planner until it has no step left, and prints the CPU time of the slowest plan. Each
+ * plan is computed three times, and its fastest time counts. */
 static void settle_timed(const char *what)
 {
     double slowest_ms = 0;

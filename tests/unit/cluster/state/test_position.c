@@ -1,5 +1,5 @@
-/* Positions: who takes over when offsets belong to different histories. Nodes 0 to 2 are primaries;
- * 3 and 6 are the replicas of node 0. */
+/* Tests which replica takes over when the replicas' offsets belong to different replication
+ * histories. Nodes 0 to 2 are primaries; 3 and 6 are the replicas of node 0. */
 #include "unit/cluster/toy_story.h"
 
 #include "lib/unit.h"
@@ -89,8 +89,9 @@ TEST(a_forced_failover_without_a_quorum_is_refused)
     toy_destroy(toy);
 }
 
-/* The replica with the newer data epoch wins, although its offset is lower. Depending on the
- * iteration, that epoch began with an election or with a restart of the primary. */
+/* The replica whose data are from the newer epoch must win the failover, although its offset is
+ * lower. The newer epoch began with an election in odd runs, and with a restart of the primary in
+ * even runs. */
 TEST_LOOP(a_higher_offset_of_an_older_history_loses, 0, 6)
 {
     struct toy *toy = toy_settled(9, 3, (uint64_t)_i);
@@ -218,7 +219,8 @@ TEST(a_connection_counts_only_once_the_primary_has_answered_behind_it)
     toy_run(toy, 20);
     ck_assert(cluster_primary_is_checked(replica->core, 1));
 
-    /* A node with another id now runs at the primary's address. */
+    /* Restart the primary without its nodes.conf, so that a node with another id runs at its
+     * address. The replica must not accept a connection to that node as one to its primary. */
     toy_forbid_failover(toy, FIRST);
     toy_crash(toy, 0);
     buffer_clear(&toy->nodes[0].disk);

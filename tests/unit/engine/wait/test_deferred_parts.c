@@ -1,4 +1,5 @@
-/* Deferred parts: replies that are supplied later, alone or at any place of a transaction. */
+/* Tests commands that supply their reply later, both outside a transaction and at any position
+ * within one. */
 #include "engine/wait/deferred.h"
 #include "lib/unit.h"
 #include "unit/engine/runner.h"

@@ -55,7 +55,8 @@ static void pass(time_ms duration_ms)
     engine_turn(engine, world->clock, NULL, 0);
 }
 
-/* The end of the test client's line in CLIENT LIST, from its first field of Eir's own. */
+/* Returns the test client's line in CLIENT LIST from its first "eir-" field on, or "" if it has no
+ * such field. */
 static const char *shown(void)
 {
     const char *line = world_ask_as(world, operator_session, "CLIENT LIST ID 1");
@@ -257,7 +258,8 @@ TEST(a_request_counts_once_however_often_it_is_checked)
     SHOWS("lease", 50);
     check_totals(WAIT_LEASE, (struct wait_totals){ 1, 1, 50 });
 
-    /* The waiting write runs on the fast path. The next write counts as a new waiting request. */
+    /* Renew the lease, so that the waiting write runs, on the fast path. When the lease has ended
+     * again, the next write must be counted as a second waiting request. */
     permit->writes_until_ms = world->clock.now_ms + 1;
     pass(0);
     HEARS("+OK");
@@ -265,8 +267,8 @@ TEST(a_request_counts_once_however_often_it_is_checked)
     WAITS("write a", "lease");
     check_totals(WAIT_LEASE, (struct wait_totals){ 1, 2, 50 });
 
-    /* After a waiting request has ended in an error, the next request counts as a new wait too,
-     * although the refused request did not count as a command. */
+    /* Let the waiting request time out with an error. The client's next request must count as a new
+     * wait, although the refused request was not counted as a command. */
     pass(949);
     HEARS("-CLUSTERDOWN The cluster is down");
     wait_set(engine, WAIT_LEASE, world->clock.now_ms + 1000);
@@ -289,7 +291,8 @@ TEST(time_is_counted_for_each_client_until_it_is_woken_or_gone)
 
     engine_statistics_reset(engine);
     check_totals(WAIT_AOF_BACKLOG, (struct wait_totals){ 1, 0, 0 });
-    /* The time advances before the engine has its turn. */
+    /* Advance the clock by 30 ms without a turn of the engine. That time must still count as
+     * waiting time. */
     wait_statistics_set_time(engine, world->clock.now_ms + 30);
     wait_lift(engine, WAIT_AOF_BACKLOG);
     check_totals(WAIT_AOF_BACKLOG, (struct wait_totals){ 0, 0, 30 });

@@ -45,7 +45,7 @@ static struct story {
     enum fault fault;
     unsigned fault_at; /* the number of the disk operation at which the fault begins; 0: never */
     unsigned operations;
-    time_ms heals_ms; /* 0: no fault is pending */
+    time_ms heals_ms; /* when the current disk fault ends; 0: there is none */
     long written;
     time_ms acknowledged_ms[WRITES_MAX];
     struct cut cuts[1024];
@@ -207,7 +207,8 @@ static unsigned tell_story(enum policy policy, enum fault fault, unsigned fault_
     shell_say(&story.shell, 2, "SHUTDOWN\r\n");
     pass(3000);
     if (!story.shell.has_exited) ck_abort_msg("fault %d at %u: no exit", fault, fault_at);
-    plan_cut(story.written, false); /* a graceful shutdown keeps everything, under any policy */
+    /* After a graceful shutdown, a power cut must lose no write, under any fsync policy. */
+    plan_cut(story.written, false);
     pass(0);
     memory_disk_watch(disk, NULL);
     shell_kill(&story.shell);

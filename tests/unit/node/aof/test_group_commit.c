@@ -1,4 +1,4 @@
-/* Group commit: a sync waits for more writes only where that helps. */
+/* Tests the AOF's group commit: an fsync is delayed to gather more writes only when that helps. */
 #include "lib/unit.h"
 #include "node/aof/group_commit.h"
 
@@ -12,7 +12,8 @@ TEST(a_sync_waits_for_the_answered_clients_or_for_its_timeout)
     ck_assert(group_commit_waits(&gather, MS + 1, 69));
     ck_assert(!group_commit_waits(&gather, MS + 1, 70));
     ck_assert(!group_commit_waits(&gather, 2 * MS, 50));
-    /* Waiting has brought no further write, so the next sync does not wait for more writes. */
+    /* Delaying this AOF sync has gathered no further write, so the next sync must not be
+     * delayed. */
     group_commit_sync_begins(&gather, 2 * MS, 50);
     group_commit_sync_ended(&gather, 3 * MS, 60);
     ck_assert(!group_commit_waits(&gather, 3 * MS, 60));

@@ -1,4 +1,5 @@
-/* When the event loop appends to the AOF by itself, and when it leaves that to the worker. */
+/* Tests when the event loop appends to the AOF itself (aof-inline-writes), and when it leaves the
+ * append to a worker thread. */
 #include "lib/c/shell.h"
 #include "lib/unit.h"
 #include <stdio.h>
@@ -120,8 +121,9 @@ TEST(a_slow_disk_holds_up_the_loop_once)
     ck_assert(writes_inline());
 }
 
-/* After an append has hung on the event loop, the worker's retry hangs too. The ten seconds until
- * writes are refused do not start anew. */
+/* An AOF append blocks the event loop for eleven seconds and fails, and the worker thread's retry
+ * hangs too. Writes must be refused at once: the retry does not restart the ten-second limit for a
+ * stalled disk. */
 TEST(an_append_that_hangs_on_the_loop_counts_against_the_disk)
 {
     append_ns = (uint64_t)11000 * 1000000;

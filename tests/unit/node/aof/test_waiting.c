@@ -282,7 +282,8 @@ TEST(after_a_failed_sync_the_records_are_safe_only_in_a_new_file)
     SHOWS("aof_last_write_status:ok");
 }
 
-/* The disk works again when the next process starts. */
+/* Starts a node, makes its AOF syncs fail until it refuses writes, and kills it. Then restarts it
+ * with a working disk. */
 static void kill_while_syncs_fail(void)
 {
     shell_start(&shell, disk, "");
@@ -492,7 +493,7 @@ TEST(shutdown_does_not_give_up_what_only_the_memory_has)
     memory_disk_fail_always(disk, MEMORY_DISK_APPEND, ERR_IO);
     ASK(WRITER, "SET a 1", "");
     ASK(OPERATOR, "SHUTDOWN", "");
-    shell_pass(&shell, 1100); /* a shutdown first waits for deferred replies */
+    shell_pass(&shell, 1100); /* SHUTDOWN first waits for the deferred reply to the SET */
     HEARS(OPERATOR, "-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
     ASK(OPERATOR, "SHUTDOWN FORCE", "");
     shell_pass(&shell, 1100);

@@ -1,4 +1,5 @@
-/* admission_decide, over every combination of its facts. */
+/* Tests admission_decide, which decides who is admitted to the cluster bus, with every combination
+ * of its inputs. */
 #include "node/auth/admission_rule.h"
 
 #include "lib/unit.h"

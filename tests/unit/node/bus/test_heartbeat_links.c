@@ -1,5 +1,5 @@
-/* The heartbeat responder alone: malformed input, and a core that votes while the responder thread
- * grants leases. */
+/* Tests the code that answers heartbeats, without a whole node: with malformed input, and with a
+ * cluster core that votes while the answering thread grants leases. */
 #include "cluster/codec/wire.h"
 #include "lib/unit.h"
 #include "node/bus/heartbeat_links.h"

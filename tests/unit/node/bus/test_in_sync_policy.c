@@ -81,7 +81,9 @@ TEST(barriers_wait_for_a_replica_before_it_is_added)
     begin(2, "PB", "BC");
     ck_assert(decides("PB", ""));
     answer_barrier(C, 251);
-    ck_assert(decides("PB", "")); /* replica C acknowledged too late, and is tested again */
+    /* Replica C acknowledged too slowly to join the in-sync set, so its lag must be measured
+     * again. */
+    ck_assert(decides("PB", ""));
     ck_assert(decision.needs_barrier);
     answer_barrier(C, 250);
     ck_assert(decides("PB", "C"));
@@ -133,7 +135,9 @@ TEST(a_restarted_member_is_absent_until_it_replaces_its_earlier_process)
     answer_barrier(B, 1);
     ck_assert(decides("Pb", "b"));
 
-    begin(3, "PBC", "b"); /* Node C is started only when b, the restarted B, is ready. */
+    /* Replica B's restarted process (b) must replace its old one in the in-sync set even while
+     * replica C is down, since C may be started only after B is ready. */
+    begin(3, "PBC", "b");
     ck_assert(decides("PBC", "b"));
     answer_barrier(B, 1);
     ck_assert(decides("PbC", "b"));

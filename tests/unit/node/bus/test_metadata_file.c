@@ -1,4 +1,5 @@
-/* The metadata file: what is on the disk when a save is answered, and what a start finds. */
+/* Tests the metadata file (nodes.conf.meta): what is on the disk when a save is reported as
+ * finished, and what a starting node reads. */
 #include "lib/c/shell.h"
 #include "lib/unit.h"
 #include "node/bus/metadata_file.h"

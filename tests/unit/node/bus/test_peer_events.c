@@ -10,8 +10,8 @@ static struct event_record record_at(uint64_t id, const char *kind, enum log_lev
     return record;
 }
 
-/* Merges an event that `node` reports, without its last `cut` bytes. Returns the event id that is
- * known afterwards. */
+/* Encodes an event, removes the last `cut` bytes, and merges the result as a report from `node`.
+ * Returns the event's id, or 0 if the event was not read. */
 static uint64_t tell(struct peer_events *merged, char node, struct event_record record, size_t cut)
 {
     struct node_id reporter = { { 0 } };

@@ -143,8 +143,8 @@ TEST(a_link_without_an_id_counts_for_its_address_or_else_for_each_replica_that_m
     pass(2 * TIMEOUT_MS);
     ck_assert_str_eq(reported(), "c");
     links[0].ip = "translated";
-    /* Detach the replica for one review, so that the primary forgets that the replica has sent its
-     * id. */
+    /* Remove the replica from the shard for one call of review(), so that the primary forgets that
+     * this replica has ever sent its node id. */
     nodes[SECOND].primary = -1;
     review();
     nodes[SECOND].primary = ME;
@@ -169,7 +169,7 @@ TEST(a_successor_takes_the_report_over)
     nodes[FIRST].slot_count = 0;
     nodes[ME].slot_count = SLOT_COUNT;
     nodes[ME].primary = -1;
-    pass(STEP_MS); /* the other replica follows a little later */
+    pass(STEP_MS); /* the other replica learns of this node's promotion only after a delay */
     nodes[SECOND].primary = ME;
     review();
     ck_assert_str_eq(reported(), "c");

@@ -10,9 +10,13 @@
 static struct survival survival;
 static unsigned replicas_min, sync_copies;
 
-/* One word for each node: the index of its shard's primary or '-', 'v' for a voter or '.', a host
- * (L: loopback), a zone or '.', and '!' if it is down, '?' if it cannot save, 'd' if it has a disk
- * error, or 'n' if its replica refuses failovers. Its id is its index. */
+/* Judges which failures a cluster survives. `words` describes the cluster, with one word per node;
+ * a node's id is its index.
+ *
+ * A word's characters are, in order: the index of the node's primary, or '-'; 'v' for a voter, or
+ * '.'; its host (L: loopback); its zone, or '.'. A last character may follow: '!' if the node is
+ * down, '?' if it cannot save, 'd' if it has a disk error, or 'n' if its replica refuses
+ * failovers. */
 static const char *judge(const char *words, bool is_classic)
 {
     static char texts[NODES_MAX][3][2];
@@ -51,7 +55,8 @@ static const struct {
     { "0va. 0vb. 0vc.", 1, "survives the loss of any one node" },
     { "0va. 0vb. -vc.", 1, "survives the loss of any one node" },
     { "0va. 0vb. 0vc. 3vd. 3ve. 3.f.", 2, "survives the loss of any 2 nodes at once" },
-    /* Five voters keep a quorum without two nodes, but a shard could lose both of its nodes. */
+    /* This cluster survives the loss of only one node. Its five voters would keep a quorum after
+     * losing two nodes, but those two could be a whole shard. */
     { "0va. 0vb. 2vc. 2vd. 4ve. 4.f.", 1, "survives the loss of any one node" },
     { "0va. 0vb. 2vb. 2vc. 4vc. 4.a.", 1, "survives the loss of any one host" },
     { "0vL. 0vb. 2vb. 2vc. 4vc. 4.L.", 1, "survives the loss of any one node" },
@@ -66,7 +71,8 @@ static const struct {
     { "0vax 0.bx 2vcy 2vdz", 1,
       "survives the loss of any one node, but not of zone x, which holds every usable copy of "
       "primary 0" },
-    /* One of five voters is down, so losing a host with two more would leave no majority. */
+    /* One of five voters is already down, so the cluster would lose its majority if host a, which
+     * runs two other voters, failed. */
     { "0va. 0va. 0vb. 0vc. 0vd.!", 1,
       "survives the loss of any one node, but not of host a, which holds 2 of the 5 voters" },
     { "0va. 0.b.", 0,

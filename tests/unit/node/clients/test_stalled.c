@@ -159,7 +159,7 @@ TEST_LOOP(unread_replies_evict_no_key_and_refuse_no_write, 0, 2)
     ck_assert_int_gt(figure(client, "memory", "mem_not_counted_for_evict"), 40 * LIST_BYTES);
     ck_assert_int_gt(figure(client, "memory", "used_memory_overhead"), 40 * LIST_BYTES);
     ck_assert_int_lt(figure(client, "memory", "used_memory_dataset"), 3 * LIST_BYTES);
-    wait_ms(1500); /* each client is measured once a second */
+    wait_ms(1500); /* wait, because a client's memory use is measured only once a second */
     ck_assert_int_gt(figure(client, "memory", "mem_clients_normal"), 40 * LIST_BYTES);
     ck_assert_ptr_nonnull(strstr(ask(client, "MEMORY DOCTOR\r\n"), "Large client buffers"));
 }
@@ -206,14 +206,16 @@ TEST(over_the_bound_stalled_clients_are_closed_largest_first)
         wait_ms(1000);
         take(reader, 1);
     }
-    ck_assert(is_there(large)); /* no client has been stalled for long enough */
+    ck_assert(is_there(large)); /* no client has been stalled long enough to be closed */
     for (int i = 0; i < 4; i++) {
         wait_ms(1000);
         take(reader, 1);
         send(large, "PING\r\n"); /* this client sends, but reads nothing */
     }
     ck_assert(!is_there(large));
-    ck_assert(is_there(small)); /* closing `large` has brought the total within the bound */
+    /* The smaller client stays connected: closing the largest has brought the memory of all client
+     * buffers below the limit. */
+    ck_assert(is_there(small));
     ck_assert(is_there(reader));
     ck_assert(is_there(protected));
     ck_assert_int_eq(figure(client, "stats", "eir_stalled_clients_closed"), 1);
@@ -276,7 +278,7 @@ TEST(a_hanging_replica_evicts_nothing_and_is_cut_at_its_limit_at_once)
     ck_assert_int_lt(figure(client, "memory", "mem_not_counted_for_evict"), 3 * MIB);
 }
 
-/* Lists of about a megabyte each. */
+/* Creates `count` lists of about a megabyte each. */
 static void fill_lists(connection_number client, int count)
 {
     for (int i = 0; i < count; i++) {

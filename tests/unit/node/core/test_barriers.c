@@ -1,4 +1,5 @@
-/* The queue of pending barriers. */
+/* Tests the queue of pending barriers. A barrier is a marker in the replication stream that the
+ * in-sync set must acknowledge before synchronous replies are sent. */
 #include "node/core/barriers.h"
 
 #include "lib/unit.h"

@@ -1,5 +1,6 @@
-/* The lease as a condition on replies. The reply to a write that outlasts the lease waits for the
- * next lease, or is never sent. The lease ends between the start and the end of a turn. */
+/* Tests that a primary acknowledges a write only while it has a lease. Here the lease expires
+ * during the turn that runs the write. The reply must then wait for the next lease, or never be
+ * sent. */
 #include "base/memory.h"
 #include "lib/c/shell.h"
 #include "lib/unit.h"
@@ -17,7 +18,8 @@ static void set_up(void)
     writer = shell_connect(&shell);
     reader = shell_connect(&shell);
     shell_turn(&shell, NULL);
-    /* A node without a cluster core, so that the lease is what the test says. */
+    /* Give the node a write lease of 100 ms. The node has no cluster core, so only the test changes
+     * the lease. */
     engine_permit(shell.node->engine)->needs_lease = true;
     engine_permit(shell.node->engine)->writes_until_ms = shell.now_ms + 100;
 }
@@ -30,7 +32,8 @@ static void tear_down(void)
 
 TEST_FIXTURE(set_up, tear_down);
 
-/* The turn takes `took_ms`, and then its effects are sent. */
+/* Runs one turn of the node, in which connection `from` sends `words`. The clock advances by
+ * `took_ms` between running the request and sending its reply. */
 static void turn(connection_number from, const char *words, time_ms took_ms)
 {
     struct node_input input = { .type = NODE_RECEIVED, .connection = from };
@@ -81,7 +84,7 @@ TEST(a_reply_that_outlasts_the_lease_waits_for_the_next_one)
     turn(writer, "INCR a\r\n", 200);
     ck_assert_ptr_null(heard(writer));
     ck_assert(!has_effect(NODE_CLOSE, writer));
-    turn(writer, "GET a\r\n", 1); /* the client's later replies wait for the lease too */
+    turn(writer, "GET a\r\n", 1); /* this reply is also withheld until the lease is renewed */
     ck_assert_ptr_null(heard(writer));
     turn(reader, "GET a\r\n", 1);
     ck_assert_str_eq(heard(reader), "$1\r\n1\r\n");

@@ -1,4 +1,4 @@
-/* A node's events: which are logged, which are kept, and in what order. */
+/* Tests which of a node's events are logged, which are kept, and in what order. */
 #include "node/core/events.h"
 
 #include "base/buffer.h"

@@ -1,4 +1,5 @@
-/* The file of events: what a start finds after kills, floods, damage and faults of the disk. */
+/* Tests nodes.conf.events, the file in which a node saves its events: what a restart loads after a
+ * kill, a flood of events, damage to the file, or a disk fault. */
 #include "lib/unit.h"
 #include "node/core/events_file.h"
 
@@ -146,7 +147,7 @@ TEST(damage_anywhere_costs_only_the_events_from_there_on)
     buffer_fini(&whole);
     restart();
     ck_assert_uint_eq(count_of("paused"), 1);
-    restart(); /* the file is valid again */
+    restart(); /* the last start repaired the events file, so this one reports no new loss */
     ck_assert_uint_eq(count_of("events-lost"), 1);
     ck_assert_uint_eq(count_of("started"), 3);
 }

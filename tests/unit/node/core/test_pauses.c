@@ -7,8 +7,8 @@
 #include "repl/primary.h"
 #include "repl/replica.h"
 
-#define TIMEOUT_MS 10000 /* the timeout of every row in `waits` */
-#define LATE_MS    2500  /* some timeouts are checked once a second */
+#define TIMEOUT_MS 10000 /* the length of every timeout that the table `waits` tests */
+#define LATE_MS    2500  /* how late a timeout may fire; some are checked only once a second */
 #define HOUR_MS    3600000
 #define SLOW_MS    1000
 

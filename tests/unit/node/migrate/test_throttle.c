@@ -1,4 +1,5 @@
-/* The write throttle of a slot export against a simulated link, at one millisecond per turn. */
+/* Tests how the source of a slot migration throttles its clients' writes. The link to the target is
+ * simulated, and each turn takes one millisecond. */
 #include "node/migrate/throttle.h"
 
 #include "lib/unit.h"

@@ -1,11 +1,13 @@
-/* What proxy-port says of the cluster, with and without proxy-announce. */
+/* Tests how proxy-port describes the cluster to its clients, with and without the option
+ * proxy-announce. */
 #include "lib/c/shell.h"
 #include "lib/unit.h"
 
 enum { DIRECT, PROXIED };
 
-#define NAME     "$5\r\ncache\r\n"
-#define ID       "e822dcd6f4fd305469f6bc3790909d4cb0b091bf" /* the SHA-1 of cache:6380 */
+#define NAME "$5\r\ncache\r\n"
+/* The node id that the proxy shows to clients: the SHA-1 of its announced address, cache:6380. */
+#define ID       "e822dcd6f4fd305469f6bc3790909d4cb0b091bf"
 #define ID_BULK  "$40\r\n" ID "\r\n"
 #define DISABLED "-ERR This instance has cluster support disabled\r\n"
 

@@ -1,4 +1,5 @@
-/* The routes of all commands of a whole node, and how the replies of a split request are merged. */
+/* Tests how the proxy routes each command that a node knows, and how it merges the replies to a
+ * request that it has split. */
 #include "base/log.h"
 #include "engine/internal.h"
 #include "lib/c/shell.h"
@@ -35,7 +36,8 @@ static void check_route(const struct command_entry *entry)
     bool is_shared = route.kind >= ROUTE_USERS && route.kind <= ROUTE_OPTIONS;
     bool is_forwarded = route.kind >= ROUTE_KEYS;
     uint32_t flags = entry->flags;
-    /* LOLWUT is flagged as a read command, but reads no data. */
+    /* Exempt LOLWUT from the checks of how the proxy routes commands: it is flagged as a read, but
+     * reads no data. */
     if (strcmp(entry->name, "lolwut") == 0) return;
     ck_assert_msg(!(flags & (CMD_READ | CMD_WRITE | CMD_RUNS | CMD_BLOCKING)) || is_forwarded ||
                       is_refused || is_shared,
@@ -117,7 +119,8 @@ static void expect_merged(struct proxy_request *request, const char *first, cons
     proxy_request_destroy(request);
 }
 
-/* Key b has a lower slot than key a. */
+/* The proxy splits the MGET by slot, and key b comes first because its slot is lower. The merged
+ * reply must still follow the order of the keys in the request. */
 TEST(values_come_back_in_the_order_of_their_keys)
 {
     struct proxy_request *request = split((const char *[]){ "mget a b {a}2 a" }, 1);

@@ -1,4 +1,4 @@
-/* Whether the keys of a backup fit into maxmemory. */
+/* Tests how a restore decides whether the keys of a backup fit into maxmemory. */
 #include "node/restore/footprint.h"
 
 #include "lib/unit.h"

@@ -13,7 +13,7 @@
 #include <stdio.h>
 
 #ifdef __SANITIZE_ADDRESS__
-#define USUAL_SEEDS 2 /* one seed for a keyspace with slots, and one without */
+#define USUAL_SEEDS 2 /* the number of random runs: one with cluster slots, and one without */
 #else
 #define USUAL_SEEDS 6
 #endif
@@ -82,12 +82,14 @@ static const char *const write_forms[] = {
     "JSON.DEL %j $.a[?(@>%n)]", "JSON.FORGET %j $.o.*", "JSON.NUMINCRBY %j $..* 1",
     "JSON.NUMMULTBY %j $.a[*] 0.5", "JSON.STRAPPEND %j $.a[0:4] '\"%v\"'", "JSON.TOGGLE %j $..*",
 
-    /* Read commands, which must not move values in memory. */
+    /* Read commands are mixed in too, to check that they do not move values in memory during a
+     * snapshot. */
     "GET %k", "RANDOMKEY", "LINDEX %l %n0", "HGETALL %h", "HLEN %h", "HRANDFIELD %h 3",
     "SRANDMEMBER %e %n", "ZRANK %z %n", "XINFO STREAM %x FULL", "XPENDING %x g", "JSON.GET %j",
 };
 
-/* These commands undo what the other writes have built up, so they are drawn less often. */
+/* Commands that flush or swap whole databases. They undo what the other random writes have built
+ * up, so they are picked less often. */
 static const char *const sweeping_forms[] = {
     "FLUSHALL", "FLUSHDB ASYNC", "FLUSHDB SYNC", "SWAPDB %d %d", "SWAPDB %d %d", "SWAPDB 0 1",
 };
@@ -209,8 +211,8 @@ static inline void writes_tide(struct writes *writes, const struct access *acces
         (void)snprintf(name, sizeof(name), "{%u}many%u", writes->tag, i);
         struct key key = keyspace_key(keyspace, db, bytes_text(name));
         if (rises) keyspace_put_integer(keyspace, access, &key, count);
-        /* Spare keys by their hash, so that whole buckets stay unread by snapshots while the table
-         * shrinks. */
+        /* Choose the keys to keep by their hash, so that whole buckets remain for a snapshot to
+         * read while the hash table shrinks. */
         else if (key.hash % 32 != spared)
             keyspace_delete(keyspace, access, &key);
     }

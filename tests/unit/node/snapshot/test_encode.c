@@ -67,7 +67,7 @@ static uint64_t mark_of_all(const struct keyspace *keyspace, bool is_exact)
 static uint64_t mark_of_written(bool is_commands)
 {
     struct world *world = world_create();
-    world->clock.wall_ms = 1; /* a time at which no key has expired yet */
+    world->clock.wall_ms = 1; /* set the clock so early that no loaded key has expired */
     if (is_commands) {
         commands_register(world->engine);
         world_feed(world, world->me, buffer_bytes(&written));

@@ -174,7 +174,8 @@ static void check_all_writers_are_proved(const struct writes *writes)
     size_t count = 0;
     char *rest = world->text.data;
     for (char *name; (name = strsep(&rest, "\r\n")) != NULL;) {
-        if (*name < 'a' || strncmp(name, "function", 8) == 0) continue; /* FUNCTION has no keys */
+        /* Skip the reply's RESP headers, and FUNCTION commands, which write no keys. */
+        if (*name < 'a' || strncmp(name, "function", 8) == 0) continue;
         char *bar = strchr(name, '|');
         if (bar != NULL) *bar = ' ';
         ck_assert_msg(is_proved(writes, name), "%s has changed nothing: see write_forms", name);

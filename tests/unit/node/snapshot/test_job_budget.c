@@ -11,7 +11,7 @@ static const struct snapshot_job_shares shares = { .due_percent = 4, .spare_perc
 struct played {
     uint64_t worked_ns;
     uint64_t before_replies_ns; /* the part of worked_ns spent before replies were sent */
-    uint64_t longest_ns;        /* the longest time worked in one turn */
+    uint64_t longest_ns;        /* the longest time that the snapshot job worked in one turn */
 };
 
 /* Simulates one second of snapshot work beside a client. Each command takes `busy_ns`, and arrives

@@ -1,4 +1,4 @@
-/* Which is newer, an AOF or the snapshot next to it. */
+/* Tests how Eir decides which is newer when it finds both an AOF and an RDB snapshot. */
 #include "persist/aof/age.h"
 
 #include "lib/unit.h"
@@ -52,7 +52,8 @@ TEST(a_later_snapshot_of_another_history_is_not_taken_for_a_descendant)
     ck_assert_int_eq(compare(lineage_of('b', 600, 2), WRITTEN_S + 2), AOF_AGE_UNKNOWN);
 
     struct snapshot_lineage restarted = lineage_of('b', 600, 4);
-    /* The primary restarted, perhaps without its AOF and so empty. */
+    /* A snapshot from after a restart of the primary is not known to be newer than the AOF: the
+     * primary may have started empty, without its AOF. */
     restarted.epoch.restart_ms = 1;
     ck_assert_int_eq(compare(restarted, WRITTEN_S + 2), AOF_AGE_UNKNOWN);
 
@@ -68,7 +69,8 @@ static struct data_epoch epoch_of(char shard, uint64_t config_epoch, uint64_t re
     return epoch;
 }
 
-/* Chooses between an AOF and a snapshot, as a node of the shard 's' would. */
+/* Returns whether a node would load its AOF or its snapshot, and why. The node is in the test's
+ * shard 's'. */
 static enum aof_age in_shard(struct data_epoch aof, struct data_epoch snapshot, bool is_replica)
 {
     return aof_age_in_shard(&aof, &snapshot, epoch_of('s', 0, 0).shard_id, is_replica);

@@ -145,7 +145,8 @@ static enum err upgrade(void)
     enum err err = disk_make_directory(location.disk, location.directory);
     if (!err || err == ERR_EXISTS)
         err = aof_directory_open(&location, &manifest, &is_upgraded, why);
-    /* Opening may fail, but must never report that there is no AOF. */
+    /* Opening the AOF directory may fail, but if it succeeds, the manifest must list the existing
+     * AOF file. */
     ck_assert(err || manifest.count == 1);
     aof_manifest_fini(&manifest);
     return err;

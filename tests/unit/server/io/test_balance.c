@@ -52,8 +52,8 @@ TEST(threads_are_given_up_after_seconds_of_low_load)
     struct io_balance balance = { .used_count = 4 };
     ck_assert_uint_eq(used_after(&balance, 0, 1900), 4);
     ck_assert_uint_eq(used_after(&balance, 60, 100), 4);
-    /* The burst of load has restarted the period of low load that must pass before one I/O thread
-     * fewer is used. */
+    /* An I/O thread is taken out of use only after two seconds of low load. The burst of load has
+     * restarted that wait, so all four threads must still be in use. */
     ck_assert_uint_eq(used_after(&balance, 0, 1900), 4);
     ck_assert_uint_eq(used_after(&balance, 30, 100), 3);
     ck_assert_uint_eq(used_after(&balance, 40, 60000), 3);

@@ -67,7 +67,8 @@ TEST(a_consumer_is_stalled_only_while_it_leaves_old_messages)
     ck_assert(!io_queue_is_stalled(queue));
     ck_assert_ptr_nonnull(io_queue_add(queue, head_of(1)));
     io_queue_publish(queue);
-    ck_assert(!io_queue_is_stalled(queue)); /* not stalled: the message is new at this check */
+    /* The queue is not stalled yet: its message was added after the previous check. */
+    ck_assert(!io_queue_is_stalled(queue));
     ck_assert(io_queue_is_stalled(queue));
     ck_assert(io_queue_look(queue));
     ck_assert_ptr_nonnull(io_queue_peek(queue));

@@ -70,7 +70,8 @@ static bool end_any(void *context, size_t part_index)
     return true;
 }
 
-/* Writes a part as the chunks "ab" and "cd" with these numbers, and reads the stream back. */
+/* Writes a backup stream with the two chunks "ab" and "cd", numbered `first` and `second`. Reads
+ * the stream back, and returns the reader's error code. */
 static enum err round_trip(uint64_t first, uint64_t second, const char *listed, size_t cut_bytes)
 {
     struct backup_manifest manifest;

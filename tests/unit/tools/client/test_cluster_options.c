@@ -63,7 +63,7 @@ TEST(a_subcommand_takes_arguments_once)
     struct cluster_options options;
     char *argv[] = { "a:1", "b:2", "--cluster-yes", "c:3" };
     cluster_options_init(&options);
-    /* No arguments are taken while there is no subcommand. */
+    /* The parser must consume no arguments until a --cluster subcommand is set. */
     ck_assert_uint_eq(cluster_options_take_words(&options, 4, argv), 0);
     options.subcommand = "create";
     ck_assert_uint_eq(cluster_options_take_words(&options, 4, argv), 2);

@@ -53,8 +53,9 @@ TEST(what_is_no_cluster_is_refused)
     static const char *const texts[] = {
         "",
         "hello\n",
-        ID_A " 10.0.0.1:7000@17000 master - 0 0 3\n",               /* the link state is missing */
-        "0123 10.0.0.1:7000@17000 master - 0 0 3 connected\n",      /* the id is short */
+        /* Invalid: this line of CLUSTER NODES lacks the link state. */
+        ID_A " 10.0.0.1:7000@17000 master - 0 0 3\n",
+        "0123 10.0.0.1:7000@17000 master - 0 0 3 connected\n",      /* invalid: a short node id */
         "X" ID_A " 10.0.0.1:7000@17000 master - 0 0 3 connected\n", /* the id is malformed */
         ID_A " 10.0.0.1@17000 master - 0 0 3 connected\n",          /* the client port is missing */
         ID_A " 10.0.0.1:70000@17000 master - 0 0 3 connected\n",    /* the port is out of range */
@@ -99,7 +100,8 @@ TEST(only_owners_of_slots_make_views_differ)
     digest_of(ID_A " 10.0.0.1:7000@17000 myself,master - 0 0 3 connected 0-8\n" ID_B
                    " 10.0.0.1:7001@17001 master - 0 0 4 connected 9-16383\n",
               first);
-    /* A different order and epoch, split ranges and an extra node, but the same slot owners. */
+    /* This CLUSTER NODES text must give the same digest as the first, because the slot owners are
+     * the same. Line order, epochs, split ranges and an extra replica must not matter. */
     digest_of(ID_B " 10.0.0.1:7001@17001 myself,master - 0 9 5 connected 9-99 100-16383\n" ID_C
                    " 10.0.0.1:7002@17002 slave " ID_B " 0 0 5 connected\n" ID_A
                    " 10.0.0.1:7000@17000 master - 0 0 3 connected 0-8\n",

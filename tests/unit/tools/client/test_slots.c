@@ -54,7 +54,8 @@ TEST(slots_are_written_as_valkey_cli_does)
     expect_text(slot_set_print_plan, &set, "0-2 7000-7000");
     expect_text(slot_set_print_list, &set, "0,1,2,7000");
 
-    slot_set_remove(&set, 0); /* a first range that does not begin at 0 has no comma before it */
+    /* The text must not begin with a comma when the first range starts after slot 0. */
+    slot_set_remove(&set, 0);
     expect_text(slot_set_print, &set, "[1-2],[7000]");
     expect_text(slot_set_print_plan, &set, "1-2 7000-7000");
 }

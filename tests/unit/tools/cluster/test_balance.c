@@ -10,8 +10,8 @@
 #define SHARES_MAX 100
 
 struct rebalance {
-    struct slot_share shares[4]; /* the list ends at the first share without slots and weight */
-    const char *moves;           /* "0>1:5" is five slots from share 0 to share 1 */
+    struct slot_share shares[4]; /* one per node; an entry with 0 slots and weight ends the list */
+    const char *moves; /* the expected moves; "0>1:5" moves five slots from node 0 to node 1 */
 };
 
 /* clang-format off */
@@ -80,8 +80,9 @@ TEST(every_plan_ends_in_balance)
         }
         for (size_t i = 0; i < count; ++i) {
             double part = SLOT_COUNT * shares[i].weight / total;
-            /* Rounding leaves over at most one slot per primary, and a single primary may keep all
-             * of those slots. */
+            /* Allow a primary to exceed its exact share of slots by up to the number of primaries.
+             * Rounding leaves at most one slot over for each primary, and one of them may keep all
+             * those slots. */
             expect((double)shares[i].slot_count > part - 1);
             expect((double)shares[i].slot_count < part + (double)count);
         }
@@ -120,7 +121,8 @@ TEST(sources_give_by_what_they_have)
 TEST(all_wanted_slots_are_found_where_there_are_so_many)
 {
     static const size_t counts[] = { 8000, 8000, 384 };
-    /* Asked to take 100 slots from these nodes, valkey-cli takes only 99. */
+    /* The slots taken from the three nodes must add up to the 100 requested. valkey-cli takes only
+     * 99 in this case. */
     expect_taken(counts, 3, 100, (const size_t[]){ 49, 49, 2 });
     expect_taken(counts, 3, 16384, (const size_t[]){ 8000, 8000, 384 });
     expect_taken(counts, 3, 20000, (const size_t[]){ 8000, 8000, 384 });

@@ -106,8 +106,8 @@ TEST(an_exchange_parts_replicas_from_their_primaries)
     layout_fini(&layout);
 }
 
-/* Two hosts cannot separate a primary and two replicas. The replicas share a host, which costs
- * less. */
+/* With only two hosts, two of a shard's three nodes must share one. The layout puts the two
+ * replicas together, which it rates better than a replica on its primary's host. */
 TEST(replicas_share_a_host_rather_than_that_of_their_primary)
 {
     struct layout layout = layout_of("aaaabbaab", 2);
@@ -118,7 +118,7 @@ TEST(replicas_share_a_host_rather_than_that_of_their_primary)
         size_t followers = 0;
         for (size_t j = 0; j < layout.replica_count; ++j)
             followers += layout.nodes[layout.replicas[j]].primary == layout.primaries[i];
-        ck_assert_uint_eq(followers, 2); /* a swap keeps each primary's replica count */
+        ck_assert_uint_eq(followers, 2); /* each primary must still have two replicas */
     }
     layout_fini(&layout);
 
@@ -126,7 +126,7 @@ TEST(replicas_share_a_host_rather_than_that_of_their_primary)
     layout_improve(&layout);
     size_t shared = layout_shared_primaries(&layout);
     size_t cost = layout_cost(&layout);
-    layout_improve(&layout); /* there is nothing left to improve */
+    layout_improve(&layout); /* a second pass must find nothing to improve in the layout */
     ck_assert_uint_eq(layout_shared_primaries(&layout), shared);
     ck_assert_uint_eq(layout_cost(&layout), cost);
     layout_fini(&layout);

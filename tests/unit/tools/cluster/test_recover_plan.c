@@ -1,4 +1,5 @@
-/* The plan of --cluster recover, for one shard in consensus mode whose primary is absent. */
+/* Tests the steps that eir-cli --cluster recover plans for one shard in consensus mode whose
+ * primary is absent. */
 #include "lib/unit.h"
 #include "tools/cluster/recover_plan.h"
 

@@ -1,4 +1,5 @@
-/* Tests the search for keys that snapshots have twice, also beyond what fits into its memory. */
+/* Tests the search for duplicate keys in snapshots, also with more keys than fit into the memory
+ * that the search may use. */
 #include "tools/common/duplicates.h"
 
 #include "lib/unit.h"

@@ -1,4 +1,5 @@
-/* Tests which addresses of a node a tool tries, by how it has reached the first node. */
+/* Tests which of a node's addresses a tool tries. That depends on the address by which the tool
+ * reached its first node of the cluster. */
 #include "tools/common/route.h"
 
 #include "lib/unit.h"
@@ -14,8 +15,8 @@ static const struct {
     uint16_t used_port;
     const char *without_password, *with_password;
 } rows[] = {
-    /* Nodes that announce no address: reached directly, reached through a tunnel, and Valkey
-     * nodes. */
+    /* In these rows the nodes announce no address to clients. The tool connects directly in the
+     * first row, through a tunnel in the second, and to Valkey nodes in the third. */
     { "10.0.0.1", "", "10.0.0.1", 7000, "db", "10.0.0.1", 7000, "10.0.0.1:7001", "10.0.0.1:7001" },
     { "10.0.0.1", "", "10.0.0.1", 7000, "::1", "::1", 9, "10.0.0.1:7001", "10.0.0.1:7001" },
     { "127.0.0.1", "", "", 7000, "db", "10.0.0.1", 7000, "127.0.0.1:7001", "127.0.0.1:7001" },
@@ -26,7 +27,8 @@ static const struct {
       "db:7001 127.0.0.1:7001?", "db:7001" },
     { "127.0.0.1", "db", "127.0.0.1", 7000, "localhost", "127.0.0.1", 7000,
       "127.0.0.1:7001 db:7001", "127.0.0.1:7001 db:7001" },
-    /* A container with published ports: the tool runs outside it, and then inside it. */
+    /* In these two cases the nodes run in a container with published ports. The tool connects from
+     * outside the container in the first, and from inside in the second. */
     { "127.0.0.1", "", "127.0.0.1", 32000, "localhost", "127.0.0.1", 32000,
       "127.0.0.1:32001 127.0.0.1:7001?", "127.0.0.1:32001" },
     { "127.0.0.1", "", "127.0.0.1", 32000, "localhost", "127.0.0.1", 7000,

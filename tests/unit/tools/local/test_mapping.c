@@ -1,4 +1,5 @@
-/* Tests what `--cluster local announce` reads: hosts, pairs, and the output of `docker port`. */
+/* Tests how `eir-cli --cluster local announce` parses its input: hosts, port mappings such as
+ * "7000=32771", and the output of `docker port`. */
 #include "tools/local/mapping.h"
 
 #include "base/memory.h"
