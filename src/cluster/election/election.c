@@ -355,17 +355,18 @@ static void send_fail(struct cluster *cluster)
     send_to_all(cluster, message);
 }
 
-static void send_requests(struct cluster *cluster)
+static struct cluster_message *create_request(struct cluster *cluster)
 {
-    send_fail(cluster);
     struct cluster_message *message = message_start(cluster, MESSAGE_AUTH_REQUEST);
-    ensure(message->current_epoch == cluster->election.epoch);
+    /* Other shards may have raised the epoch by the time that prolong_attempt repeats a request. */
+    ensure(message->current_epoch >= cluster->election.epoch);
+    message->current_epoch = cluster->election.epoch;
     message->message_flags |= MESSAGE_FORCEACK; /* as Valkey does; Eir voters look deeper */
     bool is_ordered = cluster->election.kind == ELECTION_FORCED;
     /* A Valkey primary shows its pause to this replica alone, and holds no lease to protect. */
     if (cluster->election.kind == ELECTION_PAUSED) is_ordered = !cluster->me->primary->is_eir;
     if (is_ordered && message->eir.is_present) message->eir.flags |= EIR_FORCED;
-    send_to_all(cluster, message);
+    return message;
 }
 
 /* The requests leave when the epoch is on disk, and that may take longer than an attempt: a slow
@@ -375,13 +376,9 @@ static void begin_attempt(struct cluster *cluster)
     struct election *election = &cluster->election;
     bool is_slow = needs_classic_voters(cluster);
     time_ms attempt_ms = is_slow ? vote_classic_ms(cluster) : ATTEMPT_MS;
-    /* A voter saves too, and may first have to finish another save. Its disk is taken to be as slow
-     * as this node's, or slower if a vote has come too late. At first only the best replica waits
-     * for such votes, or a worse one might be the first whose attempt is long enough. */
-    time_ms saving_ms = cluster->now_ms - election->asked_ms;
-    if (election->voting_ms > saving_ms && (!may_promises_bind(cluster) || my_rank(cluster) == 0))
-        saving_ms = election->voting_ms;
-    attempt_ms = MAX(attempt_ms, MIN(3 * saving_ms, vote_classic_ms(cluster)));
+    /* A voter saves too, and may first have to finish another save. */
+    attempt_ms = MAX(attempt_ms, MIN(3 * (cluster->now_ms - election->asked_ms),
+                                     vote_classic_ms(cluster)));
     ensure(election->is_saving);
     election->is_saving = false;
     election->due_ms = MIN(cluster->now_ms + attempt_ms, election->until_ms);
@@ -402,7 +399,49 @@ void election_ask_for_votes(struct cluster *cluster)
     move_to(cluster, ELECTION_STANDING, cluster->now_ms + 1);
     election->epoch = epoch;
     cluster_save_first(cluster);
-    send_requests(cluster);
+    send_fail(cluster);
+    send_to_all(cluster, create_request(cluster));
+}
+
+/* Whether the voter's answer to this attempt is still on its way. An Eir voter answers every
+ * request, unless a link has been lost. */
+static bool owes_answer(const struct cluster *cluster, const struct peer *voter)
+{
+    const struct election *election = &cluster->election;
+    if (!voter->is_eir || !peer_is_connected(voter) || voter->inbound == NULL) return false;
+    if (MAX(voter->outbound->created_ms, voter->inbound->created_ms) > election->asked_ms)
+        return false;
+    return MAX(voter->election.vote_epoch, voter->election.nack_epoch) < election->epoch;
+}
+
+/* Prolongs an attempt that has timed out while the voters are still saving their votes, and returns
+ * whether it did. Asking again would void those votes, and give each slow disk another to save. An
+ * unanswered PING or a late vote tells such a voter from one that waits for a lease to end. */
+static bool prolong_attempt(struct cluster *cluster)
+{
+    struct election *election = &cluster->election;
+    unsigned owing = 0, stalled = 0, count = 0, quorum = lease_quorum(cluster);
+    VOTERS_EACH(cluster, peer) {
+        if (peer == cluster->me || peer_is_failed(peer)) continue;
+        count++;
+        if (!owes_answer(cluster, peer)) continue;
+        owing++;
+        stalled += peer->ping_sent_ms != 0 && cluster->now_ms - peer->ping_sent_ms >= ATTEMPT_MS;
+        if (peer->ping_sent_ms == 0) peer_ping_soon(cluster, peer);
+    }
+    if (count < quorum || count - owing >= quorum) return false;
+    election->has_slow_voters |= count - stalled < quorum;
+    if (!election->has_slow_voters) return false;
+    if (cluster->now_ms - election->asked_ms >= cluster->options.node_timeout_ms) return false;
+    /* A replica with less data must not outwait one with more. */
+    if (election->kind == ELECTION_FAILURE && my_rank(cluster) > 0) return false;
+    COVERAGE_MARK("candidate-awaits-slow-voters", true);
+    election->due_ms = MIN(cluster->now_ms + ATTEMPT_MS, election->until_ms);
+    cluster_deadline_set(cluster, DEADLINE_ELECTION, election->due_ms);
+    /* The other replicas wait for their turn anew at each request (yield_to). */
+    PEERS_EACH(cluster, peer)
+        if (is_sibling(cluster, peer)) send_to_peer(cluster, peer, create_request(cluster));
+    return true;
 }
 
 /* Asking fewer than a quorum only wears epochs out. */
@@ -741,8 +780,7 @@ void election_on_deadline(struct cluster *cluster)
         else if (needs_classic_voters(cluster)) {
             /* Spec 15: a new attempt when the previous one is older than two time-outs. */
             wait_for_retry(cluster, vote_classic_ms(cluster), "too few votes arrived");
-        } else {
-            election->timed_out_ms = cluster->now_ms - election->asked_ms;
+        } else if (!prolong_attempt(cluster)) {
             wait_for_retry(cluster, retry_delay_ms(cluster), "too few votes arrived");
         }
         break;
@@ -758,7 +796,7 @@ void election_on_vote(struct cluster *cluster, struct peer *voter,
     if (!peer_is_voter(voter)) return;
     /* A vote shows the epoch that it was cast in: an older attempt's counts no more. */
     if (election->state != ELECTION_STANDING || message->current_epoch < election->epoch) {
-        election->voting_ms = election->timed_out_ms;
+        election->has_slow_voters |= election->attempts > 0;
         return;
     }
     COVERAGE_MARK("candidate-bumps-epoch", cluster->me->config_epoch > election->epoch);

@@ -36,8 +36,7 @@ struct election {
     struct node_id primary; /* a manual one: against whom it was ordered */
     uint64_t lost_epoch; /* TAKEOVER_LOST_DATA: the config epoch whose primary lacked the data */
     time_ms asked_ms;   /* when the votes were asked for */
-    time_ms timed_out_ms; /* the length of the last attempt that too few voters have answered */
-    time_ms voting_ms;    /* a vote has taken longer than this to arrive; 0: none was late */
+    bool has_slow_voters; /* a vote came too late, or no quorum answered a PING in time */
     bool is_saving;     /* STANDING: the requests may still wait for the disk */
     unsigned attempts;  /* of this election so far, mine and those of better siblings */
     time_ms bound_ms;   /* the last start of it, or of a voter: promises may bind since then */

@@ -434,7 +434,7 @@ void group_history_operate(struct sim *sim)
         consent_to_loss(sim, node);
         /* Act as the operator, and send CLUSTER SERVE-EMPTY where it is justified. With all nodes
          * running, a shard may need that command only if none of its nodes has data (recovery rule
-         * 2) and the members have a cluster-member-name. */
+         * 2), and if the members have a cluster-member-name or may have changed. */
         bool may_wait = sim->options.has_names || sim->members_may_change;
         if (may_wait && node->status.needs_operator && node->group.orders_pending == 0 &&
             node->group.mode == MODE_CONSENSUS && has_lost_all(sim, node)) {

@@ -243,8 +243,9 @@ START_TEST(the_best_replica_wins_although_classic_voters_have_slow_disks)
     for (unsigned shard = 1; shard < 3; shard++)
         sim_set_disk(sim, PRIMARY(shard), false, 250 * (1 + _i % 5));
     sim_crash(sim, PRIMARY(0));
-    expect_within(sim, sim_may_write(sim, best) || sim_may_write(sim, other), 30000);
+    expect_within(sim, sim_may_write(sim, best) || sim_may_write(sim, other), 10000);
     expect_throughout(sim, !sim_is_primary(sim, other), 10000);
+    expect_reached("candidate-awaits-slow-voters");
     sim_destroy(sim);
 }
 END_TEST
