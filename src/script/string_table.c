@@ -18,9 +18,9 @@
 #define NAME_SIZE_MAX 127
 /* The mask of the two "white" bits of Lua's garbage collector. They mark dead objects in alternate
  * cycles. */
-#define WHITES           3
-#define SWEEPING_STRINGS 2 /* the phase in which Lua's garbage collector sweeps the string table   \
-                            */
+#define WHITES 3
+/* The phase in which Lua's garbage collector sweeps the string table. */
+#define SWEEPING_STRINGS 2
 
 /* Lua's internal allocation: it counts the bytes for the collector, and raises an error on failure.
  */

@@ -40,10 +40,10 @@
  * them. */
 #define RELAY_PAUSE_MS 200
 /* How long an operator's command waits for answers from the connected members. */
-#define MEMBERS_MS            1000
-#define FOUNDING_PAUSE_MAX_MS 10000 /* the longest pause between attempts to start consensus mode  \
-                                     */
-#define DEAD_MS 600000              /* a node failed for this long is not expected back */
+#define MEMBERS_MS 1000
+/* The longest pause between attempts to start consensus mode. */
+#define FOUNDING_PAUSE_MAX_MS 10000
+#define DEAD_MS               600000 /* a node failed for this long is not expected back */
 
 #define REFUSE(answer, ...) (order_refuse(answer, __VA_ARGS__), ORDER_IS_DONE)
 

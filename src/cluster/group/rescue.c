@@ -9,10 +9,10 @@
  *
  * - No earlier voters can commit or grant any more, whichever they are: all are gone or closed.
  * - Every commit that a remaining node has acted on is in the candidate's value. So a primary that
- *   remains keeps its tenure: it would know of a successor that has served, or that one is gone
- *   with all that followed it.
+ *   remains keeps its tenure: a successor that has served is either in that value, or is gone with
+ *   all its replicas.
  * - Of two rescues, the later one begins from the value of the earlier, unless only gone nodes have
- *   that.
+ *   that value.
  *
  * A vote is never taken back. If the group turns out to work after all, the closed member asks all
  * others to vote, and that rescue opens it again. */

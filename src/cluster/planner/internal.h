@@ -13,9 +13,8 @@
 #include "base/memory.h"
 #include "cluster/planner/planner.h"
 
-#define ID_OF(member)                                                                              \
-    ((member)->entry->identity.node.hex) /* the node id, to print with "%.40s"                     \
-                                          */
+/* The node id, to print with "%.40s". */
+#define ID_OF(member) ((member)->entry->identity.node.hex)
 
 struct census_shard;
 

@@ -29,9 +29,8 @@ struct acl_words {
     uint32_t capacity;
 };
 
-#define ACL_WORD_PRESENT                                                                           \
-    1 /* the flag for ACL word lists that record only that a word is present                       \
-       */
+/* The flag for ACL word lists that record only that a word is present. */
+#define ACL_WORD_PRESENT 1
 
 static inline struct bytes acl_word_at(const struct acl_words *words, uint32_t index)
 {

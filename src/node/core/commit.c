@@ -41,8 +41,8 @@ struct commit {
     enum config_fsync policy;
     time_ms failed_since_ms; /* since when AOF writes fail; TIME_NEVER: they succeed */
     int64_t synced_offset;   /* the replication offset synced in the AOF; -1: none */
-    /* The replication offset at the last unsynced AOF record that is not sent to replicas; -1:
-     * there is no such record. */
+    /* Some AOF records are never replicated. This was the replication offset when the last of them
+     * was written, or is -1 if none awaits an fsync. */
     int64_t local_record_offset;
 
     uint64_t last_always_write; /* the number of the last write made under `appendfsync always` */

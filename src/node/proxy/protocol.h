@@ -142,7 +142,7 @@ static inline bool frame_is(struct bytes reply)
 
 void frame_write(const struct hop_frame *frame, struct output *into);
 void frame_append(const struct hop_frame *frame, struct buffer *into);
-/* `reply` is one whole RESP value. Returns false if the frame is malformed. */
+/* Parses `reply`, one whole RESP value, into `frame`. Returns false if the reply is malformed. */
 bool frame_read(struct bytes reply, struct hop_frame *frame);
 
 /* A message that a subscription link brings. All of it is borrowed. */

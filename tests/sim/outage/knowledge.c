@@ -127,8 +127,8 @@ static void note_crash(struct outage *outage, struct outage_node *node, enum out
         if (!is_surely_too_old(outage, node->counted_ms[who])) node->counted_ms[who] = 0;
 }
 
-/* Records how an action on a node changes what the voters can know. Call this before performing the
- * action. */
+/* Records how an action on a node changes what the voters can know about its absence and the age of
+ * its data. Call this before performing the action. */
 void knowledge_note_action(struct outage *outage, struct outage_node *node,
                            enum outage_action action)
 {
