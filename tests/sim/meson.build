@@ -202,7 +202,7 @@ pinned_seeds = [
   # A successor crashes before its first write. Its predecessor has more, and a third node loads.
   [[], '100000235', 'replica-has-more-of-predecessor'],
   # The leader is wiped after one voter has accepted a proposal whose voters have no majority left.
-  [[], '101001875', 'vanished-leader-is-trusted'],
+  [[], '101001875', 'leader-has-lost-address'],
   # SETSLOT NODE waits for the owner when consensus mode ends.
   [['--consensus'], '22482733', 'setslot-outlives-group'],
   # A wiped member has met a spare, and nobody else.

@@ -94,7 +94,7 @@ enum group_flag {
      * committed. */
     GROUP_IS_APPLICANT = 1 << 7,
     GROUP_IS_REPLICA = 1 << 8,
-    GROUP_HAS_LEADER = 1 << 9, /* the sender is a voter, and knows a consensus leader it trusts */
+    GROUP_HAS_LEADER = 1 << 9, /* the sender is a voter, and hears the consensus leader */
     /* The node hears a peer that lacks consensus mode: Valkey or an older Eir. */
     GROUP_KNOWS_INCAPABLE = 1 << 10,
     GROUP_IS_RESETTING = 1 << 11, /* the node's CLUSTER RESET waits until it is no longer a voter */

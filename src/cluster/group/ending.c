@@ -85,9 +85,7 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
     const struct metadata *committed = group->committed.metadata;
     bool is_leader = consensus_view(group->core).is_leader ||
                      (committed != NULL && node_id_equal(&committed->leader, &cluster->me->id));
-    /* Voters also go on reporting a leader that is gone for good, until they elect another. */
-    bool is_leader_gone = committed != NULL && has_vanished(cluster, &committed->leader);
-    bool trusts_others = !is_leader && !is_leader_gone && !group_is_closed(cluster);
+    bool trusts_others = !is_leader && !group_is_closed(cluster);
     /* If this node has no metadata, all known nodes count as members, because any of them may be a
      * voter, even a failed one. */
     bool knows_members = group_metadata(cluster) != NULL && group->standing == STANDING_IN;
@@ -111,8 +109,6 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
                           is_leader && !consensus_view(group->core).is_leader &&
                               (its->status.flags & GROUP_HAS_LEADER) &&
                               cluster->now_ms - since_ms >= group_silence_ms(cluster));
-            COVERAGE_MARK("vanished-leader-is-trusted",
-                          is_leader_gone && (its->status.flags & GROUP_HAS_LEADER));
             outlook.has_hope |= trusts_others && (its->status.flags & GROUP_HAS_LEADER) != 0;
             outlook.is_off |= its->status.standing == STANDING_OFF;
             outlook.has_any_value |= its->version > 0;

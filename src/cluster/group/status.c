@@ -133,9 +133,10 @@ static bool has_leader(const struct cluster *cluster)
     const struct voter_identity *leader = consensus_view(group->core).leader;
     const struct peer *peer = leader != NULL ? group_find_voter(cluster, leader) : NULL;
     COVERAGE_MARK("leader-was-downgraded", peer != NULL && group_peer_is_incapable(cluster, peer));
-    /* Ignore a leader that was downgraded to a server without consensus mode: the consensus core
-     * remembers it until another is elected. */
-    return peer != NULL && !group_peer_is_incapable(cluster, peer);
+    COVERAGE_MARK("leader-has-lost-address", peer != NULL && (peer->flags & NODE_NOADDR));
+    /* The consensus core remembers a leader until another is elected, even a leader that is gone
+     * for good. Nodes that were told of that leader would wait for it, and begin no rescue. */
+    return !group_peer_is_silent(cluster, peer);
 }
 
 /* Whether this node has a cluster-member-name, but is not a member and holds no data. A node that
