@@ -181,8 +181,9 @@ void json_propagate_root(struct json_request *request, struct bytes text)
 
 /* ---- Writes of valkey-json ---- */
 
-/* Whether valkey-json may have written to `values` differently than Eir would: it misreads a member
- * name on the path to one of them, or one value contains another although `may_nest` is false. */
+/* Whether a JSON write to the selected `values` may have another result in Valkey's JSON module
+ * than in Eir. That is so if the path to a value has a member name that the module misreads. Unless
+ * `may_nest` is set, it is also so if one selected value contains another. */
 static bool are_unclear(const struct json_request *request, const struct json_values *values,
                         bool may_nest)
 {

@@ -174,7 +174,8 @@ bool script_prepare(struct interpreter *interpreter, lua_CFunction work, void *c
 struct load_request {
     const struct bytes *codes;
     size_t count;
-    /* LIBRARIES_LOAD is like LIBRARIES_APPEND, but checks the name before it compiles the code. */
+    /* What happens to the libraries that are loaded already. LIBRARIES_LOAD and LIBRARIES_APPEND
+     * both refuse a name that is taken, but LIBRARIES_LOAD does so before it compiles the code. */
     enum library_action policy;
     /* The libraries were already loaded successfully once: by a primary, or by this node before a
      * restart. */

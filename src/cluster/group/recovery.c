@@ -349,9 +349,10 @@ static void note_early_takeover(struct cluster *cluster, const struct peer *prim
     recovery->given_up_count = 1;
 }
 
-/* Notes that this replica's promotion would lose data if it lacks writes that its failed primary
- * has announced on the bus. The recovery rules do not show that if the replica still hears a
- * primary that the voters cannot reach. */
+/* Notes that this replica's promotion may lose data if the replica has not reached the offset that
+ * its failed primary announced on the bus. The recovery rules do not show that if the replica still
+ * hears a primary that the voters cannot reach. The missing bytes may be mere PINGs, but only the
+ * primary knows that. */
 static void note_known_lag(struct cluster *cluster, const struct peer *primary)
 {
     struct recovery *recovery = &cluster->group->recovery;

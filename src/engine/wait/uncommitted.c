@@ -285,9 +285,8 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
 bool session_depends_on(const struct engine *engine, const struct session *session,
                         enum dependency dependency)
 {
-    /* DEPENDS_ON_EXPIRED is not supported here. This function checks only the latest point in the
-     * replication stream (barrier) that the session's withheld replies wait for, which cannot show
-     * whether any single reply has expired. */
+    /* Callers may not ask whether a withheld reply has timed out. That is a fact about a single
+     * reply, and this function looks only at a summary of all the session's withheld replies. */
     ensure(dependency != DEPENDS_ON_EXPIRED);
     const struct uncommitted_replies *replies = session->uncommitted;
     if (replies == NULL) return false;

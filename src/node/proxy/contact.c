@@ -130,8 +130,9 @@ static void follow_bus(struct node *node, struct proxy_peer *peer, size_t index,
     }
     peer->is_silent_on_bus = is_silent;
     if (is_silent && peer->heard_ms <= since_ms) proxy_peer_note_question(peer, since_ms);
-    /* If the member has sent bytes to the proxy since it fell silent on the bus, it counts as
-     * silent only from now. Its next byte on a proxy connection ends the silence. */
+    /* A node that does not answer on the cluster bus may still answer the proxy's requests. If it
+     * has done so, the proxy's timeout for that node starts only now, and its next reply cancels
+     * that timeout. */
     if (is_silent) proxy_peer_note_question(peer, node->clock.now_ms);
 }
 

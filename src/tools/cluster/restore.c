@@ -1,9 +1,11 @@
-/* The subcommand restore, a two-phase commit over the primaries:
+/* `eir-cli --cluster restore`, which loads a backup by a two-phase commit over the primaries.
  *
- *   measure;   close all, flush all, load all, seal all, wait for their copies;   open all, wait
+ * After checking that the backup fits, the first phase closes all primaries to clients, flushes and
+ * loads them, marks them as loaded ("seals" them), and waits until the data are replicated. The
+ * second phase opens the primaries to clients again.
  *
- * Until the first one is opened no client has seen a key, and a later run starts over. From then on
- * clients may have written, so a later run only opens the rest (base/restore_mark.h). */
+ * Until the first primary is opened no client has seen a key, so a later run starts over. From then
+ * on clients may have written, so a later run only opens the rest (base/restore_mark.h). */
 #include "base/memory.h"
 #include "base/number.h"
 #include "tools/cluster/check.h"
