@@ -670,7 +670,7 @@ START_TEST(a_zone_that_returns_has_its_share_of_the_votes_at_once)
 }
 END_TEST
 
-/* A new voter must replace the dead one of three voters in a single step. Adding it as a fourth
+/* The dead one of three voters must be removed before its replacement is added. A fourth voter
  * would raise the quorum to three, and that proposal could not be withdrawn if the new voter died
  * too. */
 START_TEST(a_new_voter_that_dies_while_it_replaces_a_dead_one_stops_nothing)
