@@ -432,12 +432,11 @@ static bool prolong_attempt(struct cluster *cluster)
     if (count < quorum || count - owing >= quorum) return false;
     election->has_slow_voters |= count - stalled < quorum;
     if (!election->has_slow_voters) return false;
-    if (cluster->now_ms - election->asked_ms >= vote_classic_ms(cluster)) return false;
+    if (cluster->now_ms - election->asked_ms >= cluster->options.node_timeout_ms) return false;
     /* A replica with less data must not outwait one with more. */
     if (election->kind == ELECTION_FAILURE && my_rank(cluster) > 0) return false;
     COVERAGE_MARK("candidate-awaits-slow-voters", true);
     election->due_ms = MIN(cluster->now_ms + ATTEMPT_MS, election->until_ms);
-    cluster->shown.votes_due_ms = election->due_ms;
     cluster_deadline_set(cluster, DEADLINE_ELECTION, election->due_ms);
     /* The other replicas wait for their turn anew at each request (yield_to). */
     PEERS_EACH(cluster, peer)

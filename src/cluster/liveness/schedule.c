@@ -64,9 +64,6 @@ static time_ms stuck_due_ms(const struct cluster *cluster, const struct peer *pe
         return peer->outbound->created_ms + CONNECT_MS;
     time_ms half_ms = half_timeout_ms(cluster);
     time_ms silent_ms = MAX(peer->ping_sent_ms, peer->outbound->received_ms) + half_ms;
-    /* A candidate keeps its links while the voters save their votes. On a new link it would have to
-     * ask again, which voids those votes. */
-    if (peer_is_voter(peer)) silent_ms = MAX(silent_ms, cluster->shown.votes_due_ms);
     return MAX(silent_ms, peer->outbound->created_ms + cluster->options.node_timeout_ms) + 1;
 }
 

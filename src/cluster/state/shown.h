@@ -3,14 +3,11 @@
 #ifndef EIR_CLUSTER_STATE_SHOWN_H
 #define EIR_CLUSTER_STATE_SHOWN_H
 
-#include "base/units.h"
 #include <stdbool.h>
 
 struct shown {
     bool is_candidate; /* this node has asked for votes, and its election is open (election.c) */
     bool is_paused;    /* writes are paused for a planned failover; set by manual.c */
-    /* Until when this candidate keeps its election open for voters with slow disks (election.c). */
-    time_ms votes_due_ms;
 
     /* The restart check (lineage.c) sets the following fields. */
     bool is_data_checked; /* the loaded data were compared with what nodes.conf says about them */

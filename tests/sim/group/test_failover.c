@@ -250,38 +250,6 @@ START_TEST(the_best_replica_wins_although_classic_voters_have_slow_disks)
 }
 END_TEST
 
-/* A classic voter needs so long to save a vote that its links seem stuck. The candidate notices the
- * slow voter in its first attempt, and must not begin a third until the voter has had the time for
- * both saves: every request voids the earlier votes, and queues another save. */
-START_TEST(a_classic_election_ends_although_a_vote_takes_half_a_node_timeout)
-{
-    struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 3,
-                                                               .replicas = 2,
-                                                               .node_timeout_ms = 4000,
-                                                               .silence_timeout_ms = 2000,
-                                                               .serves_partly = true,
-                                                               .seed = (uint64_t)_i });
-    all_say(sim, CONSENSUS_NO);
-    wait_for(sim, sim_is_classic, 20000, PRIMARY(0));
-    sim_run(sim, 20000);
-    const sim_who best = REPLICA(0, _i % 2), other = REPLICA(0, 1 - _i % 2);
-    sim_node(sim, other)->group.gets_no_writes = true;
-    sim_run(sim, 500);
-    time_ms save_ms = 2100 + 150 * (_i % 3);
-    sim_set_disk(sim, PRIMARY(1), false, _i % 4 < 2 ? 500 : save_ms);
-    sim_set_disk(sim, PRIMARY(2), false, save_ms);
-    struct cluster_status before, after;
-    sim_status(sim, best, &before);
-    sim_crash(sim, PRIMARY(0));
-    sim_run(sim, 2 * save_ms);
-    sim_status(sim, best, &after);
-    ck_assert_uint_le(after.current_epoch, before.current_epoch + 2);
-    expect_within(sim, sim_may_write(sim, best), 15000);
-    expect_throughout(sim, !sim_is_primary(sim, other), 10000);
-    sim_destroy(sim);
-}
-END_TEST
-
 static const struct sim_options small_shapes[] = {
     { .primaries = 1, .replicas = 1, .witnesses = 1 },
     { .primaries = 1, .replicas = 2 },
@@ -811,8 +779,6 @@ int main(void)
         tcase, a_replica_that_still_hears_its_failed_primary_reports_a_loss_if_it_lags, 1, 13);
     tcase_add_loop_test(tcase, the_best_replica_wins_although_classic_voters_have_slow_disks, 1,
                         31);
-    tcase_add_loop_test(tcase, a_classic_election_ends_although_a_vote_takes_half_a_node_timeout, 1,
-                        25);
     tcase_add_test(tcase, a_classic_primary_whose_disk_fails_still_stops);
     return run_stories(tcase, "group failover");
 }
