@@ -268,8 +268,6 @@ pinned_seeds = [
   [[], '79607734', 'mute-primaries-leave-no-majority'],
   # CLUSTER BUMPEPOCH reaches a replica that waits for its votes.
   [[], '80111702', 'candidate-bumps-epoch'],
-  # A long command ends, and an old report of a failure is read before the answer to a PING.
-  [[], '80200217', 'busy-node-misses-timeout'],
   # A replica starts while a node that is down still has its primary's address.
   [[], '80300115', 'primary-regains-its-address'],
   # The target of a move is replaced by Valkey in the moment of the commit.

@@ -288,6 +288,29 @@ START_TEST(a_primary_counts_as_replaced_although_another_shard_has_no_successor)
 }
 END_TEST
 
+/* A node sends a PING, and then runs a command that lasts several node timeouts. It reads the
+ * answer only just after its timers have run, and must not suspect its healthy peer meanwhile. */
+START_TEST(a_node_suspects_nobody_whose_answer_it_was_too_busy_to_read)
+{
+    struct sim *sim = healthy_world(3, 1, _i);
+    /* With heartbeats, the voters do not replace a primary that is merely busy. */
+    for (unsigned who = 0; who < sim_node_count(sim); who++) sim_set_silence(sim, who, 1000);
+    sim_run(sim, 5000);
+    const sim_who busy = REPLICA(0, 0);
+    const struct peer *peer = peers_find(sim_core(sim, busy), &sim_node(sim, PRIMARY(1))->id);
+    /* The peer is busy for 10 ms longer, so that its answer comes after the overdue timers. */
+    time_ms busy_ms = 4 * sim->options.node_timeout_ms;
+    time_us began_us = sim->now_us;
+    sim_keep_busy(sim, PRIMARY(1), busy_ms + 10);
+    expect_within(sim, peer->ping_sent_ms != 0, sim->options.node_timeout_ms);
+    sim_keep_busy(sim, busy, busy_ms - (sim->now_us - began_us) / MS);
+    sim_run(sim, 2 * busy_ms);
+    expect_reached("busy-node-misses-timeout");
+    ck_assert_msg(strstr(sim_trace(sim, busy), "FAIL") == NULL, "%s", sim_trace(sim, busy));
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
 /* This scenario uses history_run, the runner of random simulations, because only its checks
  * tolerate the consequences of CLUSTER FORGET. */
 START_TEST(a_forgotten_replica_may_sync_from_a_primary_that_came_back_empty)
@@ -331,5 +354,6 @@ int main(void)
     tcase_add_loop_test(tcase, replicas_that_were_blocked_stand_by_rank_again, 0, 2);
     tcase_add_test(tcase,
                    a_replica_gets_no_votes_against_a_new_primary_that_only_it_takes_for_failed);
+    tcase_add_loop_test(tcase, a_node_suspects_nobody_whose_answer_it_was_too_busy_to_read, 1, 4);
     return run_stories(tcase, "regressions");
 }
