@@ -277,7 +277,9 @@ static void reply_verdict(struct call *call, const struct acl_user *user,
 
 static void run_dryrun(struct call *call)
 {
-    call_hide_from(call, 4); /* the tested command does not run, so it cannot redact its secrets */
+    /* Keep the arguments of the command that ACL DRYRUN tests out of the logs. A command hides its
+     * own passwords only when it runs, and this one does not run. */
+    call_hide_from(call, 4);
     const struct acl_user *user = acl_users_find(users_of(call), call_arg(call, 2));
     const struct command_entry *entry =
         command_table_find(acl_terms_of(call->engine).table, call_arg(call, 3));
@@ -348,7 +350,8 @@ static void run_log(struct call *call)
     }
 }
 
-/* Uses only the kernel's entropy. The node's own generator is unsafe: its ids reveal its state. */
+/* ACL GENPASS takes its random bits only from the kernel. The node's own random generator is
+ * predictable, because the ids that it generates reveal its state. */
 static void run_genpass(struct call *call)
 {
     int64_t bits = 256;

@@ -23,8 +23,8 @@ static const struct config_address *address_of(const struct call *call)
     return address;
 }
 
-/* The announced node id is a digest of the announced address, so that all nodes behind it give the
- * same id. */
+/* With proxy-announce, clients see the cluster as one node at that address. Returns that node's id.
+ * It is a digest of the address, so that all real nodes report the same id. */
 static struct node_id announced_id(const struct call *call)
 {
     _Static_assert(2 * SHA1_SIZE == NODE_ID_SIZE, "an id is a SHA-1 in hex");
@@ -39,9 +39,10 @@ static struct node_id announced_id(const struct call *call)
     return id;
 }
 
-/* Describes the announced address as a primary. A host name also stands in place of the IP address,
- * which this node does not know. The single announced port is for plain text, for TLS or for both,
- * as proxy-port is. */
+/* Builds the primary that cluster clients are shown for the announced address of proxy-port. If
+ * that address is a host name, the name fills the IP field too, since this node does not know the
+ * IP. The one announced port is shown as the plain port, the TLS port or both, according to what
+ * proxy-port accepts. */
 static struct cluster_peer_view announced_primary(const struct call *call)
 {
     const struct config *config = node_of(call)->config;
@@ -89,7 +90,8 @@ void cluster_run_nodes(struct call *call)
     struct node_id id = announced_id(call);
     struct buffer text = { 0 };
     buffer_append(&text, bytes_of(id.hex, NODE_ID_SIZE));
-    /* The announced node shows bus port 0, because the proxy's address has no cluster bus. */
+    /* With proxy-announce, CLUSTER NODES lists a single node, at the proxy's address. Its bus port
+     * is 0, because that address has no cluster bus. */
     buffer_printf(&text, " %s:%u@0", address->host, (unsigned)address->port);
     if (address->is_name) buffer_printf(&text, ",%s", address->host);
     buffer_printf(&text, " myself,master - 0 0 %d connected 0-%d\n", EPOCH, SLOT_COUNT - 1);

@@ -19,7 +19,8 @@ static const struct {
     [MODE_CONSENSUS] = { "consensus", "on" },
 };
 
-/* `index` is -1 for a voter whose address is not known. */
+/* Adds a description of one voter to the reply. `index` is its position among the known nodes, or
+ * -1 if its address is not known. */
 static void reply_voter(struct call *call, const struct node_id *id, ptrdiff_t index,
                         bool is_reachable)
 {
@@ -112,8 +113,8 @@ static void info_own_shard(const struct node *node, struct info_sink *sink)
                 "Only on a primary with slots: its replicas that are up and could take over") },
     };
     /* clang-format on */
-    /* Omit eir_successors on a node without slots: it needs no successor, so an alert on the value
-     * 0 must not fire for it. */
+    /* eir_successors counts the replicas that could take over, and operators may alert when it is
+     * 0. Omit it on a node without slots, which needs no such replica. */
     info_add(sink, rows, slots > 0 ? 2 : 1);
 }
 

@@ -362,8 +362,9 @@ static void refuse_subcommand(struct call *call)
     reply_syntax_error(call);
 }
 
-/* A Valkey primary forwards every subcommand of its source to its replicas, which ignore most. CAPA
- * gets no reply, unless it is in a transaction or a script. */
+/* Runs CLUSTER SYNCSLOTS. A Valkey primary that imports slots forwards every subcommand from the
+ * migration's source to its own replicas, which ignore most of them. The subcommand CAPA gets no
+ * reply, except in a transaction or a script. */
 void cluster_syncslots(struct call *call)
 {
     bool is_alone =

@@ -86,8 +86,9 @@ static bool collect_slots(struct call *call, bool is_range, struct slot_set *slo
     return true;
 }
 
-/* With cluster-sync-copies, a slot that has keys cannot be given up: another primary could then add
- * the slot, and serve it without the confirmed writes. */
+/* With cluster-sync-copies, refuses to unassign a slot in which this node has keys. Another primary
+ * could then take the slot with ADDSLOTS and serve it empty, which would lose acknowledged
+ * synchronous writes. */
 static bool refuses_to_give_up(struct call *call, const struct slot_set *slots)
 {
     const struct node *node = node_of(call);

@@ -10,7 +10,7 @@ struct cluster_order order_of(const struct call *call, enum cluster_order_type t
 /* Gives an order to the cluster core. Returns true if it was carried out; the caller then replies.
  * Returns false if the core has refused it, or the reply waits for a commit. */
 bool try_order(struct call *call, struct cluster_order *order, struct cluster_answer *answer);
-/* Gives an order to the cluster core, and sees to the client's reply in every case. */
+/* Gives an order to the cluster core. Unlike try_order, it also sends the reply on success. */
 void give_order(struct call *call, struct cluster_order *order);
 /* Gives the cluster core an order for the slots that the command lists from argument 2 on: single
  * slots, or with `is_range` pairs of a first and a last slot. */

@@ -229,9 +229,10 @@ static void print_eir_fields(const struct node *node, const struct cluster_statu
         [GUARANTEE_CLASSIC] = "classic",
         [GUARANTEE_NONE] = "none",
     };
-    /* With five or more voters in classic mode, a voter that does not know of its own replacement
-     * can keep a primary's lease alive. So the write guarantee is then reported as "classic": a
-     * replaced primary may go on writing. */
+    /* Leases normally guarantee that a primary stops writing before it is replaced. In classic mode
+     * with five or more voters they do not: a voter that has itself been replaced, and does not
+     * know it, can keep renewing the primary's lease. So report the weaker write guarantee
+     * "classic" in that case. */
     bool has_gap = status->guarantee == GUARANTEE_LEASE && status->has_classic_voters &&
                    status->size >= 5;
     const char *guarantee = guarantee_names[has_gap ? GUARANTEE_CLASSIC : status->guarantee];

@@ -14,7 +14,8 @@ static void print_certificate(const struct node *node, struct info_sink *sink,
         { "ca", "tls_ca_cert_serial", "tls_ca_cert_expires_in_seconds" },
     };
     bool is_there = one->serial[0] != 0;
-    /* An unused certificate gets no metric, or an alert on "expires within a week" would fire. */
+    /* A certificate that is not loaded gets no metric. Its time to expiry would be 0, which would
+     * trigger alerts about expiring certificates. */
     if (!is_there && sink->page != NULL) return;
     const struct info_row rows[] = {
         { names[use].serial, TEXT(is_there ? one->serial : "none") },

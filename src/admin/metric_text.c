@@ -54,8 +54,8 @@ struct metric_page *metric_page_create(void)
 {
     struct metric_page *page = memory_alloc_zero(sizeof(*page));
     buffer_reserve(&page->samples, SAMPLES_RESERVED);
-    /* Count the metrics page's buffer as memory of replies, which causes no eviction. The memory
-     * figures on this page must show the buffer as such. */
+    /* Account for the /metrics buffer as reply memory, for which no keys are evicted. Do it now, so
+     * that the memory figures in this very response already count it that way. */
     memory_waits(MEMORY_REPLIES, (int64_t)SAMPLES_RESERVED);
     return page;
 }

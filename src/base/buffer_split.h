@@ -1,5 +1,5 @@
-/* Giving a long request at the start of a buffer a block of its own, which a stored string can then
- * take over (string_adopt). */
+/* Splits a buffer so that a long request at its start gets its own allocation. A stored string can
+ * then take over that allocation instead of copying from it (string_adopt). */
 #ifndef EIR_BASE_BUFFER_SPLIT_H
 #define EIR_BASE_BUFFER_SPLIT_H
 
@@ -12,8 +12,8 @@
  * saved. */
 #define BUFFER_SPLIT_MIN ((size_t)(8 * MIB))
 
-/* Moves the first `size` bytes into the empty buffer `front`, which takes over the block, cut to
- * fit. The remaining bytes are copied. Pointers into either part become invalid. */
+/* Moves the first `size` bytes into the empty buffer `front`, which takes over the allocation and
+ * shrinks it. The rest is copied, and stays in `buffer`. Pointers into both become invalid. */
 static inline void buffer_split(struct buffer *buffer, size_t size, struct buffer *front)
 {
     ensure(size > 0 && size <= buffer->size);

@@ -1,5 +1,5 @@
-/* The Valkey and Redis versions that Eir reports to clients, nodes and tools, and writes to files.
- * They select features by these numbers (docs/internals/design.md, 1). */
+/* The Valkey and Redis versions that Eir reports, and writes to files. Clients, nodes and tools
+ * decide by these numbers which features to use (docs/internals/design.md, 1). */
 #ifndef EIR_BASE_COMPATIBLE_H
 #define EIR_BASE_COMPATIBLE_H
 

@@ -64,8 +64,8 @@ static bool range_parse(struct bytes text, struct database_set *set)
 
 bool database_set_parse(struct bytes text, struct database_set *set)
 {
-    /* Listing every database takes at most five bytes each, for the number and a comma. Refusing a
-     * longer text bounds the work that repeated ranges can cause. */
+    /* Limit the text's length, so that repeated ranges cannot make parsing slow. The limit still
+     * allows listing every database, at five bytes for each number and its comma. */
     if (text.size > 5 * DATABASE_SET_LIMIT) return false;
     struct database_set parsed = { 0 };
     struct bytes part;

@@ -5,8 +5,8 @@
 #include "base/buffer.h"
 #include "base/err.h"
 
-/* Database numbers in a set are below this limit. Some work of a node is done for every database
- * and every slot, so the limit is lower than the number of slots. */
+/* Database numbers in a set are below this limit. It is lower than the number of slots, because
+ * some of a node's work grows with the number of databases times the number of slots. */
 #define DATABASE_SET_LIMIT 1024
 
 /* A set of databases is a plain value; all zero is the empty set. */
@@ -40,7 +40,7 @@ void database_set_print(const struct database_set *set, struct buffer *into);
 /* The slot of all keys of a pinned database: its number with the 14 bits reversed. Neighbouring
  * databases are thus far apart, and fall on different shards. */
 uint32_t pinned_slot(uint32_t db);
-/* Returns the only database that can be pinned to a slot: the inverse of pinned_slot. */
+/* The inverse of pinned_slot: returns the database that, if pinned, has all its keys in `slot`. */
 static inline uint32_t pinned_database_of(uint32_t slot)
 {
     return pinned_slot(slot);
@@ -48,7 +48,7 @@ static inline uint32_t pinned_database_of(uint32_t slot)
 
 enum database_kind { DATABASE_ABSENT, DATABASE_ORDINARY, DATABASE_PINNED };
 
-/* Which databases a node has: those that are pinned, and all others below `count`. */
+/* Which databases a node has: numbers below `count`, and the pinned (single-slot) databases. */
 struct database_layout {
     uint32_t count;
     struct database_set pinned;

@@ -52,7 +52,7 @@ static enum err write_in_place(struct disk *disk, const char *name, struct bytes
 {
     const char *slash = strrchr(name, '/');
     enum err err = copy_write(disk, name, NULL, content, spare);
-    /* If the file's directory is not writable, use the working directory. */
+    /* If the safety copy cannot be written next to the file, write it to the working directory. */
     if (err && slash != NULL) err = copy_write(disk, slash + 1, NULL, content, spare);
     if (err) return err;
 
@@ -85,8 +85,9 @@ enum err disk_rewrite(struct disk *disk, const char *name, struct bytes content)
     bool has_other_owner = err == ERR_PERMISSION;
     if (err == ERR_BUSY || err == ERR_READ_ONLY || has_other_owner)
         err = write_in_place(disk, name, content, &copy);
-    /* The file is root's and read-only, but the directory is writable. Replace the file, which
-     * changes its owner, as Valkey does. */
+    /* This process may neither write the file nor give a new file the same owner, as with a
+     * read-only file of root in a writable directory. As a last resort, replace the file and let
+     * its owner change, as Valkey does. */
     if (err == ERR_PERMISSION && has_other_owner) err = replace(disk, name, NULL, content, &copy);
     buffer_fini(&copy);
     return err;

@@ -201,7 +201,8 @@ static void print_placeholder(struct event_line *line, struct bytes word, const 
     else if (bytes_is_word(word, "s"))
         buffer_append_text(text, line->last_number == 1 ? "" : "s");
     else
-        /* No event's text has an unknown placeholder: the unit test prints every kind of event. */
+        /* An unknown placeholder in an event's text is a bug. The unit test would find it, because
+         * it prints every kind of event. */
         ensure_unreachable();
 }
 

@@ -45,7 +45,7 @@ struct event_slots {
  * Texts are borrowed, except in a result of event_copy. */
 struct event {
     enum event_kind kind;
-    struct event_node node;  /* the node that the event is about, unless the local one */
+    struct event_node node;  /* the node that the event is about; unset if that is this node */
     struct event_node other; /* a second node involved, such as the reporting or replaced node */
     struct event_slots slots;
     uint64_t epoch;

@@ -75,9 +75,9 @@ static char *slots_text(const struct event_slots *slots)
     return buffer_take(&text, &size);
 }
 
-/* Two quoted errors need no redaction, because they cannot hold a user's data: a slot migration's
- * handshake has only ids and numbers for an ERR to repeat, and NOMASTERLINK describes the primary's
- * state. */
+/* Whether an event's cause quotes one of two error replies that cannot hold user data, and so need
+ * no redaction. An ERR in a slot migration's handshake can only repeat ids and numbers.
+ * NOMASTERLINK only describes the primary's state. */
 static bool quotes_public_error(const char *cause)
 {
     struct bytes text = bytes_text(cause);

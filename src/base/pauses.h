@@ -28,8 +28,8 @@ struct pauses {
 
 void pauses_on_turn(struct pauses *pauses, time_ms now_ms);
 
-/* Returns how long the event loop ran between `from_ms` and `until_ms`. A pause that no turn has
- * followed yet is left out too. If `pauses` is NULL, all of the time counts. */
+/* Returns the time from `from_ms` to `until_ms` minus the pauses of the event loop, including a
+ * pause since its last turn. If `pauses` is NULL, nothing is subtracted. */
 time_ms pauses_running_ms(const struct pauses *pauses, time_ms from_ms, time_ms until_ms);
 
 #endif

@@ -22,7 +22,7 @@ enum restore_stage {
     RESTORE_OPEN,
 };
 
-/* A zeroed struct means that the shard has no restore mark. */
+/* How far a restore of a backup has come in one shard. All zero: no restore is recorded. */
 struct restore_mark {
     enum restore_stage stage;
     int64_t run;    /* the id that the restoring tool chose for this attempt; not negative */

@@ -178,8 +178,9 @@ AVX2 static INLINE uint8_t least_of(const uint8_t *block)
     return value;
 }
 
-/* The registers of a HyperLogLog lie close together, and each higher value is half as frequent. So
- * the eight lowest values of a block are counted in vectors, and the few others one by one. */
+/* Adds a block of HyperLogLog registers to the histogram of their values. Almost all values are
+ * near the block's minimum, since each higher value is half as frequent. So the eight values from
+ * the minimum up are counted with vector instructions, and the few others one by one. */
 AVX2 static INLINE void count_block(const uint8_t *block, uint32_t *histogram)
 {
     enum { VALUES = 8 };

@@ -95,8 +95,9 @@ static void sextets_pack(uint8_t *packed, const uint8_t *unpacked, size_t count)
 /* The histogram is counted in blocks, because an 8-bit lane overflows after 255 vectors. */
 #define BLOCK_SIZE (128 * LANES)
 
-/* As in simd_avx2.c, the lowest values of a block are counted in vectors. NEON has twice the
- * registers, but no cheap way to find single lanes, so it counts twice as many values. */
+/* Adds a block's bytes to the histogram. As in simd_avx2.c, only the block's lowest values get
+ * vector counters. NEON uses twice as many counters as AVX2: it has twice the registers, and no
+ * cheap way to find the lanes that hold other values. */
 static void count_block(const uint8_t *block, uint32_t *histogram)
 {
     enum { VALUES = 16 };

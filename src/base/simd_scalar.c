@@ -25,7 +25,8 @@ static inline __attribute__((always_inline)) uint64_t count_words(const uint8_t 
 }
 
 #if defined(__x86_64__)
-/* Baseline x86-64 lacks POPCNT, but processors and hypervisors without AVX2 mostly have it. */
+/* Counts bits with the POPCNT instruction, for machines without AVX2. Most of them have POPCNT, but
+ * baseline x86-64 does not guarantee it, so the caller checks at run time. */
 __attribute__((target("popcnt"))) static uint64_t count_by_popcnt(const uint8_t *bytes, size_t size)
 {
     return count_words(bytes, size);

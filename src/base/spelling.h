@@ -10,8 +10,8 @@ enum { SPELLING_PART = 3, SPELLING_UNLIKE };
  * up to two, or SPELLING_PART if only a part of the name was typed, or SPELLING_UNLIKE. */
 size_t spelling_rank(struct bytes typed, const char *name);
 
-/* The known name that is nearest to a typed word so far; the first wins a tie. The caller sets only
- * `typed`. */
+/* The state of a search for the known name that is nearest to a mistyped word. In a tie the first
+ * name wins. The caller sets only `typed`. */
 struct guess {
     struct bytes typed; /* borrowed; the word that the user typed */
     const char *name;   /* the nearest known name; borrowed; NULL: none was near */

@@ -6,7 +6,7 @@
 
 struct acquaintance {
     bool is_known;  /* the node in question is this node, or a peer that is past its handshake */
-    bool was_found; /* the node has answered at its address, or nodes.conf has named it */
+    bool was_found; /* the node has answered at its address, or was loaded from nodes.conf */
     bool runs_this_eir; /* the node answers at its address, and runs this Eir release or later */
     /* Whether this node opened the bus link, either to the peer being looked up or to whichever
      * node has that peer's address. */

@@ -26,8 +26,9 @@ static bool hears_leader(const struct cluster *cluster)
     return false;
 }
 
-/* Whether this node is a spare while a shard lacks a replica. If the spare were ready before the
- * planner has placed it, a rolling restart would go on, and could stop the shard's only copy. */
+/* Whether this node is a spare while a shard lacks a replica. It must not report ready until the
+ * planner has made it a replica. Otherwise a rolling restart would go on to the next node, which
+ * could be the only one with that shard's data. */
 static bool is_missed_as_replica(const struct cluster *cluster)
 {
     const struct peer *me = cluster->me;
@@ -74,8 +75,8 @@ void cluster_group_view(const struct cluster *cluster, struct group_view *view)
     if (view->has_quorum) view->leader = view->metadata->leader;
     view->term = value->stamp.term;
     view->version = value->stamp.version;
-    /* Without a quorum, the view shows the voters that must return to elect a leader. They may come
-     * from a proposal that was never committed. */
+    /* Without a quorum, show the voters that are needed to elect a leader. That list may differ
+     * from the committed one, because it can come from a proposal that was never committed. */
     const struct voter_config *config =
         view->has_quorum ? &value->config : group_electing_config(cluster);
     view->voter_count = config->count;

@@ -38,8 +38,8 @@ struct group_view {
      * most voters); 0: none. */
     uint64_t rescue_ballot;
     uint64_t recoveries; /* how often shard recovery has promoted this node since it started */
-    /* The version of the paused primary's tenure, if this node's last request for promotion was a
-     * planned failover; otherwise 0. The node then had all writes of that tenure. */
+    /* If this node last asked for promotion in a planned failover: the version that identifies the
+     * old primary's tenure, all of whose writes this node had by then. Otherwise 0. */
     uint64_t paused_tenure;
     /* This node's Raft state (term, vote, accepted and committed metadata) as it is in memory. */
     const struct consensus_store *store;

@@ -28,9 +28,10 @@ static const struct {
      * text, and %s for the lost slots. */
     const char *reason;
     const char *remedy;
-    /* The remedy if the problem ends at a known time; NULL: use `remedy`. */
+    /* The advice to the operator if the problem will end at a known time; NULL: use `remedy`. */
     const char *bounded_remedy;
-    /* The reason to show if the awaited node is the reporting node itself; NULL: use `reason`. */
+    /* The problem's text if the node that reports it is also the node being waited for; NULL: use
+     * `reason`. */
     const char *own_reason;
 } rows[PROBLEM_KIND_COUNT] = {
     /* clang-format off */
@@ -192,23 +193,24 @@ static bool explains_more(const struct health_node *node, const struct health_no
     return memcmp(node->name.id, other->name.id, NODE_ID_SIZE) < 0;
 }
 
-/* Returns the problem of this primary's shard, or PROBLEM_NONE if the primary serves. If the
- * primary is heard, its own report counts: a replica that misses the primary may only be cut
- * off. */
+/* Returns the problem of this primary's shard, or PROBLEM_NONE if the primary serves. While the
+ * primary is reachable, its own health report overrides those of its replicas: a replica that
+ * cannot reach it may itself be cut off. */
 static struct health_problem judge_shard(const struct health_facts *facts, size_t index,
                                          bool is_all_down)
 {
     const struct health_node *primary = &facts->nodes[index];
     enum problem_kind told = kind_reported(primary);
-    /* Ignore a primary's report if it only follows from the whole cluster being down. Every primary
-     * then reports the outage, or that it lacks voters or a lease, which would hide the cause. */
+    /* Ignore a problem that the primary reports if it is only a symptom of a cluster-wide outage.
+     * In an outage every primary reports that the cluster is down, or that it lacks voters or a
+     * lease, and these reports would hide the root cause. */
     bool is_consequence =
         told == PROBLEM_SEES_DOWN
             ? is_all_down
             : facts->lacks_quorum && (told == PROBLEM_CUT_OFF || told == PROBLEM_NO_LEASE);
     const struct health_node *best = problem_kind_refuses(told) && !is_consequence ? primary : NULL;
-    /* Until its health report arrives, a primary that refuses requests looks as if it served. So
-     * the cluster's state must not turn to "ok" yet. */
+    /* A primary whose health report has not arrived yet looks healthy, although it may be refusing
+     * requests. So wait for its report before the cluster's state changes to "ok". */
     bool is_awaited = (primary->contact == CONTACT_UNHEARD && !facts->has_been_ok) ||
                       (primary->is_report_due && !facts->was_ok);
     if (best == NULL && primary->contact == CONTACT_HEARD && !is_awaited)
@@ -295,8 +297,9 @@ static void judge_shards(const struct health_facts *facts, bool is_all_down, str
     }
 }
 
-/* Returns since when even healthy shards refuse requests, or TIME_NEVER if they serve. A primary's
- * crash stops them only when it is marked FAIL, which can be a node timeout later. */
+/* Returns since when the whole cluster, including its healthy shards, refuses requests, or
+ * TIME_NEVER. If full slot coverage is required, one primary's crash has that effect, but only once
+ * it is marked FAIL, which can be a node timeout later. */
 static time_ms find_all_down_ms(const struct health_facts *facts, unsigned unassigned)
 {
     time_ms since_ms = facts->lacks_quorum ? facts->quorum_ms : TIME_NEVER;
@@ -326,8 +329,8 @@ static void judge_slots(const struct health_facts *facts, struct health *health)
     unsigned unassigned = health->slots_refused = SLOT_COUNT - health->slots_assigned;
     if (facts->lacks_quorum)
         add(health, problem_of(PROBLEM_NO_QUORUM, SLOTS_ALL, facts->quorum_ms));
-    /* Do not report "no cluster" for an empty node that lacks a quorum: such a node has found a
-     * cluster, and nobody should form a second one. */
+    /* A node that knows no assigned slots normally reports "no cluster". But if it lacks a quorum,
+     * it has found a cluster, and that report could lead someone to form a second one. */
     if (unassigned == SLOT_COUNT && !facts->lacks_quorum) {
         const struct health_node *me = facts->nodes;
         struct health_problem problem =
@@ -373,9 +376,9 @@ static void judge_risks(const struct health_facts *facts, struct health *health)
     }
 }
 
-/* Whether cluster_state is "ok". It stays "ok" while slots are briefly refused, or every planned
- * failover would change it. But it does not become "ok" while slots are refused, because a client
- * that waits for "ok" is about to write. */
+/* Whether cluster_state is "ok". An "ok" state survives a brief time in which some slots are not
+ * served; otherwise every planned failover would turn it to "fail". But it does not turn to "ok"
+ * during such a time, because a client that waits for "ok" is about to write. */
 static bool is_ok(const struct health_facts *facts, const struct health *health)
 {
     if (facts->is_refusing) return false;
@@ -492,7 +495,8 @@ void problem_print_reason(const struct health_problem *problem, struct buffer *i
         else
             print_node(*at == 'n' ? &problem->node : &problem->awaited, into);
     }
-    /* A quoted error may end with a full stop, which the result must not have. */
+    /* The problem's description must not end with a full stop. Remove one that came from a quoted
+     * error message. */
     if (into->size > 0 && into->data[into->size - 1] == '.') into->size--;
 }
 

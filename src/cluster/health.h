@@ -37,8 +37,8 @@ struct health_node {
 /* A loss of data in some slots, which no operator has acknowledged yet. */
 struct health_loss {
     const struct slot_set *slots;
-    /* The node that alone may have the lost writes, and without which the shard has resumed. Its id
-     * is NULL if there is no such node. */
+    /* The shard has resumed without waiting for this node, the only one that may have the lost
+     * writes. Its id is NULL if there is no such node. */
     struct event_node given_up;
     time_ms since_ms;
 };

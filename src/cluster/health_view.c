@@ -10,8 +10,9 @@
 #include "cluster/recovery_view.h"
 #include <stdio.h>
 
-/* After this many node timeouts, a voter that keeps restarting no longer delays the health verdict
- * "ok". */
+/* The cluster's health is not reported as "ok" while a voter has yet to be heard. This wait ends
+ * after this many node timeouts, so that a voter that keeps restarting cannot prolong it for
+ * ever. */
 #define UNHEARD_TIMEOUTS_MAX 3
 
 /* Whether the cluster lacks a quorum. A node that waits to be admitted knows no voters, so it
@@ -46,9 +47,9 @@ static bool has_new_voter(const struct cluster *cluster, time_ms timeout_ms)
     return false;
 }
 
-/* Whether a peer's health report may still be on its way. It precedes the first PONG on the
- * outbound link, but the peer's other links can overtake it. The age of those links bounds the
- * wait, since a peer may be reachable in one direction only. */
+/* Whether a peer's health report may still be on its way. The report arrives before the first PONG
+ * on this node's outbound link, but the peer may be heard on other links earlier. The report is
+ * then expected only while those links are new, since the outbound link may never work. */
 static bool is_report_due(const struct cluster *cluster, const struct peer *peer, bool is_voter_new)
 {
     if (peer->outbound != NULL && peer->outbound->has_pong) return false;

@@ -11,8 +11,8 @@ struct cluster;
  * earlier health checks. The names in `facts` are borrowed until the core's next step. */
 void health_facts_init(struct health_facts *facts, const struct cluster *cluster);
 void health_facts_fini(struct health_facts *facts);
-/* Why this node refuses requests, or its shard waits. `since_ms` and `unacked` are left to the
- * caller. */
+/* Fills in `report` with why this node refuses requests, or what its shard waits for. The caller
+ * sets `since_ms` and `unacked`. */
 void cluster_health_report(const struct cluster *cluster, struct health_report *report);
 
 #endif

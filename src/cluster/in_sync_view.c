@@ -42,8 +42,9 @@ unsigned cluster_in_sync_count(const struct cluster *cluster, const struct node_
     return shard != NULL ? in_sync_set_count(metadata, shard) : 0;
 }
 
-/* A shard with too few nodes gets no in-sync set. Its nodes must be ready all the same, or they
- * would keep the missing nodes from being started. */
+/* Whether this node still waits to join its shard's in-sync set, and so is not ready. A shard with
+ * fewer nodes than cluster-sync-copies gets no such set, and its nodes do not wait: the missing
+ * nodes may be started only once the existing nodes report ready. */
 bool cluster_awaits_in_sync(const struct cluster *cluster)
 {
     const struct peer *primary = peer_shard_primary(cluster->me);

@@ -26,7 +26,7 @@ struct in_sync_view {
     /* Identifies this process's period as primary; valid if `is_primary`. A wait for the in-sync
      * set to acknowledge writes must complete in the period in which it began. */
     uint64_t tenure;
-    bool is_changing; /* a change of the in-sync set is in doubt; another would be refused */
+    bool is_changing; /* a change of the in-sync set is pending; a second one would be refused */
     /* The in-sync set in the committed metadata. While it has fewer than `copies` processes, no
      * synchronous command is confirmed. */
     struct processes committed;
@@ -47,8 +47,8 @@ bool cluster_may_add_in_sync(const struct cluster *cluster, const struct process
 /* Returns the size of the committed in-sync set of the shard that `node` is in; 0 if there is no
  * such set. */
 unsigned cluster_in_sync_count(const struct cluster *cluster, const struct node_id *node);
-/* Whether nodes.conf may still claim that the AOF has every write that this process acknowledges,
- * whatever the options say by now. This may change in any step. */
+/* Whether nodes.conf may still state that the AOF holds every acknowledged write. That statement
+ * can outlast a change of the AOF's options. The result may change in any step of the core. */
 bool cluster_vouches_for_aof(const struct cluster *cluster);
 /* For /ready: whether this node should be in its shard's in-sync set, and is not yet, although the
  * set has room. */

@@ -1,9 +1,9 @@
-/* CLUSTER RECOVER, the step of `eir-cli --cluster recover` that goes on without nodes that are
- * stopped for good.
+/* CLUSTER RECOVER, by which `eir-cli --cluster recover` makes a node serve without waiting for
+ * nodes that are stopped for good.
  *
  * Those nodes may return after all, with epochs from failovers that this node has missed. If this
  * node took only the next config epoch, as a TAKEOVER does, they would win its slots, and erase
- * every write since. So it skips far ahead in epochs. */
+ * every write since the recovery. So it takes a far higher epoch. */
 #include "cluster/group/group.h"
 #include "cluster/orders.h"
 #include "cluster/placement/rules.h"

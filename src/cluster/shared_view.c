@@ -1,10 +1,12 @@
-/* The shared settings as this node knows them. Changes nothing. */
+/* Read-only queries of the settings that all nodes share (cluster-share), as this node knows
+ * them. */
 #include "cluster/shared_view.h"
 
 #include "cluster/group/internal.h"
 
-/* Unlike group_metadata, this also returns outdated metadata: after a restart even those are newer
- * than a configuration file. */
+/* Returns the metadata from which to read the cluster-wide settings, or NULL. Unlike
+ * group_metadata, it returns them even if they may be outdated, as after a restart: their settings
+ * are still newer than those in a configuration file. */
 const struct metadata *cluster_shared_metadata(const struct cluster *cluster)
 {
     return cluster->group->standing == STANDING_IN ? cluster->group->committed.metadata : NULL;

@@ -11,8 +11,8 @@
 #define TEXT_SHORT 8
 /* A RESP reply is at most this many times as large as its JSON: `1e20,` becomes 30 bytes. */
 #define REPLY_GROWTH 6
-/* The work that a plain JSON path, such as $.a.b, may do without charge to the command's work
- * budget. It is enough to descend four levels in a large document. */
+/* Each JSON command has a budget of work for evaluating paths. For a simple path such as $.a.b,
+ * this much work is not counted. It is enough to descend four levels in a large document. */
 #define WORK_FREE     512
 #define WORK_PER_EDIT 4
 /* Replying with this many bytes of matched JSON values costs one unit of the command's work
@@ -223,7 +223,8 @@ bool json_prepare(struct json_request *request, struct bytes path,
     return false;
 }
 
-/* The matches of a path may repeat or nest, so the reply can be far larger than the document. */
+/* Checks that the reply for all matches of a JSON path stays within the limits on work and size.
+ * Matches may repeat or nest, so the reply can be far larger than the document. */
 static enum json_fault check_replies(struct json_request *request,
                                      const struct json_operation *operation)
 {

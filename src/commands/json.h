@@ -32,13 +32,13 @@ void json_run(struct call *call, uint32_t argc_max, void (*run)(struct json_requ
 
 /* Replies with the error for `fault`. Returns true, without a reply, if there is no fault. */
 bool json_is_ok(struct call *call, enum json_fault fault);
-/* Returns false, with an error reply, for a JSON write that is replayed from Redis, where it has
- * another meaning, or that a replica without JSON support would lose. */
+/* Refuses a JSON write, with an error reply and false, in two cases: it is replayed from Redis,
+ * where it has another meaning, or a replica without JSON support would lose it. */
 bool json_may_write(struct call *call);
 
 /* Looks up the key at argument `index`. A missing key is no error, but a key of another type is. */
 bool json_find(struct json_request *request, uint32_t index);
-/* For a missing key, most read commands reply null, and write commands reply an error. */
+/* Whether the key exists. If not, these reply null (for most reads) or an error (for writes). */
 bool json_exists_or_null(struct json_request *request);
 bool json_exists(struct json_request *request);
 bool json_integer_argument(struct call *call, uint32_t index, int64_t preset, int64_t *value);
@@ -64,7 +64,7 @@ void json_commit(struct json_request *request, const char *event);
  * null for a match of the wrong type; a legacy path gets the reply of one match of the right
  * type. */
 struct json_operation {
-    enum json_fault misfit; /* the error for a match of the wrong type; JSON_OK: any type */
+    enum json_fault misfit; /* the error if the path finds a wrong type; JSON_OK: all types fit */
     const char *event;      /* the keyspace notification of a write; NULL for a read */
     bool reports_last; /* with a legacy path (no `$`), reply for the last match, not the first */
     bool has_null_for_miss; /* a legacy path without a match gets null, not an error */

@@ -204,7 +204,9 @@ static int64_t index_of(const struct json_request *request, const struct json_va
     return -1;
 }
 
-/* All matched arrays are searched before the reply begins, because the work budget may run out. */
+/* Replies to JSON.ARRINDEX. All matched arrays are searched before any of the reply is written,
+ * because a search may exceed the command's work limit, and the whole reply must then be an
+ * error. */
 static void reply_indexes(struct json_request *request, const struct json_value *reported,
                           const struct json_value *wanted)
 {
@@ -241,8 +243,8 @@ static void arrindex_path(struct json_request *request)
         !json_values_argument(request, 3, 1) ||
         !json_prepare(request, call_arg(call, 2), &operation, &reported))
         return;
-    /* The value to search for is turned into a document, so that its children are counted and
-     * indexed if it is large. */
+    /* Turn the value that JSON.ARRINDEX searches for into a document. Unlike plain text, a large
+     * document has a count and an index of its children, for the comparisons to use. */
     struct json_document *document =
         json_document_create(json_plan_text(&request->plan, request->argument), request->plan.key);
     struct json_value wanted = json_root(document);

@@ -110,7 +110,8 @@ static void get_paths(struct json_request *request)
     buffer_fini(&text);
 }
 
-/* The whole of a small document, which is what most clients ask for, needs no path evaluated. */
+/* The fast path for the most common JSON.GET: replies with a whole small document, without
+ * evaluating the path. Returns false if the document is too large for that. */
 static bool reply_whole(struct call *call, const struct json_document *document, struct bytes path)
 {
     struct json_value root = json_root(document);

@@ -24,9 +24,10 @@ enum json_writer json_writer_of(const struct call *call)
     return aof_json_write_is_ours(call_arg(call, 0)) ? JSON_BY_EIR : JSON_BY_MODULE;
 }
 
-/* A write of valkey-json in the node's own AOF is never refused for having an ambiguous result. A
- * replica of release 0.4 applied and logged such writes, and loading its AOF must reproduce the
- * data that it had. */
+/* Whether to check this replayed JSON write for ambiguity. A write that the module valkey-json has
+ * run is refused if Eir might compute a different result. Writes in this node's own AOF are exempt:
+ * a replica of release 0.4 applied and logged them unchecked, and loading its AOF must reproduce
+ * the data that it had. */
 bool json_may_be_unclear(const struct call *call)
 {
     return json_writer_of(call) == JSON_BY_MODULE &&
@@ -65,8 +66,9 @@ static bool is_portable(const struct json_request *request)
     return false;
 }
 
-/* Whether release 0.4 would replay the write with the same result. That release limits the work of
- * a replayed path too, and its JSON.DEL deletes the key if any path matches the root. */
+/* Whether Eir 0.4 would get the same result from replaying this JSON write. Unlike this release,
+ * 0.4 applies the limit on a path's cost even to replayed commands, and its JSON.DEL deletes the
+ * key whenever the path matches the root. */
 static bool suits_release_4(const struct json_request *request)
 {
     const struct json_selection *selection = &request->selection;
@@ -112,8 +114,9 @@ static void propagate(const struct json_request *request, const char *command,
     if (argv != few) memory_free(argv);
 }
 
-/* Propagates a write as the client sent it, or returns false if its effect must be sent instead.
- * JSON.MSET is decided, and sent, for each triple of key, path and value. */
+/* Propagates a JSON write as the client's original command. Returns false if the caller must
+ * propagate the resulting changes instead. Each key, path and value of a JSON.MSET is treated as a
+ * separate write. */
 static bool propagate_as_sent(const struct json_request *request)
 {
     struct call *call = request->call;
@@ -131,7 +134,8 @@ static bool propagate_as_sent(const struct json_request *request)
     return true;
 }
 
-/* An edit keeps the key's expiry, but JSON.SET of the root removes it, so PEXPIREAT follows. */
+/* Propagates one write of a JSON edit. The edit has kept the key's expiry, but a JSON.SET of the
+ * root would remove that expiry on replicas. So such a JSON.SET is followed by PEXPIREAT. */
 static void propagate_write(void *context, const struct json_write *write)
 {
     const struct json_request *request = context;
@@ -205,8 +209,9 @@ bool json_is_unclear(const struct json_request *request, enum json_purpose purpo
     if (request->path.is_unclear || selection->has_misfit_in_union) return true;
     if (appends_with_zero_byte(request)) return true;
     if (request->path.is_plain) return false;
-    /* If one match of a path lies inside another, valkey-json sets the outer match, and then looks
-     * for the inner one in the new value. */
+    /* If a write's path matches one value inside another, its result in valkey-json may differ from
+     * Eir's: valkey-json sets the outer match, and then looks for the inner one in the new
+     * value. */
     bool sets_children =
         purpose == JSON_TO_ADD && request->argument.depth > 0 && request->argument.size > 2;
     return are_unclear(request, &selection->matches, !sets_children) ||

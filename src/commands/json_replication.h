@@ -15,8 +15,8 @@ bool json_may_be_unclear(const struct call *call);
 void json_propagate(struct json_request *request);
 /* Like json_propagate, for a write that makes `text` the whole document and removes the expiry. */
 void json_propagate_root(struct json_request *request, struct bytes text);
-/* After the writes of a JSON.MSET, propagates the whole document of each key from argument
- * `key_index` on. */
+/* Propagates an executed JSON.MSET as one write of the whole document for each of its keys,
+ * starting with the key in argument `key_index`. */
 void json_propagate_documents(struct call *call, uint32_t key_index);
 
 /* Whether a write that valkey-json has run may have had another result there than it would have in

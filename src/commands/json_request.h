@@ -15,13 +15,13 @@ enum json_writer {
     JSON_BY_MODULE, /* a JSON command from a primary or AOF, in the form a JSON module writes */
 };
 
-/* The budget that all paths and keys of one JSON command share. It starts as all zero. */
+/* Counts the work of one JSON command over all its paths and keys, to limit it. Starts zeroed. */
 struct json_budget {
     int64_t work_done;
     /* Total size of the documents at the command's distinct keys; 0: not computed yet. */
     size_t documents_size;
     size_t growth;       /* bytes that a JSON.MSET adds, beyond the size of its values */
-    size_t effects_size; /* bytes of the writes that replicas got in place of the command */
+    size_t effects_size; /* total bytes of the writes replicated in place of the command */
     /* The index of the JSON.MSET argument from which on replicas get whole documents instead of
      * single writes; 0: none. */
     uint32_t unsent_index;

@@ -106,8 +106,8 @@ static bool check_triple(struct json_request *request, uint32_t at, struct buffe
     return json_is_ok(call, fault ? fault : json_charge_growth(request));
 }
 
-/* The undo data of a trial run of JSON.MSET may reach the size limit of a document, or this size if
- * that is more. */
+/* JSON.MSET can try out its writes and then undo them. The undo data are limited to the maximum
+ * size of a document, but that limit is never lower than this value. */
 #define UNDO_SIZE_LEAST (16 * MIB)
 
 struct rehearsed {
@@ -202,7 +202,8 @@ static void mset(struct call *call)
         reply_wrong_arity(call);
         return;
     }
-    /* The releases of valkey-json differ in how they treat a JSON.MSET that names a key twice. */
+    /* Refuse to replay a JSON.MSET from valkey-json that names a key twice. Its result on the
+     * original server is unknown, because the releases of valkey-json treat it differently. */
     if (json_may_be_unclear(call) && json_repeats_key(call)) {
         (void)json_is_ok(call, JSON_UNCLEAR_WRITE);
         return;
@@ -282,8 +283,9 @@ static void delete_path(struct json_request *request)
         return;
     }
     if (!select_or_nothing(request, true)) return;
-    /* In release 0.4, JSON.DEL deleted the key if any path matched the root, and its AOFs must load
-     * to the data that it had. */
+    /* JSON.DEL normally deletes the key itself only for the path `$` or `.`. Release 0.4 did so for
+     * any path that matched the root. Commands that Eir has logged keep that rule, so that an AOF
+     * of 0.4 loads to the same data. */
     bool may_delete_key = request->path.is_root || request->writer == JSON_BY_EIR;
     size_t count = 0;
     for (size_t i = 0; i < matches->count; i++) {
@@ -353,9 +355,9 @@ static void clear(struct call *call)
     json_run(call, 3, clear_path);
 }
 
-/* JSON.SET and JSON.MERGE take more arguments in Redis. Their arity here lets such requests
- * through, so that they are refused as writes that only Redis supports, rather than as
- * malformed. */
+/* Redis accepts more arguments for JSON.SET and JSON.MERGE than Eir does. The arities in this table
+ * allow the extra arguments, so that such a request is refused as a write that only Redis supports,
+ * rather than as malformed. */
 /* clang-format off */
 const struct command json_set_commands[] = {
     { .name = "json.clear", .run = clear, .arity = -2, .flags = CMD_WRITE | CMD_FAST, JSON_WRITES,

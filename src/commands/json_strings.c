@@ -2,7 +2,8 @@
 #include "commands/json.h"
 #include "commands/rows.h"
 
-/* Replies with the string's length, including the `numbers[0]` bytes that are being appended. */
+/* Replies with a JSON string's length plus `numbers[0]`, which is the number of bytes that
+ * JSON.STRAPPEND is about to add. */
 static void reply_length(struct json_request *request, const struct json_value *match)
 {
     reply_integer(request->call, (int64_t)json_stored_string_length(match) + request->numbers[0]);

@@ -46,8 +46,9 @@ void unsupported_write(struct call *call, const char *type, const struct key *ke
     answer(call, type);
 }
 
-/* Whether a module's command names a key that exists here. The module may have changed the key, or
- * the argument may be no key at all, so neither keeping nor deleting it is known to be right. */
+/* Whether the first argument of an unsupported module's command is the name of an existing key. If
+ * so, there is no safe way to skip the command. Keeping the key is wrong if the module changed it,
+ * and deleting it is wrong if the argument was not meant as a key. */
 static bool names_our_key(struct call *call)
 {
     struct key key = call_key(call, 1);

@@ -14,8 +14,8 @@ void unsupported_register(struct engine *engine);
 /* Handles a replayed command that gives the key a value of an unsupported type, and replies. */
 void unsupported_write(struct call *call, const char *type, const struct key *key);
 
-/* Whether a key that a replayed command needs, but does not find, counts as skipped for its
- * unsupported type. The sender had the key, because only commands that succeeded are replicated. */
+/* A replayed command has succeeded where it first ran, so the keys that it needs existed there.
+ * Returns whether a key missing here is assumed to have been skipped for its unsupported type. */
 bool unsupported_was_skipped(struct call *call);
 /* Deletes a key that is overwritten by a skipped value of an unsupported type. */
 void unsupported_overwrite(struct call *call, const struct key *key);

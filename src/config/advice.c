@@ -23,7 +23,8 @@ static void guesses_add(struct guesses *guesses, const char *name, size_t rank)
 
 static struct guesses guesses_for(struct bytes name)
 {
-    /* Most of these synonyms are the names of eir-cli's corresponding options. */
+    /* Names that users may type by mistake, each with the server option to suggest instead. Most of
+     * these names are options of eir-cli. */
     static const char *const synonyms[][2] = {
         { "p", "port" },        { "h", "bind" },
         { "host", "bind" },     { "s", "unixsocket" },

@@ -1,9 +1,10 @@
-/* The options, values and modules of Redis 7.4 to 8.8 that Valkey lacks, and what becomes of each.
- * The options of valkey-json that Eir lacks are treated alike.
+/* Handles configuration lines for options, values and modules that Redis 7.4 to 8.8 has and Valkey
+ * lacks, and for options of valkey-json that Eir lacks.
  *
- * A line is ignored, with a warning, if it only tunes something, or if whoever depends on it gets
- * an error: an unknown command, a refused file. It stops the start if the server would otherwise
- * do something else in silence, such as evicting other keys or not publishing an event. */
+ * Such a line is ignored with a warning if it only tunes something, or if using the missing feature
+ * gives a clear error, such as an unknown command or a refused file. The server refuses to start if
+ * ignoring the line would silently change behaviour, such as which keys are evicted or which events
+ * are published. */
 #include "config/redis.h"
 
 #include "base/ensure.h"
@@ -21,8 +22,8 @@
 #define NUMBER .kind = &config_int, .min = INT64_MIN, .max = INT64_MAX
 #define MEMORY .kind = &config_memory, .max = INT64_MAX
 #define SWITCH .kind = &config_bool
-/* A module's option is read as secret text: modules define their own kinds of value, and some have
- * taken passwords. */
+/* The options of Redis modules accept any text, because modules define their own value formats.
+ * They are marked as secret, because some modules have taken passwords in them. */
 #define OF_MODULE .kind = &config_text, .flags = CONFIG_SECRET, .unused = NO_MODULE
 
 /* clang-format off */

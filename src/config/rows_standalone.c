@@ -16,8 +16,9 @@ static const char *check_sentinel_name(struct bytes text)
     return NULL;
 }
 
-/* A shared proxy-announce needs no proxy-port: every node must take a shared value, even a witness
- * that serves no clients. */
+/* Returns an error text if proxy-announce is set without proxy-port, else NULL. That combination is
+ * allowed if cluster-share lists proxy-announce: every node must then accept the cluster's value,
+ * even a witness that serves no clients. */
 const char *config_why_not_announced(const struct config *config)
 {
     const struct config_standalone *options = &config->standalone;

@@ -1,7 +1,7 @@
-/* cluster-share: which options may be the same on all nodes, and the list that names them.
+/* cluster-share: which options can be set once for the whole cluster, and the list of their names.
  *
- * Every node must be able to take a shared value at any time, without asking anybody. So an option
- * cannot be shared if it can fail on a node, or if it tells one node from another. */
+ * Every node must be able to apply a shared value at any time, on its own. So an option cannot be
+ * shared if applying it can fail, or if its value has to differ between nodes. */
 #include "base/memory.h"
 #include "config/internal.h"
 #include <stdlib.h>

@@ -173,8 +173,9 @@ bool coroutine_start(struct engine *engine, struct session *session, const struc
 {
     struct coroutine_runner *runner = &engine->runner;
     ensure(runner->coroutine.state == COROUTINE_NONE);
-    /* Short scripts share one time budget per turn. A transaction with a CMD_LAST command is
-     * exempt: it always runs at the end of a turn, and would never find time left. */
+    /* Scripts share one time budget per turn; once it is used up, the next script waits. A
+     * transaction with a CMD_LAST command does not wait: it always runs at the end of a turn, and
+     * would never find time left. */
     if (runner->spent_ns >= TURN_LIMIT_NS && !(session->queue_flags_any & CMD_LAST)) {
         busy_wait(engine, session);
         return false;
@@ -202,13 +203,15 @@ bool coroutine_start(struct engine *engine, struct session *session, const struc
 
 /* --- further slices ------------------------------------------------------------------------ */
 
-/* A cancelled transaction must not return the replies of its earlier commands. */
+/* Finishes the reply to a cancelled script. If the script ran inside EXEC, a single error replaces
+ * the whole reply, including the results of the transaction's earlier commands. */
 static void answer_cancelled(struct engine *engine, struct session *caller)
 {
     struct coroutine_runner *runner = &engine->runner;
     caller->uncommitted_write = 0; /* a cancelled script's error reply need not wait for the AOF */
     if (!(runner->item.entry->flags & CMD_IS_EXEC)) return;
-    /* Under CLIENT REPLY OFF the transaction has written no reply, and gets no error either. */
+    /* The partial reply of a cancelled transaction is replaced by an error. Under CLIENT REPLY OFF
+     * there is no reply to replace, and no error must be sent. */
     if (caller->output.size == runner->reply.size) return;
     output_rewind(&caller->output, runner->reply);
     resp_error(&caller->writer, runner->cancelled);
@@ -221,8 +224,9 @@ static void finish_long(struct engine *engine)
     if (runner->cancelled != NULL)
         answer_cancelled(engine, caller);
     else if (runner->coroutine.write_count > 0)
-        /* The script may have written in an earlier turn. Count it as a write of this turn, so that
-         * its reply is sent only if the lease still holds. */
+        /* A reply to a write is sent only if the primary's lease still holds, and that is checked
+         * for the current turn's writes. A long script may have written in an earlier turn, so
+         * count it as a write of this turn. */
         session_mark_write(engine, caller);
     /* If the script's reply must wait for the AOF, count that wait from the current turn's time.
      * The script's own clock stood still while it ran, so by that clock the wait might have timed
@@ -237,7 +241,8 @@ static void finish_long(struct engine *engine)
     runner->cancelled = NULL;
     output_fini(&runner->other.nowhere);
     output_fini(&runner->other.after);
-    /* No script starts in the rest of this turn, so that the requests that waited can run. */
+    /* Use up this turn's time budget for scripts, so that the requests that waited behind the long
+     * script run before another script starts. */
     runner->spent_ns = TURN_LIMIT_NS;
     finish(runner);
 }
@@ -283,7 +288,8 @@ static void end_unwanted(struct engine *engine)
         script->ending = error_script_timeout;
 }
 
-/* The client that ran the last script goes last, or its pipeline would starve the others. */
+/* Unblocks the clients that waited for a script to end. The client that ran that script is queued
+ * last, or its pipelined scripts would starve the others. */
 static void wake_waiting(struct engine *engine)
 {
     LIST_EACH(&engine->runner.waiting, struct session, session, blocked.link)

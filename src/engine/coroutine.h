@@ -44,9 +44,9 @@ struct script_coroutine {
     struct running_script *script;
     time_ms started_ms;   /* when the request that runs the script began */
     uint64_t write_count; /* how many write commands the request that runs the script has run */
-    uint64_t forcer_id;   /* the session blocked in KILL FORCE, which the node answers; or 0 */
-    bool is_frozen;       /* set by the node to keep the suspended script from being resumed */
-    bool began_paused;    /* writes were paused when the script began, so it cannot write */
+    uint64_t forcer_id; /* session awaiting the reply to its SCRIPT or FUNCTION KILL FORCE; or 0 */
+    bool is_frozen;     /* set by the node to keep the suspended script from being resumed */
+    bool began_paused;  /* writes were paused when the script began, so it cannot write */
     bool began_leased;
     uint64_t long_count;  /* counts the script requests that ran for more than one time slice */
     uint64_t ended_count; /* counts the scripts that were stopped before they had finished */
@@ -82,7 +82,7 @@ void coroutine_abort(struct engine *engine, const char *error);
 void coroutine_discard_aborted(struct engine *engine);
 void coroutine_keep_aborted(struct engine *engine);
 
-/* wait/busy.c: the time from which other clients get BUSY, and the text of that error. */
+/* When a running script starts to cause BUSY errors, and the error's text (in wait/busy.c). */
 time_ms busy_from_ms(const struct engine *engine);
 const char *busy_text(const struct engine *engine);
 

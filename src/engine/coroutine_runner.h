@@ -9,8 +9,8 @@
  * microseconds, which is under 1 % of this time. */
 #define SLICE_NS 1000000
 
-/* The engine's per-request state, which is swapped whenever a script yields or resumes. Requests
- * that run meanwhile thus have their own, and the clock stands still only for the script. */
+/* The engine's per-request state, saved when a script yields and restored when it resumes. So the
+ * script keeps its frozen clock, while requests that run in between see the current time. */
 struct saved_request {
     struct engine_clock clock;
     struct access access;
@@ -31,11 +31,11 @@ struct coroutine_runner {
     struct buffer arguments;  /* a copy of the request's argv array, followed by its strings */
     struct output_mark reply; /* where the reply to EXEC begins in the client's output */
     uint64_t reply_from;      /* the offset of the reply in the session's total output */
-    bool must_wait;           /* the script's request has to wait, and has not run */
+    bool must_wait;           /* a wait reason has kept the request with the script from starting */
     const char *cancelled;    /* the error reply of a cancelled request; NULL: not cancelled */
     bool is_orphan; /* the script's client has gone; its session is freed when the script ends */
-    /* The swapped-out request state: the script's while it is suspended, otherwise the event
-     * loop's. */
+    /* A script and the event loop each have their own state of the current request. This field
+     * saves the state of whichever is not running. */
     struct saved_request other;
     /* Push messages for the caller of a suspended script, kept until its reply is complete. */
     struct resp_writer pushes;
@@ -59,7 +59,8 @@ static inline bool request_runs_script(const struct session *session,
     if (entry->flags & CMD_IS_EXEC) return session->queue_flags_any & CMD_RUNS;
     return !(session->flags & SESSION_MULTI);
 }
-/* Runs the request's first slice. Returns false if the request must wait and has not run. */
+/* Runs the first time slice of a script's request. False: the request must wait, and has not
+ * run. */
 bool coroutine_start(struct engine *engine, struct session *session, const struct batch_item *item,
                      const struct bytes *argv);
 /* At the start of a turn: runs the next slice of a suspended script. When the script has finished,

@@ -19,8 +19,9 @@ static size_t data_memory(const struct engine *engine, const struct running_scri
     return used - MIN(used, transient);
 }
 
-/* Whether a script has exceeded its memory limit. Comparing the total memory first is cheap, and
- * nearly always decides. */
+/* Whether a script has exceeded its memory limit. The limit applies to data_memory, which never
+ * exceeds the total memory in use. The total is tested first, because it is cheap to get and nearly
+ * always within the limit. */
 static bool has_overrun(const struct engine *engine, const struct running_script *script)
 {
     return script->memory_max > 0 && memory_lasting() > script->memory_max &&
@@ -65,7 +66,8 @@ void coroutine_script_begin(struct engine *engine, struct running_script *script
 {
     script->started_ms = engine->runner.slice_ms;
     engine->runner.coroutine.script = script;
-    /* Check the time before a script starts, because a transaction's scripts share one slice. */
+    /* Check whether the time slice is used up before this script starts. All scripts of a
+     * transaction share one slice, so earlier scripts may have spent it. */
     (void)poll_at(engine, engine->ticks_last);
 }
 
@@ -76,8 +78,9 @@ void coroutine_script_end(struct engine *engine)
     coroutine->script = NULL;
 }
 
-/* Nothing is evicted during a script, so one that adds data forever would exhaust the memory. If
- * the node is already above maxmemory, the script may add a tenth of what is in use. */
+/* Returns the limit on used memory while a script writes: a tenth above maxmemory, or above the
+ * current use if that is higher. Nothing is evicted during a script, so without a limit a script
+ * that keeps adding data would exhaust the memory. */
 static size_t overrun_limit(size_t memory_max, size_t used)
 {
     size_t start = MAX(memory_max, used);

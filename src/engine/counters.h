@@ -38,7 +38,7 @@ struct engine_counters {
     uint64_t patterns;
     uint64_t shard_channels;
     uint64_t freed_aside;      /* keys and large values given to background freeing */
-    uint64_t flushed_sync;     /* keys of synchronous flushes, which do not count as freed lazily */
+    uint64_t flushed_sync;     /* keys removed by a flush with SYNC; not counted as lazily freed */
     uint64_t expire_ns;        /* time spent in the cycles that remove expired keys */
     uint64_t expire_cut;       /* expiry cycles that ended with expired keys left */
     uint64_t own_keys;         /* keys with a TTL that clients wrote to this replica */
@@ -52,7 +52,7 @@ struct engine_counters {
     /* The data came from a Redis server, so a replica of this node may be Redis too. The node sets
      * this flag, and never resets it. */
     bool may_feed_redis;
-    bool replays_redis; /* the commands that are being replayed may be those of Redis */
+    bool replays_redis; /* the commands being replayed may have been written by a Redis server */
     /* The AOF being replayed is Eir's own, so Eir has applied its commands before. */
     bool replays_own_aof;
     struct engine_losses losses;

@@ -1,8 +1,9 @@
 /* Classifies the errors of replayed commands by their texts.
  *
- * An unknown option has no error of its own: it may be reported as a bad number, a bad stream id or
- * a syntax error. So the lists name the errors that have another explanation, and all others count
- * as not understood. */
+ * A command may fail because it has an option that Eir does not know. No particular error shows
+ * that: it may be reported as a bad number, a bad stream id or a syntax error. So this file lists
+ * the errors that have other causes, and takes any unlisted error to mean that Eir did not
+ * understand the command. */
 #include "engine/failure.h"
 
 static const char *const errors_of_path[] = {
@@ -40,9 +41,9 @@ static const char *const errors_of_data[] = {
     NULL,
 };
 
-/* Servers before Redis 7 replicate a whole script once it has written, even if it fails later. So
- * the commands of a replayed script may have had these argument errors on the original server
- * too. */
+/* Errors about a command's arguments, which a replayed script may also have got on the server that
+ * first ran it. Servers before Redis 7 replicate a whole script once it has written, even if it
+ * fails later. */
 static const char *const errors_of_arguments[] = {
     "ERR value is ", "ERR invalid expire time", "ERR min or max ", "ERR wrong number of arg", NULL,
 };
@@ -67,8 +68,8 @@ static bool comes_from_data(const struct command *command, struct bytes error)
     if (command->group == GROUP_SCRIPTING && error.size >= exists.size)
         return bytes_equal(bytes_from(error, error.size - exists.size), exists);
     struct bytes name = bytes_text(command->name);
-    /* JSON.MSET reports a missing key as a syntax error. It has no options, so that error cannot
-     * mean an unknown option. */
+    /* A syntax error from JSON.MSET counts as caused by the data, because that is how the command
+     * reports a missing key. It cannot mean an unknown option, since JSON.MSET has no options. */
     if (bytes_equal(name, BYTES("json.mset")))
         return bytes_starts_with(error, BYTES("SYNTAXERR Command syntax"));
     bool counts = bytes_starts_with(name, BYTES("incr")) || bytes_starts_with(name, BYTES("decr"));

@@ -34,9 +34,9 @@ const char *engine_name_written(const struct engine *engine, const struct reques
     return entry == NULL ? "" : entry->command->name;
 }
 
-/* Keys are evicted for an import only after it has succeeded. Until then it may exceed maxmemory by
- * what can be evicted afterwards, and by a quarter at most. Without this allowance a cache, which
- * is always full, could never import. */
+/* Whether there is memory for a slot import to go on. No keys are evicted for an import until it
+ * has succeeded. Meanwhile memory use may exceed maxmemory by what can be evicted afterwards, up to
+ * a quarter of maxmemory. Otherwise a cache, which is always full, could never import. */
 static bool has_room(const struct engine *engine)
 {
     size_t limit = engine->settings.memory_max;
@@ -111,7 +111,8 @@ bool engine_import_is_allowed(struct engine *engine, struct session *source,
     struct call call;
     call_init(&call, engine, source, entry, request->argv, request->argc);
     acl_log_refusal(&call, verdict);
-    /* Both servers of a slot migration log the ACL denial, so it must not contain the key. */
+    /* Leave the key's name out of the ACL error, because both servers of the slot migration write
+     * this error to their logs. */
     if (verdict.reason == ACL_DENIED_KEY)
         buffer_printf(denial, "User %s has no permissions to access a key (ACL LOG names it)",
                       source->user->name);

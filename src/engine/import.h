@@ -19,8 +19,8 @@ enum import_result { IMPORT_DONE, IMPORT_FOREIGN, IMPORT_NO_ROOM, IMPORT_FAILED 
 enum import_result engine_import(struct engine *engine, struct session *session,
                                  const struct request *request, struct buffer *source,
                                  const uint8_t *slots, struct buffer *error);
-/* Records a change in the memory used by imports. That memory causes no eviction until the imports
- * have ended and the data of a failed one have been freed: until then it is only an estimate. */
+/* Adds `bytes` to the estimated memory of slot imports. Being only an estimate, that memory causes
+ * no eviction until all imports have ended and the data of failed ones are freed. */
 void engine_count_imported(struct engine *engine, int64_t bytes);
 void engine_end_imports(struct engine *engine);
 /* Checks the request against the ACL user of the source's connection, since the session that

@@ -20,8 +20,9 @@ static const char *refused_by_cluster(const struct permit *permit, uint32_t flag
     return NULL;
 }
 
-/* Refuses undeclared slots to a script sent through the proxy. Its client does not know which slots
- * share a node, so what would work only until the next slot move must fail at once. */
+/* Returns an error if a script sent through proxy-port uses a slot that it has not declared. Such
+ * access would work only while the slots happen to share a node, which the proxy's client cannot
+ * know. So it always fails, rather than only after some slot move. */
 static const char *refused_on_hop(const struct engine *engine, const struct call *call,
                                   const struct slot_keys *keys)
 {
@@ -74,7 +75,9 @@ static const char *refused_by_slot(struct engine *engine, struct call *call,
     return NULL;
 }
 
-/* Writes cannot be rolled back, so a script that has begun to write is allowed to continue. */
+/* Returns the error with which the node's state, such as a lack of memory, refuses a script's
+ * command, or NULL. A script that has already written may go on despite maxmemory, because its
+ * writes cannot be rolled back. */
 static const char *refused_by_state(const struct engine *engine, uint32_t flags,
                                     const struct inner_call *inner)
 {
@@ -94,7 +97,8 @@ static const char *refused_by_state(const struct engine *engine, uint32_t flags,
             return "READONLY You can't write against a read only replica.";
         return NULL;
     }
-    /* A script that has written may go on writing, even if the permit has changed since. */
+    /* A script that has already written may go on writing, even if the node has since begun to
+     * refuse writes. Refusing it now would leave the script half done. */
     if (inner->has_written) return NULL;
     if (permit->misconf != NULL) return permit->misconf;
     if (permit->lacks_replicas) return "NOREPLICAS Not enough good replicas to write.";
@@ -158,7 +162,8 @@ static const char *refused_by_row(const struct call *call)
         return "ERR Wrong number of args calling command from script";
     if (call->engine->settings.scripts_may_debug && is_for_tests(call)) return NULL;
     if (entry->flags & CMD_NO_SCRIPT) return not_allowed;
-    /* A cluster command may change the node's role, which must not happen inside a script. */
+    /* Refuse administrative cluster commands: they may change the node's role, which must not
+     * happen in the middle of a script. */
     if (entry->flags & CMD_LAST && entry->flags & CMD_ADMIN) return not_allowed;
     return NULL;
 }

@@ -19,10 +19,10 @@ struct inner_call {
     uint32_t flags;          /* the flags of this script execution: bits of enum inner_flag */
     int32_t slot;            /* the slot of the keys declared or used so far; -1: none */
     uint32_t readers;        /* enum inner_reader: where the script's writes are propagated */
-    bool has_written;        /* a write has run, so later writes must be allowed too */
-    bool has_crossed;        /* the script has used keys of more than one slot */
-    bool has_failed;         /* the last command that the script called has replied with an error */
-    struct output *replies;  /* borrowed; receives the replies to the script's commands */
+    bool has_written; /* the script has written, so refusing a write would leave it half done */
+    bool has_crossed; /* the script has used keys of more than one slot */
+    bool has_failed;  /* the last command that the script called has replied with an error */
+    struct output *replies; /* borrowed; receives the replies to the script's commands */
 };
 
 enum inner_reader {

@@ -15,8 +15,9 @@
 #define INPUT_KEPT (16 * KIB)
 /* Memory that a partial request may reserve before its bytes have arrived. */
 #define AHEAD_MIN (256 * KIB)
-/* A partial request may reserve as much memory as its client has sent so far, up to this limit.
- * More would save nothing, since a larger buffer grows without a copy. */
+/* To avoid copies as the query buffer grows, an incomplete request may reserve as many bytes as its
+ * client has sent so far, up to this limit. A buffer above this size grows without a copy
+ * anyway. */
 #define AHEAD_EARNED_MAX (2 * MIB)
 
 struct request_limits request_limits_of(const struct engine *engine, const struct session *session)
@@ -105,10 +106,10 @@ static bool has_partial_request(const struct session *session)
            session->blocked.reason == BLOCK_NONE;
 }
 
-/* The minimum number of bytes appended to a partial request, if they fit, even if the parser asks
- * for fewer. If the missing length is unknown (an unterminated line), the buffer's size is doubled
- * instead: each parse restarts at the beginning of the line, and a line whose end has already
- * arrived must not be rejected as too long. */
+/* A partly received request is completed by copying new input to its buffer in steps. This is the
+ * smallest step, in bytes, if it fits. If the missing length is unknown (an unterminated line),
+ * each step doubles the buffer instead: each parse restarts at the beginning of the line, and a
+ * line whose end has already arrived must not be rejected as too long. */
 #define PARTIAL_STEP 64
 
 /* Appends only the bytes that complete the partial request, so that the following ones need not be
@@ -161,8 +162,9 @@ struct bytes input_keep(struct engine *engine, struct session *session, struct b
         kept = complete_partial(engine, session, bytes);
     else if (is_idle(session))
         kept = begin_partial(engine, session, bytes);
-    /* The remaining bytes are parsed in place only if they are the session's only read in this
-     * turn. Otherwise they are buffered, to keep the order. */
+    /* The rest of the received bytes can be parsed without a copy only if the session had a single
+     * read in this turn. After several reads they go to the query buffer, so that requests stay in
+     * order. */
     if (kept == 0 || session->fed_pieces > 1) {
         buffer_append(&session->input, bytes_from(bytes, kept));
         kept = bytes.size;

@@ -11,7 +11,7 @@ struct bytes input_keep(struct engine *engine, struct session *session, struct b
 /* Appends to the session's query buffer either complete requests that cannot run yet, or a partial
  * request. */
 void input_append(struct session *session, struct bytes bytes, bool is_partial);
-/* Drops `count` executed bytes. `is_partial`: what remains is a partial request. */
+/* Drops `count` executed bytes from the query buffer. `is_partial`: a partial request remains. */
 void input_drop(struct session *session, size_t count, bool is_partial);
 void input_clear(struct engine *engine, struct session *session);
 /* Suspends or resumes reading from the connection. Call it whenever the query buffer changes. */

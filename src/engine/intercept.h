@@ -50,7 +50,7 @@ bool refusal_of_subscriber(const struct call *call, struct refusal *refusal);
  * or 0 if there is no such request. */
 uint32_t session_blocked_request(const struct session *session, const struct bytes **argv);
 
-/* Returns how the client of a call is connected. For a script's command, its caller counts. */
+/* Returns how a call's client is connected; inside a script, the client that ran the script. */
 enum session_origin call_origin(const struct call *call);
 /* Whether the caller is shown the cluster as one primary, at the address of proxy-announce. */
 bool call_sees_announced_proxy(const struct call *call);

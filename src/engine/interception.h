@@ -31,8 +31,8 @@ struct interception {
 
     /* The following fields describe the current request if a proxy has forwarded it to this node
      * (ORIGIN_HOP). */
-    /* The proxy at the other end can be asked for a sign of life, by `ping` in struct
-     * interceptor. */
+    /* Whether the proxy that forwarded the request answers liveness checks, which are sent by
+     * `ping` in struct interceptor. */
     bool answers_ping;
     bool has_slot; /* the request has no keys, and may run only on a node that serves `slot` */
     uint16_t slot;

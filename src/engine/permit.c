@@ -27,9 +27,9 @@ void engine_set_misconf(struct engine *engine, enum misconf_source source, const
     unsigned first = 0;
     while (first + 1 < MISCONF_SOURCE_COUNT && sources[first].error == NULL) first++;
     permit->misconf = sources[first].error;
-    /* Under MISCONF, deletions may stay allowed, since they are the way out of a disk that is too
-     * full for the AOF and for snapshots. During a shutdown they would be lost like any other
-     * write. */
+    /* While writes are refused with MISCONF, deletions may stay allowed: they shrink the data when
+     * the disk is too full for the AOF and for snapshots. They are refused during a shutdown,
+     * because they would be lost like any other write. */
     permit->takes_deletions =
         sources[first].allows_deletions && sources[MISCONF_SHUTDOWN].error == NULL;
     engine_permit_changed(engine);
@@ -52,7 +52,7 @@ void engine_set_restore_mark(struct engine *engine, const struct restore_mark *m
     engine_permit_changed(engine);
     if (restore_mark_is_closed(mark) == was_closed) return;
     if (!was_closed) blocking_refuse_all(engine, error_restoring);
-    /* A restore has begun or ended, so invalidate all keys. That includes absent keys, because
-     * clients may have cached their absence. */
+    /* A restore of a backup has begun or ended, so invalidate all keys in client-side caches. That
+     * includes keys that do not exist, because clients may have cached their absence. */
     engine_keys_replaced(engine);
 }

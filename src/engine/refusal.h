@@ -22,7 +22,7 @@ struct slot_keys {
     uint32_t count;
     bool is_crossing;
     bool is_pinned;   /* the request uses a pinned database, whose keys are all in one slot */
-    bool has_channel; /* the request names a shard channel, whose slot is never pinned */
+    bool has_channel; /* the request names a shard channel; it hashes even in a pinned database */
     bool is_closed;   /* the request may write to a database that is closed to writes */
 };
 /* The database that is selected after this request, if `db` was before it. */

@@ -9,12 +9,14 @@ static bool belongs_in_aof(const struct command_entry *entry)
 {
     if (entry->flags & (CMD_IS_MIGRATE | CMD_PUBSUB)) return false;
     if (entry->flags & (CMD_WRITE | CMD_MAY_REPLICATE)) return true;
-    /* An AOF from before Redis 7 contains scripts instead of their effects. */
+    /* SCRIPT LOAD is valid in an AOF, because before Redis 7 an AOF contained scripts instead of
+     * their effects. */
     return strcmp(entry->name, "script|load") == 0 || strcmp(entry->name, "cluster|syncslots") == 0;
 }
 
-/* Whether a command of an AOF cannot run in this node's cluster mode. Skipping it would bring
- * deleted keys back, or leave keys in the wrong database. */
+/* Whether a command in the AOF cannot run because the node's cluster mode has changed since, such
+ * as SWAPDB in a cluster. Such a command must not simply be skipped: that would bring deleted keys
+ * back, or leave keys in the wrong database. */
 static bool is_of_other_mode(const struct engine *engine, const struct command_entry *entry)
 {
     if (keyspace_is_clustered(engine->keyspace)) return strcmp(entry->name, "swapdb") == 0;
@@ -67,8 +69,8 @@ bool engine_replay_run(struct engine *engine, struct session *session,
                        const struct request_run *run)
 {
     ensure(session->kind == SESSION_LOADING);
-    /* Commands are not replayed as a batch while clients are blocked on keys: a batch serves those
-     * clients, which would pop elements from an intermediate state. */
+    /* Do not replay AOF commands as a batch while clients are blocked on keys, as in BLPOP. Running
+     * a batch wakes those clients, and they would pop elements from half-loaded data. */
     if (engine->counters.keys_awaited > 0) return false;
     const struct bytes *argv = run->argv;
     const struct bytes *before = NULL;

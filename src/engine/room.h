@@ -1,4 +1,4 @@
-/* Eviction on a node that is restoring a backup, where the engine evicts nothing by itself. */
+/* Explicit eviction for the restore of a backup, during which automatic eviction is off. */
 #ifndef EIR_ENGINE_ROOM_H
 #define EIR_ENGINE_ROOM_H
 

@@ -24,7 +24,8 @@
 /* The cost, in bytes, that the snapshot iterator charges for visiting one range of a hash table. It
  * makes a slice of work end even if no key is encoded. */
 #define RANGE_COST 16
-/* Entries are scattered in memory, so the walk prefetches those of the range this far ahead. */
+/* The snapshot iterator walks a hash table in ranges of hashes. It prefetches the entries this many
+ * ranges ahead, because they are scattered in memory. */
 #define RANGES_AHEAD 2
 
 /* The progress of a snapshot iterator through one slot's hash table. */
@@ -353,7 +354,8 @@ bool snapshot_iterator_read(struct snapshot_iterator *iterator, size_t bytes)
         if (preserved_read(&iterator->preserved)) {
             iterator->spent += ITERATOR_PIECE_BYTES;
         } else if (!walk_step(iterator)) {
-            /* Aborting is better than a snapshot that lacks a key or contains one twice. */
+            /* Check that the snapshot has exactly as many keys as existed when it began. Aborting
+             * the process is better than a snapshot that lacks a key or contains one twice. */
             ensure(snapshot_iterator_progress(iterator).keys_done == iterator->progress.keys ||
                    TEST_HOOK(iterator->misses_changes));
             snapshot_iterator_end(iterator);

@@ -48,7 +48,7 @@ struct snapshot_iterator_encoder {
      * are encoded whole too. */
     bool (*piece)(struct snapshot_iterator_encoder *encoder,
                   const struct snapshot_iterator_key *key, bool is_first);
-    /* Called before the first key of a table. May be NULL. */
+    /* Called before the first key of each hash table that the snapshot reads. May be NULL. */
     void (*table)(struct snapshot_iterator_encoder *encoder,
                   const struct snapshot_iterator_table *table);
 };
@@ -59,7 +59,7 @@ struct snapshot_iterator_options {
     /* A bitmap of the slots to include, which the iterator copies; NULL: all keys. A slot is bit
      * slot % 8 of byte slot / 8. */
     const uint8_t *slots;
-    bool TEST_FIELD(misses_changes); /* a deliberate bug, which the simulator must find */
+    bool TEST_FIELD(misses_changes); /* test bug: keys are not saved before they change */
 };
 
 /* Opens a snapshot iterator over all databases. It does not call the encoder yet. */

@@ -40,14 +40,14 @@ bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_k
 bool preserved_has(const struct preserved *preserved, const void *value);
 /* Encodes one piece of the first queued collection. Returns false if the queue is empty. */
 bool preserved_read(struct preserved *preserved);
-/* For a collection that is queued for encoding, preserved_prioritize moves it to the front,
- * preserved_finish encodes it now, and preserved_pin_value keeps the garbage that holds it
- * alive. */
+/* These act on a large collection that the snapshot has queued for encoding. preserved_prioritize
+ * moves it to the front of the queue, and preserved_finish encodes it now. preserved_pin_value
+ * keeps it from being freed after it has left the keyspace. */
 void preserved_prioritize(struct preserved *preserved, const void *value);
 void preserved_finish(struct preserved *preserved, const void *value);
 void preserved_pin_value(struct preserved *preserved, const void *value,
                          struct shared_garbage *shared_garbage);
-/* Called when tables have left the keyspace. `is_unread`: the iterator still needs some of them. */
+/* Keeps removed key tables allocated for the snapshot. `is_unread`: it has yet to read some. */
 void preserved_pin_tables(struct preserved *preserved, struct shared_garbage *shared_garbage,
                           bool is_unread);
 

@@ -60,8 +60,9 @@ static void pins_release(struct pin **first, struct keyspace *keyspace)
 void preserved_pin_tables(struct preserved *preserved, struct shared_garbage *shared_garbage,
                           bool is_unread)
 {
-    /* Even tables that the snapshot has read are kept while large collections wait to be encoded,
-     * because RENAME and MOVE may have moved such a collection into any table. */
+    /* Dropped hash tables are kept alive if the snapshot has yet to read them. While large
+     * collections wait to be encoded, tables already read are kept too, because RENAME or MOVE may
+     * have put such a collection into any table. */
     if (!is_unread && list_is_empty(&preserved->large)) return;
     struct pin **first = is_unread ? &preserved->for_tables : &preserved->for_large;
     struct pin *pin = memory_alloc(sizeof(*pin));
@@ -112,7 +113,8 @@ bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_k
     if (preserved->encoder->piece == NULL) return false;
     struct content content = entry_content(entry);
     ensure(content.type != VALUE_STRING);
-    /* A value that is a single allocation is always encoded whole. */
+    /* Only a collection that consists of several allocations is encoded in pieces. Any other is
+     * encoded at once. */
     if (value_free_effort(content.type, content.pointer) <= 1) return false;
     if (value_memory(content.type, content.pointer, PARTS_SAMPLED) <= ITERATOR_PIECE_BYTES)
         return false;

@@ -52,9 +52,9 @@ static enum err open_snapshot(struct node *node, char *why)
                  config->dbfilename, err_text(err));
         return err;
     }
-    /* A cluster node does not know yet whether it will be a replica, so it keeps expired keys. They
-     * are invisible until its primary, or the node itself as a primary, deletes them. An AOF must
-     * record those deletions too. */
+    /* Load expired keys too if this node may become a replica, which a cluster node cannot know
+     * yet: only a primary may expire keys. They stay invisible until it deletes them. Also load
+     * them with an AOF, which has to record their deletion. */
     rdb_load_init(&load->rdb_load, node, may_be_replica(config) || node->load_stage == LOAD_AOF);
     begin_stage(node, LOAD_SNAPSHOT, size);
     node->has_data_files = true;
@@ -80,7 +80,8 @@ enum err load_check(struct node *node, char *why)
 {
     struct load *load = node->load;
     if (load->aof == NULL) return ERR_NONE;
-    /* A snapshot that cannot be read may be newer than the AOF, so it stops a start too. */
+    /* Check that the snapshot can be opened, even though the AOF is to be loaded. An unreadable
+     * snapshot may be newer than the AOF, so the node refuses to start with one. */
     enum err err = node->load_stage == LOAD_AOF ? open_snapshot(node, why) : ERR_NONE;
     if (err && err != ERR_NOT_FOUND) return err;
     return aof_load_check(load->aof, why);
@@ -256,7 +257,8 @@ static void load_turn(struct node *node)
 {
     if (!node_is_loading(node)) return;
     load_slice(node);
-    /* Start the services in this turn, or a client would find a replica acting as a primary. */
+    /* If loading has just ended, start the services, including replication, in the same turn.
+     * Otherwise a client could find a replica acting as a primary. */
     load_begin_services(node);
     node_mark(node, "loading");
 }

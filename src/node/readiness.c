@@ -32,13 +32,13 @@
 #include "repl/replica.h"
 #include <stdio.h>
 
-/* How long a starting node looks for its cluster before it takes the others for missing. In this
- * time the seeds are tried four times, and a replica takes over from a primary that restarted
- * without its data. */
+/* How long a starting node looks for the other nodes before it assumes that they are down. That is
+ * enough to try the seed addresses four times, and for a replica to take over from a primary that
+ * restarted without its data. */
 #define DISCOVERY_MS 3000
-/* After its once healthy cluster has gone down, a node reports itself as not ready for this long.
- * That is longer than a process takes to restart without help from the orchestrator, such as
- * Kubernetes. */
+/* After its once healthy cluster has gone down, a node reports itself as not ready for at most this
+ * long. That is enough for a failed process to come back, unless it needs help from an orchestrator
+ * such as Kubernetes. */
 #define LOST_MS 60000
 
 static const char why_no_data[] = "the replica has not finished its sync with the primary";
@@ -53,8 +53,8 @@ static time_ms discovery_began_ms(const struct node *node)
 static bool is_discovery_over(const struct node *node)
 {
     time_ms since_ms = MAX(discovery_began_ms(node), node->answer_awaited_ms);
-    /* Extend the discovery period while seeds do not answer. They may still exist: a new pod may be
-     * cut off from a running cluster. */
+    /* A starting node looks for its cluster for a limited time. Extend that time while its seeds do
+     * not answer: the cluster may be running, with this new node cut off from it. */
     if (node->cluster != NULL) since_ms = MAX(since_ms, seeds_unheard_ms(node->cluster));
     time_ms healthy_ms = node->healthy_ms;
     if (healthy_ms != 0) return node->clock.now_ms - healthy_ms >= LOST_MS;
@@ -122,7 +122,9 @@ static const char *why_not_synced(struct node *node, const struct replica_view *
     return node->why_not_synced;
 }
 
-/* Without a cluster, a primary that is not running does not make its replica unready. */
+/* Returns why a stand-alone replica is not ready, or NULL. It must normally have synced once. But
+ * if its primary has not answered by the end of the wait at startup, the replica counts as ready
+ * anyway. */
 static const char *why_not_standalone(struct node *node, const struct replica_view *replica)
 {
     if (replica->state == REPLICA_IDLE || replica->has_synced) return NULL;

@@ -40,8 +40,9 @@ enum err reconcile_pinned(struct node *node, const struct database_set *recorded
     if (shard_has_all_slots(node)) {
         node_emit(node, EVENT_PINNED_DATABASE_CHANGED, .count = db,
                   .cause = is_pinned ? "pinned" : "ordinary");
-        /* Save a new snapshot, because the old one has other pinned databases, and would prevent a
-         * start once a slot has left this shard. */
+        /* The snapshot on disk records the old cluster-pinned-databases. A node starts with such a
+         * mismatch only while its shard owns all slots, so save a new snapshot before any slot
+         * leaves. */
         snapshots_renew(node);
         return ERR_NONE;
     }
@@ -81,9 +82,10 @@ void reconcile_slots(struct node *node)
         if (view.owner == 0 || view.state == SLOT_IMPORTING) continue;
         if (cluster_slot_is_in_transfer(node->cluster, slot)) continue;
         if (data_slot_key_count(node, slot) == 0) continue;
-        /* Do not claim an unassigned slot whose keys come from an unfinished import, even if
-         * nodes.conf was saved before it named the source as the owner. The import job drops those
-         * keys when it ends. */
+        /* At startup a node may claim unassigned slots in which it has keys, but not if the keys
+         * come from an unfinished import. Such a slot can look unassigned because nodes.conf was
+         * saved before this node knew the slot's owner. The import job drops those keys when it
+         * ends. */
         if (view.owner < 0 && slot_jobs_with_slot(&node->migrations->jobs.imports, slot) != NULL)
             continue;
         slot_set_add(view.owner < 0 ? &free : &foreign, slot);

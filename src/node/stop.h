@@ -12,7 +12,7 @@ void stop_signal(struct node *node, int signal);
 /* Shuts down at once. Without its bus listener the node looks dead to the others, so it must not go
  * on serving. Without its client listener it is useless, and a supervisor will restart it. */
 void stop_listener_lost(struct node *node);
-/* The session waits for the exit, and gets an error if the shutdown fails or is aborted. */
+/* Registers a client that waits in SHUTDOWN. It gets an error if that fails or is aborted. */
 void stop_add_session(struct node *node, const struct session *session);
 /* Aborts the shutdown. Returns false if none is in progress. */
 bool stop_abort(struct node *node);

@@ -9,7 +9,7 @@
 /* Creates an alarm as a descriptor that becomes readable at the set time. Pass `fd` to loop_adopt.
  * The bytes read from it have no meaning. */
 NODISCARD enum err alarm_create(int *fd);
-/* `at_ns` is a value of clock_ticks. It replaces the previous alarm time. */
+/* Sets the alarm to go off at `at_ns`, a time of clock_ticks. This replaces any earlier setting. */
 void alarm_set(int fd, uint64_t at_ns);
 
 #endif

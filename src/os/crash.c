@@ -147,7 +147,8 @@ static _Unwind_Reason_Code no_frame(struct _Unwind_Context *frame, void *context
     return _URC_END_OF_STACK;
 }
 
-/* The unwinder's first use may load a library, which is not safe in a signal handler. */
+/* Runs the stack unwinder once in advance. Its first use may load a library, which would not be
+ * safe in the crash signal handler. */
 static void load_unwinder(void)
 {
     _Unwind_Backtrace(no_frame, NULL);

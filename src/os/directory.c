@@ -42,8 +42,8 @@ enum err directory_remove(const char *path)
 
 #define TREE_DEPTH_MAX 64
 
-/* The tree is walked by descriptors, so that a directory which is replaced by a link meanwhile
- * leads nowhere else. */
+/* Removes a file or a directory tree. It descends by descriptors and not by paths, so that swapping
+ * a directory for a symbolic link meanwhile cannot make it delete files outside the tree. */
 static enum err remove_entry(int parent, const char *name, const dev_t *device, unsigned depth)
 {
     struct stat about;

@@ -125,8 +125,10 @@ static bool is_mount_point(const char *text)
 #endif
 }
 
-/* In a sticky directory, only the owner of the file or of the directory may remove a name, or a
- * process with CAP_FOWNER. O_NOATIME asks the kernel for the same rights to the file. */
+/* Whether the directory's sticky bit would keep this process from removing the file. With that bit,
+ * removal requires owning the directory or the file, or having CAP_FOWNER. Opening with O_NOATIME
+ * also requires owning the file or having CAP_FOWNER, so it tests the permission without removing
+ * anything. */
 static bool is_kept_by_sticky_bit(const char *parent, const char *text)
 {
     struct stat about;

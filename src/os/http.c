@@ -39,7 +39,9 @@
  * list are closed first. */
 enum client_state {
     CLIENT_NONE,
-    CLIENT_CLOSING, /* response sent; input is drained, or a reset might discard the response */
+    /* The response is sent. Input is read and discarded, because closing with unread input resets
+     * the connection, and the client might lose the response. */
+    CLIENT_CLOSING,
     CLIENT_READING,
     CLIENT_SENDING,
     CLIENT_WAITING, /* another thread builds the page, and will call http_deliver */
@@ -167,7 +169,8 @@ static void take_request(struct http *http, struct http_client *client,
     if (http->pages.answer(http->pages.context, &request, &answer)) {
         client_answer(http, client, &answer);
     } else {
-        /* Wait half of the client's timeout, so that the response still reaches it in time. */
+        /* The page's data are not ready. Wait for them for only half of the timeout that the HTTP
+         * client has announced, so that a response reaches the client before it gives up. */
         time_ms timeout_ms = head->timeout_ms > 0 ? head->timeout_ms / 2 : PAGE_TIMEOUT_MS;
         ensure(answer.source < HTTP_SOURCES_MAX);
         client->source = answer.source;
@@ -222,7 +225,8 @@ static void accept_client(struct http *http, loop_handle handle)
     loop_allow_half_close(http->loop, handle);
 }
 
-/* Some clients shut down their sending side after the request, and wait for the response. */
+/* Handles the end of an HTTP client's input. A client whose request is complete stays connected,
+ * because some clients shut down their sending side and then wait for the response. */
 static void take_end(struct http *http, struct http_client *client)
 {
     client->has_more_input = false;
@@ -299,8 +303,8 @@ static void serve(void *context)
     while (!atomic_load(&http->is_ending)) {
         struct loop_event events[EVENTS_MAX];
         int due_in_ms = end_overdue(http);
-        /* The HTTP thread sleeps only briefly while it has clients, because a longer sleep would be
-         * taken for a pause of the whole process. */
+        /* The HTTP thread detects pauses of the whole process by long gaps between its iterations.
+         * So while it has clients, it must sleep for less than such a gap. */
         int timeout_ms = MIN(due_in_ms, PAUSE_MIN_MS / 2);
         size_t count = loop_wait(http->loop, timeout_ms, events, COUNT_OF(events));
         pauses_on_turn(&http->pauses, clock_now_ms());

@@ -50,11 +50,11 @@ void http_destroy(struct http *http); /* closes open connections; `http` may be 
 /* Call http_listen before http_start, once for each address. */
 NODISCARD enum err http_listen(struct http *http, const struct socket_address *address);
 void http_start(struct http *http);
-/* Thread-safe. Sets how many spare file descriptors the server may use, all below `ceiling`. Beside
- * those it uses only four, which the process reserves for it. */
+/* Thread-safe. Lets the HTTP server use `count` file descriptors, numbered below `ceiling`, in
+ * addition to the four that the process always reserves for it. */
 void http_set_spare_files(struct http *http, size_t count, size_t ceiling);
-/* Returns the resource that the kernel has lacked for the HTTP server since the last call, or
- * ERR_NONE. It is thread-safe. */
+/* Returns the error if the HTTP server has run out of a kernel resource, such as descriptors, since
+ * the last call; otherwise ERR_NONE. It is thread-safe. */
 enum err http_take_shortage(struct http *http);
 
 /* Thread-safe. Hands the HTTP server `what`, the data of the page `source` that clients wait for.

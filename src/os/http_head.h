@@ -21,7 +21,7 @@ struct http_head {
     time_ms timeout_ms;
 };
 
-/* The slices of `head` point into `input`. */
+/* Parses an HTTP request line and its headers. The slices in `head` point into `input`. */
 enum http_verdict http_head_parse(struct bytes input, struct http_head *head);
 
 #endif

@@ -29,8 +29,8 @@ void read_init(struct loop *loop)
     };
     memcpy(loop->arena_size, sizes[loop->size], sizeof(loop->arena_size));
     size_t size = loop->arena_size[false] + loop->arena_size[true];
-    /* An I/O thread starts under load, and must not cause evictions then. So its buffer for socket
-     * reads is not counted as used memory. */
+    /* An I/O thread's buffer for socket reads is not counted as used memory. These threads are
+     * started when load rises, and starting one must not evict keys. */
     loop->arena = loop->size == LOOP_FOR_THREAD ? memory_alloc_aligned(size, ARENA_ALIGNMENT)
                                                 : memory_alloc(size);
 }
@@ -85,8 +85,8 @@ static enum err read_now(const struct place *place, char *into, size_t size, siz
 static void read_on(struct loop *loop, loop_handle handle, size_t got)
 {
     struct place *place = &loop->places[handle];
-    /* A short read means that a socket is drained, unless it stopped at urgent data or an end of
-     * file follows. For a pipe it means nothing. */
+    /* A read that does not fill the buffer usually shows that nothing is left to read. The
+     * exceptions are a socket with urgent data or a pending end of file, and any pipe. */
     bool may_have_more = place->has_ended || place->has_urgent || place->is_pipe;
     if (got == 0) place->has_urgent = false;
     if (got == READ_SIZE || (got > 0 && may_have_more && !place->is_ringed))
@@ -95,7 +95,8 @@ static void read_on(struct loop *loop, loop_handle handle, size_t got)
         uring_receive(loop, handle);
 }
 
-/* Returns the number of bytes read. `event` is filled in unless its handle is LOOP_HANDLE_NONE. */
+/* Reads from a socket, and returns the number of bytes read. Fills in `event`, or sets its handle
+ * to LOOP_HANDLE_NONE if there is nothing to report. */
 static size_t place_read(struct loop *loop, loop_handle handle, char *into,
                          struct loop_event *event)
 {

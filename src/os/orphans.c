@@ -34,8 +34,9 @@ static pid_t writer_of(const char *name)
     return pid > 0 && pid <= INT32_MAX ? (pid_t)pid : 0;
 }
 
-/* A file with this process's own id is from an earlier process: in a container the id is always
- * 1. */
+/* Whether the process whose PID is in a temporary file's name has ended. This process's own PID
+ * counts as ended: the file is from an earlier process with the same PID, which in a container is
+ * always 1. */
 static bool is_gone(pid_t pid)
 {
     return pid == getpid() || (kill(pid, 0) < 0 && errno == ESRCH);
@@ -46,8 +47,9 @@ void orphans_protect(int fd, const char *name)
     if (writer_of(name) != 0) (void)flock(fd, LOCK_EX | LOCK_NB);
 }
 
-/* Older releases hold a shared lock, which only an exclusive lock detects. NFS grants an exclusive
- * lock only on a descriptor that is open for writing. */
+/* Whether a process is still writing the file, as shown by its lock. The test tries an exclusive
+ * lock, because writers of older releases hold only a shared one. It opens the file for writing if
+ * it can, because NFS requires that for an exclusive lock. */
 static bool is_being_written(int directory, const char *name)
 {
     int flags = O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;

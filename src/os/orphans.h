@@ -7,8 +7,8 @@
 /* Removes each temp-<pid>.rdb in the working directory whose process is gone, whether Eir or Valkey
  * wrote it. Returns how many it removed. Call it before the first save. */
 size_t orphans_remove(void);
-/* Call orphans_protect for every new file. A temporary snapshot is locked, so that other servers do
- * not remove it while it is open. */
+/* Call this for every new file. If it is a temporary snapshot, this locks it, so that another
+ * server does not remove it as a leftover while it is open. */
 void orphans_protect(int fd, const char *name);
 
 #endif

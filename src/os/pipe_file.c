@@ -48,7 +48,8 @@ static int descriptor_of(const char *name)
     return -1;
 }
 
-/* Standard input may also be a terminal, or a socket if the parent is Node.js or sshd. */
+/* Whether `name` must be read as a pipe. That includes a standard input that is a terminal or a
+ * socket; Node.js and sshd give their children sockets. */
 static bool stat_pipe(const char *name, struct stat *about)
 {
     int fd = descriptor_of(name);

@@ -131,8 +131,8 @@ static void become(char *const *argv, const char *directory, int output, pid_t p
 {
     if (parent != 0 && (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent)) return;
     int input = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    /* A bare chroot has no /dev/null. Standard input is then the output's descriptor, on which
-     * reads fail, and that is good enough. */
+    /* If there is no /dev/null, as in a bare chroot, give the child its output descriptor as
+     * standard input. Reads from it fail, which serves as well as an empty input. */
     if (setsid() < 0 || dup2(input >= 0 ? input : output, STDIN_FILENO) < 0) return;
     if (dup2(output, STDOUT_FILENO) < 0 || dup2(output, STDERR_FILENO) < 0) return;
     if (directory != NULL && chdir(directory) < 0) return;
@@ -159,8 +159,9 @@ static bool passes(int gate)
 
 static enum err spawn(const struct program_start *start, int output, pid_t *child)
 {
-    /* On this socket pair the child waits for the parent's byte before it runs the program. A
-     * successful exec closes the child's end. */
+    /* This socket pair synchronizes parent and child. The child runs the program only after the
+     * parent has sent a byte. A successful exec closes the child's end; after a failure the child
+     * sends its errno. */
     int ends[2], reason = 0;
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0) return err_from_errno(errno);
     pid_t parent = start->ends_with_caller ? getpid() : 0;

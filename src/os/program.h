@@ -17,7 +17,7 @@ enum program_state { PROGRAM_ENDED, PROGRAM_RUNNING, PROGRAM_STOPPED };
 /* Sets up signals for a tool that starts programs: resets SIGCHLD so that the tool can wait for
  * them, and ignores SIGPIPE so that the tool is not killed half way. */
 void program_prepare(void);
-/* Without the /proc of its own process namespace, a process finds no program, not even itself. */
+/* Identifies this process. Like any process lookup, it needs the /proc of its PID namespace. */
 struct program program_self(void);
 enum program_state program_state(struct program program);
 /* Sends the program a signal, or returns ERR_NOT_FOUND if it has ended. Another process that has
@@ -44,7 +44,7 @@ NODISCARD enum err program_start(const struct program_start *start);
  * is not 0. ERR_UNREACHABLE: it was killed, at the timeout or because of Ctrl-C. */
 NODISCARD enum err program_run(char *const *argv, const char *directory, time_ms timeout_ms,
                                struct buffer *output);
-/* Becomes argv[0], which is looked for in PATH. Returns only on failure. */
+/* Replaces this process with the program argv[0], found in PATH. Returns only on failure. */
 NODISCARD enum err program_become(char *const *argv);
 /* The first executable file of this name in `directories`, which are separated as in PATH and may
  * be NULL. The caller owns the result; NULL: there is none. */

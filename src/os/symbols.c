@@ -90,7 +90,8 @@ struct symbol symbols_find(const struct symbols *symbols, uintptr_t address)
     if ((uintptr_t)info.dli_fbase != symbols->base || symbols->image == NULL) return found;
 
     const ElfW(Ehdr) *header = (const void *)symbols->image;
-    /* The symbol table of a position-dependent program has addresses; that of a PIE has offsets. */
+    /* Convert the address to the form that the symbol table uses: absolute in a fixed-address
+     * executable, and relative to the load address in a position-independent one. */
     size_t at = header->e_type == ET_EXEC ? address : address - symbols->base;
     for (size_t i = 0; i < header->e_shnum; i++) {
         const ElfW(Shdr) *section = section_at(symbols, i);

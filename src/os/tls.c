@@ -83,8 +83,9 @@ struct tls_link *tls_accept(const struct tls_setup *setup, enum tls_demand deman
     };
     struct tls_link *link = link_create(setup->accepting);
     openssl.SSL_set_verify(link->ssl, modes[demand], NULL);
-    /* Resumption presents no certificate, so a session of the client port must not be valid on the
-     * bus. */
+    /* Let a TLS session be resumed only under the same requirement for client certificates. A
+     * resumed session presents no certificate, so one from the client port must not be accepted on
+     * the bus. */
     const unsigned char realm = (unsigned char)demand;
     openssl.SSL_set_session_id_context(link->ssl, &realm, sizeof(realm));
     openssl.SSL_set_accept_state(link->ssl);
@@ -132,8 +133,9 @@ enum err tls_receive(struct tls_link *link, struct bytes input, struct buffer *p
         link->is_ready = openssl.SSL_do_handshake(link->ssl) == 1;
         if (!link->is_ready) note_failure(link);
     }
-    /* OpenSSL does not read ahead, and the output has room for a whole record. So nothing is
-     * buffered once the input is consumed, and no extra call is needed to find that out. */
+    /* Stop decrypting once the input is consumed, without asking OpenSSL for more. It cannot have
+     * plaintext left, because it does not read ahead, and each read has room for a whole TLS
+     * record. */
     while (!link->end && link->input.size > 0) {
         size_t got = 0;
         if (openssl.SSL_read_ex(link->ssl, buffer_reserve(plain, TLS_RECORD_MAX), TLS_RECORD_MAX,
@@ -159,7 +161,8 @@ void tls_send(struct tls_link *link, struct bytes plain)
     if (plain.size == 0 || link->end == ERR_MALFORMED) return;
     if (openssl.SSL_write_ex(link->ssl, plain.data, plain.size, &written)) return;
     note_failure(link);
-    /* Even a retryable write error ends the link, because nothing may follow lost bytes. */
+    /* End the TLS link even if OpenSSL would allow a retry. The unwritten bytes are not kept, so
+     * sending more would leave a gap in the stream. */
     link->end = ERR_MALFORMED;
 }
 
@@ -258,7 +261,8 @@ const char *tls_try_handshake(const struct tls_setup *setup, enum tls_demand dem
         pass_wire(server, client);
         pass_wire(client, server);
     } while (server->wire.size > 0 && !server->end && !client->end);
-    /* The side that fails first knows the cause; the other side only gets an alert. */
+    /* Report the error of the side at which the handshake failed first. That error names the cause,
+     * while the other side has only received a TLS alert. */
     unsigned long fault = client->end ? client->fault : server->fault;
     bool is_made = client->is_ready && server->is_ready && !client->end && !server->end;
     tls_destroy(client);

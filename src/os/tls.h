@@ -42,7 +42,8 @@ struct tls_options {
 
 struct tls_setup;
 
-/* On failure, returns NULL and appends the reason to `why`, in the wording of Valkey's log. */
+/* Creates a TLS setup. On failure, returns NULL and appends the reason to `why` in Valkey's
+ * words. */
 struct tls_setup *tls_setup_create(const struct tls_options *options, struct buffer *why);
 /* Frees a TLS setup, which may be NULL. Links that were created from it stay valid. */
 void tls_setup_destroy(struct tls_setup *setup);
@@ -87,8 +88,8 @@ struct tls_link;
 
 enum tls_demand { TLS_ASKS_NOTHING, TLS_ASKS_CERTIFICATE, TLS_NEEDS_CERTIFICATE };
 struct tls_link *tls_accept(const struct tls_setup *setup, enum tls_demand demand);
-/* `name` is sent as SNI, unless it is NULL. As in Valkey, it is not compared with the certificate,
- * because the addresses of nodes change. */
+/* Starts TLS as a client. `name` is sent as SNI, unless NULL. As in Valkey, the server's
+ * certificate is not checked against `name`, because the addresses of nodes change. */
 struct tls_link *tls_connect(const struct tls_setup *setup, const char *name);
 void tls_destroy(struct tls_link *link); /* does nothing if `link` is NULL */
 

@@ -5,8 +5,8 @@
 #include "os/tls.h"
 #include "os/tls_library.h"
 
-/* Functions that OpenSSL's own macros call. If a later version's macros call another one, the
- * linker links the library directly, which costs memory but breaks nothing. */
+/* OpenSSL is loaded at run time, so redirect the functions that its macros call to the loaded
+ * table. If one is missing here, OpenSSL gets linked normally, which only costs memory. */
 #define BIO_clear_flags  openssl.BIO_clear_flags
 #define BIO_set_flags    openssl.BIO_set_flags
 #define CRYPTO_free      openssl.CRYPTO_free

@@ -34,8 +34,8 @@ static bool issue(struct holder *holder, const struct holder *issuer, const char
     holder->key = openssl.EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
     X509 *made = holder->certificate = openssl.X509_new();
     if (holder->key == NULL || made == NULL) return false;
-    /* The certificate is valid since yesterday, because the clock of a container's machine may be
-     * ahead. */
+    /* Backdate the certificate by a day. It may be issued in a container whose clock is ahead of a
+     * client's, and that client would reject it as not yet valid. */
     bool is_good =
         openssl.X509_set_version(made, X509_VERSION_3) &&
         openssl.ASN1_INTEGER_set_uint64(openssl.X509_get_serialNumber(made), clock_entropy() | 1) &&

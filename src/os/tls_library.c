@@ -22,8 +22,8 @@ static bool load(struct buffer *why)
         void *field;
     } rows[] = { TLS_FUNCTIONS(TLS_ROW) };
 
-    /* The library is never closed, because OpenSSL registers thread-exit handlers. dlsym also
-     * searches libcrypto, which libssl depends on. */
+    /* Load libssl, and never unload it, because OpenSSL registers thread-exit handlers. libcrypto
+     * needs no handle of its own: dlsym also searches the dependencies of libssl. */
     void *library = dlopen(LIBRARY, RTLD_NOW);
     if (library == NULL) return refuse(why);
     for (size_t i = 0; i < COUNT_OF(rows); i++) {

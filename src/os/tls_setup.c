@@ -338,7 +338,8 @@ const char *tls_setup_check(const struct tls_setup *setup, enum tls_fit fit)
     return setup->check_errors[fit];
 }
 
-/* The digests are summed, because a directory is listed in arbitrary order. */
+/* Adds the digest of a TLS file's path and contents to `sum`. Addition makes the result independent
+ * of the order in which a directory lists its files. */
 static void digest_file(void *sum, const char *path)
 {
     FILE *file = is_given(path) ? fopen(pipe_file_lasting_name(path), "re") : NULL;

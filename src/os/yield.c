@@ -1,12 +1,13 @@
 /* Yielding the CPU during long work, within a budget.
  *
- * A thread that wakes on a busy CPU often waits for the scheduler's next tick, up to 4 ms. This
- * happened to the event loop behind the snapshot thread, and to local clients behind both, and
- * caused most of the tail latency during a snapshot. Priorities alone do not fix it (nice,
- * SCHED_BATCH and SCHED_IDLE were tried), and cannot be changed under a seccomp filter.
+ * A thread that wakes on a busy CPU often waits for the scheduler's next tick, up to 4 ms. Without
+ * yields, the snapshot thread delays the event loop in this way, and both delay local clients,
+ * which causes most of the tail latency during a snapshot. Priorities (nice, SCHED_BATCH,
+ * SCHED_IDLE) alone do not fix that, and cannot be changed under a seccomp filter.
  *
- * However, a CPU-bound neighbour keeps the CPU until the next tick after every yield, which would
- * leave this thread 1 % of it. So long waits are charged to an allowance that refills over time. */
+ * But a yield to a CPU-bound process gives the CPU away until the next tick, so a thread that
+ * always yielded would get only 1 % of the CPU. Therefore the time lost in long yields is limited
+ * by a budget that refills over time. */
 #include "os/yield.h"
 
 #include "os/clock.h"
@@ -20,7 +21,8 @@
 
 void thread_yield(void)
 {
-    /* When this thread's budget for time lost by yielding will have refilled completely. */
+    /* A thread may lose only a limited time by yielding the CPU, and that allowance refills
+     * gradually. This is when it will be full again. */
     static _Thread_local uint64_t full_at_ns;
     uint64_t start_ns = clock_ticks();
     if (full_at_ns > start_ns + ALLOWANCE_MAX_NS * ALLOWANCE_PART) return;

@@ -24,8 +24,9 @@ struct chunk_block {
     struct chunk_block *next;
     size_t capacity;
     size_t used; /* bytes of `data` in use; in the last block, valid only after block_close */
-    /* The size of the long strings that the block points to, minus that of the pointers' structs.
-     * Added to `used`, it gives the snapshot bytes that the block stands for. */
+    /* Long strings are not copied into the block; it holds references to them. This is their total
+     * size minus that of the references, so `used + referred` is the block's size in the
+     * snapshot. */
     size_t referred;
     size_t mark_count;
     char data[];
@@ -88,8 +89,8 @@ void chunks_append_shared(struct chunks *chunks, enum chunk_kind part, struct sh
                   (struct mark){ .part = (uint8_t)part, .is_reference = true });
     chunks->last->referred += bytes.size - sizeof(reference);
     chunks->size += bytes.size - sizeof(reference);
-    /* Limit the total size of the long strings that one block points to, because a block goes to
-     * the writer as a whole. */
+    /* Close the block once the long strings that it refers to add up to a large size. The
+     * snapshot's writer takes only whole blocks, so a block must not stand for too much data. */
     if (chunks->last->referred >= 16 * BLOCK_SIZE) block_close(chunks);
 }
 

@@ -9,9 +9,9 @@
 /* Valkey's annotation of the time, in seconds, at which the following commands were written. */
 #define TIMESTAMP_LINE_FORMAT "#TS:%lld\r\n"
 
-/* How Eir spells "json" in the names of the commands that it writes to an AOF or a stream. Servers
- * ignore the case. But Redis has commands of the same names with other effects, and after a move
- * from Redis one AOF may hold both; the spelling tells them apart, whatever else was lost. */
+/* Eir marks the JSON commands that it writes to an AOF or replication stream by this mixed-case
+ * prefix; servers ignore the case. Redis has commands of the same names with other effects, and
+ * after a move from Redis one AOF may hold both. The prefix alone shows who wrote each. */
 #define JSON_OWN_SPELLING "jSoN"
 
 /* Appends the commands of one key, its expiry included. */

@@ -24,7 +24,7 @@ enum other_format {
 
 /* Detects a file's format from its first bytes, which may be fewer than OTHER_FORMAT_HEAD_SIZE. */
 enum other_format other_format_detect(struct bytes head);
-/* A clause that says what the file is, and what reads it. Static storage. */
+/* Returns static text for an error message: what the format is, and which program reads it. */
 const char *other_format_text(enum other_format format);
 
 #endif

@@ -31,8 +31,8 @@ void snapshot_forget(struct disk *disk, long process_id)
     remove_temporary(disk, temporary);
 }
 
-/* Uses Valkey's wording, which operators search their logs for. `reason` may already hold
- * details. */
+/* Writes the error message for a failed snapshot save, including any details already in
+ * `error->reason`. The wording is Valkey's, which operators search their logs for. */
 static void explain(struct snapshot_error *error, enum save_step step, const char *temporary,
                     const char *name, enum err err)
 {
@@ -62,8 +62,9 @@ static enum err open_once(struct snapshot_file *to)
     return to->file != NULL ? ERR_NONE : disk_open(to->disk, to->name, DISK_CREATE, &to->file);
 }
 
-/* Kernel code may not be preempted. Without a yield between them, a write and its write-back delay
- * any thread that wakes on this core by 0.2 ms. O_DIRECT was no better. */
+/* Gives up the CPU between system calls on the snapshot file. Some kernels do not preempt system
+ * calls, so a write followed at once by its write-back would delay other threads on this core by
+ * 0.2 ms. O_DIRECT does not avoid that delay. */
 static void yield(const struct snapshot_file *to)
 {
     if (to->writer != NULL) snapshot_writer_yield(to->writer);

@@ -21,8 +21,8 @@ static const struct rdb_codec *take_head(struct rdb_cursor *cursor)
         case RDB_EXPIRE_MS: token = rdb_take_little(cursor, 8, &number); break;
         case RDB_FREQUENCY: token = rdb_take_little(cursor, 1, &number); break;
         case RDB_IDLE: token = rdb_take_length(cursor, &number); break;
-        /* Any other opcode is a value type. Look it up as in SNAPSHOT_VERSION_OLD, whose type
-         * numbers mean the same in all RDB versions. */
+        /* Any other opcode is a value type. The file's RDB version is not known here, so recognize
+         * only the types of SNAPSHOT_VERSION_OLD, whose numbers mean the same in all versions. */
         default: return rdb_codec_at(SNAPSHOT_VERSION_OLD, opcode);
         }
         if (token != RDB_OK) break;

@@ -48,7 +48,8 @@ void snapshot_writer_set_yield(struct snapshot_writer *writer, void (*yield)(voi
  * between the parts of a long write. */
 void snapshot_writer_yield(struct snapshot_writer *writer);
 void snapshot_writer_destroy(struct snapshot_writer *writer); /* `writer` may be NULL */
-/* Consumes the chunks and writes them to the sink. If urgent, strings are left uncompressed. */
+/* Writes the snapshot data in `chunks` to the sink, and consumes it. `is_urgent`: no
+ * compression. */
 NODISCARD enum err snapshot_writer_run(struct snapshot_writer *writer, struct chunks *chunks,
                                        bool is_urgent);
 /* Writes the end of the snapshot. Call it after the last chunks. */

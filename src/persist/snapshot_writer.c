@@ -50,7 +50,8 @@ void snapshot_writer_destroy(struct snapshot_writer *writer)
     memory_free(writer);
 }
 
-/* The buffer for compressing a long string must not cause evictions on the main thread. */
+/* Writes a string to the snapshot. The buffer for compressing a long string is counted as snapshot
+ * memory, so that it does not make the main thread evict keys. */
 static void put_string(struct rdb_writer *out, struct bytes text)
 {
     size_t reported = 0;

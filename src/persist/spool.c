@@ -18,8 +18,8 @@ static enum err file_begin(struct spool *spool)
     return err ? err : disk_remove(options->disk, options->name);
 }
 
-/* Moves the spool's bytes from memory to its file. Bytes that a failed append leaves are never
- * read, and nothing is appended after them. */
+/* Moves the spool's bytes from memory to its file. A failed write may leave partial data in the
+ * file. That is harmless: they are never read, and the file is not appended to again. */
 static enum err spill(struct spool *spool)
 {
     if (in_file(spool) + spool->memory.size > spool->options.file_max) return ERR_TOO_LARGE;
@@ -38,8 +38,9 @@ static enum err spool_write(struct sink *sink, struct bytes bytes)
     bool is_over = spool->memory.size + bytes.size > spool->options.memory_usual;
     if (is_over && !spool->refusal) spool->refusal = spill(spool);
     if (spool->memory.size + bytes.size > spool->options.memory_max) return ERR_TOO_LARGE;
-    /* Report the memory before growing, counting both the old and the new block: another thread may
-     * be evicting meanwhile. */
+    /* Snapshot buffers must not cause evictions, and another thread may be evicting right now. So
+     * declare the buffer's memory as snapshot memory before it grows, counting both the old and the
+     * new block. */
     size_t size = spool->memory.size + bytes.size;
     if (size > spool->memory.capacity)
         memory_waits_now(MEMORY_SNAPSHOTS, &spool->memory_reported, 3 * size);
@@ -84,8 +85,8 @@ void spool_release(struct spool *spool, uint64_t at)
 {
     ensure(at <= spool->end);
     if (at < spool->memory_start) return;
-    /* Try writing to disk again, in a new file, only if the old file took some data before it
-     * failed. */
+    /* The spool's file has been read to its end. If writing to it had failed, allow another try
+     * with a new file, unless the old file accepted no data at all. */
     if (in_file(spool) > 0) spool->refusal = ERR_NONE;
     file_close(spool->file);
     spool->file = NULL;

@@ -27,7 +27,7 @@ struct spool {
     size_t memory_reported;
     uint64_t file_start, memory_start, end;
     uint64_t spilled; /* the total number of bytes that this spool has ever written to disk */
-    enum err refusal; /* why spilling failed; the caller should write as little as possible */
+    enum err refusal; /* why a write to disk failed; if set, append as little as possible */
 };
 
 void spool_init(struct spool *spool, const struct spool_options *options);

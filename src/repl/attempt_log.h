@@ -8,9 +8,9 @@
 
 /* The state that limits log lines about attempts to connect. All zero: nothing was logged yet. */
 struct attempt_log {
-    bool may_log;           /* a failure of the current attempt to connect may be logged */
-    time_ms begun_ms;       /* when the last attempt to connect that could be logged began */
-    uint64_t failure;       /* the CRC of the last logged reason for a failure to connect */
+    bool may_log;     /* a failure of the current attempt to connect may be logged */
+    time_ms begun_ms; /* the start of the last connection attempt for which `may_log` was set */
+    uint64_t failure; /* the CRC of the last logged reason for a failure to connect */
     time_ms quiet_until_ms; /* until when the last logged failure to connect is not logged again */
     /* The CRC of the last error text of a connection failure that is usually transient. */
     uint64_t passing;

@@ -111,8 +111,8 @@ void cache_limit(struct cache *cache, struct interpreter *interpreter, size_t by
 {
     bool is_lowered = bytes < cache->recent_memory_max;
     cache->recent_memory_max = bytes;
-    /* A shared option can lower the cache's limit even while a script is suspended. Evict no script
-     * then; the next cache_add will do it. */
+    /* Evict nothing while a script is suspended; the next cache_add will enforce the limit. The
+     * limit can fall at such a time, because cluster-share applies options from other nodes. */
     if (!is_lowered || interpreter->scripts->run != NULL) return;
     while (cache->recent_memory > bytes) evict(cache, interpreter);
 }

@@ -70,8 +70,9 @@ static int on_real(lua_State *lua)
     return run_stock(lua);
 }
 
-/* table.foreach counts steps itself: if its callback is a C function, no Lua instruction runs and
- * the hook never fires. */
+/* Wraps table.foreach so that a long script can still be interrupted. Running time is checked by a
+ * hook on Lua instructions, and a callback written in C runs none. So the wrapper counts the work
+ * itself. */
 static int for_each(lua_State *lua)
 {
     script_steps(lua, STEPS_BATCH);
@@ -84,7 +85,8 @@ static int not_on_view(lua_State *lua)
     return run_stock(lua);
 }
 
-/* The upvalue of `pairs` is the stock `next`, which is faster for a table that is not a view. */
+/* The sandbox's `pairs`. A read-only view of a table needs the sandbox's own `next` as its
+ * iterator. Other tables get Lua's faster original `next`, which is this function's upvalue. */
 static int pairs(lua_State *lua)
 {
     luaL_checktype(lua, 1, LUA_TTABLE);
@@ -132,8 +134,8 @@ static int unpack(lua_State *lua)
 
 /* --- catching errors ----------------------------------------------------------------------- */
 
-/* Called after an error was caught. Lua 5.1 does not collect garbage when memory runs out, so
- * without this a script could not recover from a memory error. */
+/* Collects garbage after a script has caught an error, if memory had run out. Lua 5.1 does not do
+ * that by itself, so the script could not otherwise recover from a memory error. */
 static void after_error(lua_State *lua)
 {
     struct scripts *scripts = interpreter_of(lua)->scripts;
@@ -275,7 +277,8 @@ static int collect_garbage(lua_State *lua)
 
 void guards_install(lua_State *lua)
 {
-    /* A wrapper that uses another wrapper's stock function must come first in this table. */
+    /* The wrappers replace Lua's functions in the order of this table. So a wrapper that needs the
+     * original of another wrapped function must come before that function's row. */
     static const struct {
         const char *library;
         const char *name;

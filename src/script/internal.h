@@ -195,7 +195,7 @@ int run_on_error(lua_State *lua);
 void push_reply(lua_State *lua, struct tape_reader *reader);
 /* Pushes { err = text }. `is_counted`: the error statistics already include it. */
 void push_error(lua_State *lua, struct bytes text, bool is_counted);
-/* Pushes "ERR " followed by the raised value, which must not be a table. */
+/* Pushes the text "ERR " plus the Lua error value at `index`, which must not be a table. */
 void push_error_text(lua_State *lua, int index);
 /* values_out.c: pops the top value of the Lua stack, and writes it as the script's reply. */
 void reply_value(lua_State *lua, struct script_run *run);

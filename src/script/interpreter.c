@@ -9,8 +9,8 @@
 #include "engine/coroutine.h"
 #include "script/string_table.h"
 
-/* Garbage counts as used memory and could cause keys to be evicted. Up to this much is left to the
- * incremental collector. */
+/* Up to this much Lua garbage is left to the incremental collector. More is not tolerated, because
+ * garbage counts as used memory and could cause keys to be evicted. */
 #define GARBAGE_TOLERATED (1 * MIB)
 #define GROWTH_NOTABLE    (4 * KIB)
 /* How many steps Lua code runs before its deadline is first checked. A small function library never
@@ -54,10 +54,10 @@ static bool is_power_of_two_times(size_t size, size_t unit)
     return size % unit == 0 && count > 0 && (count & (count - 1)) == 0;
 }
 
-/* A rehash first enlarges a table's array part, then allocates a new hash part, and only then moves
- * the entries. If the second step fails, empty array cells hide entries permanently. So that
- * allocation may exceed the limit; the old hash part, at least half as large, is freed right after
- * it. */
+/* Whether an allocation looks like the new hash part of a Lua table that is being resized. It must
+ * succeed even above the memory limit: Lua has already enlarged the array part but not moved
+ * entries into it, so after a failure the empty cells would hide those entries for good. The excess
+ * is brief, since the old hash part, at least half as large, is freed next. */
 static bool completes_rehash(const struct interpreter *interpreter, size_t before, size_t after)
 {
     return interpreter->has_grown_array && before == 0 && after / 2 <= interpreter->memory &&
@@ -141,7 +141,8 @@ void interpreter_stop(struct interpreter *interpreter)
     ensure(interpreter->memory == 0);
 }
 
-/* Lifts the memory limit, because a Lua 5.1 table that fails to grow may lose entries. */
+/* Stores the top value in the Lua registry. The scripts' memory limit is lifted meanwhile, because
+ * the registry is a table, and a Lua 5.1 table that fails to grow may lose entries. */
 int interpreter_keep(lua_State *lua)
 {
     struct scripts *scripts = interpreter_of(lua)->scripts;
@@ -176,8 +177,9 @@ void interpreter_collect(lua_State *lua)
         run_collector(lua, LUA_GCCOLLECT, 0);
         return;
     }
-    /* Collecting a gigabyte takes seconds, so yield between steps. Two cycles are needed, because
-     * the current one may have marked objects that are garbage now. */
+    /* Collecting a gigabyte of Lua garbage takes seconds, so yield to the event loop between steps.
+     * Finish two collection cycles, because the one under way may have marked objects as live that
+     * are garbage now. */
     for (int cycles = 0; cycles < 2; coroutine_yield_if_due(interpreter->scripts->engine))
         cycles += run_collector(lua, LUA_GCSTEP, 0);
 }

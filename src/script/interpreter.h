@@ -23,7 +23,7 @@ enum kept {
     KEPT_MAP,
     KEPT_SET,
     KEPT_GLOBALS,         /* the real table of globals, of which _G is a read-only proxy */
-    KEPT_LOADING_GLOBALS, /* the real table behind _G while a library loads */
+    KEPT_LOADING_GLOBALS, /* the table of globals that _G shows while a function library loads */
     KEPT_STRING_METATABLE,
     KEPT_RUN,
     KEPT_ON_ERROR,
@@ -45,8 +45,8 @@ struct interpreter {
     struct spares spares;
     size_t memory;    /* bytes in use, as Lua counts them */
     size_t footprint; /* Lua's bytes in use, with each allocation rounded up to its size class */
-    /* The last allocation may have grown a Lua table's array part, so the next may exceed the
-     * memory limit to complete that rehash. */
+    /* The last allocation may have been the first of two in a Lua table's rehash (the array part).
+     * The next one is then allowed to exceed the memory limit, so that the rehash completes. */
     bool has_grown_array;
     size_t memory_settled; /* bytes in use after the last full garbage collection */
 };
@@ -68,8 +68,9 @@ void interpreter_collect(lua_State *lua);
 /* Called after user code has run. Resets the collector's settings, and collects if memory grew
  * much. */
 void interpreter_tidy(struct interpreter *interpreter);
-/* Yields to the event loop if the time slice is used up. It always returns: a killed script ends at
- * one of its next instructions. It changes only the hook's count, so the allocator may call it. */
+/* Yields to the event loop if the script's time slice is used up. Lua's allocator may call it: it
+ * changes only the hook's count, and always returns. A killed script ends at a later
+ * instruction. */
 void interpreter_pause(lua_State *lua);
 /* Raises a Lua error once `deadline_ticks` has passed. This limits the time for compiling a script
  * or loading a library, which unlike a running script cannot be killed. */

@@ -113,7 +113,9 @@ int run_on_error(lua_State *lua)
     return 0;
 }
 
-/* Lua does not call run_on_error when it runs out of memory or stack. */
+/* Replies with the error of a failed script. The error handler run_on_error has normally built the
+ * message. Lua does not call it after running out of memory or stack, so the message for those
+ * cases is built here. */
 static void reply_failure(struct scripts *scripts, struct call *call, int status)
 {
     if (status != LUA_ERRRUN) {

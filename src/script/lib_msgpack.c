@@ -15,7 +15,8 @@
 
 /* --- Packing --- */
 
-/* Tables nested deeper become nil, so that a cyclic table terminates. */
+/* The nesting limit of cmsgpack.pack. Deeper tables are packed as nil, so that packing a cyclic
+ * table terminates. */
 #define PACK_DEPTH_MAX 16
 
 struct msgpack_packer {
@@ -167,7 +168,8 @@ static int pack(lua_State *lua)
 
 /* --- Unpacking --- */
 
-/* An incomplete table. It is on the Lua stack; a map has its pending key above it. */
+/* An array or map of MessagePack that is still being decoded. Its table is on the Lua stack. For a
+ * map, a key that waits for its value lies above the table. */
 struct msgpack_level {
     uint32_t left; /* elements still to decode; a map's keys and values both count */
     uint32_t next; /* the index of the array's next element; 0 if the table is a map */
@@ -230,7 +232,8 @@ static void push_float(struct msgpack_unpacker *unpacker, uint8_t type)
     }
 }
 
-/* Pushes the value with this type byte. Returns false for a table whose elements follow. */
+/* Decodes the MessagePack value that begins with the byte `type`, and pushes it on the Lua stack.
+ * Returns false for an array or map whose elements are still to be decoded. */
 static bool push_typed(struct msgpack_unpacker *unpacker, uint8_t type)
 {
     lua_State *lua = unpacker->lua;

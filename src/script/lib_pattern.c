@@ -95,7 +95,7 @@ static int string_match(lua_State *lua)
 struct iteration {
     struct pattern_match match;
     const char *at;     /* where the next match may start */
-    uint64_t pattern[]; /* the compiled pattern; Lua aligns userdata to only eight bytes */
+    uint64_t pattern[]; /* the compiled pattern; uint64_t matches the alignment of Lua userdata */
 };
 
 static int iterate(lua_State *lua)
@@ -104,7 +104,8 @@ static int iterate(lua_State *lua)
     struct pattern_match *match = &iteration->match;
     size_t size;
     const char *subject = lua_tolstring(lua, lua_upvalueindex(1), &size);
-    /* The iterator may be called from a different coroutine each time. */
+    /* Set up the match with the current Lua state on every call, because the gmatch iterator may be
+     * called from a different coroutine each time. */
     match_init(match, lua, match->pattern, bytes_of(subject, size));
     for (const char *at = iteration->at; at <= match->end; ++at) {
         const char *end = match_at(match, at);
@@ -135,7 +136,7 @@ static int string_gmatch(lua_State *lua)
 struct substitution {
     struct pattern_match match;
     struct text result;
-    uint64_t pattern[]; /* the compiled pattern; Lua aligns userdata to only eight bytes */
+    uint64_t pattern[]; /* the compiled pattern; uint64_t matches the alignment of Lua userdata */
 };
 
 /* A `%1` in the replacement is a capture, `%0` the whole match. */

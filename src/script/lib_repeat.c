@@ -1,5 +1,5 @@
-/* string.rep, replaced so that its work counts as steps. The stock function can spend a very long
- * time on repeating an empty string. */
+/* A replacement for Lua's string.rep that counts its work, so that the script can be interrupted.
+ * Lua's own version can spend a very long time on repeating an empty string. */
 #include "script/libs.h"
 #include "script/steps.h"
 #include "script/text.h"

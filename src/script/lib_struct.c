@@ -211,7 +211,8 @@ static int pack(lua_State *lua)
         } else if (field.letter == 's' || field.letter == 'c') {
             size_t size;
             const char *data = luaL_checklstring(lua, argument++, &size);
-            /* The error gives the number of the next argument, as the original library does. */
+            /* The argument number in this error is one too high on purpose, to match the original
+             * Lua struct library. */
             luaL_argcheck(lua, size >= field.size, argument, "string too short");
             text_append(&text, data, field.size == 0 ? size : field.size);
             if (field.letter == 's') text_append_byte(&text, '\0');

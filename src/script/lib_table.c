@@ -86,8 +86,8 @@ static int table_for_each(lua_State *lua)
 
 /* --- sort --- */
 
-/* A sort of up to this many elements need not count its steps: it takes milliseconds, even in the
- * worst case. */
+/* A long table.sort counts its work, so that the script can be interrupted. A sort of up to this
+ * many elements need not: it takes milliseconds at worst. */
 #define SORT_UNCOUNTED 500
 
 /* Returns the extra steps charged for comparing a value. They grow with a string's length, because
@@ -112,7 +112,8 @@ static bool is_quickly_sorted(lua_State *lua)
     return steps < STEPS_BATCH;
 }
 
-/* A comparison that counts steps. It replaces `<`, or wraps a C function (the first upvalue). */
+/* The comparator for table.sort. It counts its work, so that a long sort can be interrupted. It
+ * compares with the C function in the first upvalue, or with `<` if that is nil. */
 static int compare(lua_State *lua)
 {
     struct steps *steps = lua_touserdata(lua, lua_upvalueindex(2));

@@ -48,7 +48,8 @@ struct function *libraries_find_function(const struct libraries *set, struct byt
 /* Returns the source code of each function library in `set`; borrowed until `set` changes. */
 const struct bytes *libraries_codes(struct libraries *set);
 
-/* Adding a library or a function copies its strings. Its name must not be in the set yet. */
+/* These add a library or a function to `set`, and copy its strings. The name must be new in
+ * `set`. */
 struct library *libraries_add(struct libraries *set, struct bytes name, struct bytes code);
 void libraries_add_function(struct libraries *set, const struct function *model);
 void libraries_remove(struct libraries *set, struct library *library);

@@ -7,8 +7,9 @@
 #include "script/views.h"
 
 #define LOAD_TIMEOUT_MS 500 /* the time limit for loading a function library, as in Valkey */
-/* A library that a primary or an earlier process accepted must load here too, even on a busier
- * machine or with a lower script-memory-limit. These limits only guard against crafted files. */
+/* The time and memory limits for loading a function library that a primary or an earlier process
+ * has already accepted. It must load here too, even on a busier machine or with a lower
+ * script-memory-limit. So these limits are high, and only guard against crafted files. */
 #define ACCEPTED_TIMEOUT_MS 30000
 #define ACCEPTED_MEMORY     (1 * GIB)
 
@@ -21,8 +22,9 @@ static int load_in_lua(lua_State *lua)
     return 0;
 }
 
-/* Switches the globals by pointing their read-only view at another table, because a Lua function
- * keeps the globals that it was created with. */
+/* Changes which global variables Lua code sees. Replacing the globals table would not work, because
+ * a Lua function keeps the table that it was created with. That table is a read-only proxy, so this
+ * points it at another underlying table. */
 static void show_globals(lua_State *lua, enum kept globals)
 {
     push_kept(lua, globals);

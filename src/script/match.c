@@ -51,7 +51,8 @@ static void begin_memoization(struct pattern_match *match)
     lua_replace(match->steps.lua, match->slot);
 }
 
-/* Returns whether this item was already tried at this position, and marks it as tried. */
+/* Returns whether backtracking has already tried this pattern item at this position of the subject
+ * string, and marks it as tried. */
 static bool was_tried(struct pattern_match *match, const struct pattern_item *item, const char *at)
 {
     if (match->visited == NULL) {
@@ -75,7 +76,7 @@ static void capture_open(struct pattern_match *match, const char *at, ptrdiff_t 
     match->captures[match->capture_count++] = (struct capture){ .start = at, .size = size };
 }
 
-/* Returns the last capture that is still open. */
+/* Returns the capture that a `)` in a Lua pattern closes: the last one that is still open. */
 static struct capture *capture_to_close(struct pattern_match *match)
 {
     for (int i = match->capture_count - 1; i >= 0; --i)
@@ -258,7 +259,8 @@ const char *match_at(struct pattern_match *match, const char *from)
         if (!take_item(match, &path) && !backtrack(match, &path)) return NULL;
     }
     match->work = 0;
-    /* Forget which positions were tried: after a match, not all of them are failures. */
+    /* `visited` lets the matcher skip positions that it has tried, on the assumption that they
+     * failed. Some have now led to a match, so discard it. */
     match->visited = NULL;
     return path.at;
 }

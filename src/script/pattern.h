@@ -62,7 +62,7 @@ struct choice {
     const struct pattern_item *item;
     const char *at; /* where in the subject string the item's current match ends */
     union {
-        const char *lowest;      /* the earliest end to which a repetition may backtrack */
+        const char *lowest;      /* for a repeated item: where its shortest allowed match ends */
         struct capture *capture; /* for a `)`: the capture to reopen on backtracking */
     };
 };

@@ -69,7 +69,8 @@ static void read_named(lua_State *lua, uint32_t *flags)
             "server.register_function must get a callback argument");
 }
 
-/* Errors about a function's name lack the usual "Error registering functions" prefix. */
+/* Raises a Lua error if a function's name is invalid or taken. Unlike other errors in loading a
+ * library, these have no "Error registering functions" prefix. */
 static void check_name(lua_State *lua, struct scripts *scripts, struct bytes name)
 {
     const struct function *other = libraries_find_function(scripts->loading->set, name);

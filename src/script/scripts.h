@@ -69,8 +69,8 @@ void scripts_divert_changes(struct scripts *scripts,
                             bool (*take)(struct call *call, const struct library_command *command));
 typedef void (*library_visit)(void *context, struct bytes name, struct bytes code);
 void scripts_visit_libraries(struct scripts *scripts, library_visit visit, void *context);
-/* Visits the libraries that the command would load, and changes nothing. If it would fail, appends
- * its error reply and returns false. Not for LIBRARIES_DELETE. */
+/* A dry run of a FUNCTION command: calls `visit` for each library that it would load. If it would
+ * fail, appends its error reply to `error` and returns false. Not for LIBRARIES_DELETE. */
 bool scripts_try_libraries(struct scripts *scripts, const struct library_command *command,
                            library_visit visit, void *context, struct buffer *error);
 /* Loads libraries in place of those with the same names. Unlike scripts_load_libraries, it keeps

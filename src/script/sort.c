@@ -1,9 +1,9 @@
-/* A merge sort of strings or numbers, outside of their Lua table.
+/* A faster table.sort for strings or numbers: a merge sort outside of the Lua table.
  *
- * The stock sort goes through the API and strcoll for every comparison. Equal strings or numbers
- * cannot be told apart, so any algorithm gives the same result as it does. NaN and negative zero
- * are the exceptions, and are left to it. The server never sets a locale, so strcoll compares
- * bytes. */
+ * Lua's own sort goes through the API and strcoll for every comparison. This sort gives the same
+ * result, because equal strings or numbers cannot be told apart. NaN and negative zero are the
+ * exceptions, and are left to Lua's sort. Comparing bytes matches strcoll, because the server never
+ * sets a locale. */
 #include "script/sort.h"
 
 #include "base/bytes.h"

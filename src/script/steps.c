@@ -18,9 +18,10 @@ static void note_line(lua_State *lua, struct script_run *run)
     }
 }
 
-/* Ends the script with a memory error, the only error for which Lua calls no handler. An xpcall
- * handler would run inside the hook, where nothing is counted, for an unlimited time. If the script
- * catches the error, the next instruction raises it again. */
+/* Ends the script by provoking a memory error, the only error for which Lua calls no xpcall
+ * handler. A handler would run inside Lua's instruction hook, where instructions are not counted,
+ * so it could never be interrupted. If the script catches the error, the next instruction raises it
+ * again. */
 static void raise_end(lua_State *lua, struct script_run *run)
 {
     note_line(lua, run);

@@ -35,9 +35,9 @@ static inline void steps_add(struct steps *steps, size_t count)
     if (steps->count >= STEPS_BATCH) steps_flush(steps);
 }
 
-/* Like script_steps, for a loop that shifts the elements of a table and has made `moves` moves.
- * Ending the script there would leave a duplicate element in a table that may outlive it. So the
- * script is ended only after more moves than the table can have elements. */
+/* Like script_steps, for a loop that has shifted `moves` elements of a table so far. Killing the
+ * script in mid-shift would leave a duplicate element in a table that may outlive it. So a kill is
+ * put off until the loop has made more moves than the table can have elements. */
 void script_moves(lua_State *lua, size_t moves);
 
 static inline void steps_amid_moves(lua_State *lua, size_t moves)

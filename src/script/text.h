@@ -22,7 +22,7 @@ struct text {
 
 /* Creates an empty buffer in the next slot of the Lua stack. `text` must not move afterwards. */
 void text_init(struct text *text, lua_State *lua);
-/* Makes room for `size` more bytes and returns it. Raises a Lua error if memory runs out. */
+/* Returns a pointer to room for `size` more bytes. Raises a Lua error if memory runs out. */
 char *text_grow(struct text *text, size_t size);
 void text_append(struct text *text, const void *data, size_t size);
 /* Pushes the buffer's content as a Lua string. */

@@ -5,9 +5,9 @@
 #include "base/units.h"
 #include "node/core/shell.h"
 
-/* These descriptors are kept for what may be opened at one time: a snapshot, the files of an AOF
- * rewrite, nodes.conf, the metadata, their directories, a log line, the heartbeat responder's loop,
- * and four clients of http-port. */
+/* The number of file descriptors that connections must leave free. It covers all of these at once:
+ * a snapshot, the files of an AOF rewrite, nodes.conf, the metadata, their directories, the log,
+ * the heartbeat responder's loop, and four clients of http-port. */
 #define FILES_KEPT 16
 /* The connections per peer in each direction: one bus link and one heartbeat link. */
 #define LINKS_EACH_PEER 2
@@ -15,13 +15,14 @@
 #define OTHER_LINKS 2
 /* These inbound bus connections are reserved for nodes that are about to join. */
 #define OTHER_CALLERS 8
-/* This many descriptors are asked for beyond maxclients, so that lingering and refused connections
- * seldom have to be closed early. */
+/* The server asks the system for this many file descriptors beyond maxclients. They are for
+ * lingering and refused connections, which would otherwise have to be closed early. */
 #define SPARE_WANTED 2048
 #define SURPLUS_MIN  16
 #define SURPLUS_MAX  1024
-/* Descriptors beyond this limit are not used: the node has only so many numbers for connections,
- * and some of its outbound connections have a number but no descriptor yet. */
+/* The most file descriptors that the server uses, even if the system allows more. Each connection
+ * needs a number from a fixed range. Part of that range is left for outbound connections that have
+ * a number but no descriptor yet. */
 #define DIVIDED_MAX ((size_t)CONNECTION_PLACE_MASK - 16384)
 
 static size_t links_needed(const struct budget_needs *needs)

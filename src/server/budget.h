@@ -33,7 +33,7 @@ struct budget {
     size_t limit;
     /* For each purpose of file descriptors, the number below which its descriptors must stay. */
     size_t ceilings[BUDGET_USE_COUNT];
-    /* At most this many refused clients may await a TLS handshake to get their error. */
+    /* The most rejected TLS clients kept open to finish the handshake and be sent their error. */
     size_t refused_max;
     /* A bus connection from an unknown peer is closed once this many newer such connections
      * exist. */

@@ -20,7 +20,8 @@ static bool check_tls(const struct config *config, struct node_clock clock)
     return is_valid;
 }
 
-/* Sets `is_stale` if the check has failed on files that were changing, as an AOF rewrite does. */
+/* Checks that a node could start with this configuration. Sets `is_stale` if the check failed while
+ * the data files were being changed, for example by an AOF rewrite. */
 static bool check_node(const struct config *config, struct node_clock clock, bool *is_stale)
 {
     struct node_options options = {

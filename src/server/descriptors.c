@@ -58,8 +58,9 @@ void descriptors_review(struct server *server)
         .peer_count = limits_peer_count(server->node),
         .threads_to_start = io != NULL ? io->limit - MIN(io->limit, io->started_count) : 0,
     };
-    /* Raise the limit of open files only when more are needed than were ever asked for, so that an
-     * operator who has lowered the limit is not overruled. */
+    /* Raise the limit of open files only if the server needs more descriptors than at any earlier
+     * check. Raising it at every check would overrule an operator who has lowered it at run
+     * time. */
     size_t wanted = budget_wanted(&needs);
     size_t limit =
         wanted > descriptors->asked ? process_raise_file_limit(wanted) : process_file_limit();
@@ -76,8 +77,9 @@ void descriptors_review(struct server *server)
 
 /* ---- the surplus ---- */
 
-/* Looks up a connection that was noted as not counting toward maxclients. Returns NULL if it has
- * ended since, or has turned out to belong to a peer. */
+/* Looks up a connection that was listed as not counting toward maxclients, such as a refused
+ * client. Returns NULL if it has ended since, or has turned out to be another cluster node's bus
+ * link. */
 static struct connection *surplus_find(struct server *server, connection_number number)
 {
     struct connection *connection = connection_find(server, number);
@@ -137,8 +139,8 @@ static bool close_surplus(struct server *server, enum budget_use use)
 
 /* ---- new connections ---- */
 
-/* If no descriptor is free for a new connection, tries to close an old connection that maxclients
- * does not limit. One connection is lost either way: the old one or the new one. */
+/* If no file descriptor is free for a new connection, tries to free one by closing a connection
+ * that does not count towards maxclients. If that fails, the new connection is lost instead. */
 bool descriptors_make_room(struct server *server, enum budget_use use)
 {
     const struct budget *budget = &server->descriptors.budget;

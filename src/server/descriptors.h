@@ -12,7 +12,7 @@ struct server;
 
 struct descriptors {
     struct budget budget;
-    size_t asked;      /* the highest limit that was asked of the system */
+    size_t asked;      /* the highest open-files limit that this process has tried to set */
     time_ms review_ms; /* when to recompute how the open-files limit is split among uses */
     /* Refused clients, oldest first. They stay connected to get an error after their handshake. */
     struct number_list refused;

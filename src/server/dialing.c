@@ -16,7 +16,9 @@ struct dialing {
     struct resolved resolved;
     size_t next;
     uint16_t port;
-    bool was_unreachable; /* an address was unreachable, so the result must not be "refused" */
+    /* Some address of the host failed other than by refusing the connection. The whole attempt is
+     * then reported as unreachable, and not as refused. */
+    bool was_unreachable;
 };
 
 void dialing_destroy(struct dialing *dialing)
@@ -26,8 +28,9 @@ void dialing_destroy(struct dialing *dialing)
     memory_free(dialing);
 }
 
-/* Peers take the source of a connection for the address of the node. On the loopback the kernel
- * chooses 127.0.0.1, where a node that is bound to another loopback address does not listen. */
+/* Returns the source address for an outgoing connection, or NULL to let the kernel choose. Peers
+ * assume that this node listens on the address that it connects from. On loopback the kernel always
+ * chooses 127.0.0.1, so a node bound to another loopback address must connect from that address. */
 static const char *default_source(const struct config *config, const struct socket_address *to)
 {
     if (!config->cluster_enabled || config->bind.count == 0) return NULL;

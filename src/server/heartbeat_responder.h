@@ -8,7 +8,7 @@ struct heartbeat_responder;
 struct lease_grant;
 struct tls_link;
 
-/* Returns NULL if the system has no thread or no descriptors for the responder. */
+/* Starts the thread that answers heartbeats. Returns NULL if threads or descriptors run out. */
 struct heartbeat_responder *heartbeat_responder_create(void);
 void heartbeat_responder_destroy(
     struct heartbeat_responder *responder); /* also closes its links; `responder` may be NULL */

@@ -22,8 +22,9 @@ struct leaving {
     time_ms until_ms;
 };
 
-/* Links between nodes stay on the main thread: their order of sends and their latency are part of
- * the guarantees. */
+/* Whether the connection may move to an I/O thread. Only those with applications' traffic may. Bus
+ * and replication links stay on the main thread, because the cluster's guarantees depend on their
+ * latency and on the order of their sends. */
 static bool may_move(const struct connection *connection)
 {
     bool is_of_application =
@@ -158,8 +159,8 @@ static void begin_period(struct server *server, time_ms passed_ms)
     struct io_load loads[NODE_IO_THREADS_MAX] = { 0 };
     for (unsigned i = 0; i < io->started_count; i++) {
         struct io_peer *peer = &io->peers[i];
-        /* Load is measured in CPU time, because most of a request's cost is in the kernel, inside
-         * loop_wait. */
+        /* Measure a thread's load by its CPU time. Timing only the work outside loop_wait would
+         * miss most of a request's cost, which the kernel spends inside that call. */
         uint64_t cpu_ns =
             i == 0 ? clock_cpu_of_thread(pthread_self()) : io_thread_cpu_ns(peer->thread);
         loads[i].busy_percent = (unsigned)((cpu_ns - peer->cpu_ns) / 10000 / (uint64_t)passed_ms);

@@ -1,17 +1,17 @@
-/* Orders to the I/O threads.
+/* Orders: the main thread's messages to the I/O threads.
  *
- * Output is copied, because the node frees and rewrites its blocks during a turn. It stays in the
- * node's output until the thread reports how much went, so limits and deferred replies work as they
- * do without threads.
+ * An order to send carries a copy of the bytes, because the node frees and rewrites its output
+ * blocks during a turn. The originals stay in the node's output until the thread reports how much
+ * it has sent, so output limits and deferred replies work as they do without threads.
  *
- * The main thread never waits for room in a queue. An order that finds none waits in `overflow`,
+ * The main thread never blocks on a full queue. An order that does not fit waits in `overflow`,
  * without its bytes, and later orders wait behind it. */
 #include "server/internal.h"
 
 #include "base/ensure.h"
 
-/* An I/O thread gets at most this much output to encrypt at once, because it must keep all of it
- * until the peer reads. */
+/* An I/O thread gets at most this much of a TLS connection's output at once. That limits memory:
+ * the thread must buffer the encrypted bytes until the peer reads them. */
 #define ENCRYPTED_AHEAD_MAX (64 * KIB)
 
 static struct io_peer *peer_of(struct server *server, const struct connection *connection)
@@ -88,8 +88,9 @@ void io_order_send(struct server *server, struct connection *connection)
 
 void io_order_hold(struct server *server, const struct connection *connection)
 {
-    /* Send no order for a connection that is moving back to the main thread. It is not read during
-     * the move, and when it arrives the main loop learns whether reading is suspended. */
+    /* Do not tell the I/O thread to suspend or resume reading a connection that is moving back to
+     * the main thread. Nobody reads it during the move, and the main thread applies the setting
+     * when it arrives. */
     if (!connection->is_moving) order(server, connection, IO_HOLD, connection->is_held);
 }
 

@@ -15,8 +15,8 @@
 /* Each message from an I/O thread counts for this many bytes plus its data against the input limit
  * of one iteration. So that limit also bounds the number of messages. */
 #define REPORT_BYTES_EACH 512
-/* The process aborts when an I/O thread hangs for this long. Heartbeats are still answered
- * meanwhile, so no other node would replace this one. */
+/* The process aborts when an I/O thread hangs for this long, so that a replica takes over. The hang
+ * alone would cause no failover, because another thread still answers the heartbeats. */
 #define STALLED_MS_MAX 30000
 
 /* Returns how many threads the limit of open files allows, after setting aside the descriptors that
@@ -28,8 +28,8 @@ static size_t count_by_files(const struct config *config)
     return 1 + (limit - MIN(limit, taken)) / BUDGET_EACH_THREAD;
 }
 
-/* More threads than the cores or the quota allow would get the whole process throttled, and with it
- * the thread that answers heartbeats. */
+/* Returns how many threads to use for io-threads. With more threads than the cores or the CPU quota
+ * allow, the whole process would be throttled, including the thread that answers heartbeats. */
 static unsigned find_limit(const struct config *config)
 {
     size_t asked = (size_t)config->io_threads;
@@ -132,7 +132,9 @@ static void take_report(struct server *server, struct connection *connection,
         connection->has_said_goodbye = report->value != 0;
         number_list_add(&server->encryption.ending, connection->number);
         return;
-    case IO_TLS_WROTE: /* TLS rarely has output of its own, so the main thread sends it */
+    /* The TLS layer has produced protocol output by itself. That is rare, so the connection returns
+     * to the main thread to send it. */
+    case IO_TLS_WROTE:
         connection->must_return = true;
         io_order_send(server, connection);
         return;

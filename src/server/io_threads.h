@@ -16,7 +16,7 @@
 struct connection;
 struct server;
 
-/* One thread as the main thread sees it. The first is the main thread itself. */
+/* The main thread's record of one I/O thread. Record 0 stands for the main thread itself. */
 struct io_peer {
     /* Owned; the I/O thread. NULL if it has not started yet, or if this entry stands for the main
      * thread. */

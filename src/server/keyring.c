@@ -187,9 +187,9 @@ bool keyring_configure(struct keyring *keyring, const struct config *config,
     /* Accept a certificate that the configured CA has not issued, since the operator may intend
      * that, unless the cluster bus would reject it. */
     reload->must_fit[TLS_FIT_CA] &= config->cluster_enabled && config->tls_cluster;
-    /* Require a successful trial handshake only if the TLS files have changed. An operator may set
-     * new ciphers before the certificate that matches them, and the trial would refuse that first
-     * step. */
+    /* A new TLS configuration is tested with a trial handshake. Ignore its failure if the TLS files
+     * are unchanged: an operator may set new ciphers first and the matching certificate afterwards,
+     * and the first step must not be refused. */
     struct tls_options options = options_of(config);
     if (keyring->setup != NULL && tls_files_digest(&options) == keyring->digest)
         reload->must_fit[TLS_FIT_SERVER_HANDSHAKE] = reload->must_fit[TLS_FIT_CLIENT_HANDSHAKE] =
@@ -206,7 +206,8 @@ bool keyring_configure(struct keyring *keyring, const struct config *config,
     return is_taken;
 }
 
-/* Certificates are usually renewed at two thirds of their lifetime. Warns at five sixths. */
+/* Logs a warning once five sixths of a certificate's lifetime have passed. Renewal is overdue by
+ * then: it usually happens at two thirds. */
 static void warn_of_expiry(struct keyring *keyring, enum certificate_use use,
                            struct node_clock clock)
 {
@@ -251,8 +252,8 @@ static void take_result(struct keyring *keyring, struct keyring_reload *reload)
                    keyring->shown.of[CERTIFICATE_SERVER].serial);
         return;
     }
-    /* Rejected certificate files are retried every time, since they may become valid later, but
-     * logged once. */
+    /* Certificate files that were rejected are tried again at each reload, since they may become
+     * valid later. Log the rejection only when its reason changes. */
     char why[sizeof(keyring->shown.refusal)] = "";
     print_why(reload, why, sizeof(why));
     if (why[0] != 0 && strcmp(why, keyring->shown.refusal) != 0)

@@ -21,7 +21,7 @@ struct keyring {
     time_ms warns_ms[CERTIFICATE_USE_COUNT];
 };
 
-/* Called at startup and by CONFIG SET. On failure, logs why and keeps the current setup. */
+/* Applies the TLS options, at startup or CONFIG SET. On failure, logs why and changes nothing. */
 bool keyring_configure(struct keyring *keyring, const struct config *config,
                        struct node_clock clock);
 /* Called periodically. Submits a reload to QUEUE_CERTIFICATES, and warns of expiring

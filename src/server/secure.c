@@ -151,8 +151,9 @@ void secure_begin(struct server *server, struct connection *connection,
  * Otherwise slow nodes would abandon every handshake, and the retries would slow them further. */
 bool secure_delays_connected(const struct connection *connection)
 {
-    /* Bus links and the proxy's hops count as connected before the TLS handshake, because an
-     * established TCP connection is what distinguishes a busy process from a lost host. */
+    /* Bus links and the proxy's connections to other nodes are reported as connected before the TLS
+     * handshake. A busy peer may be slow to do the handshake, but the TCP connection already shows
+     * that its host is up. */
     bool is_told_at_once = connection->kind == CONNECTION_BUS || connection->kind == CONNECTION_HOP;
     return connection->secure != NULL && connection->is_ours && !is_told_at_once;
 }
@@ -316,8 +317,9 @@ void secure_end_overdue(struct server *server)
 
 /* ---- sending ---- */
 
-/* Fills each TLS record, since its fixed cost equals that of a kilobyte of payload. Returns false
- * if there is nothing to send. */
+/* Encrypts one TLS record of pending output. Small pieces are joined to fill the record, because a
+ * record's overhead costs as much as a kilobyte of payload. Returns false if there is nothing to
+ * send. */
 static bool encrypt_record(struct server *server, struct connection *connection)
 {
     const struct output *output = node_output(server->node, connection->number);

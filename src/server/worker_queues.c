@@ -72,7 +72,8 @@ void worker_queues_submit(struct worker_queues *queues, struct node_job *job)
         worker_submit(*worker, run_and_return, job);
         return;
     }
-    /* Run the job inline: a limit on threads must not crash the server or prevent saving. */
+    /* No worker thread could be started, so run the job on this thread. A limit on threads must not
+     * crash the server or prevent saving. */
     if (!queues->has_warned)
         log_warning("Failed to start a worker thread: disk I/O will block "
                     "clients. Check the limits on threads and memory");

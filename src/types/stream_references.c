@@ -1,11 +1,13 @@
-/* References to a stream's entries: a merge of all groups' pending lists that skips ahead. */
+/* Finds the consumer groups that still refer to a stream's entries. It walks all groups' pending
+ * lists together in id order, and skips the ids that are not asked for. */
 #include "types/stream_references.h"
 
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "types/stream_parts.h"
 
-/* A place in a group's pending list. It is an id, because removals move the list's items. */
+/* A position in a consumer group's list of pending entries. It is kept as an entry id, not a
+ * pointer, because removals move the list's items. */
 struct stream_reference_cursor {
     struct stream_id id;
     size_t group_index;

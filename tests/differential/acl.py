@@ -80,7 +80,9 @@ def is_comparable(words: Words) -> bool:
     if name in (b"script", b"function") and words[1:2] == [b"kill"]:
         return len(words) == 2  # skip KILL with an argument, because only Eir accepts FORCE there
     if name == b"xreadgroup" and b"STREAMS" in words[:4]:
-        return False  # Valkey reports a syntax error; Eir sees a key that the user may not access
+        # The errors differ for this malformed XREADGROUP: Valkey reports a syntax error, and Eir a
+        # key that the user may not access.
+        return False
     if name == b"migrate":
         return b"KEYS" not in words or (words[3] == b"" and b"AUTH" not in b"".join(words[:6]))
     if len(words) > COUNT_AT.get(name, len(words)):

@@ -46,7 +46,8 @@ static void check_saving(const struct acl_users *users, struct acl_terms terms)
     struct buffer text = { 0 }, errors = { 0 };
     struct acl_users again = { 0 };
     acl_users_print(users, &text);
-    /* The meaning of a saved ACL file must not depend on acl-pubsub-default. */
+    /* Read the saved ACL file back with the opposite acl-pubsub-default, which must not change its
+     * meaning. */
     terms.opens_channels = !terms.opens_channels;
     ensure(acl_users_read(&again, &terms, "saved", buffer_bytes(&text), &errors));
     ensure(acl_users_count(&again) == acl_users_count(users));

@@ -155,7 +155,8 @@ def _value(client: Client, key: bytes, kind: str) -> Any:
 
 
 def data_of(client: Client) -> dict[tuple[int, bytes], Any]:
-    """Keys of unsupported types are left out, and so are hashes whose fields have all expired."""
+    """Returns the server's data as {(db, key): (value, expiry)}. Keys of unsupported types are left
+    out, and so are hashes whose fields have all expired."""
     found = {}
     for db in range(DATABASES):
         client.call("SELECT", db)

@@ -8,7 +8,8 @@ import shutil
 import eirtest
 from formats import aof_files, redis_data
 
-# Seed 1 has Redis's default limits for compact encodings, and seed 2 very low ones.
+# The random seeds for the test data. A seed also selects Redis's size limits for compact encodings:
+# the defaults for 1, and very low limits for 2.
 SEEDS = [int(seed) for seed in os.environ.get("EIR_SEEDS", eirtest.by_depth("1", "1 2")).split()]
 KEYS_PER_KIND = 15
 

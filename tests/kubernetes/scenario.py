@@ -263,7 +263,8 @@ def proxy(site: Site) -> None:
                 replies = client.pipeline([
                     ("MGET", "key:0", "key:1"), ("SELECT", 7), ("RPUSH", "waiting", count),
                     ("LMOVE", "waiting", "active", "LEFT", "RIGHT"), ("LLEN", "active")])
-        # wait_for would retry on these errors, so raise a Failure instead.
+        # A broken connection or an error reply must fail the test. wait_for would retry after those
+        # exceptions, so turn them into a Failure.
         except (OSError, ReplyError) as error:
             raise Failure(f"a connection has failed: {error!r}") from error
         require(replies == [[b"0", b"1"], "OK", 1, b"%d" % count, count], f"it got {replies}")

@@ -99,7 +99,8 @@ def lease_of(node: Any) -> dict[str, int]:
 
 
 def has_short_lease(node: Any) -> bool:
-    """A primary without an up-to-date replica has a lease as long as the node timeout."""
+    """Whether the primary has a lease no longer than the silence timeout. That shows that it has an
+    up-to-date replica: without one, its lease lasts for the node timeout."""
     with node.client() as client:
         info = client.cluster_info()
     return 0 < int(info["eir_lease_left_ms"]) <= int(info["eir_silence_timeout_ms"])
@@ -115,7 +116,8 @@ def other_voters(cluster: Any, primary: Any) -> list[Any]:
 
 
 def wait_heartbeats(cluster: Any) -> None:
-    """The cluster has settled, and heartbeats renew all its leases."""
+    """Waits until the cluster is ok, and each primary renews its lease by heartbeats with all other
+    voters."""
     cluster.wait_ok()
     for node in cluster.primaries():
         wait_until(lambda: lease_of(node)["by_heartbeat"] == len(other_voters(cluster, node)), 20,

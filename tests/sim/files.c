@@ -53,8 +53,8 @@ void files_process_died(struct sim *sim, struct sim_node *node, bool has_lost_po
 {
     if (!are_modelled(sim)) return;
     if (sim->options.sync_copies > 0) check_copy_died(node);
-    /* A clean stop changes the boot id too, because a node is often stopped in order to reboot its
-     * machine. */
+    /* Simulate a reboot of the machine by changing its boot id. Do so after a power cut, and also
+     * after a clean stop, because nodes are often stopped for a reboot. */
     if (node->options.boot_id != 0 && (has_lost_power || node->sync.has_stopped_cleanly))
         node->options.boot_id++;
     struct sim_data *data = &node->data;

@@ -124,7 +124,8 @@ START_TEST(a_waiting_replica_does_not_stand_against_the_successor_that_its_prima
     sim_run(sim, 400);
     sim_freeze(sim, PRIMARY(0), 10000);
     expect_within(sim, election_of(sim, worse) != ELECTION_IDLE, 5000);
-    /* Cuts links, so that only the former primary can tell `worse` of the new primary. */
+    /* Cut the replica `worse` off from all nodes but its old primary, so that only that node can
+     * tell it who has won the election. */
     for (unsigned i = 1; i < sim_node_count(sim); i++)
         if (i != sim_index(sim, worse)) sim_cut(sim, i, worse);
     expect_within(sim, election_of(sim, worse) == ELECTION_WAITING, 1000);
@@ -171,9 +172,9 @@ START_TEST(a_candidate_that_hears_its_primary_again_does_not_call_it_failed)
 }
 END_TEST
 
-/* A replica still considers its sibling failed when the sibling wins the election. It then asks for
- * votes before it has announced that the sibling is its new primary. The failure of their former
- * primary must not earn it those votes. */
+/* Replica A wins an election while replica B still considers A failed. B then asks for votes to
+ * replace A, before it has announced that A is its new primary. The voters still take B for a
+ * replica of the old, failed primary, but must not vote for it. */
 START_TEST(a_replica_gets_no_votes_against_a_new_primary_that_only_it_takes_for_failed)
 {
     struct sim *sim = healthy_world(3, 2, 1);

@@ -21,7 +21,8 @@ TROUBLESHOOTING = "docs/troubleshooting.md"
 DESIGN = "docs/internals/design.md"
 BUS = "docs/internals/bus.md"
 ERROR_TABLE = "src/base/error_table.def"
-# Any sentence in these files is a CLUSTERDOWN reason or a part of one, unless it begins with ERR.
+# The C files whose string literals explain CLUSTERDOWN errors. Every sentence in them is taken for
+# such a reason, or a part of one, unless it begins with ERR.
 REASON_FILES = ("src/cluster/placement/formation_report.c", "src/cluster/group/serving.c")
 
 STRING = r'"(?:\\.|[^"\\\n])*"'

@@ -206,8 +206,8 @@ def stale_reads(key: Key) -> Found:
     for read in key.reads:
         count = bisect.bisect_left(ends, read.start)
         if count == 0 or furthest[count - 1].value in read.values:
-            # Usually the read shows the last write that preceded it, so the earlier writes need no
-            # scan.
+            # A shortcut for the usual case: if the read saw the last write that ended before it,
+            # skip checking the earlier writes.
             continue
         for write in surviving[:count]:
             if has_to_show(read, write) and write.value not in read.values:

@@ -179,8 +179,9 @@ class LaneClient(threading.Thread):
             is_asking = error.code == "ASK"
             if not is_asking:
                 self.owner = node
-        # A client stays with the node on its own host until that redirects it. So a primary that
-        # was replaced has a client that has not heard of the successor.
+        # A client keeps using the node on its own host until it is redirected. That way a primary
+        # that was replaced still gets requests, from a client that has not heard of the new
+        # primary.
         if self.owner is not self.home:
             self.owner = self.random.choice(self.workload.cluster.nodes)
 

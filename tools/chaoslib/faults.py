@@ -283,8 +283,8 @@ def lose_write(scene: Scene) -> None:
     with (contextlib.closing(workload.pinned_writer(old, seed=0)) as client,
           cut(scene, "cut the replicas from " + scene.name(old),
               packets([node.index for node in shard.replicas], [old.index], [PORT]))):
-        # Close the replication links. The network cut drops only what the replicas send, so the
-        # next write would still reach them on an open link.
+        # Close the replication links, so that the replicas miss the next write. The network cut
+        # alone would not do that: it drops only the packets that the replicas send.
         retry(lambda: old.call("CLIENT", "KILL", "TYPE", "replica"))
         retry(lambda: perform(client.write, old))
         retry(lambda: perform(client.read, old))

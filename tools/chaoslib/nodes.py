@@ -79,7 +79,8 @@ class Node:
             return "".join(log.readlines()[-lines:])
 
     def start(self) -> None:
-        """Call it from the main thread: the server is killed when the calling thread ends."""
+        """Starts the server. Call this from the main thread, because the kernel kills the server
+        when the thread that started it ends."""
         assert self.process is None
         self.is_halted = False
         os.makedirs(self.directory, exist_ok=True)

@@ -73,7 +73,7 @@ class Observer:
         try:
             while not self.workload.is_over.wait(PAUSE_SECONDS):
                 self.sample()
-        except Exception as error:  # an incomplete history must not be checked
+        except Exception as error:  # fail the run, since its observations are now incomplete
             self.workload.errors.append(error)
 
     @contextlib.contextmanager

@@ -108,7 +108,7 @@ class RoutedClient(LaneClient):
             entry = self.random.choice([self.home, *workload.cluster.nodes])
             try:
                 self.connect(entry)
-            except NOT_NOW:  # record a refused write, so that this counts as time without service
+            except NOT_NOW:  # log the failed connect as a refused write, so it counts as downtime
                 workload.history.writes.append(
                     Write(key, next(workload.values), entry.index, start, workload.now(), REFUSED))
                 return

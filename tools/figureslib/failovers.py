@@ -38,7 +38,8 @@ class Shard(NamedTuple):
 
 
 def ready_shard(side: str, cluster: Cluster, primary: Server) -> Shard:
-    """Writes to the shard, and waits until a replica could take over as fast as it ever can."""
+    """Writes to the shard, and waits until its replicas are up to date, so that nothing delays a
+    failover."""
     key = eirtest.key_in_slot(min(eirtest.owned_slots(primary.client())))
     wait_until(lambda: primary.call("SET", key, "before"), what="the primary accepts a write")
     eirtest.wait_replicated(primary, cluster.replicas)

@@ -46,7 +46,7 @@ def _read_while_saving(node: Server, keys: int) -> Any:
         while not readers.done():
             if not _is_saving(node):
                 node.call("BGSAVE")
-            time.sleep(0.25)  # more frequent polls would themselves determine the p99.9 latency
+            time.sleep(0.25)  # poll rarely, or the polling would distort the p99.9 latency
     with node.client() as client:
         client.ask("BGSAVE", "CANCEL")
     eirtest.wait_until(lambda: not _is_saving(node))

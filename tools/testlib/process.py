@@ -76,7 +76,8 @@ def signal_group(process: subprocess.Popen[bytes], number: int) -> None:
 def supervise(process: subprocess.Popen[bytes], must_end: Callable[[], bool]) -> tuple[bool, float]:
     """Waits for the process, and ends it if must_end() becomes true. Returns whether it ended by
     itself, and the CPU time that it and its children used."""
-    # The process is reaped last: until then no other process can get the id of its process group.
+    # Wait for the exit without reaping the process (WNOWAIT). Until it is reaped, the id of its
+    # process group cannot be reused, so signals to that group hit no unrelated process.
     watcher = threading.Thread(target=os.waitid,
                                args=(os.P_PID, process.pid, os.WEXITED | os.WNOWAIT))
     watcher.start()

@@ -47,7 +47,8 @@ bool status_may_show_keys(const struct node *node)
     return !config->protected_mode && listens_everywhere(config);
 }
 
-/* The address is parsed and not matched by prefix, since 127.0.0.1.example.com is a host name. */
+/* Whether the text is an IPv4 loopback address. Testing for the prefix "127." would also accept a
+ * host name such as 127.0.0.1.example.com. */
 static bool is_loopback_ipv4(struct bytes text)
 {
     char terminated[INET_ADDRSTRLEN] = "";

@@ -230,7 +230,7 @@ static void take_cluster(struct status *status, struct node *node)
     take_cluster_events(&cluster->events, peer_stats_events(node));
 }
 
-/* A replica's lag is among the statistics of its primary. */
+/* Fills in each replica's lag, from the statistics that its primary has reported. */
 static void find_lags(struct status *status)
 {
     for (size_t i = 0; i < status->node_count; i++) {

@@ -214,7 +214,8 @@ static const struct finding {
     const char *one, *several;
 } findings[] = {
     /* clang-format off */
-    /* Loading is reported first, because a loading node's view of the others is not current. */
+    /* The status page reports that this node is loading data before any other finding, because a
+     * loading node's view of the other nodes is out of date. */
     { LEVEL_CHANGING, "Wait: this ends by itself",
       .say = say_loading },
     { LEVEL_CHANGING, NULL, .say = say_forming },

@@ -53,8 +53,9 @@ static void say_of_server(const struct status_node *node, struct buffer *into)
         say(impact, SLOT_COUNT, into);
 }
 
-/* Returns since when the present share of the slots has had this impact: the time at which the last
- * of their primaries became affected. 0: unknown. */
+/* Returns since when all slots that are now affected in the way `impact` have been so: the latest
+ * time at which one of their primaries fell silent or began to refuse requests. Returns 0 if that
+ * is unknown. */
 static time_ms find_since_wall_ms(const struct status *status, enum impact impact)
 {
     time_ms since_ms = 0;

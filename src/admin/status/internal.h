@@ -17,7 +17,7 @@ enum node_role { ROLE_PRIMARY, ROLE_REPLICA, ROLE_WITNESS };
 
 enum node_condition {
     CONDITION_UP,
-    CONDITION_UNKNOWN,     /* the primary of a stand-alone replica, while the link is down */
+    CONDITION_UNKNOWN, /* the node is this stand-alone replica's primary, and the link is down */
     CONDITION_UNREACHABLE, /* the node has no link or is silent, but has not timed out yet */
     CONDITION_SUSPECTED,   /* the node is marked PFAIL */
     CONDITION_DOWN,        /* the node is marked FAIL, or its host refuses connections */
@@ -118,8 +118,8 @@ struct judgement {
 /* status_judge prints the worst finding, and status_print_impact what clients experience. Each
  * prints one sentence without its full stop. */
 struct judgement status_judge(const struct status *status, struct buffer *summary);
-/* Returns since when clients are affected, 0 if that is unknown, or `otherwise_ms` if they are not
- * affected. */
+/* Prints how the cluster's problems affect clients. Returns the time at which that began, 0 if the
+ * time is unknown, or `otherwise_ms` if clients are not affected. */
 time_ms status_print_impact(const struct status *status, time_ms otherwise_ms, struct buffer *into);
 void status_print_address(const struct status *status, const struct status_node *node,
                           struct buffer *into);

@@ -77,8 +77,9 @@ static void sign(const struct auth *auth, const uint8_t *secret, enum purpose pu
     hmac_sha256(secret, bytes_of(&text, sizeof(text)), digest);
 }
 
-/* The node's random numbers are visible in gossip and replies, so they are predictable. Mixing in
- * the secret makes the nonce unpredictable. */
+/* Sends the first authentication message, with a nonce that must be unpredictable. The node's
+ * random numbers alone are not, because gossip and replies reveal them. So the nonce is an HMAC
+ * keyed with the secret. */
 static void say_hello(struct auth *auth, struct authenticator *authenticator, struct buffer *out)
 {
     struct auth_side *ours = auth->is_caller ? &auth->caller : &auth->called;
@@ -149,8 +150,9 @@ static enum auth_result on_proof(struct auth *auth, const struct authenticator *
         sign(auth, authenticator->secrets[i], auth->is_caller ? BY_CALLED : BY_CALLER, digest);
         if (!digest_equal(digest, message + AT_VALUE, SHA256_SIZE)) continue;
         if (!auth->is_caller) {
-            /* The end that opened the link tries its keys in turn, and accepts only a proof of the
-             * key that it has just tried. */
+            /* Authenticate to the peer in return. With AUTH_BY_KEY, use the key that the peer has
+             * just used: it tries its keys one at a time, and accepts an answer only for the
+             * current one. */
             say_proof(auth, authenticator->secrets[auth->kind == AUTH_BY_KEY ? i : 0], out);
             sign(auth, authenticator->secrets[i], AS_KEY, auth->key);
         }

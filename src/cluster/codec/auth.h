@@ -28,7 +28,7 @@
 /* This node's credentials, shared by all its links. */
 struct authenticator {
     size_t count;
-    /* These are the digests of the secrets. This node proves the first, and accepts any of them. */
+    /* Digests of the secrets. This node authenticates with the first; a peer may use any. */
     uint8_t secrets[SECRETS_MAX][SHA256_SIZE];
     struct node_id id;
     struct {

@@ -13,7 +13,7 @@
 #define HEALTH_TEXT_MAX 480 /* bytes in a health report's text, with the terminating zero */
 #define UNACKED_MAX     64  /* the most replicas whose acknowledgements a primary watches */
 
-/* cluster/health.c has a row for each kind of problem. */
+/* The kinds of problems in a health report. cluster/health.c has a row for each. */
 enum problem_kind {
     /* A node reports the following problems to its peers. Their numbers are on the wire. */
     PROBLEM_NONE,
@@ -70,8 +70,8 @@ struct health_report {
     time_ms since_ms;
     time_ms until_ms; /* when the problem will end at the latest; TIME_NEVER: unknown */
     char text[HEALTH_TEXT_MAX];
-    /* The sender cannot save its cluster state. This is reported with any kind of problem, because
-     * it may explain why requests are still refused. */
+    /* The sender cannot save its cluster state. This flag can accompany any other problem, because
+     * it may explain why that problem has not ended. */
     bool cannot_save;
     /* The sender's replicas that do not acknowledge its replication stream. A health report of any
      * kind may list them. A receiver of release 0.4 drops a report that lists any. */

@@ -15,8 +15,8 @@ struct loss_record {
     time_ms wall_ms; /* when the shard served again after losing data, by its primary's clock */
 
     struct slot_set slots;
-    /* The nodes without which the shard resumed: writes that only they have may be lost. An empty
-     * list means that data are known to be lost. */
+    /* The absent nodes that the shard stopped waiting for when it resumed service. Writes that only
+     * they have may be lost. If the list is empty, the loss of data is certain. */
     struct node_id given_up[LOSS_NODES_MAX];
     uint32_t given_up_count;
     /* The replication id and offset of the data with which the shard resumed. There is no id if

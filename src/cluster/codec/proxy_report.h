@@ -33,7 +33,7 @@ NODISCARD enum err proxy_report_read(struct bytes message, struct proxy_report *
 struct gap_notice {
     struct node_id publisher;
     uint64_t run;           /* identifies the process of the node that published; never 0 */
-    struct bytes receivers; /* borrowed: the ids of the nodes without a link, one after another */
+    struct bytes receivers; /* borrowed; joined ids of the nodes that the publisher cannot reach */
 };
 
 void gap_notice_write(const struct gap_notice *notice, struct buffer *into);

@@ -145,7 +145,8 @@ static uint64_t take_amount(struct cursor *cursor)
     return take_up_to(cursor, 8, COUNT_MAX);
 }
 
-/* The caller must have zeroed `into`, because no terminator is written. */
+/* Reads a length-prefixed text into `into`. The caller must have zeroed `into`, because no
+ * terminator is written. */
 static void take_text(struct cursor *cursor, char *into, size_t capacity)
 {
     size_t size = take_count(cursor, capacity - 1, 1);

@@ -60,8 +60,8 @@ struct node_details {
     uint64_t command_ns;    /* the mean duration of recent commands; 0: there were none */
     uint64_t last_backup_s; /* the Unix time of the last backup; 0: none is known */
     bool has_aof, has_save_points;
-    /* The port of the sender's status page, or 0. Release 0.4 drops statistics that include this
-     * port. */
+    /* The port of the sender's status page, or 0. A node of release 0.4 discards the whole
+     * statistics message if it includes this field. */
     uint16_t page_port;
 };
 

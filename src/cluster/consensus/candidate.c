@@ -83,8 +83,8 @@ void candidate_on_prevote(struct consensus *consensus, const struct consensus_me
      * leader. */
     if (voter_identity_equal(&message->sender, &consensus->leader))
         consensus->leader = (struct voter_identity){ 0 };
-    /* A follower's trust in its leader is no reason to refuse a pre-vote from a later term, because
-     * that leader's term is over. */
+    /* A follower normally refuses pre-votes while it trusts its leader. That does not apply if the
+     * sender is in a later term, because the leader's term is then over. */
     bool is_outdated = message->term > consensus->store.term && consensus->role != ROLE_LEADER;
     bool is_wanted = message->is_handover || is_outdated || !trusts_leader(consensus);
     if (is_wanted && !is_saving_vote(consensus) && is_up_to_date(consensus, message->accepted)) {
@@ -163,7 +163,8 @@ void candidate_on_grant(struct consensus *consensus, const struct consensus_mess
     if (index >= 0) *grants |= 1u << index;
 }
 
-/* The node's own vote counts once it is saved, like any other. */
+/* Whether the votes in `grants` and this node's own vote are a majority. Like any vote, its own
+ * counts only once it is saved to disk. */
 static bool has_majority(const struct consensus *consensus, unsigned grants)
 {
     unsigned count = (unsigned)__builtin_popcount(grants) + 1;

@@ -16,7 +16,8 @@ struct consensus *consensus_create(const struct consensus_options *options,
     *store = (struct consensus_store){ 0 };
     consensus->saving.began_ms = TIME_NEVER;
     consensus->saving.saved_stamp = consensus_value_stamp(consensus->store.accepted);
-    /* A restarted voter asks for pre-votes, and a leader answers that by making itself known. */
+    /* Let the election timer expire at once, so that a restarted voter finds the leader quickly:
+     * the voter asks for pre-votes, and an existing leader answers by announcing itself. */
     consensus->election_ms = now_ms;
     return consensus;
 }

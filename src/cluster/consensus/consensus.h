@@ -13,7 +13,7 @@
 
 struct consensus;
 
-/* Bugs that the simulator must find. No shipped program contains them. */
+/* Deliberate bugs, to test that the simulator detects them. No shipped program contains them. */
 enum consensus_plant {
     CONSENSUS_PLANT_NONE,
     CONSENSUS_PLANT_VOTE_BY_VERSION,
@@ -127,7 +127,8 @@ enum proposal_verdict {
     PROPOSAL_NOT_LEADER,
     PROPOSAL_LAST_UNCOMMITTED,
     PROPOSAL_CHANGE_TOO_EARLY, /* a term's first proposal may not change the voter configuration */
-    PROPOSAL_CHANGE_TOO_LARGE, /* with three or more voters, one is added or removed at a time */
+    /* With three or more voters, a proposal may add or remove only one voter. */
+    PROPOSAL_CHANGE_TOO_LARGE,
     /* With three or more voters, the leader may not remove itself; it must first pass the
      * leadership on with consensus_hand_over. */
     PROPOSAL_REMOVES_LEADER,

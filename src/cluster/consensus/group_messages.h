@@ -25,7 +25,7 @@ enum group_message_type {
      * primary's shard, `shard.revision` is the version of the primary's tenure, and `token`
      * identifies the set of voters. */
     GROUP_FENCE,
-    /* A primary asks a voter for a lease grant. Uses `token` for the tenure, and `asked_ms`. */
+    /* A primary asks a voter for a lease. Uses `asked_ms`; `token` names the primary's tenure. */
     GROUP_LEASE_ASK,
     /* A voter grants a lease for `length_ms` (0: refused). Repeats the request's `token` and
      * `asked_ms`. */
@@ -60,8 +60,8 @@ enum group_message_type {
     GROUP_COPY,
     /* The next messages are about a tenure, one process's time as a shard's primary. Only nodes
      * with the capability EIR_CAN_AGE exchange them (group/voter_answers.c). */
-    /* Asks a voter what it remembers of a shard's last tenure. Uses `shard.id`, and
-     * `shard.revision` for the tenure's version. */
+    /* Asks a voter what it remembers of a shard's last tenure, one process's time as primary.
+     * `shard.id` names the shard, and `shard.revision` holds the tenure's version. */
     GROUP_TENURE_ASK,
     /* A voter's answer to GROUP_TENURE_ASK. `shard` names a tenure (one process's time as the
      * shard's primary), and `body` holds what the voter remembers of it. */
@@ -95,10 +95,11 @@ enum group_flag {
     GROUP_IS_APPLICANT = 1 << 7,
     GROUP_IS_REPLICA = 1 << 8,
     GROUP_HAS_LEADER = 1 << 9, /* the sender is a voter, and hears the consensus leader */
-    /* The node hears a peer that lacks consensus mode: Valkey or an older Eir. */
+    /* The sender is in contact with a node without consensus support: Valkey or an older Eir. */
     GROUP_KNOWS_INCAPABLE = 1 << 10,
     GROUP_IS_RESETTING = 1 << 11, /* the node's CLUSTER RESET waits until it is no longer a voter */
-    GROUP_IS_UNSYNCED = 1 << 12,  /* a replica whose data are of unknown age, or being replaced */
+    /* The sender is a replica whose data are of unknown age, or are being replaced. */
+    GROUP_IS_UNSYNCED = 1 << 12,
     /* The sender is a primary with slots, and does not hear from a majority of the voters. */
     GROUP_IS_IN_MINORITY = 1 << 13,
     GROUP_HEARS_ALL = 1 << 14, /* the sender hears from all voters; no voter is being removed */

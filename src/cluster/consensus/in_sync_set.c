@@ -100,8 +100,9 @@ const char *in_sync_set_obstacle(const struct metadata *metadata,
             return "a node is not in the shard";
     }
     if (wanted->count >= copies) return NULL;
-    /* An in-sync set that a recovery or a higher cluster-sync-copies has left too small may still
-     * grow. */
+    /* A new in-sync set normally needs cluster-sync-copies members. But the current set may already
+     * be smaller, after a recovery or after that option was raised. So accept a set that is too
+     * small if it keeps all current members. */
     struct processes old;
     in_sync_set_read(metadata, shard, &old);
     bool only_grows = shard->has_in_sync_set;
@@ -213,8 +214,8 @@ static void take_members(struct cursor *cursor, struct metadata *metadata, uint8
     }
 }
 
-/* The shared settings must have been read first: in-sync sets are valid only with
- * cluster-sync-copies. */
+/* Decodes the shards' in-sync sets into `metadata`. Its shared settings must be decoded already,
+ * because the sets are valid only if cluster-sync-copies is set there. */
 void take_in_sync_sets(struct cursor *cursor, struct metadata *metadata)
 {
     size_t lowest = 0, index;

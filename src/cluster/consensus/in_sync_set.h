@@ -24,8 +24,8 @@ void in_sync_set_read(const struct metadata *metadata, const struct metadata_sha
                       struct processes *set);
 unsigned in_sync_set_count(const struct metadata *metadata, const struct metadata_shard *shard);
 bool in_sync_set_has(const struct metadata *metadata, const struct process *process);
-/* Whether the shard has both an in-sync set and slots. Then only a process of the set may be
- * promoted. */
+/* Whether only a member of the shard's in-sync set may be promoted. That is so if the shard has
+ * both such a set and slots. */
 bool in_sync_set_binds(const struct metadata *metadata, const struct metadata_shard *shard);
 /* Whether `node` can leave its shard's in-sync set without bringing the set below
  * cluster-sync-copies. */

@@ -86,8 +86,9 @@ static bool may_send(const struct consensus *consensus)
     return leader_has_proposed(consensus) && consensus->commits_when_saved == NULL;
 }
 
-/* A proposal may be sent before the leader has saved it: the term was saved before the election,
- * and the leader counts itself towards the majority only once it has saved the proposal too. */
+/* Sends the leader's proposal to a voter, possibly before the leader has saved it to disk. That is
+ * safe: the leader's term was saved before its election, and it counts itself towards the majority
+ * only once the proposal is saved too. */
 static void send_proposal(struct consensus *consensus, const struct voter_progress *progress)
 {
     ensure(may_send(consensus));
@@ -197,7 +198,8 @@ void leader_on_status(struct consensus *consensus, const struct consensus_messag
     ensure(message->term == consensus->store.term);
     int index = consensus_voter_index(consensus, &message->sender);
     if (index < 0) return;
-    /* Keep the voter's highest stamps, because its answers may arrive out of order. */
+    /* A voter's answers may arrive out of order. So never lower the record of which values it has
+     * accepted and knows to be committed. */
     struct voter_progress *progress = &consensus->progress[index];
     if (stamp_compare(message->accepted, progress->accepted) > 0)
         progress->accepted = message->accepted;
@@ -227,8 +229,9 @@ static void leave_to_others(struct consensus *consensus)
         consensus_send_committed(consensus, &config->voters[i].node);
 }
 
-/* Commits a value that needs only this node's save, even if the node has stopped leading meanwhile:
- * the file already says that the value is committed. */
+/* Commits a proposal that needs no other voter's acknowledgement, once this node has saved it. This
+ * happens even if the node is no longer the leader, because the saved file already records the
+ * proposal as committed. */
 static void commit_by_own_save(struct consensus *consensus)
 {
     struct consensus_value *value = consensus->commits_when_saved;
@@ -259,8 +262,8 @@ static void watch_majority(struct consensus *consensus)
     unsigned heard = 0;
     for (unsigned i = 0; i < config->count; i++)
         heard += !consensus_suspects(consensus, &config->voters[i]);
-    /* With two voters the leader never resigns, because only a leader can remove the other
-     * voter. */
+    /* A leader that does not hear a majority normally resigns. With two voters it stays, because
+     * only a leader can remove the silent voter. */
     if (heard >= voter_config_majority(config) || config->count <= 2)
         consensus->minority_ms = TIME_NEVER;
     else
@@ -288,8 +291,8 @@ static bool has_voter_to_remind(const struct consensus *consensus)
     return false;
 }
 
-/* Returns when the leader next resends its proposal or, if its disk is slow, asks again to be
- * replaced. */
+/* Returns when the consensus leader must next repeat a message to the voters: either its proposal
+ * or, if its disk is slow, its request that another voter become leader. */
 static time_ms repeat_ms(const struct consensus *consensus)
 {
     if (!may_send(consensus)) return TIME_NEVER;

@@ -23,13 +23,13 @@ enum consensus_message_type {
 struct consensus_message {
     enum consensus_message_type type;
     struct voter_identity sender;
-    uint64_t term;          /* the sender's term; 0 in a CONSENSUS_RELAY, as are the stamps */
+    uint64_t term; /* the sender's term; a CONSENSUS_RELAY has 0 here and in the next two fields */
     struct stamp accepted;  /* the term and version of the metadata that the sender has accepted */
     struct stamp committed; /* the term and version of the sender's committed metadata */
     uint64_t asked_term;
     bool is_handover; /* in a pre-vote request: the leader itself has asked for this election */
-    /* In a proposal: the last value that the leader saw the receiver acknowledge, and the id of the
-     * store that the receiver had then. */
+    /* In a proposal: the term and version of the metadata that the receiver last acknowledged to
+     * the leader, and the random id that the receiver's saved consensus state had then. */
     uint64_t acknowledged_store_id;
     struct stamp acknowledged;
     struct consensus_value *value; /* owned; the metadata in a PROPOSAL or RELAY, otherwise NULL */

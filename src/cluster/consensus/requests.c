@@ -276,8 +276,8 @@ bool reshape_holds(const struct metadata *metadata, const struct metadata_reques
     return true;
 }
 
-/* A change of cluster-sync-copies gives every shard a new revision, because pending requests were
- * judged by the former number of copies. */
+/* Applies a change of the shared settings. If cluster-sync-copies changes, every shard gets a new
+ * revision. That invalidates pending requests, which were based on the option's old value. */
 static bool apply_share(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;

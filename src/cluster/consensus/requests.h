@@ -12,7 +12,7 @@
 /* The types of requests to change the metadata. Each type's comment names the fields of struct
  * metadata_request that it uses. */
 enum metadata_request_type {
-    /* Only gives `shard` a new revision, so that no pending request for that shard can apply. */
+    /* Cancels all pending requests for `shard`, by changing the shard revision that they name. */
     REQUEST_CANCEL = 1,
     /* Makes `node` the primary of `shard`. Uses `incarnation`, `promotion` and `position` too. */
     REQUEST_PROMOTE,
@@ -66,7 +66,7 @@ enum promotion_kind {
 };
 
 struct shard_revision {
-    struct node_id id; /* the shard's id; none if the request names no shard in this field */
+    struct node_id id; /* the id of a shard that a request names; unset if it names none here */
     uint64_t revision;
 };
 
@@ -97,12 +97,12 @@ enum request_verdict {
     REQUEST_APPLIED,
     /* The request names a revision or a group that is not current, or its group has ended. */
     REQUEST_OUTDATED,
-    REQUEST_IMPOSSIBLE, /* the request contradicts the state that it names, or exceeds a limit */
+    REQUEST_IMPOSSIBLE, /* the request does not fit the current metadata, or exceeds a limit */
 };
 
-/* The metadata change only if the result is REQUEST_APPLIED. Several requests may go into one
- * proposal. Whether the sender is entitled to ask, for example because the primary has failed, is
- * the caller's to judge. */
+/* Applies a request to `metadata`, which change only if the result is REQUEST_APPLIED. Several
+ * requests may be applied for one consensus proposal. The caller must check that the request is
+ * justified, for example that a primary to be replaced has really failed. */
 enum request_verdict request_apply(struct metadata *metadata,
                                    const struct metadata_request *request,
                                    const struct request_context *context);

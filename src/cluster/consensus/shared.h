@@ -83,8 +83,8 @@ void shared_advance(struct metadata_shared *shared, uint64_t change_id);
 enum shared_outcome shared_outcome(const struct metadata_shared *shared, uint64_t revision,
                                    uint64_t change_id);
 
-/* The shared settings have their own section of the metadata. Nothing is written if nothing was
- * ever shared or noted. */
+/* These encode and decode the metadata's section for shared settings. The section is omitted if no
+ * setting was ever shared, or reported from a member's configuration files. */
 void put_shared(struct buffer *into, const struct metadata *metadata);
 void take_shared(struct cursor *cursor, struct metadata *metadata);
 

@@ -123,8 +123,9 @@ static bool do_most_say(const struct metadata *metadata, const struct note_entry
     return count > metadata->member_count / 2;
 }
 
-/* Finds the digest of a setting's default value, if files can change that setting although
- * cluster-share does not name it. Returns false for all other settings. */
+/* A few options are always shared, even if cluster-share does not list them, and configuration
+ * files can change them. For such an option, finds the digest of its default value. Returns false
+ * for all other settings. */
 static bool find_preset(struct bytes setting, uint32_t *digest)
 {
     const struct shared_guarantee *guarantee = shared_guarantee_find(setting);
@@ -132,9 +133,9 @@ static bool find_preset(struct bytes setting, uint32_t *digest)
     return guarantee != NULL || bytes_equal(setting, BYTES(SHARED_LIST));
 }
 
-/* Whether a setting in a member's files has changed since the member's previous note. No notes are
- * written in a cluster that has never shared a setting, so there a setting without a note counts as
- * having had its default. */
+/* Each member records digests of its configuration files' settings in the metadata, as a note.
+ * Returns whether a setting differs from the member's previous note. A cluster that has never
+ * shared a setting writes no notes, so without a note the setting is compared with its default. */
 static bool has_changed(const struct shared_items *items, struct bytes before,
                         const struct note_entry *entry)
 {
@@ -145,9 +146,9 @@ static bool has_changed(const struct shared_items *items, struct bytes before,
            shared_items_find(items, SHARED_OPTION, entry->setting) == NULL;
 }
 
-/* Checks whether most members' files now agree on a setting. Returns true if the shared setting now
- * has to be updated from the files, or if such an update was pending and the files now agree on
- * another value. */
+/* A setting that the cluster shares is updated when the configuration files of most members agree
+ * on a new value. This function checks one setting for that. Returns true if an update has become
+ * due, or if the value of a pending update has changed. */
 static bool review_setting(struct metadata *metadata, struct bytes before,
                            const struct note_entry *entry)
 {
@@ -187,8 +188,9 @@ bool shared_apply_note(struct metadata *metadata, const struct node_id *node, st
     for (cursor.left = note; take_entry(&cursor, &entry);)
         is_news |= review_setting(metadata, buffer_bytes(&before), &entry);
     buffer_fini(&before);
-    /* Advance the revision, to reject changes of shared settings that were computed from what the
-     * members' files agreed on before. */
+    /* The members' configuration files now agree on a new value of a shared setting. Advance the
+     * revision of the shared settings, so that pending changes that were computed from the old
+     * value are rejected. */
     if (is_news) shared_advance(shared, 0);
     return true;
 }

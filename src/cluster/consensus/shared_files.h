@@ -1,13 +1,13 @@
-/* When a changed configuration file changes a shared setting.
+/* Decides when an edit of the nodes' configuration files changes a cluster-wide setting.
  *
- * The metadata override the files. A node without a disk does not know what its file said before,
- * so the metadata keep a note for each member: a digest of what its files say of each shared
- * setting. The note goes by the member's name, if it has one, so that a successor inherits it.
+ * The metadata override the files, so edits must be detected. A node without a disk cannot remember
+ * its old file, so the metadata keep a note for each member: a digest of each shared setting in its
+ * files. Notes are kept by member name, if any, so a replacement inherits its note.
  *
- * A setting becomes due when a member's note changes to what most members' notes say, unless most
- * said that before. One of these members then requests its file's value as any other change. So
- * new members alone change nothing, however many they are, and neither does the repair of a stale
- * file, nor the second half of a rolling restart. */
+ * A setting changes when a member's note changes to a value that most members now have, and most
+ * did not have before. One of them then requests that value like any other change. So new members
+ * alone change nothing, however many they are, and neither does the repair of a stale file, nor the
+ * second half of a rolling restart. */
 #ifndef EIR_CLUSTER_CONSENSUS_SHARED_FILES_H
 #define EIR_CLUSTER_CONSENSUS_SHARED_FILES_H
 

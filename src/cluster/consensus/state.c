@@ -180,7 +180,8 @@ void consensus_send_saved(struct consensus *consensus, const struct node_id *rec
         consensus_send_now(consensus, receiver, message);
         return;
     }
-    /* While a disk hangs the oldest unsent messages are dropped, as the network might drop them. */
+    /* Messages are queued until the consensus state is saved. If the queue is full because the disk
+     * hangs, drop the oldest. That is safe, since the network may drop messages too. */
     if (saving->unsent_count == UNSENT_MAX)
         memmove(saving->unsent, saving->unsent + 1,
                 --saving->unsent_count * sizeof(*saving->unsent));

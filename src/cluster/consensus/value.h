@@ -6,7 +6,7 @@
 #include "cluster/codec/cursor.h"
 
 #define VOTERS_WANTED_MAX 7
-#define VOTERS_MAX        8 /* a voter is added before the one that it replaces is removed */
+#define VOTERS_MAX        8 /* one extra, as a new voter is added before the old one is removed */
 
 /* The size limit of the encoded metadata. Those of 16,000 nodes, each in a shard of its own, take
  * less than half of it. */

@@ -19,7 +19,8 @@ enum cost_part {
     COST_SPARES,
     COST_ZONE,
     COST_HOST,
-    /* The criteria from here on justify a change of voters only after a waiting period. */
+    /* A set of voters that is better only by the criteria below replaces the present voters only
+     * after a waiting period. */
     COST_SPREAD_END,
     COST_NO_WITNESS = COST_SPREAD_END,
     COST_ROLE,
@@ -232,8 +233,8 @@ static unsigned removal_urgency(const struct voter_choice *choice,
     return prospect_of(choice, voter).is_silent ? 2 : 1;
 }
 
-/* Chooses the next change among three or more voters, where only one voter changes at a time.
- * `current` has the voters that may stay. */
+/* Chooses the next voter to add or remove when there are three or more voters. Only one may then
+ * change at a time. `current` holds the present voters that may stay. */
 static struct voter_step next_single_change(const struct voter_choice *choice,
                                             struct selection current, unsigned available,
                                             unsigned wanted)
@@ -284,8 +285,8 @@ struct voter_step voter_choice_next(const struct voter_choice *choice)
         if (voter_config_find(config, &member->identity) >= 0)
             current.members[current.count++] = member;
     }
-    /* When the last nodes with data are stopping, the voters stay as they are. So those nodes keep
-     * their votes, and elect a leader when they return. */
+    /* Do not change the voters while the last nodes with data are stopping. Those nodes must remain
+     * voters, so that they can elect a leader when they return. */
     if (available == spares || (is_any_stopping && available == spares + witnesses))
         return (struct voter_step){ .type = VOTERS_STAY };
     unsigned wanted =

@@ -6,7 +6,7 @@
 #include "base/test_hooks.h"
 #include "cluster/consensus/value.h"
 
-/* Voters follow a change of roles only after so long, so that a rolling restart moves no vote. */
+/* The delay before voters are chosen anew after roles change, so a rolling restart changes none. */
 #define VOTER_IMPROVEMENT_WAIT_MS 60000
 /* The smallest number of voters that keeps a quorum when any one of them fails. */
 #define VOTERS_FLOOR 3u
@@ -60,7 +60,7 @@ struct voter_step {
     struct voter_identity successor;
 };
 
-/* Choosing the next change of voters takes time in proportion to the number of members. */
+/* Chooses the next change to the set of voters, in time linear in the number of members. */
 struct voter_step voter_choice_next(const struct voter_choice *choice);
 /* Chooses all voters of a new group at once. `config` has the leader, which stays a voter. */
 struct voter_config voter_choice_first(const struct voter_choice *choice);

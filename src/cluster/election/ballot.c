@@ -23,10 +23,10 @@ static bool has_voting_sibling(const struct cluster *cluster, const struct peer 
     return false;
 }
 
-/* Whether the peer's vote counts in this ballot on a slot transfer. Voters are counted as they were
- * before the transfer, as a failover candidate that has not heard of it counts them. If all slots
- * of a shard go to a new shard, a majority of the new voters need not overlap with that candidate's
- * majority. */
+/* Whether the peer's vote counts in a ballot on a slot transfer. The ballot's majority must overlap
+ * with that of any failover candidate that has not heard of the transfer. So the voters are those
+ * from before the transfer: if all slots of a shard go to a new shard, a majority of the new voters
+ * might not overlap. */
 bool ballot_counts(const struct cluster *cluster, const struct peer *peer,
                    const struct eir_ballot *ballot)
 {
@@ -68,10 +68,10 @@ static bool has_lost_slots(const struct cluster *cluster, const struct peer *ask
     return false;
 }
 
-/* Whether another node claims one of the ballot's slots with a newer epoch than the ballot knows. A
- * claim of the transfer's source or target is ignored if that node was replaced without these
- * slots. Such a claim was not confirmed and never will be: voters would have told the successor of
- * a confirmed claim. */
+/* For a vote on a slot transfer: whether another node claims one of the slots with a newer epoch
+ * than the vote request knows of. A claim by the transfer's source or target is ignored if that
+ * node has failed over and its successor lacks these slots. Had the voters confirmed that claim,
+ * they would have told the successor; so it is unconfirmed, and will stay so. */
 static bool has_newer_claim(const struct cluster *cluster, const struct peer *asker,
                             const struct eir_ballot *ballot)
 {

@@ -12,9 +12,9 @@ struct peer;
  * nothing. */
 enum ballot_verdict ballot_judge(struct cluster *cluster, const struct peer *asker,
                                  const struct slot_set *claimed, const struct eir_ballot *ballot);
-/* Records a vote. True when that must be saved before anybody relies on it. */
+/* Records this node's vote on a slot transfer. Returns true if it must be saved before use. */
 bool ballot_record_vote(struct cluster *cluster, const struct eir_ballot *ballot);
-/* Whether the peer's answer counts: it was a voter before the slots moved. */
+/* Whether the peer may vote on this slot transfer: it was a voter before the slots moved. */
 bool ballot_counts(const struct cluster *cluster, const struct peer *peer,
                    const struct eir_ballot *ballot);
 

@@ -39,7 +39,8 @@ const char *election_why_unfit(const struct cluster *cluster, enum election_kind
                                    .has_synced = position_exists(cluster),
                                    .has_age = current_ms > 0 && !cluster->positions.is_behind_stop,
                                    .age_max_ms = TIME_NEVER };
-    /* A primary that has crashed writes nothing that this replica could miss. */
+    /* The age of a replica's data is the time in which it may have missed writes. If the primary
+     * has crashed, that time ends at the crash. */
     bool has_crashed = primary != NULL && primary->evidence.has_crashed;
     time_ms until_ms = has_crashed ? primary->evidence.closed_ms : cluster->now_ms;
     candidate.age_ms = MAX(until_ms - current_ms, 0);

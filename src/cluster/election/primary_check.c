@@ -32,8 +32,9 @@ void primary_check_on_answer(struct cluster *cluster, const struct peer *sender,
     ensure(message->type == MESSAGE_PONG);
     if (sender != cluster->me->primary || check->link != sender->outbound->number) return;
     if (message->eir.is_present && (int32_t)(message->eir.echo - check->sequence) < 0) return;
-    /* The primary may have kept its bus port while another process took its client port. Its own
-     * PING will carry the new port, and the replica then reconnects. */
+    /* The PONG must show the client port that this replica knows. A primary may keep its bus port
+     * while another process takes its client port, so the replica may be connected to the wrong
+     * server. The primary's next PING then brings the new port, and the replica reconnects. */
     const struct address *known = &sender->address;
     const struct address *shown = &message->address;
     check->has_passed = address_port(known, false) == address_port(shown, false) ||
@@ -45,9 +46,10 @@ bool cluster_primary_is_checked(const struct cluster *cluster, uint64_t connecti
     ensure(connection != 0);
     if (cluster->terms.may_be_promoted || cluster->terms.may_be_removed) return false;
     if (cluster->losses.is_given_up) return false;
-    /* Do not replicate from a primary whose process is outside the in-sync set. Only the process
-     * that was started as primary by a commit is known to have all that the set has acknowledged. A
-     * primary that was downgraded would send this replica whatever it has loaded. */
+    /* Do not replicate from a primary whose current process is outside the in-sync set, because it
+     * may lack acknowledged writes. Only the process that the voters made primary is known to have
+     * them all. A primary that restarted with an older release would send whatever data it has
+     * loaded. */
     const struct peer *primary = cluster->me->primary;
     if (primary != NULL && peer_is_outside_in_sync(cluster, primary)) return false;
     return cluster->primary_check.connection == connection && cluster->primary_check.has_passed;

@@ -30,8 +30,9 @@ static int compare(const struct recovery_case *shard, const struct copy *a, cons
     return position_compare(&a->position, &b->position);
 }
 
-/* A position with offset 0 counts as no history, because a node that has started empty also writes
- * data files, with that offset. */
+/* Whether a node's replication position shows that it has any of its shard's writes. Having a
+ * position is not enough: a node that started empty also saves one in its data files, with offset
+ * 0. */
 bool recovery_has_history(const struct position *position)
 {
     return position->exists && position->offset > 0;
@@ -64,11 +65,11 @@ struct copy_census {
     /* One of the shard's absent nodes. If there are several, a loading node is chosen first, then
      * the primary, then any other. */
     const struct copy *absent;
-    /* Of the nodes that still have every write that they acknowledged, the one with the lowest
-     * position. */
+    /* Among the shard's nodes that have lost no write that they acknowledged, the node that is
+     * furthest behind in replication. */
     const struct copy *complete;
     const struct copy *best, *standing, *eligible;
-    bool has_data; /* some node's data are at or beyond the shard's minimum position */
+    bool has_data; /* some node has data recent enough to include the slots moved to the shard */
 };
 
 static struct copy_census take_census(const struct recovery_case *shard)
@@ -136,15 +137,15 @@ static enum recovery_row find_row(const struct recovery_case *shard,
         return is_current ? ROW_CURRENT_REPLICA : ROW_RECENT_COPY;
     }
     if (is_back && has_data) return primary->has_aof ? ROW_RECENT_COPY : ROW_OLD_COPY;
-    /* A silent primary's data do not count as lost, even without files: it may only be partitioned,
-     * with all keys still in memory. */
+    /* Do not count the data of a primary that does not answer as lost, even if it keeps no AOF or
+     * snapshot. It may only be partitioned, with all keys still in memory. */
     bool is_silent = primary->presence == COPY_UNHEARD && !primary->has_left_address;
     return !has_data && !shard->keeps_files && !is_silent ? ROW_OLD_COPY : ROW_OTHER;
 }
 
-/* Whether the absent primary has failed, rather than been stopped. A clean exit looks like a crash,
- * so this needs a voter that was running and heard of no stop, or a majority of voters that crashed
- * together with the primary. */
+/* Whether the absent primary has crashed, rather than been shut down on purpose. Its absence alone
+ * cannot tell the two apart. So this needs a voter that saw it disappear without announcing a
+ * shutdown, or a majority of voters that crashed together with it. */
 static bool has_failed(const struct recovery_case *shard, const struct copy *primary)
 {
     if (primary->has_crashed_load) return true;
@@ -159,8 +160,8 @@ static bool has_failed(const struct recovery_case *shard, const struct copy *pri
         if (report->state == TENURE_FAILED) failed_ms = MAX(failed_ms, report->asked_ms);
         asked_ms = MAX(asked_ms, report->asked_ms);
     }
-    /* If the primary asked another voter for a lease after one voter saw it fail, the primary was
-     * only cut off from that voter. */
+    /* A voter's report that the primary failed is disproved if the primary later asked another
+     * voter for a lease. The primary was then running, and only cut off from the first voter. */
     bool has_asked_since = asked_ms - failed_ms > shard->silence_ms;
     COVERAGE_MARK("primary-has-asked-since-silence", failed > 0 && has_asked_since);
     if (failed > 0 && !has_asked_since) return true;
@@ -183,9 +184,10 @@ static bool has_last_resort(const struct recovery_case *shard, const struct copy
 static time_ms find_left_ms(const struct recovery_case *shard, const struct copy_census *census,
                             enum recovery_row row)
 {
-    /* The voters have already waited for the primary (rows 4 and 5 of the table at the top of this
-     * file) before they marked it as failed. But they do not know of a replica that is loading,
-     * which may have writes that the eligible replica lacks. */
+    /* If the primary is absent and a replica is eligible, the recovery normally waits no longer:
+     * the voters have already waited before marking the primary as failed (rows 4 and 5 of the
+     * table at the top of this file). The exception is another replica that is still loading. The
+     * voters do not know of it, and it may have writes that the eligible replica lacks. */
     if (census->primary->presence != COPY_HEARD && census->eligible != NULL) {
         bool holds = row == ROW_RECENT_COPY && census->absent->presence == COPY_LOADING &&
                      shard->can_hold_election && shard->policy != LOSS_YES;
@@ -258,8 +260,9 @@ static struct recovery_verdict decide_by_table(const struct recovery_case *shard
     struct recovery_verdict verdict = verdict_of(row, RECOVERY_PROMOTES, winner);
     verdict.gives_up = row >= ROW_RECENT_COPY;
     if (winner == census->best) return verdict;
-    /* Offsets are compared here because election ranks would mislead: for its rank, a replica that
-     * is not attached shows the offset 0, whatever data it has. */
+    /* Check whether a Valkey replica has more data than the chosen node. This compares offsets, not
+     * election ranks: a replica that is not attached to its primary is ranked with offset 0,
+     * whatever data it has. */
     bool is_valkey_ahead = winner != NULL && census->best->needs_election &&
                            census->best->position.offset > winner->position.offset;
     COVERAGE_MARK("valkey-replica-is-ahead-of-sibling",
@@ -294,7 +297,8 @@ struct set_census {
     /* The node with the newest data among those that may be promoted, and whose data continue the
      * in-sync set's replication history. */
     const struct copy *successor;
-    /* The best running process of the in-sync set that may be promoted. */
+    /* The best candidate for promotion among the nodes that have complete data and still run the
+     * process that the in-sync set lists. */
     const struct copy *process;
     const struct copy *absent; /* a node of the in-sync set that does not answer, or NULL */
     /* A running member of the in-sync set that has not yet reported what data it has. */
@@ -369,9 +373,9 @@ static bool is_beyond(const struct recovery_case *shard, const struct copy *prim
     return (primary->is_complete || is_same_history) && compare(shard, primary, process) > 0;
 }
 
-/* The in-sync replicas of an absent primary hold an ordinary election. But a replica that lags
- * behind a stopped primary waits for it: being in the in-sync set says nothing of asynchronous
- * writes. */
+/* Decides how an absent primary is replaced by a replica of its in-sync set. Normally an ordinary
+ * election does that. But if the primary was shut down and the replica lags behind it, the shard
+ * waits for the primary: even an in-sync replica may lack asynchronous writes. */
 static struct recovery_verdict replace_absent(const struct recovery_case *shard,
                                               const struct copy *primary,
                                               const struct copy *process)
@@ -438,8 +442,8 @@ static struct recovery_verdict decide_with_set(const struct recovery_case *shard
                                           : choose_without_process(shard, census, &set);
     if (verdict.reason == RECOVERY_PROMOTES)
         verdict.gives_up |= compare(shard, census->best, verdict.node) > 0;
-    /* Even if an ordinary election takes the place of a recovery, writes may be lost when the
-     * elected replica is not up to date. */
+    /* No recovery is needed here, because an ordinary election will promote a replica. Still report
+     * that writes may be lost if that replica is not up to date. */
     if (verdict.reason == RECOVERY_NONE)
         verdict.gives_up = census->primary->presence != COPY_GONE && !set.process->is_up_to_date;
     return verdict;
@@ -450,9 +454,10 @@ struct recovery_verdict recovery_decide(const struct recovery_case *shard)
     struct copy_census census = take_census(shard);
     struct recovery_verdict verdict =
         shard->has_in_sync_set ? decide_with_set(shard, &census) : decide_by_table(shard, &census);
-    /* A recovery needs a quorum: without one this node may not know cluster-accept-loss, and nodes
-     * that return with the voters must still be heard. Neither matters to a primary that hears its
-     * whole shard. */
+    /* Choosing a shard's primary normally waits for a quorum of voters. Without one, this node may
+     * not know the setting of cluster-accept-loss, and nodes with newer data may yet return along
+     * with the voters. Neither matters when the former primary resumes and has heard from its whole
+     * shard. */
     bool is_final = verdict.row <= ROW_NO_DATA && verdict.reason == RECOVERY_PROMOTES &&
                     verdict.node->is_primary && !shard->misses_volume;
     if (shard->has_quorum || is_final) return verdict;

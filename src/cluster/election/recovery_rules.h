@@ -41,7 +41,7 @@ struct copy {
     bool is_recent;      /* the node's data are within the age limit, as the voters measure age */
     bool has_aof;        /* the primary has loaded its AOF */
     bool may_stand;      /* the node can be promoted automatically */
-    bool needs_election; /* a Valkey replica, which takes over only from a failed primary */
+    bool needs_election; /* the node is a Valkey replica: it needs its primary marked FAIL */
 };
 
 /* What the reachable voters remember of a shard whose primary is absent. The struct is empty unless
@@ -61,7 +61,8 @@ struct recovery_case {
     size_t count;
     struct voter_answers voters;
     enum loss_policy policy;
-    /* The recovery can delay the election of an eligible replica; false in classic mode. */
+    /* Whether the shard's recovery may postpone an eligible replica's election; not in classic
+     * mode. */
     bool can_hold_election;
     bool has_in_sync_set;
     /* A quorum of voters is reachable. If the primary is absent, the quorum has also marked it as
@@ -70,8 +71,8 @@ struct recovery_case {
     bool keeps_files;    /* some node of the shard has an AOF or save points */
     bool misses_volume;  /* the primary has a member name, and has restarted without its files */
     bool is_behind_stop; /* the primary was stopped before this replica had caught up with it */
-    /* How long the recovery has waited. Time counts only while there is a quorum and the wait has a
-     * deadline. */
+    /* How long the shard's recovery has waited to choose a primary. Periods without a quorum, and
+     * waits that have no deadline, do not count. */
     time_ms waited_ms;
     time_ms deferred_ms; /* time spent waiting for the node with most data to take over */
     time_ms quiet_ms;    /* the time since the number of nodes that answer last rose */

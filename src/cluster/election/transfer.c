@@ -59,8 +59,9 @@ static struct eir_ballot question(const struct cluster *cluster, enum ballot_kin
         .kind = (uint8_t)kind,
         .round = transfer->round,
         .epoch = transfer->epoch,
-        /* Report this node's config epoch only if it has claimed the transferred slots. Otherwise
-         * its epoch may be higher because of its other slots. */
+        /* Report the config epoch at which the transferred slots are owned. That is this node's
+         * epoch only once it has claimed them. Before that, its epoch belongs to its other slots,
+         * and may be higher. */
         .known_epoch = has_claimed ? me->config_epoch : transfer->source_epoch,
         .source = transfer->role == TRANSFER_TARGET ? transfer->partner : me->id,
         .target = transfer->role == TRANSFER_SOURCE ? transfer->partner : me->id,
@@ -140,11 +141,13 @@ static void claim(struct cluster *cluster)
 {
     struct transfer *transfer = &cluster->transfer;
     struct eir_ballot ballot = question(cluster, BALLOT_VOTE);
-    /* Record this node's vote for its own ballot. The vote is saved with the claimed slots. */
+    /* This node votes for its own request to take over the slots. The vote is saved to nodes.conf
+     * together with the slots' new owner. */
     (void)ballot_record_vote(cluster, &ballot);
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         if (slot_set_has(&transfer->slots, slot)) slot_bind(cluster, slot, cluster->me);
-    /* An operator may have raised this node's config epoch further meanwhile. */
+    /* Take the slot transfer's epoch as the config epoch, unless an operator has set a higher one
+     * meanwhile. */
     cluster->me->config_epoch = MAX(cluster->me->config_epoch, transfer->epoch);
     transfer->is_in_doubt = transfer->role != TRANSFER_NONE;
     transfer->wants_epoch = false;
@@ -236,7 +239,8 @@ static enum transfer_phase phase_wanted(const struct cluster *cluster)
         return is_wanted ? TRANSFER_VOTING : TRANSFER_IDLE;
     }
     const struct peer *partner = peers_find(cluster, &transfer->partner);
-    /* A slot transfer ends if the partner is unknown, so CLUSTER FORGET can end a stuck one. */
+    /* End the slot transfer if the node at its other end is no longer known. This lets an operator
+     * end a stuck transfer with CLUSTER FORGET. */
     if (partner == NULL) return TRANSFER_IDLE;
     if (peer_is_replica(cluster->me)) return phase_of_replica(cluster, partner);
     if (transfer->is_in_doubt) return phase_in_doubt(cluster, partner);
@@ -308,8 +312,8 @@ void transfer_on_deadline(struct cluster *cluster)
 static void on_question(struct cluster *cluster, struct peer *sender,
                         const struct cluster_message *message, const struct eir_ballot *ballot)
 {
-    /* Ignore a ballot above the current epoch: it contradicts the epoch in the header of its own
-     * message. */
+    /* Ignore a ballot on a slot transfer if its epoch is above the current epoch. Such a ballot is
+     * invalid: it contradicts the current epoch in the header of the message that carries it. */
     if (ballot->epoch > cluster->current_epoch) return;
     struct eir_verdict answer = { .round = ballot->round };
     answer.verdict = (uint8_t)ballot_judge(cluster, sender, slot_map_set(message->slots), ballot);
@@ -334,7 +338,8 @@ static void on_inquiry(struct cluster *cluster, struct peer *sender,
 {
     const struct transfer *transfer = &cluster->transfer;
     ensure(cluster->me != NULL);
-    /* Ignore an inquiry about a transfer while a consensus commit may still move the slots. */
+    /* Do not tell a peer how a slot transfer ended while consensus mode decides who owns the slots:
+     * a commit may still move them. */
     if (!cluster->mode->follows_claims) return;
     for (size_t i = 0; transfer->is_in_doubt && i < sizeof(ballot->slots.bits); i++)
         if (transfer->slots.bits[i] & ballot->slots.bits[i]) return;
@@ -405,8 +410,8 @@ void transfer_on_order(struct cluster *cluster, const struct cluster_order *orde
     ensure(transfer->role == TRANSFER_NONE);
     ensure(peer_is_primary(cluster->me) && !slot_set_is_empty(order->slots));
     bool is_source = order->type == ORDER_GRANT_SLOTS;
-    /* End any ballot that this node runs to resolve a collision of config epochs: the new epoch
-     * would claim the transferred slots back. */
+    /* Cancel any request of this node for a new config epoch to resolve an epoch collision. With a
+     * higher epoch, it would win back the slots that it is about to transfer. */
     transfer_forget(cluster);
     transfer->role = is_source ? TRANSFER_SOURCE : TRANSFER_TARGET;
     transfer->partner = order->id;
@@ -424,8 +429,9 @@ void transfer_on_role_changed(struct cluster *cluster)
     /* A newly promoted primary inherits its shard's undecided slot transfer. A node that becomes a
      * replica forgets the transfer, and leaves it to its new primary. */
     if (!peer_has_slots(cluster->me) || !cluster->transfer.is_in_doubt) transfer_forget(cluster);
-    /* Record the epoch of a promotion even without slots, as when the shard is importing its first
-     * slot. Otherwise an old message from the former primary would make this node step down. */
+    /* Remember the epoch in which this node was promoted, so that an older message from the former
+     * primary cannot make it step down. That is needed even if the node has no slots, as when its
+     * shard is importing its first slot. */
     if (peer_is_primary(cluster->me)) cluster->transfer.promoted_epoch = cluster->me->config_epoch;
     if (!peer_has_slots(cluster->me)) return;
     /* The primary that this node replaces may have voted on slot transfers in epochs up to this

@@ -16,7 +16,7 @@ struct peer;
 struct transfer_peer {
     /* The highest epoch at which this node has voted on a transfer of slots to the peer. */
     uint64_t ballot_epoch;
-    uint32_t agreed_round; /* the last request of this node that the peer agreed to */
+    uint32_t agreed_round; /* the number of this node's last vote request that the peer granted */
 };
 
 void transfer_init(struct cluster *cluster);
@@ -24,8 +24,8 @@ void transfer_init(struct cluster *cluster);
 void transfer_on_order(struct cluster *cluster, const struct cluster_order *order);
 void transfer_on_eir(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
-/* Runs when DEADLINE_TRANSFER is due. Lower layers set that deadline when they have changed
- * something. */
+/* Advances a transfer of slot ownership when the timer DEADLINE_TRANSFER expires. Lower layers also
+ * set that timer, to have the transfer checked after a change of state. */
 void transfer_on_deadline(struct cluster *cluster);
 void transfer_forget(struct cluster *cluster);
 void transfer_on_role_changed(struct cluster *cluster);

@@ -14,8 +14,8 @@ struct announcement {
     bool concerns_clients;
 };
 
-/* Call announce_on_start and announce_on_configure before the options replace what the node has
- * announced so far. */
+/* Call announce_on_start and announce_on_configure before applying the new options: both need what
+ * this node has so far announced about itself. */
 void announce_on_start(struct cluster *cluster);
 /* Handles a change of options. Returns whether it changes what this node announces about itself to
  * its peers. */

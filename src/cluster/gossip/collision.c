@@ -29,19 +29,22 @@ void epochs_on_collision(struct cluster *cluster, struct peer *sender,
                   is_rival && was_my_replica && is_promoted &&
                       cluster->transfer.ballot_floor != me->config_epoch);
     if (is_rival && was_my_replica && !is_promoted) {
-        /* Follow the sender, a former replica of this node: it was elected by voters that had not
-         * heard of this node's unilateral epoch bump. */
+        /* Become a replica of the sender, which was this node's replica and has won an election.
+         * The two epochs are equal only because this node raised its own without a vote, and the
+         * voters had not heard of that. */
         role_follow(cluster, sender, EVENT_FOLLOWS_RIVAL);
         slots_claim(cluster, sender, sender->config_epoch, slot_map_set(message->slots));
         return;
     }
-    /* The node with the smaller id normally ends an epoch collision by raising its epoch. But
-     * another primary of this shard cannot do so if it has restarted. So this node ends that
-     * collision even with the larger id, if it has the lease. */
+    /* When two primaries have the same config epoch, the one with the smaller id normally raises
+     * its epoch. A rival primary of this node's own shard cannot do so if it has restarted. So
+     * against such a rival this node acts even with the larger id, provided that it holds the
+     * lease. */
     bool is_first = node_id_compare(&sender->id, &me->id) > 0;
     if (!is_first && !(is_rival && lease_holds(cluster))) return;
     COVERAGE_MARK("rival-with-lease-ends-collision", !is_first);
-    /* Take no new config epoch while slots leave this node, because it would claim them back. */
+    /* Do not resolve the collision of config epochs while this node is giving slots away. With a
+     * higher epoch, its claim to those slots would beat the new owner's. */
     if (cluster->facts.gives_slots || cluster->transfer.role != TRANSFER_NONE) return;
     /* If two nodes were promoted in the same shard and have the same config epoch, one of them must
      * raise its epoch, even without the voters' consent. */

@@ -15,9 +15,10 @@
 #include "base/error_text.h"
 #include "cluster/gossip/rules.h"
 
-/* Whether this is a live link to the first of two processes that use the peer's id. Silence is
- * measured per link, because a light message names no process: otherwise the second process's
- * answers would make a powered-off first process seem alive for ever. */
+/* When two processes use the peer's node id: whether `link` leads to the first of them, and has
+ * received something within the node timeout. The link's time is used, not the peer's, because
+ * messages with the light header do not say which process sent them. Those of the second process
+ * would make a powered-off first process seem alive for ever. */
 static bool is_first(const struct cluster *cluster, const struct peer *peer,
                      const struct link *link)
 {
@@ -30,7 +31,8 @@ static bool is_first(const struct cluster *cluster, const struct peer *peer,
  * gone or has been silent for too long. */
 static struct link *link_of_first(const struct cluster *cluster, const struct peer *peer)
 {
-    /* A peer has no incarnation if none of its processes is known, or if it now runs Valkey. */
+    /* The incarnation identifies the peer's process. It is 0 if no process of the peer is known, or
+     * if the peer now runs Valkey. */
     if (peer->incarnation == 0) return NULL;
     if (is_first(cluster, peer, peer->outbound)) return peer->outbound;
     return is_first(cluster, peer, peer->inbound) ? peer->inbound : NULL;
@@ -116,14 +118,15 @@ void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
     if (peer->contest == NULL) return;
     struct link *first = link_of_first(cluster, peer);
     if (first != NULL) {
-        /* The first process with this node id has another link, so ask there whether it still runs.
-         * After a power loss, each of its links looks open until something is sent on it. */
+        /* Two processes claim one node id, and the one that was known first still has a link. Ask
+         * on that link whether it still runs: if its host lost power, the link looks open until
+         * something is sent. */
         COVERAGE_MARK("first-process-has-another-link", !peer->contest->is_decided);
         if (!peer->contest->is_decided) ask_first(cluster, peer->contest, first);
         return;
     }
-    /* The second process with this node id is accepted now. Closing its link makes it connect
-     * again, and its messages then count. */
+    /* Two processes used this node id, and the link to the first is lost, so the second is accepted
+     * now. Close the second's link: it then reconnects, and its messages are no longer ignored. */
     struct link *link = links_find(cluster, peer->contest->link);
     contest_end(peer);
     if (link != NULL && link->peer != peer) link_close(cluster, link);
@@ -154,7 +157,8 @@ void duplicate_id_on_eir(struct cluster *cluster, struct peer *sender,
     if (eir_duplicate_id_read(message->payload, &duplicate_id) != ERR_NONE ||
         cluster->is_duplicate_id)
         return;
-    /* Ignore a report of a duplicate id that a delayed message of this very process has caused. */
+    /* A peer may take a delayed message of this process for a second process with the same node id.
+     * So ignore a report of a duplicate if it names this very process. */
     if (duplicate_id.incarnation == cluster->incarnation) return;
     sender->refuses_me = true;
     unsigned refusing = 0, accepting = 0;

@@ -9,12 +9,12 @@ struct cluster_message;
 struct link;
 struct peer;
 
-/* True if the message must be ignored, because its process is not, or not yet, accepted under the
- * id that it uses. */
+/* Guards against two processes that use the same node id. Returns true if the message must be
+ * ignored, because the sending process is not, or not yet, accepted as the owner of its id. */
 bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct peer *sender,
                              const struct cluster_message *message);
-/* A link with the peer has closed. If two processes use the peer's id, the first may now have no
- * link left. */
+/* Call this when a link to the peer has closed. If two processes use the peer's node id, the one
+ * that was known first may just have lost its last link. */
 void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer);
 /* EIR_DUPLICATE_ID: the sender knows another process under this node's id. */
 void duplicate_id_on_eir(struct cluster *cluster, struct peer *sender,

@@ -1,8 +1,9 @@
 /* Failover of a shard that is importing its first slot.
  *
- * Its primary owns no slot yet, but holds keys that nobody else has. So it counts as an owner
- * (peer_is_owner), and says so in its headers. Elsewhere a successor is known by the slots that it
- * claims; here there are none, so it is known by its shard id and its greater config epoch. */
+ * Its primary owns no slot yet, but holds keys that nobody else has. So it is treated like an owner
+ * of slots (peer_is_owner), and says so in its bus headers. Nodes normally recognize a promoted
+ * replica by its claim to the old primary's slots. This shard has none, so they go by the same
+ * shard id and a greater config epoch. */
 #include "cluster/gossip/rules.h"
 
 bool first_slot_is_awaited(const struct cluster *cluster)
@@ -18,7 +19,8 @@ void first_slot_review(struct cluster *cluster)
     if (flags == me->eir_flags) return;
     me->eir_flags = flags;
     cluster->pong_to_voters = true;
-    /* Update the lease, which this node needs while it waits for its first slot. */
+    /* A primary that is importing its first slot needs a lease, although it owns no slot yet. That
+     * state has just begun or ended, so update the lease. */
     lease_on_voters_changed(cluster);
     lease_refresh(cluster);
     heartbeats_review_soon(cluster);
@@ -40,8 +42,9 @@ void first_slot_on_header(struct cluster *cluster, struct peer *sender)
 {
     ensure(sender != cluster->me);
     if (IS_CLASSIC(cluster) || !peer_is_primary(sender)) return;
-    /* If the sender has replaced the target of a slot move, make it the new target, so that ASK
-     * redirects name it. For a sender that has slots, slots.c does this. */
+    /* If the sender has taken over from a primary to which this node is migrating a slot, migrate
+     * to the sender instead, so that ASK redirects name it. This handles a sender without slots;
+     * slots.c handles the others. */
     for (uint32_t i = 0; sender->slot_count == 0 && i < cluster->move_count; i++) {
         const struct slot_move *move = &cluster->moves[i];
         if (has_replaced(sender, move->partner)) move_set(cluster, move->slot, move->state, sender);

@@ -9,8 +9,8 @@ struct peer;
 
 /* Returns whether this node's shard owns no slot yet, and is importing one. */
 bool first_slot_is_awaited(const struct cluster *cluster);
-/* Makes this primary count as an owner (peer_is_owner) while it imports its first slot, and
- * announces a change to the voters. */
+/* Makes this primary count as an owner of slots (peer_is_owner) while it still imports its first
+ * slot. Tells the voters when that status changes. */
 void first_slot_review(struct cluster *cluster);
 /* Checks whether `sender`, a known node, has replaced a primary without slots. Call it after
  * applying the header of the sender's bus message. */

@@ -204,9 +204,9 @@ void losses_record_shard(struct cluster *cluster, struct peer *primary,
     merge(cluster, &record);
     if (!is_acknowledged) emit(cluster, &record);
     note_change(cluster);
-    /* The record of the data loss is saved before any new write. Otherwise, after a crash the new
-     * writes would make this node's data the newest, and nobody would know that another node still
-     * has lost writes that could be saved. */
+    /* Save the record of which nodes' data were given up before accepting any new write. New writes
+     * make this node's data look newest. So after a crash, only that record shows that another node
+     * still holds lost writes that could be rescued. */
     if (count > 0) cluster_save_first(cluster);
     broadcast(cluster);
 }

@@ -16,17 +16,17 @@ struct losses {
     /* This node's shard has resumed without it, although it may have had more data. The node must
      * not sync from a primary before it has set a copy of its data aside. */
     bool is_given_up;
-    /* `set_aside_count` reaches this value once a copy of the data is on disk. It is 0 if no copy
-     * was asked for. */
+    /* The requested safety copy of this node's data is on disk once facts.set_aside_count reaches
+     * this value; 0: no copy was requested. */
     unsigned set_aside_awaited;
 };
 
-/* Records a loss. Call it in the step in which this node begins to serve as primary. Writes that
- * only the nodes `given_up` (at most LOSS_NODES_MAX) have may be lost. With a count of 0, data are
- * known to be lost. */
+/* Records a possible data loss in this node's shard. Call it in the step in which this node begins
+ * to serve as primary. Writes held only by the absent nodes in `given_up` (at most LOSS_NODES_MAX)
+ * may be lost. If `count` is 0, the loss is certain. */
 void losses_record(struct cluster *cluster, const struct node_id *given_up, size_t count);
-/* Records a loss of data in the shard of `primary`, whose slots this node is about to serve. Writes
- * that only the nodes `given_up` have may be lost; with a count of 0, data are known to be lost. */
+/* Records a possible data loss in the shard of `primary`, whose slots this node will serve. Writes
+ * held only by the absent nodes in `given_up` may be lost. If `count` is 0, the loss is certain. */
 void losses_record_shard(struct cluster *cluster, struct peer *primary,
                          const struct node_id *given_up, size_t count, bool is_acknowledged);
 /* Marks all of this node's records of possible data loss as acknowledged by an operator, and tells
@@ -42,8 +42,8 @@ void losses_on_ping(struct cluster *cluster, struct link *link, const struct pee
                     const struct cluster_message *ping);
 void losses_on_eir(struct cluster *cluster, struct link *link,
                    const struct cluster_message *message);
-/* Runs before every step ends. If a loss record names this node, it asks the shell to set the
- * node's data aside. */
+/* Runs at the end of each step. If a record says that this node's shard has resumed without this
+ * node's data, asks the shell to save a copy of those data. */
 void losses_review(struct cluster *cluster);
 void losses_clear(struct cluster *cluster);
 

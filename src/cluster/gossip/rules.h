@@ -17,7 +17,7 @@ void gossip_on_entries(struct cluster *cluster, struct peer *sender,
                        const struct cluster_message *message);
 /* Sends a PING on the link that an Eir peer has opened to this node. */
 void gossip_ping_inbound(struct cluster *cluster, struct peer *peer);
-/* Sends a PONG to all nodes, or only to those for which a broadcast is due. */
+/* Sends a pending PONG broadcast to the connected nodes for which it is meant. */
 void gossip_broadcast_pong(struct cluster *cluster);
 
 /* --- collision.c --- */
@@ -36,7 +36,7 @@ void move_clear(struct cluster *cluster, unsigned slot);
 /* Handles a primary's claim that it owns `slots` at the config epoch `epoch`. */
 void slots_claim(struct cluster *cluster, struct peer *claimer, uint64_t epoch,
                  const struct slot_set *slots);
-/* A transfer of these slots has ended in favour of `owner`: their keys are deleted here. */
+/* Call this when a slot transfer has given `slots` to `owner`. Deletes this node's keys in them. */
 void slots_release(struct cluster *cluster, const struct slot_set *slots, struct peer *owner,
                    bool was_source);
 /* Applies the slot claims in a PING, PONG or MEET, and answers with an UPDATE if the sender is
@@ -44,9 +44,9 @@ void slots_release(struct cluster *cluster, const struct slot_set *slots, struct
 void slots_on_header(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
 void slots_on_update(struct cluster *cluster, const struct cluster_message *message);
-/* Sends an UPDATE for each other shard whose replaced primary has not become a replica yet. */
+/* Tells `to` by UPDATE who took over in each other shard whose old primary is not yet a replica. */
 void slots_tell_successors(struct cluster *cluster, struct peer *to);
-/* A node that owns, with a greater epoch, a slot that the message claims; NULL if none. */
+/* Returns a node that owns one of the sender's claimed slots at a higher config epoch, or NULL. */
 struct peer *slots_newer_owner(const struct cluster *cluster, const struct peer *sender,
                                const struct cluster_message *message);
 /* Sends an UPDATE to a node that claims a slot whose owner has a greater epoch. */
@@ -59,9 +59,10 @@ void slots_correct_sender(struct cluster *cluster, struct peer *sender,
 struct extensions *extensions_for_packet(struct cluster *cluster);
 /* False if this receiver may drop a packet that carries Eir's own extensions. */
 bool extensions_are_read(const struct cluster *cluster, const struct peer *receiver);
-/* After a restart: may the first packet to this peer carry the addresses for clients? */
+/* Whether the first packet to this peer after a restart may carry the client address extensions. */
 bool extensions_fit_greeting(const struct cluster *cluster, const struct peer *receiver);
-/* Returns the extensions for a packet to any receiver, which excludes Eir's own. */
+/* Returns the bus packet extensions that suit any receiver, so without those that only Eir
+ * knows. */
 struct extensions *extensions_for_any(const struct cluster *cluster);
 /* Whether this node announces anything by an extension that only Valkey defines. */
 bool extensions_harm_redis(const struct cluster *cluster);
@@ -87,8 +88,8 @@ bool handshake_finish(struct cluster *cluster, struct peer *placeholder,
                       const struct cluster_message *message);
 /* Sends MEET to a node that a seed probe (seeds.c) has only PINGed so far. */
 void handshake_meet_probed(struct cluster *cluster, struct peer *peer);
-/* A light message names no sender. So an inbound link remembers the id of an unknown sender, and is
- * bound to that node once it is known. */
+/* A message with a light header has no sender id, so its link must identify the sender. An inbound
+ * link notes the id of a node that is still unknown, and is bound to it once it is known. */
 void handshake_note_stranger(struct link *link, const struct node_id *id);
 void handshake_bind_stranger(struct cluster *cluster, struct link *link);
 /* Returns the sender's address from a bus message's header. If the header has no IP, the link's IP

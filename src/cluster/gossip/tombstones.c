@@ -42,9 +42,10 @@ static void take_out(struct tombstones *tombstones, uint32_t at)
     tombstones->count--;
 }
 
-/* If the table of tombstones is full, evicts the oldest record of a FORGET first: that node is
- * unlikely to be still connecting. Evicting the record of a MEET while another member still holds
- * the earlier FORGET would remove a live node. */
+/* Frees an entry if the table of tombstones is full. A tombstone records a node's CLUSTER FORGET,
+ * or a later MEET that cancels it. The oldest FORGET is evicted first, since its node is unlikely
+ * to be still connecting. Evicting a MEET is riskier: another member may still hold the cancelled
+ * FORGET, which would then remove a live node. */
 static void make_room(struct tombstones *tombstones)
 {
     if (tombstones->count < EIR_TOMBSTONES_MAX) return;
@@ -83,7 +84,8 @@ void tombstones_send(struct cluster *cluster, struct peer *peer)
     buffer_fini(&payload);
 }
 
-/* `teller`: the peer that sent the change and need not get it; NULL for a local command. */
+/* Sends the changed tombstones, the records of removed nodes, to the peers. It skips `teller`, the
+ * peer that reported the change, which is NULL if a local command made the change. */
 static void spread(struct cluster *cluster, const struct peer *teller)
 {
     PEERS_EACH(cluster, peer)
@@ -147,7 +149,8 @@ void tombstone_on_eir(struct cluster *cluster, const struct link *link, struct p
         }
         const struct eir_tombstone *known = find(cluster, &heard[i].id);
         if (known != NULL && known->count >= heard[i].count) continue;
-        /* A node ignores a tombstone with its own id. A later MEET corrects the sender. */
+        /* Ignore a record that says that this node itself was removed by CLUSTER FORGET. If the
+         * node is added again, that MEET corrects the sender's record. */
         if (node_id_equal(&heard[i].id, &cluster->me->id)) continue;
         if (node_id_equal(&heard[i].id, &sender->id)) continue;
         put(cluster, &heard[i]);
@@ -186,12 +189,13 @@ void tombstone_on_call(struct cluster *cluster, struct peer *caller)
     caller->has_forgotten_me = caller->denies_admission = false;
 }
 
-/* A removed node must not serve, because its keys, users and functions are never updated again. It
- * is not enough that one peer calls this node removed while others still connect to it: that peer
- * may have missed a MEET.
+/* A node that was removed from the cluster must not serve, because its keys, users and functions
+ * are never updated again. It believes a peer's report of its removal only if no other peer still
+ * connects to it, since the reporting peer may have missed a later MEET.
  *
- * After a change of the password the members tell a removed node nothing, and only refuse it. A
- * stranger at a member's address may refuse this node too, so refusals must not stop a primary. */
+ * After a password change, members no longer report the removal, and only refuse the node's
+ * connections. Only a replica takes that as a sign of removal. A primary must not, because an
+ * unrelated server at a member's address may refuse it too. */
 bool tombstone_serves(const struct cluster *cluster, const char **why_not)
 {
     size_t calling = 0, forgetting = 0, refusing = 0;

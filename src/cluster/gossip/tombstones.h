@@ -23,7 +23,7 @@ struct tombstones {
 
 /* Records that this node has run CLUSTER FORGET for the node `id`. */
 void tombstone_put(struct cluster *cluster, const struct node_id *id);
-/* Readmits the node, after a MEET or gossip from a peer without tombstones. */
+/* Lets a forgotten node rejoin, after a MEET, or gossip from a peer that keeps no tombstones. */
 void tombstone_remove(struct cluster *cluster, const struct node_id *id);
 /* True while the forgotten node with this id must not rejoin the cluster. */
 bool tombstone_exists(const struct cluster *cluster, const struct node_id *id);

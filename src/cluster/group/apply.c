@@ -48,9 +48,9 @@ static void apply_members(struct cluster *cluster, const struct metadata *metada
 }
 
 /* Returns why the cluster has removed the peer automatically, or NULL. The metadata do not say why,
- * so the reason is inferred. The peer counts as removed for silence after only half the removal
- * timeout, since this node may have restarted and missed part of the silence. If such a peer was in
- * fact removed by CLUSTER FORGET, the node that took the command makes the tombstone. */
+ * so the reason is inferred. Silence for half the removal timeout is taken as the reason, since
+ * this node may have restarted and missed part of the silence. A wrong guess is harmless: after a
+ * CLUSTER FORGET, the node that ran the command creates the tombstone that keeps the peer out. */
 static const char *why_removed_by_itself(const struct cluster *cluster, const struct peer *peer)
 {
     if (tombstone_exists(cluster, &peer->id)) return NULL;
@@ -80,9 +80,9 @@ static void forget_former_members(struct cluster *cluster, const struct metadata
             cluster_emit(cluster, EVENT_NODE_REMOVED, .node = event_peer(peer));
         ban_add(cluster, &peer->id, cluster->options.blacklist_ttl_ms);
         struct node_id id = peer->id;
-        /* Only a removal by an operator leaves a tombstone. A live peer does not prove such a
-         * removal: a dead member may return between the proposal of its automatic removal and the
-         * commit. */
+        /* A removed member gets a tombstone only if an operator removed it, and not if it was
+         * removed automatically as dead. Whether it is alive now cannot tell the two apart: a dead
+         * member may return between the proposal of its removal and the commit. */
         bool is_ordered = peer->group.is_being_forgotten || !cluster->group->is_self_formed;
         peer_forget(cluster, peer);
         if (cause == NULL && is_ordered && node_id_equal(&metadata->leader, &cluster->me->id))

@@ -125,9 +125,10 @@ static void describe_in_set(const struct cluster *cluster, const struct peer *pe
 
 /* --- without an in-sync set --- */
 
-/* Asks this primary's replicas for their positions. The voters are asked too, for the offset that
- * makes a replica up to date, except while this primary stays silent so that a Valkey replica takes
- * over: the voters must not hear it then. */
+/* During a recovery, asks this primary's replicas for their replication positions. Also asks the
+ * voters which offset a replica needs to count as up to date. The voters are not asked while this
+ * primary stays silent on purpose, to let a Valkey replica take over: a message would show them
+ * that it is alive. */
 static void ask_for_positions(struct cluster *cluster)
 {
     const struct recovery *recovery = &cluster->group->recovery;
@@ -196,8 +197,8 @@ void group_on_position(struct cluster *cluster, struct peer *sender,
          * The primary asks again. */
         COVERAGE_MARK("draining-replica-is-asked", is_my_primary && election_is_draining(cluster));
         if (is_my_primary && election_is_draining(cluster)) return;
-        /* While loading, do not report a position to a primary of an earlier release: only the
-         * missing answer tells it that this node is loading. */
+        /* A primary of an earlier release can tell that a replica is loading only by getting no
+         * answer. So do not send it this node's replication position while loading. */
         if (told->is_extended || (is_my_primary && cluster->positions.has_facts))
             position_send(cluster, sender, POSITION_ANSWER, cluster->facts.link_active_ms > 0);
     }
@@ -231,8 +232,8 @@ static bool may_sibling_have_more(const struct cluster *cluster, const struct pe
     return false;
 }
 
-/* Whether the voters seem to delay this replica's promotion because it lags, which they do for the
- * node timeout. This is assumed when it has waited for half that time while another replica may
+/* The voters delay the promotion of a lagging replica for the node timeout. Returns whether that
+ * seems to be happening to this replica: it has waited for half that time, and another replica may
  * have more data. */
 static bool is_kept_waiting(const struct cluster *cluster, const struct peer *primary)
 {
@@ -254,15 +255,17 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
     uint64_t needed = cluster->group->recovery.needed_offset;
     if (primary == NULL) return needed > 0 && position->is_attached && position->offset >= needed;
     if (primary->crashed_load_ms != 0 && !primary->failed_hard) return false;
-    /* The voters have not judged this replica yet, but a stopped primary's last bus message has its
-     * final offset, which shows whether the replica is up to date. */
+    /* If the primary has shut down cleanly and is not marked FAIL yet, the voters have not judged
+     * whether its replica is up to date. Compare with the primary's final offset instead, which
+     * came in its last bus message. */
     if (copies_is_stopped(primary) && !peer_is_failed(primary))
         return position->offset >= primary->offset;
     time_ms timeout_ms = cluster->options.node_timeout_ms;
     time_ms silent_ms = primary->failed_ms - primary->data_received_ms;
     bool has_failed_early = silent_ms < timeout_ms;
-    /* Add the time for which the primary's last messages may have waited in a socket while this
-     * process was paused: the primary may have been silent for that much longer. */
+    /* Decide whether the primary had been silent for a node timeout when it was marked FAIL. If
+     * this process was paused, the primary's last messages may have waited in a socket and be older
+     * than they seem, so add that delay. */
     bool is_stale =
         silent_ms + failure_input_delay_ms(cluster, primary->data_received_ms) >= timeout_ms;
     COVERAGE_MARK("paused-replica-misjudges-failure",
@@ -271,13 +274,14 @@ static bool is_up_to_date(const struct cluster *cluster, const struct position *
         return !is_kept_waiting(cluster, primary);
     bool is_fast = cluster->terms.silence_ms > 0 && 2 * cluster->terms.silence_ms < timeout_ms;
     if (is_fast || position->offset < primary->offset) return false;
-    /* The primary's last known offset may be seconds old. So this replica counts as up to date only
-     * if no other replica may have more data. */
+    /* This replica has reached the primary's last known offset, but that may be seconds old, and
+     * later writes may have gone to another replica. So it counts as up to date only if no other
+     * replica may have more data. */
     return !may_sibling_have_more(cluster, primary);
 }
 
-/* Whether this node has keys that its shard never wrote, and the other node has no keys. Such keys
- * were put here by an operator who is restoring a backup. */
+/* Whether an operator seems to be restoring a backup on this node: it has keys that do not come
+ * from its shard's replication history, while the node it is compared with has no keys. */
 static bool replaces_by_backup(const struct position *mine, const struct position *theirs)
 {
     bool is_unrelated = memcmp(mine->history_id, theirs->history_id, sizeof(mine->history_id)) != 0;
@@ -310,9 +314,9 @@ static bool may_load_again(const struct cluster *cluster, const struct peer *pee
            cluster->now_ms - loading_ms < cluster->options.node_timeout_ms;
 }
 
-/* Whether a node that does not follow the shard's primary has left the shard for good. The node
- * gets a short time to follow, which begins only with a quorum, because the voters tell it whom to
- * follow. */
+/* Whether a node that does not replicate the shard's primary has left the shard for good. The node
+ * first gets a grace period to become a replica. That period starts only when there is a quorum,
+ * because the node learns from the voters who its primary is. */
 static bool has_left_shard(const struct cluster *cluster, const struct peer *peer,
                            const struct copy *mine)
 {
@@ -338,8 +342,9 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
     if (may_load_again(cluster, peer)) copy->presence = COPY_LOADING;
     if (!peer_is_heard(peer)) return;
     const struct position_report *report = position_report_find(cluster, peer);
-    /* A replica's reported position does not count until the replica has answered on the current
-     * link: it may have restarted with less data, and would still take over when asked. */
+    /* Ignore the replication position that a replica has reported until it has answered on the
+     * current bus link. It may have restarted with less data since the report, and would still take
+     * over if this primary asked it to. */
     bool may_be_stale =
         mine->is_primary && report != NULL && peer->answered_ms < peer->outbound->created_ms;
     COVERAGE_MARK("report-is-older-than-link", may_be_stale);
@@ -428,8 +433,9 @@ static struct copy describe(const struct cluster *cluster, const struct peer *pe
     if (copy.presence == COPY_UNHEARD && copies_is_gone(cluster, peer)) copy.presence = COPY_GONE;
     copy.has_left_address = peer->evidence.refused_first_ms != 0 || (peer->flags & NODE_NOADDR);
     copy.is_up_to_date = is_up_to_date(cluster, &copy.position);
-    /* A process of the in-sync set may stand for election even if it has never had this primary's
-     * replication stream. It counts as up to date only if it has caught up with this primary. */
+    /* Being in the in-sync set lets this replica stand for election, even if it has never
+     * replicated from the current primary. That does not make it up to date: it must also have
+     * caught up with that primary. */
     if (has_set && peer == cluster->me && !copy.is_primary)
         copy.is_up_to_date &= position_has_caught_up(cluster);
     copy.is_below_minimum =
@@ -437,9 +443,10 @@ static struct copy describe(const struct cluster *cluster, const struct peer *pe
     return copy;
 }
 
-/* Raises each node's data epoch to that of any node which it is ahead of in the same replication
- * history. Files of Valkey record no epoch, so their data could otherwise beat a second node by
- * offset and lose to a third by epoch, and the nodes would disagree on the winner. */
+/* Makes the ranking of the nodes' data consistent: a node that is at least as far as another in the
+ * same replication history gets at least the other's data epoch. Data from Valkey's files have no
+ * epoch. They could otherwise beat a second node by offset and lose to a third by epoch, and the
+ * nodes would disagree on who has the newest data. */
 static void complete_epochs(struct copy *copies, size_t count)
 {
     for (struct copy *copy = copies; copy < copies + count; copy++) {

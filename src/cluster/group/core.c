@@ -1,7 +1,8 @@
-/* The consensus core inside the cluster core: its events, and its effects as those of the cluster.
+/* Embeds the consensus core in the cluster core: passes events to it, and turns its effects into
+ * effects of the cluster core.
  *
- * What the consensus core accepts and commits takes effect later in the same step (switch_absorb),
- * before any of its messages leaves the process. */
+ * Metadata that the consensus core accepts or commits are applied later in the same step
+ * (switch_absorb), before any of its messages leaves the process. */
 #include "cluster/group/internal.h"
 
 #define WATCHES_PER_TIMEOUT 20
@@ -76,7 +77,8 @@ void core_save_last(struct cluster *cluster, struct consensus_value *value)
     cluster->group->saves_unwanted++;
 }
 
-/* Whether the message dates from before a rescue that this node has voted for (rescue.c). */
+/* Whether a consensus message is obsolete because this node has since voted for a rescue: a restart
+ * of consensus by the remaining members after most voters were lost (rescue.c). */
 static bool is_superseded(const struct cluster *cluster, const struct consensus_message *message)
 {
     if (IS_PLANTED(cluster, PLANT_HEARING_THE_GONE) && message->type == CONSENSUS_RELAY)
@@ -129,7 +131,8 @@ void core_step(struct cluster *cluster, struct consensus_event event)
 void core_hand_over(struct cluster *cluster, const struct voter_identity *preferred)
 {
     struct group *group = cluster->group;
-    /* Do not repeat a hand-over of leadership at once, because that would restart its election. */
+    /* Wait a tick before asking a voter again to take over as leader, because a second request
+     * would restart that voter's election. */
     if (group->handed_ms != 0 && cluster->now_ms - group->handed_ms < TICK_MS) return;
     struct consensus_effects effects = { 0 };
     if (consensus_hand_over(group->core, preferred, cluster->now_ms, &effects))

@@ -27,8 +27,8 @@ static void set_crashed(struct cluster *cluster, struct peer *peer, bool has_cra
     if (has_crashed == (peer->crashed_load_ms != 0)) return;
     peer->crashed_load_ms = has_crashed ? cluster->now_ms : 0;
     if (has_crashed) cluster_emit(cluster, EVENT_LOAD_HAS_CRASHED, .node = event_peer(peer));
-    /* Ping a peer that no longer reports a crash during loading, because its answers count as signs
-     * of life again. */
+    /* A peer's PONGs do not count as signs of life while it reports that it crashed during loading.
+     * When it stops reporting that, ping it soon to get a PONG that counts. */
     if (!has_crashed) peer_ping_soon(cluster, peer);
 }
 

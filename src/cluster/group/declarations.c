@@ -9,8 +9,9 @@
 /* The version of the first metadata after the cluster enters consensus mode. */
 #define FIRST_VERSION 1
 
-/* When a group is abandoned, keeps its last metadata for the next group. They need a field of their
- * own, because a cancelled attempt to found that group would overwrite `last_value`. */
+/* When a consensus group is abandoned, keeps its last metadata in `abandoned`, for use by the next
+ * group. `last_value` cannot serve for that, because even a cancelled attempt to found the next
+ * group overwrites it. */
 void declarations_keep(struct cluster *cluster, enum group_standing standing)
 {
     struct group *group = cluster->group;
@@ -40,8 +41,9 @@ static uint16_t count_shards_with_slots(const struct metadata *metadata)
     return count;
 }
 
-/* A new group inherits the wanted number of shards, even if a shard was lost. The number rises for
- * shards that were added by hand since, so that the planner does not empty them. */
+/* Copies the wanted numbers of shards and replicas from an old consensus group's metadata to a new
+ * group's. A lost shard does not lower the wanted number. Shards added by hand in between raise it,
+ * so that the planner does not empty them. */
 static void inherit_shape(const struct metadata *old, struct metadata *metadata)
 {
     struct metadata_shape *shape = &metadata->shape;

@@ -35,18 +35,21 @@ static bool has_loaded_all(const struct cluster *cluster, const struct durable_r
     if (cluster->lineage.loaded_offset > 0) loaded.offset = cluster->lineage.loaded_offset;
     if (!position_exists(cluster) || !position_reaches(loaded, record->floor)) return false;
     if (!record->needs_aof) return true;
-    /* After a reboot, a partial write at the end of the AOF is accepted: a power cut tears only a
-     * write that was not acknowledged. Without a reboot the cause is unknown, so data may be
+    /* Decide whether a partial record at the end of the AOF may mean lost data. After a reboot of
+     * the host it does not: a power cut explains it, and tears only a write that was not yet
+     * acknowledged. Without a reboot the cause is unknown, so acknowledged writes may be
      * missing. */
     bool is_same_boot = cluster->options.boot_id != 0 && !cluster->lineage.is_boot_unsaved;
     if (cluster->facts.lacks_aof || (cluster->facts.has_torn_aof && is_same_boot)) return false;
-    /* Accept a lower offset in a later epoch, because a full sync from a later primary can lower
-     * the offset. */
+    /* The loaded data must reach the replication offset that was recorded as being on disk. Data of
+     * a later epoch pass with any offset, because a full sync from a newer primary can lower the
+     * offset. */
     return loaded.offset >= record->synced.offset || loaded.epoch > record->synced.epoch;
 }
 
-/* Just after loading, the node's position is that of its files. So this is when it is checked
- * against what the last process has recorded as durable in nodes.conf. */
+/* Checks once, at startup, that the loaded data reach the replication position that nodes.conf
+ * records as safely on disk. It runs right after loading, while the node's position is still that
+ * of its files. */
 void durability_on_facts(struct cluster *cluster)
 {
     struct durability *durability = &cluster->group->durability;
@@ -54,9 +57,9 @@ void durability_on_facts(struct cluster *cluster)
     if (durability->is_checked || cluster->facts.is_loading) return;
     durability->is_checked = true;
     if (record->last != 0) group_review_soon(cluster);
-    /* nodes.conf records which earlier processes left all their acknowledged writes on disk. Trust
-     * that record only if their incarnations are below this process's, which may not hold after the
-     * clock has been set back. */
+    /* nodes.conf names the earlier runs of this node that left all acknowledged writes on disk, as
+     * a range of incarnations (run numbers). Ignore the range unless it lies below this run's
+     * number, which can fail if the clock was set back. */
     if (record->last == 0 || record->last >= cluster->incarnation) return;
     if (!has_loaded_all(cluster, record)) return;
     durability->first = record->first;
@@ -112,9 +115,10 @@ void durability_review(struct cluster *cluster)
         return;
     } else {
         if (record->last == 0 && in_sync_copies(cluster) == 0) return;
-        /* Writes that were acknowledged without an fsync are safe only once the files have reached
-         * the current position. So after such writes, the eir-durable record in nodes.conf demands
-         * that position of the files. */
+        /* The eir-durable record in nodes.conf states that the data files have all acknowledged
+         * writes. Writes that were acknowledged without an fsync may not be there yet. So after
+         * such writes, make the record valid only for files that reach the current replication
+         * position. */
         write_record(cluster, durability->has_run_unsynced ? own_position(cluster)
                                                            : (struct shard_position){ 0 });
         note_synced(cluster);
@@ -123,9 +127,9 @@ void durability_review(struct cluster *cluster)
     cluster_save_first(cluster);
 }
 
-/* Whether nodes.conf may hold this process's record that its files have all writes that it
- * acknowledged. After a failed save, nodes.conf may still have a record that was removed in
- * memory. */
+/* Whether nodes.conf on disk may state that the data files have every write that this process
+ * acknowledged. After a failed save, the file may still state that although the statement was
+ * withdrawn in memory. */
 bool durability_is_vouching(const struct cluster *cluster)
 {
     const struct durability *durability = &cluster->group->durability;

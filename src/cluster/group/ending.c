@@ -6,8 +6,8 @@
 
 #define LOOK_MS 250
 
-/* Tells the sender that its group has ended. These replies are rate-limited, which also keeps two
- * nodes from answering each other for ever. */
+/* Answers a message for a consensus group that has been dissolved, by telling the sender so. These
+ * replies are rate-limited, which also keeps two nodes from answering each other for ever. */
 void ending_on_message(struct cluster *cluster, struct peer *sender,
                        const struct group_message *message)
 {
@@ -42,7 +42,8 @@ void ending_on_status(struct cluster *cluster, const struct peer *sender)
     if (!has_ended_here(cluster, sender)) return;
     if (its == STANDING_CANCELLED && cluster->group->standing == STANDING_PREPARED)
         switch_leave(cluster, STANDING_CANCELLED, "not every node has agreed");
-    /* If the sender has newer metadata, this node fetches them before it leaves the group. */
+    /* If the sender has abandoned the consensus group, leave it too, but only after fetching any
+     * newer metadata that the sender has. */
     if (its == STANDING_ABANDONED && sender->group.version <= group_version(cluster))
         switch_leave(cluster, STANDING_ABANDONED, "another node has abandoned it");
 }
@@ -79,9 +80,9 @@ static struct outlook look_around(struct cluster *cluster, time_ms since_ms)
 {
     const struct group *group = cluster->group;
     struct outlook outlook = { .are_all_heard = true };
-    /* If this node is the last known leader, ignore other nodes' reports that there is a leader:
-     * they do not know that this node cannot commit, or has restarted. A later leader would be
-     * noticed by its newer metadata. */
+    /* Another node's report that it knows a leader normally means that a quorum may return. Ignore
+     * such reports if this node is the last known leader: the others do not know that it cannot
+     * commit, or has restarted. A later leader would still be noticed, by its newer metadata. */
     const struct metadata *committed = group->committed.metadata;
     bool is_leader = consensus_view(group->core).is_leader ||
                      (committed != NULL && node_id_equal(&committed->leader, &cluster->me->id));
@@ -136,8 +137,9 @@ static bool are_voters_lost(const struct cluster *cluster, bool must_be_classic)
         bool is_incapable = group_peer_is_incapable(cluster, peer);
         bool is_outside =
             peer != cluster->me && peer->group.status_number != cluster->group->number;
-        /* A voter's status may date from before the group was founded, if this node joined late.
-         * Such a status does not show that the voter is in classic mode. */
+        /* A voter that reports being outside the consensus group counts as being in classic mode
+         * only if its report is recent. If this node joined late, it may still hold a report from
+         * before the group was founded. */
         bool is_news = peer->group.status_ms >= cluster->group->config_committed_ms;
         COVERAGE_MARK("voter-status-predates-group",
                       must_be_classic && is_outside && !is_news && peer->group.status_ms != 0);
@@ -192,8 +194,9 @@ static void review_without_quorum(struct cluster *cluster)
 static void log_quorum(struct cluster *cluster, bool has_quorum)
 {
     struct group *group = cluster->group;
-    /* Report on the voters of the accepted proposal, if there is one. A proposal that cannot commit
-     * may name fewer voters, and those are the voters that an operator must bring back. */
+    /* The log must name the voters that an operator has to bring back. If this node has accepted a
+     * proposal that is not committed yet, those are the proposal's voters, which may be fewer than
+     * the committed ones. */
     const struct voter_config *config = group_electing_config(cluster);
     time_ms lost_ms = cluster->now_ms - group->quorum_ms;
     if (has_quorum && group->is_quorum_loss_logged)

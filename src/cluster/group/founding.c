@@ -14,7 +14,8 @@
 
 static bool is_wanted(const struct cluster *cluster)
 {
-    /* Fewer than three primaries with slots are too few for a failover in classic mode. */
+    /* Use consensus mode if the cluster has fewer than three primaries with slots, because classic
+     * mode cannot fail over with so few. */
     if (cluster->cluster_id != 0 && cluster->size < 3) return true;
     return group_find_saying(cluster, GROUP_SAYS_YES | GROUP_IS_WITNESS | GROUP_IS_SELF_FORMED);
 }

@@ -32,11 +32,12 @@ void group_init(struct cluster *cluster)
     switch_set_mode(cluster);
 }
 
-/* Whether this node, the cluster's only primary, may have been replaced while it ran an older
- * program. Such a program drops the group from nodes.conf, but leaves the metadata file. If the
- * node has heard of no failover since, the group may have gone on and replaced it. With several
- * shards the classic lease would stop a replaced primary, but the only primary grants that lease to
- * itself. */
+/* Whether this node, the cluster's only primary, may have been replaced while it was downgraded to
+ * a server without consensus mode. Such a server drops the consensus group from nodes.conf, but
+ * leaves the metadata file. The other nodes may have stayed in the group, and promoted a replica
+ * without this node hearing of it. With several shards, a replaced primary would stop for lack of a
+ * lease from the other primaries. A sole primary grants that lease to itself, so nothing would stop
+ * it. */
 static bool may_have_successor(const struct cluster *cluster, struct bytes file)
 {
     struct consensus_store store;
@@ -224,8 +225,9 @@ static void on_consensus(struct cluster *cluster, struct peer *sender,
         core_receive(cluster, &inner);
         group_review_soon(cluster);
     }
-    /* A voter enters the group on the proposal of the founding node, so that it knows a leader and
-     * starts no election. */
+    /* A node outside the consensus group joins on any message with committed metadata, including a
+     * proposal of the founding node. A voter that joins by that proposal knows the leader at once,
+     * and so starts no election. */
     bool is_committed =
         inner.value != NULL &&
         (inner.type == CONSENSUS_RELAY || stamp_compare(inner.value->stamp, inner.committed) == 0);
@@ -369,8 +371,8 @@ void group_on_facts(struct cluster *cluster, const struct cluster_facts *before)
     if (is_news || is_requesting || has_loaded) group_review_soon(cluster);
     durability_on_facts(cluster);
     member_reports_on_facts(cluster);
-    /* A removed node accepts newer metadata only after setting its data aside. That is done now, so
-     * ask the peers which of them has newer metadata. */
+    /* A node that was removed from the cluster ignores newer metadata until it has saved a safety
+     * copy of its data. When that copy is done, ask the peers which of them has newer metadata. */
     if (before->set_aside_count != facts->set_aside_count)
         PEERS_EACH(cluster, peer) status_ask(cluster, peer, 0);
 }
@@ -386,8 +388,8 @@ void group_on_formed(struct cluster *cluster)
     if (group_is_active(group)) return;
     group->is_self_formed = true;
     cluster_save_later(cluster);
-    /* This node has formed a cluster alone if it has all slots and no replica. The number of peers
-     * cannot show that, because it includes seeds that are only being probed. */
+    /* Detect a one-node cluster by this node having all slots and no replica. Counting peers would
+     * not work, because they include seed nodes that are only being probed. */
     bool is_alone = cluster->me->slot_count == SLOT_COUNT && cluster->me->replica_count == 0;
     if (cluster->options.consensus != CONSENSUS_NO && !is_alone)
         group->awaited_until_ms = cluster->now_ms + AWAITED_MS + 4 * (time_ms)cluster->peer_count;

@@ -21,7 +21,7 @@ void group_on_configure(struct cluster *cluster);
 void group_on_formed(struct cluster *cluster);
 /* Notes that the process exits cleanly. Returns true if nodes.conf must be saved once more. */
 bool group_note_exit(struct cluster *cluster);
-/* The peer has become known, or was first seen to be Eir. */
+/* Called when this node learns of a new peer, or first finds that a peer runs Eir. */
 void group_on_peer(struct cluster *cluster, struct peer *peer);
 void group_on_peer_restarted(struct cluster *cluster, struct peer *peer);
 void group_on_peer_removed(struct peer *peer);
@@ -41,8 +41,8 @@ bool group_has_shape(const struct cluster *cluster);
 const char *group_classic_reason(const struct cluster *cluster);
 
 /* --- status.c --- */
-/* Whether this replica would not stand for election by itself, because it has not synced. Other
- * nodes say so by GROUP_IS_UNSYNCED. */
+/* Whether this replica would start no election of its own, because it has not synced with its
+ * primary. Other nodes report the same about themselves by the flag GROUP_IS_UNSYNCED. */
 bool status_is_unsynced(const struct cluster *cluster, const struct cluster_facts *facts);
 
 /* --- serving.c --- */
@@ -72,7 +72,7 @@ void group_on_keys_checked(struct cluster *cluster, const struct cluster_event *
 void group_on_load(struct cluster *cluster, const struct cluster_event *event);
 
 /* --- switch.c --- */
-/* group_abandon and group_reset leave the group. In classic mode group_abandon returns false. */
+/* Both functions leave the consensus group. In classic mode group_abandon returns false. */
 bool group_abandon(struct cluster *cluster, const char *cause);
 void group_reset(struct cluster *cluster);
 
@@ -83,7 +83,7 @@ struct group_order {
     struct cluster_order order; /* `order.slots` points to this struct's own `slots` */
     struct slot_set slots;
     time_ms began_ms;  /* when this operator's command became the first in the queue; 0: not yet */
-    time_ms quorum_ms; /* when this node last had a quorum while the order waited */
+    time_ms quorum_ms; /* the last time, while this command waited, that the node had a quorum */
     time_ms asked_ms;  /* when this node asked the voters for their metadata versions; 0: not yet */
     time_ms passed_ms; /* when the order was last passed to the owner of its slots */
     bool came_in_group; /* the operator's command arrived in consensus mode */
@@ -107,11 +107,11 @@ enum order_progress {
 /* Whether consensus mode handles this order in the node's present state. If so, the caller carries
  * the order out with group_order_step. */
 bool group_takes_order(const struct cluster *cluster, const struct cluster_order *order);
-/* Advances the order. Call this for one order at a time, again after each commit and every few
- * milliseconds. */
+/* Does the next step of an operator's command in consensus mode. Call it after each commit and
+ * every few milliseconds until the command is done, and for only one command at a time. */
 enum order_progress group_order_step(struct cluster *cluster, struct group_order *order,
                                      struct cluster_answer *answer);
-/* Returns true, with `answer` final, if the handler of classic mode must not run the order. */
+/* Whether an operator's command must be refused or ignored. If so, `answer` holds its reply. */
 bool group_refuses_order(const struct cluster *cluster, const struct cluster_order *order,
                          struct cluster_answer *answer);
 

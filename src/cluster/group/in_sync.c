@@ -53,8 +53,9 @@ bool in_sync_may_add(const struct cluster *cluster, const struct process *proces
     const struct metadata_shard *shard = group_my_shard(cluster);
     if (peer == NULL || shard == NULL) return false;
     if (metadata_shard_of(group_metadata(cluster), &process->node) != shard) return false;
-    /* No in-sync set protects keys that MIGRATE is moving, so a shard gets its first set only when
-     * no slot is migrating or importing. */
+    /* An in-sync set (the nodes that must acknowledge synchronous writes) cannot protect keys that
+     * MIGRATE is moving. So do not create a shard's first set while a slot is migrating or
+     * importing. */
     if (!shard->has_in_sync_set && cluster->move_count > 0) return false;
     if (peer == cluster->me) return process->incarnation == cluster->incarnation;
     return peer->incarnation == process->incarnation &&

@@ -151,7 +151,7 @@ uint64_t status_digest_of_metadata(const struct metadata *metadata);
 
 /* --- names.c --- */
 void names_review(struct cluster *cluster);
-/* Whether this node is the successor of a member that has not been removed yet. */
+/* Whether this node replaces a member of the same cluster-member-name that is not removed yet. */
 bool names_has_predecessor(const struct cluster *cluster);
 /* Returns the member name of the peer's current process; empty if it has shown none. */
 const char *group_peer_name(const struct cluster *cluster, const struct peer *peer);

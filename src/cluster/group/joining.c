@@ -6,9 +6,10 @@
 #define APPLY_MS       200
 #define PLACE_MS       2000
 
-/* Whether the sender may join. Admitting a node that lacks consensus mode ends that mode. A stray
- * MEET must not do that to a cluster too small for classic failover, or to one whose password the
- * sender does not know. */
+/* Whether the sender may join the cluster. Admitting a node that does not support consensus mode
+ * puts the whole cluster back into classic mode. An unsolicited MEET must not cause that if the
+ * cluster is too small to fail over in classic mode, or if the sender does not know the cluster's
+ * password. */
 bool joining_admits(struct cluster *cluster, const struct cluster_message *message, bool is_ordered)
 {
     struct group *group = cluster->group;
@@ -17,7 +18,8 @@ bool joining_admits(struct cluster *cluster, const struct cluster_message *messa
     bool is_harmless = cluster->size >= 3 && !options->has_password && !options->has_secret;
     bool is_required = group_is_required(cluster);
     if (!is_required && (is_ordered || is_harmless || options->requires_secret)) return true;
-    /* Admit the sender of a PONG: it has answered a MEET that another member has accepted. */
+    /* A node that sends a PONG is not asking to join: another member has already accepted its MEET.
+     * So admit it. */
     if (!is_required && message->type == MESSAGE_PONG) return true;
     if (group->refusal_logged_ms == 0 ||
         cluster->now_ms - group->refusal_logged_ms >= REFUSAL_LOG_MS) {
@@ -41,8 +43,9 @@ static bool shows_other_group(const struct cluster *cluster, const struct peer *
            !group_peer_is_silent(cluster, peer);
 }
 
-/* While all members are silent, a joining node with a member name must not become a replica by
- * itself: once a sync has given it keys, it can no longer replace the member with that name. */
+/* Whether a joining node with a cluster-member-name must wait, because no member answers. It may be
+ * meant to replace the member of that name, which requires it to have no keys. So it must not
+ * become a replica by itself, and get keys by a sync. */
 static bool waits_for_members(const struct cluster *cluster)
 {
     if (!cluster->group->is_applicant || cluster->options.member_name[0] == 0) return false;

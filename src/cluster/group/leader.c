@@ -1,6 +1,6 @@
-/* The changes of the metadata that the leader proposes: members' requests, the end of fences that a
- * majority has confirmed, and changes of members and voters (survey.c). One proposal batches all
- * changes since the last proposal. */
+/* The consensus leader's proposals to change the metadata. They carry out members' requests, start
+ * a successor once a majority has confirmed that the old primary's lease is over, and change
+ * members and voters (survey.c). One proposal batches all changes since the last. */
 #include "cluster/group/leader.h"
 #include "cluster/group/recovery.h"
 #include "cluster/liveness/verdict.h"
@@ -14,8 +14,9 @@
 /* --- requests --- */
 
 /* Whether a primary marked FAIL is likely to answer soon, which would clear the mark. The leader
- * waits for that answer before it promotes a replica: a replica that was paused may spread a FAIL
- * that ended long ago, and lacks all writes since. */
+ * waits for that answer before it promotes a replica, because the mark may be outdated. A replica
+ * that wakes from a pause may report a failure that ended long ago, and promoting it would lose all
+ * writes made since. */
 static bool is_about_to_answer(const struct cluster *cluster, const struct peer *primary)
 {
     if (!peer_is_connected(primary) || primary->evidence.closed_ms != 0) return false;
@@ -23,10 +24,11 @@ static bool is_about_to_answer(const struct cluster *cluster, const struct peer 
     return cluster->now_ms - MIN(heard_ms, primary->failed_ms) < group_silence_ms(cluster) / 2;
 }
 
-/* Decides whether the requesting replica may replace its primary now. Voters fail a primary after
- * the heartbeat timeout only because some replica is up to date, so a replica that lags waits for
- * the node timeout. The best replica never waits: the leader may have heard the primary for longer
- * than those voters, and so know a later offset than they, or none. */
+/* Decides whether the requesting replica may replace its primary now. Voters mark a primary FAIL
+ * after the short heartbeat timeout only if some replica is up to date. A lagging replica must not
+ * profit from that, so it waits for the longer node timeout. The best replica is exempt, because
+ * the leader could wrongly take it for lagging: the leader may know a later offset of the primary
+ * than those voters did, or no offset at all. */
 static struct failover_verdict verdict_on(const struct cluster *cluster, const struct peer *primary,
                                           const struct metadata_request *request)
 {
@@ -40,9 +42,9 @@ static struct failover_verdict verdict_on(const struct cluster *cluster, const s
         request->type == REQUEST_PROMOTE &&
         failover_awaits_sibling(cluster, primary, &request->node, request->position.offset);
     if (needs_offset) (void)promise_last_grant(primary, &facts.named);
-    /* The primary counts as failed if a quorum of voters reports it. Its FAIL flag alone would not
-     * do: a leader that still hears the primary clears the flag, even if the primary can get no
-     * lease. */
+    /* Count the voters' failure reports instead of testing the primary's FAIL flag. This node, the
+     * consensus leader, clears that flag while it hears the primary, even if the primary reaches
+     * too few other voters to get a lease. */
     facts.is_failed =
         facts.is_suspected && reports_count(cluster, primary) >= cluster_quorum(cluster);
     return failover_decide(&facts);
@@ -178,8 +180,8 @@ void leading_review(struct cluster *cluster)
     if (!view.may_propose || group_is_closed(cluster)) return;
     const struct consensus_value *accepted = group->accepted.value;
     ensure(accepted == view.store->accepted);
-    /* Propose nothing at the highest version, because no node could read a later one. No cluster
-     * reaches that version by itself, so a faulty member has sent it. */
+    /* Each proposal raises the metadata's version number, and no node can read a number beyond the
+     * limit. So propose nothing at the limit. Only a faulty member can cause so high a number. */
     if (accepted->stamp.version + 1 >= STAMP_NUMBER_MAX) return;
     struct draft draft = { .base = group->accepted.metadata,
                            .context = { accepted->stamp.version + 1, cluster->current_epoch } };

@@ -339,8 +339,9 @@ bool member_reports_ask(struct cluster *cluster, bool wants_loads, time_ms since
         if (!lacks_load && known != NULL && known->state.revision == revision) continue;
         is_any_missing = true;
         struct report_row *row = member_reports_row(cluster, &peer->id);
-        /* This node's answer to its own request for a report starts the planner again at once. That
-         * run must not repeat the request, or it would loop. */
+        /* The leader also asks itself for a report, and its immediate answer runs the planner
+         * again. To avoid an endless loop, a request made in this very millisecond does not count
+         * as answered, and so is not repeated. */
         bool is_answered = row->asked_ms <= row->load_ms && row->asked_ms < cluster->now_ms;
         bool is_new = row->asked_ms == 0 || (lacks_load && is_answered);
         COVERAGE_MARK("own-load-is-outdated-at-once", peer == cluster->me && lacks_load &&
@@ -370,13 +371,15 @@ bool member_reports_ask_anew(struct cluster *cluster, time_ms since_ms)
 static enum planner_health health_of(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer == NULL) return HEALTH_LOST;
-    /* A peer that is only suspected can count as lost too: gossip leaves out a node without an
-     * address, so a new member never hears that it is marked FAIL. */
+    /* Measure the peer's downtime even if it is only suspected, not marked FAIL. Gossip leaves out
+     * a node without an address, so a member that joined recently would never hear of that node's
+     * FAIL flag, and never count it as lost. */
     time_ms since_ms = peer_is_failed(peer)    ? peer->failed_ms
                        : peer_is_suspect(peer) ? peer->ping_sent_ms
                                                : 0;
     bool is_silent = group_peer_is_silent(cluster, peer);
-    /* Another node answers at the replica's address: there is no restart to wait for. */
+    /* A silent replica normally gets time to restart. If a different node now answers at its
+     * address, it counts as lost at once. */
     if (is_silent && peer_is_replica(peer) && (peer->flags & NODE_NOADDR)) return HEALTH_LOST;
     time_ms lost_ms = MIN(LOSS_PATIENCE_MS, 4 * cluster->options.node_timeout_ms);
     if (is_silent && since_ms != 0 && cluster->now_ms - since_ms >= lost_ms) return HEALTH_LOST;
@@ -395,8 +398,8 @@ static struct planner_member describe(const struct cluster *cluster, size_t inde
     if (entry->is_succeeded) member.health = HEALTH_LOST;
     member.is_voter = voter_config_find(group_config(cluster), &entry->identity) >= 0;
     if (peer == NULL) return member;
-    /* A primary that has restarted since its tenure began counts as down: it may be waiting for its
-     * replicas, or for an operator. */
+    /* For the planner, a primary that has restarted since it became primary counts as down: it may
+     * be waiting for its replicas or for an operator before it serves again. */
     const struct tenure *tenure =
         entry->is_witness ? NULL : &metadata->shards[entry->shard].primary;
     if (member.health == HEALTH_UP && tenure != NULL && node_id_equal(&tenure->node, &peer->id) &&

@@ -16,8 +16,8 @@ void minority_review(struct cluster *cluster)
         if (is_in_minority) status_ask(cluster, peer, group_silence_ms(cluster) / 2);
         if (is_in_minority == (peer->minority_ms != 0)) continue;
         peer->minority_ms = is_in_minority ? cluster->now_ms : 0;
-        /* Ping a primary that enters or leaves a minority partition, because its answer may count
-         * as a sign of life again. */
+        /* A primary's answers do not count as signs of life while it is in a minority partition.
+         * That state has just changed, so ping it: its answer may count again. */
         peer_ping_soon(cluster, peer);
     }
 }

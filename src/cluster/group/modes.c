@@ -49,8 +49,9 @@ static void renew_both_leases(struct cluster *cluster)
     bool has_said_yes = cluster->group->has_said_yes;
     if (!has_said_yes || IS_PLANTED(cluster, PLANT_PREPARED_ONE_LEASE)) return;
     cluster->lease.until_ms = MIN(cluster->lease.until_ms, until_ms);
-    /* A cluster of one or two shards had no failover in classic mode. Once this node has agreed to
-     * consensus mode, a failover is possible, so reads need the lease too. */
+    /* Reads need a lease only if the primary can be replaced, which classic mode cannot do with one
+     * or two shards. Consensus mode can, so require the lease once this node has agreed to
+     * switch. */
     if (cluster->lease.guarantee == GUARANTEE_NONE) cluster->lease.guarantee = GUARANTEE_LEASE;
 }
 

@@ -42,8 +42,9 @@ static bool are_all_of(const struct metadata *metadata, const struct slot_set *s
     return true;
 }
 
-/* A primary deletes no keys before its tenure has started, because it may still have to compare its
- * data with those of a replica. */
+/* Deletes the keys of slots that this node no longer owns. A primary postpones that until the
+ * voters have confirmed it as primary, because until then it may have to compare its data with a
+ * replica's. */
 void moves_drop_keys(struct cluster *cluster, const struct slot_set *slots)
 {
     struct slot_set *stray = &cluster->group->move.stray;
@@ -173,7 +174,8 @@ static void claim(struct cluster *cluster, const struct metadata_shard *mine)
         offered->shard.revision != source->revision ||
         memcmp(&offered->slots, &transfer->slots, sizeof(transfer->slots)) != 0)
         return;
-    /* Record that the transfer is in doubt, so that a restart keeps the imported keys. */
+    /* Once the voters are asked to move the slots, either node may end up owning them. Save that
+     * fact first, so that this node keeps the imported keys if it restarts. */
     if (!transfer->is_in_doubt) {
         transfer->is_in_doubt = true;
         transfer->source_epoch = source->config_epoch;

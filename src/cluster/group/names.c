@@ -1,8 +1,8 @@
-/* Names: which node has which cluster-member-name, and which members are gone.
+/* Tracks each node's cluster-member-name, to find the members that are gone for good.
  *
- * A name promises that at most one process with it runs. So a fresh node with a member's name shows
- * that the member will not return. The promise may be broken by a mistake in a configuration file,
- * so a member that is still heard is never gone. */
+ * The operator promises to run at most one process under each name. So a fresh node with an
+ * existing member's name shows that the member will not return. But a mistake in a configuration
+ * file can break that promise, so a member that is still heard never counts as gone. */
 #include "cluster/group/internal.h"
 
 /* How long a member must be unheard to count as gone. In this time it is asked for its status
@@ -58,9 +58,10 @@ static struct peer *find_fresh_with_name(const struct cluster *cluster, const ch
     return found;
 }
 
-/* Whether a member has crashed, or has been silent long enough to count as gone. The timeout is
- * longer if it was heard while a new node with its name already ran: the name is then not unique,
- * and a short silence is more likely a pause than the member's end. */
+/* Whether a member has crashed, or has been silent long enough for a new node with the same
+ * cluster-member-name to replace it. The timeout is longer if the two were seen running at the same
+ * time. The name is then not unique, so a short silence more likely means that the member is paused
+ * than that it is gone. */
 static bool is_unheard(const struct cluster *cluster, const struct peer *peer, time_ms since_ms)
 {
     if (peer == NULL) return true;

@@ -1,7 +1,9 @@
-/* Operators' commands in consensus mode. Each looks at the committed metadata, and is done, is
- * refused, or requests the next change that it needs; then it looks again after the commit.
+/* Operators' commands in consensus mode. A command is checked against the committed metadata. It
+ * then succeeds, is refused, or requests the next change that it needs and is checked again after
+ * that commit.
  *
- * A command whose effect holds already answers OK, because tools send it to every node. */
+ * If the metadata already show the wanted state, the command answers OK, because tools send the
+ * same command to every node. */
 #include "base/error_text.h"
 #include "cluster/gossip/rules.h"
 #include "cluster/group/leader.h"
@@ -41,8 +43,8 @@ static enum order_progress forget(struct cluster *cluster, struct group_order *p
         if (pending->has_acted) tombstone_put(cluster, id);
         return pending->has_acted ? ORDER_IS_DONE : ORDER_IS_CLASSIC;
     }
-    /* A replica may forget its own primary while a recovery waits for that primary, because there
-     * may be no other node to take the command. */
+    /* A replica normally refuses CLUSTER FORGET of its own primary. It is allowed while the shard's
+     * recovery waits for that primary, because there may be no other node to take the command. */
     bool may_be_primary = pending->has_acted ||
                           (peer_needs_in_sync(cluster->me) && cluster->group->recovery.is_waiting);
     if (peer != NULL && peer == cluster->me->primary && !may_be_primary &&
@@ -115,7 +117,8 @@ static enum order_progress replicate(struct cluster *cluster, struct group_order
 static enum order_progress reset(struct cluster *cluster, struct group_order *pending,
                                  struct cluster_answer *answer)
 {
-    /* Check for keys again, because clients may have written while the order waited. */
+    /* A primary with keys refuses CLUSTER RESET. Check for keys again, because clients may have
+     * written while the command was waiting. */
     if (cluster->now_ms > pending->began_ms) pending->order.has_keys |= cluster->facts.has_keys;
     bool is_refused = peer_is_primary(cluster->me) && pending->order.has_keys;
     bool is_in = cluster->group->standing == STANDING_IN;
@@ -282,8 +285,9 @@ static enum order_progress set_slot_node(struct cluster *cluster, struct group_o
     const struct metadata_shard *target = metadata_shard_of(metadata, &order->id);
     /* Leave an invalid slot number to the handler of classic mode, which refuses it. */
     if (order->slot >= SLOT_COUNT) return ORDER_IS_CLASSIC;
-    /* SETSLOT NODE succeeds if the target's shard has the slot already, whatever the roles: a
-     * source without slots is a replica by now, and the target may have failed over. */
+    /* If the target's shard already owns the slot, SETSLOT NODE succeeds without checking that both
+     * nodes are primaries. A source that gave away its last slot is a replica by now, and the
+     * target may have failed over. */
     if (target != NULL && owner_of(metadata, order->slot) == target) {
         if (peer_is_primary(cluster->me)) move_clear(cluster, order->slot);
         return ORDER_IS_DONE;

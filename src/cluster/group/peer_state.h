@@ -21,10 +21,10 @@ struct member_watch {
      * 0 if the member is no primary. */
     uint64_t tenure;
     struct tenure_report report;
-    /* At the last review, the peer still ran the process that its shard's tenure names. */
+    /* When last checked, the peer had not restarted since the metadata made it the primary. */
     bool is_tenure_process;
-    /* How stale the peer's data may be: the time for which this voter has granted leases to the
-     * primary of the peer's shard since the peer last replicated or was the primary. */
+    /* How stale the peer's data may be: for how long its shard's primary has held this voter's
+     * lease, and so could write, since the peer last replicated or was itself the primary. */
     uint32_t age_ms;
 };
 
@@ -47,7 +47,7 @@ struct group_peer {
      * The flag is kept when the peer restarts. */
     bool is_succeeded;
     bool is_being_forgotten; /* this voter has seen a CLUSTER FORGET request for the peer */
-    bool is_removed; /* the peer is no member now, and is kept only as this node's primary */
+    bool is_removed; /* removed from the cluster, but still listed as this replica's primary */
 };
 
 #endif

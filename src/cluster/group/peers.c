@@ -37,9 +37,9 @@ const struct voter_config *group_config(const struct cluster *cluster)
     return value != NULL ? &value->config : NULL;
 }
 
-/* The minimum heartbeat timeout. Changing an agreed timeout takes a commit. With a timeout below a
- * few round trips, the voters would suspect every leader before its first commit, so no later
- * change of the options could repair it. */
+/* The minimum heartbeat timeout. With a timeout below a few round trips, the voters would suspect
+ * every leader before it could commit anything. The cluster would never recover, because raising
+ * the timeout also takes a commit. */
 #define SILENCE_MIN_MS 100
 
 time_ms group_silence_wanted_ms(const struct cluster *cluster)
@@ -146,8 +146,9 @@ void group_send(struct cluster *cluster, struct peer *peer, struct group_message
     if (peer == NULL || peer == cluster->me || !peer_speaks_consensus(peer)) return;
     struct link *link = choose_link(cluster, peer);
     if (link == NULL || lineage_is_mute(cluster)) return;
-    /* The store id is saved before it is first sent: a refusal to join a group is tied to that id,
-     * so a restart must not draw another. */
+    /* Save the random id of this node's consensus state (`store_id`) before any peer sees it. A
+     * refusal to join a consensus group is tied to that id, so it must stay the same after a
+     * restart. */
     if (!group->is_store_saved) {
         group->is_store_saved = true;
         cluster_save_first(cluster);

@@ -6,16 +6,19 @@
 
 /* The pause between two plans, while nothing is known to have changed. */
 #define REST_MS           1000
-#define STEP_PAUSE_MS     1000 /* the first pause before a step is repeated; then it doubles */
+#define STEP_PAUSE_MS     1000 /* delay before a planned step is retried; doubles each time */
 #define STEP_PAUSE_MAX_MS 16000
-#define LAST_SLOT_MS      1000 /* time for a busy client to meet a MOVED and reload the slots */
+/* How long a shard that is being removed keeps its last slot. That gives a busy client time to get
+ * a MOVED and reload the slot map while the shard is still listed. */
+#define LAST_SLOT_MS 1000
 
 /* --- options --- */
 
 /* A tally of the values that the cluster's members have reported for one configuration option. */
 struct tally {
-    /* The state of a Boyer-Moore majority vote: the only value of the option that most members may
-     * have reported, and its counter. */
+    /* The state of the Boyer-Moore algorithm, which finds the option value that a majority of the
+     * members report: the only value that can still have a majority, and the algorithm's
+     * counter. */
     unsigned candidate, lead;
     unsigned votes; /* how many members have reported the value `candidate` */
     unsigned highest, highest_reached;
@@ -165,8 +168,9 @@ static void send_step(struct cluster *cluster, const struct plan_step *step)
     buffer_fini(&body);
 }
 
-/* A leaving shard keeps its last slot for a moment, so that clients stop using it while they still
- * find it listed (see planner/slots.c). */
+/* Whether a planned step may begin now. Only the move of a shard's last slot is delayed. That lets
+ * clients learn that its other slots have moved, and stop using the shard, before it vanishes from
+ * CLUSTER SLOTS (see planner/slots.c). */
 static bool is_step_due(struct cluster *cluster, const struct plan_step *step)
 {
     if (!step->is_last_slot) return true;
@@ -206,8 +210,8 @@ static void emit_state(struct cluster *cluster, const struct plan *plan)
         if (plan->step_count > 0) planning->logged_digest = 0;
         return;
     }
-    /* The plan's state is logged only when it changes. Only the start of the reason for waiting
-     * counts for that, because the sizes in that text change all the time. */
+    /* Log the plan only when its state or its reason for waiting changes. Compare only the start of
+     * the reason, because the text includes sizes that change all the time. */
     size_t size = plan->state == SHAPE_PAUSED ? 0 : MIN(strlen(plan->reason), 60u);
     uint64_t digest = hash_bytes(&cluster->hash_key, bytes_of(plan->reason, size)) + plan->state +
                       ((uint64_t)plan->wanted.shards << 16) +

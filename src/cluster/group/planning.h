@@ -23,11 +23,12 @@ struct report_row {
     uint64_t load_revision;
     time_ms load_ms;
     time_ms asked_ms;
-    /* The member was given a step at this revision of its shard, and counts as busy until
-     * `step_until_ms`. */
+    /* The revision of the member's shard when the planner last gave the member a step to carry out.
+     * The member then counts as busy until `step_until_ms`. */
     uint64_t step_revision;
     time_ms step_until_ms, step_pause_ms;
-    uint64_t last_slot_revision; /* the shard's revision when only one slot was left to move */
+    /* The move of a shard's last slot is delayed. The delay began at this revision of the shard. */
+    uint64_t last_slot_revision;
     time_ms last_slot_due_ms;
 };
 

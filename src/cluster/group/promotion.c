@@ -114,9 +114,10 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
 
 /* --- a primary --- */
 
-/* Once a primary has offered a planned failover, only a commit lets it write again. So it first
- * checks, with an empty request, that the voters can commit. That request does no harm if it is
- * committed after the failover has timed out. */
+/* Before a planned failover, the primary tests whether the voters can commit, by a request that
+ * changes no role. Once it has offered to hand over, it may not write until the voters commit, so
+ * without them it would be stuck. The test request does no harm if it is committed after the
+ * failover has timed out. */
 static void review_preparation(struct cluster *cluster, const struct metadata_shard *shard)
 {
     struct manual_failover *manual = &cluster->manual;
@@ -129,16 +130,18 @@ static void review_preparation(struct cluster *cluster, const struct metadata_sh
         manual_on_prepared(cluster);
 }
 
-/* In a planned failover the paused primary sends its shard's revision to the replica, which can
- * then be promoted without a fence. So the primary accepts no write until a commit has changed that
- * revision, even if the failover times out. */
+/* In a planned failover the paused primary sends its shard's metadata revision to the replica.
+ * While that revision is current, the replica can be promoted without waiting for the primary's
+ * lease to end. So the primary accepts no write until a commit has changed the revision, even if
+ * the failover times out. */
 static void review_pause(struct cluster *cluster, const struct metadata_shard *shard)
 {
     struct group *group = cluster->group;
     if (cluster->manual.state == MANUAL_PAUSED && group_is_started(cluster)) {
         bool is_new = group->pause_revision != shard->revision;
         group->pause_revision = shard->revision;
-        /* Recompute the lease, which must now end when the failover's write pause does. */
+        /* Recompute this primary's lease: during a planned failover, the lease must not outlast the
+         * pause of writes. */
         cluster->lease.is_dirty |= is_new;
         if (is_new || cluster->now_ms - group->pause_told_ms >= REPEAT_MS) {
             group->pause_told_ms = cluster->now_ms;
@@ -169,8 +172,9 @@ static void review_primary(struct cluster *cluster, const struct metadata_shard 
     if (peer_needs_in_sync(cluster->me)) is_wanted &= recovery->is_wanted;
     if (is_wanted)
         cluster->group->is_recovering = recovery->is_wanted && recovery->kind == PROMOTION_RECOVERY;
-    /* A restarted primary asks for a new tenure only while it hears a majority of the voters.
-     * Otherwise it would get no lease, and only keep a replica from being promoted. */
+    /* A restarted primary asks the voters to make it the primary again only while it hears a
+     * majority of them. Without a majority it would get no lease and could not serve, yet its
+     * request would keep a replica from being promoted. */
     if (is_wanted && group_hears_majority(cluster, group_config(cluster)))
         request_promotion(cluster, shard, recovery->is_wanted ? recovery->kind : PROMOTION_RESTART);
     else

@@ -9,9 +9,9 @@
 #include "cluster/gossip/losses.h"
 #include "cluster/liveness/rules.h"
 
-/* How many times the wait for a Valkey replica to take over may restart. A limit is needed because
- * that replica may keep crashing and never start an election, and voters with a longer node timeout
- * may seem absent in each wait. */
+/* A restarted primary may wait for its Valkey replica to take over. This is how often that wait may
+ * start over. Without a limit it could last for ever: the replica may keep crashing before it
+ * starts an election, and voters with a longer node timeout may seem absent in each wait. */
 #define VALKEY_RENEWALS_MAX 2
 
 /* --- the input of the recovery rules --- */
@@ -37,8 +37,9 @@ static bool lacks_primary(const struct cluster *cluster)
     return !peer_is_heard(primary) && !is_planned;
 }
 
-/* Whether the voter is reachable. A primary that stays silent so that a Valkey replica takes over
- * sends no PINGs, so it goes by the voter's PINGs, which come again after each node timeout. */
+/* Whether the voter is reachable. A restarted primary may stay silent on the bus on purpose, so
+ * that a Valkey replica takes over. It then sends no PINGs and gets no PONGs. Instead it relies on
+ * the voter's own PINGs, which arrive after each node timeout. */
 static bool is_voter_present(const struct cluster *cluster, const struct peer *voter)
 {
     const struct recovery *recovery = &cluster->group->recovery;
@@ -49,9 +50,9 @@ static bool is_voter_present(const struct cluster *cluster, const struct peer *v
      * been asked to take over. A missing voter restarts the wait of the shard's recovery, which
      * must not happen before that request. */
     if (cluster->shown.is_mute) return has_pinged || node_id_is_none(&recovery->asked.node);
-    /* A primary that has kept silent on the bus, to let a Valkey replica take over, does not
-     * suspect absent voters yet. So it counts a voter as present only if it also has a recent
-     * message from that voter. */
+    /* A primary may have kept silent on the bus, to let a Valkey replica take over. Its failure
+     * detection has then not yet noticed which voters are absent. So it counts a voter as present
+     * only if it also has a recent message from that voter. */
     return peer_is_heard(voter) && (has_pinged || recovery->valkey_asked_count == 0);
 }
 
@@ -63,16 +64,17 @@ static bool has_quorum(const struct cluster *cluster)
     return present >= cluster_quorum(cluster);
 }
 
-/* Whether this replica, in a shard without an in-sync set, has a primary that is not marked as
- * failed yet. Until the voters agree on the failure, it may be the replica that is cut off. */
+/* Whether this replica still waits for the voters to mark its primary FAIL. Until they do, the
+ * primary may be alive, and the replica cut off. Always false in a shard with an in-sync set. */
 static bool is_failure_open(const struct cluster *cluster)
 {
     const struct peer *primary = cluster->me->primary;
     return primary != NULL && !peer_is_failed(primary) && !peer_needs_in_sync(cluster->me);
 }
 
-/* Whether the replica that was asked to take over has gone silent or restarted. That replica is
- * known to have more data, so the recovery waits for it anew. */
+/* Whether the replica that this restarted primary asked to take over has gone silent or restarted.
+ * If so, the recovery restarts its wait, because that replica is known to have more data than this
+ * node. */
 static bool has_lost_asked(const struct cluster *cluster)
 {
     const struct process *asked = &cluster->group->recovery.asked;
@@ -102,8 +104,9 @@ static bool wakes_for_replica(struct cluster *cluster)
     return false;
 }
 
-/* Whether a node of the shard keeps crashing while it loads. The quorum may need that node, and
- * each of its restarts would then begin the recovery's wait anew. */
+/* Whether a node of the shard keeps crashing while it loads its data. If the quorum depends on that
+ * node, each crash interrupts the quorum. Without this check, that would restart the recovery's
+ * timeout again and again. */
 static bool awaits_crashing_load(const struct recovery_case *shard)
 {
     for (size_t i = 0; i < shard->count; i++)
@@ -302,7 +305,8 @@ static void record_loss_as_primary(struct cluster *cluster, const struct recover
         cluster->group->recovery.is_loss |= shard->copies[i].is_incomparable && winner->is_primary;
     note_stakes(&cluster->group->recovery, shard, winner);
     record_loss(cluster, &winner->id);
-    /* Note what would be lost if CLUSTER SERVE-EMPTY made this node serve instead. */
+    /* Also note which data would be lost if an operator used CLUSTER SERVE-EMPTY to make this node
+     * serve, instead of the node that the recovery has chosen. */
     note_stakes(&cluster->group->recovery, shard, shard->copies);
 }
 
@@ -398,8 +402,9 @@ static void act(struct cluster *cluster, const struct recovery_case *shard,
         election_waive_age(cluster, may_stand && !winner->is_eligible);
         is_lost = !mine->position.exists || mine->is_below_minimum;
     }
-    /* The restarted primary records a data loss itself. The promoted node records the loss that it
-     * sees, but only the primary knows of writes that no node has any more. */
+    /* When a replica takes over from a restarted primary, the old primary records any data loss
+     * too. The replica records only the loss that it can see, and the old primary alone knows of
+     * writes that no node has any more. */
     if (mine->is_primary && winner != NULL && winner != mine && !verdict->gives_up && !is_lost)
         record_loss_as_primary(cluster, shard, winner);
     if (winner == NULL || winner != mine || cluster->facts.is_stopping) return;
@@ -436,7 +441,8 @@ static void decide(struct cluster *cluster)
     struct recovery_verdict verdict = recovery_decide(&shard);
     bool promotes = verdict.reason == RECOVERY_PROMOTES;
     note_stakes(recovery, &shard, copies);
-    /* If an operator promotes a node while the shard waits for better data, that is a data loss. */
+    /* Note whether the recovery is waiting for a node that may have more data. If an operator
+     * forces a promotion during that wait, it counts as a data loss. */
     recovery->is_waiting = !promotes && verdict.reason != RECOVERY_NONE &&
                            verdict.row != ROW_CURRENT_REPLICA && verdict.row != ROW_SET_PROCESS;
     recovery->orders_before = cluster->counters.takeovers[TAKEOVER_ORDER];
@@ -470,8 +476,9 @@ void recovery_review(struct cluster *cluster)
         group->files_noted_ms = cluster->now_ms;
         copies_note_files(cluster);
     }
-    /* An operator's consent to lose data holds for one tenure. Tools give it at every node, and it
-     * must not cover the writes of the first node that is promoted. */
+    /* An operator's consent to lose data expires when the shard gets a new primary. Tools give the
+     * consent at every node, so another node could otherwise use it later to discard the new
+     * primary's writes. */
     if (shard == NULL || shard->primary.version != group->consent_tenure)
         group->consent_until_ms = 0;
     if (!node_id_equal(&group->recovery.primary, &primary->id)) finish(cluster);
@@ -489,8 +496,9 @@ void recovery_review(struct cluster *cluster)
     want(cluster, PROMOTION_TAKEOVER);
 }
 
-/* CLUSTER SERVE-EMPTY may tell a restarted primary not to wait for an absent node, but not a
- * replica: its primary could still be serving. CLUSTER FAILOVER FORCE and TAKEOVER are for that. */
+/* Handles CLUSTER SERVE-EMPTY. The command can make a restarted primary stop waiting for an absent
+ * node. It cannot make a replica stop waiting, because the replica's primary could still be
+ * serving; a replica needs CLUSTER FAILOVER FORCE or TAKEOVER. */
 void group_on_serve_empty(struct cluster *cluster, struct cluster_answer *answer)
 {
     struct recovery *recovery = &cluster->group->recovery;

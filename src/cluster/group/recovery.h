@@ -23,8 +23,8 @@ void copies_note_age(struct cluster *cluster);
 /* Whether this node knows that `primary` announced its shutdown during its last period as a
  * primary. */
 bool copies_is_stopped(const struct peer *primary);
-/* Whether the peer was forgotten, or replaced by a successor. Finding another node at the peer's
- * address is not enough. */
+/* Whether the peer is gone for good: it was forgotten, or a new node has replaced it as a member.
+ * That another node answers at the peer's address does not prove this. */
 bool copies_is_gone(const struct cluster *cluster, const struct peer *peer);
 
 /* --- tenure_watch.c --- */

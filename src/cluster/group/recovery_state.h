@@ -6,7 +6,7 @@
 #include "cluster/consensus/group_messages.h"
 #include "cluster/state/recovery_wait.h"
 
-/* What a node of this shard holds, while the shard has no primary. */
+/* A node's report of which data it has, used to choose a primary for a shard that has none. */
 struct copy_report {
     struct process process;
     uint64_t revision;
@@ -33,7 +33,7 @@ struct recovery {
     time_ms no_quorum_ms; /* when this node last lacked a quorum */
     time_ms waited_ms;
     unsigned heard_count_max;
-    time_ms heard_ms; /* when the number of the shard's heard nodes last reached a new maximum */
+    time_ms heard_ms; /* when more of the shard's nodes answered than ever in this recovery */
 
     /* The next fields are used while this node is a restarted primary whose shard has no in-sync
      * set. */
@@ -56,11 +56,11 @@ struct recovery {
     struct copy_report *reports; /* owned; the reports of what data the shard's nodes hold */
     size_t report_count;
     bool is_behind;    /* another node has more of the shard's surviving data than this node */
-    bool lacks_report; /* a running node, which may have more data, has not reported */
+    bool lacks_report; /* a running node has not yet reported its data, and may have the most */
     bool is_wanted;    /* this node should request its own promotion; `kind` says of which type */
     enum promotion_kind kind;
 
-    /* The shard waits for better data, so a promotion by an operator counts as a data loss. */
+    /* The recovery awaits a node that may have more data; a forced promotion is then a loss. */
     bool is_waiting;
     uint64_t orders_before; /* how often operators have promoted this node so far */
     bool is_loss;

@@ -18,11 +18,15 @@
  * others to vote, and that rescue opens it again. */
 #include "cluster/group/internal.h"
 
-/* The ballots of a rescue are multiples of this step, and at least one step above all terms and
- * versions that the candidate knows. So they also exceed commits that only lost nodes knew of. */
+/* After most voters are lost, the remaining members restart consensus at a new term and version,
+ * the ballot. It must exceed even commits that only the lost nodes knew of. So it is a multiple of
+ * this large step, at least one step above every term and version that the candidate knows. */
 #define BALLOT_STEP 1000000
 #define ASK_MS      200
-#define PATIENCE_MS 2000 /* how long to wait for another candidate that has stopped asking */
+/* When most voters are lost, a remaining member stands as a candidate to rescue the consensus
+ * group. This is how long this node waits for another candidate that sends no requests for
+ * votes. */
+#define PATIENCE_MS 2000
 
 static const struct consensus_store *own_store(const struct cluster *cluster)
 {
@@ -78,9 +82,9 @@ static const struct metadata *update_base(struct cluster *cluster)
     return rescue->base.metadata;
 }
 
-/* Whether the peer is still asking to join the group, although the leader's last proposal may have
- * admitted it. A rescue does not need its vote: it has no metadata, so it has acted on no
- * commit. */
+/* Whether the peer still asks to join the consensus group, although the leader's last proposal may
+ * have admitted it. Such a peer has no metadata, so it has acted on no commit. Its vote is
+ * therefore not needed in a rescue, the election held when no majority of voters remains. */
 static bool is_still_applying(const struct cluster *cluster, const struct peer *peer)
 {
     return !group_peer_is_silent(cluster, peer) && peer->group.number != cluster->group->number &&
@@ -181,8 +185,8 @@ static void complete(struct cluster *cluster)
     cluster_emit(cluster, EVENT_RESCUED, .count = remaining,
                  .total = (int64_t)metadata->member_count,
                  .offset = (int64_t)rescue->base.value->stamp.version);
-    /* A rescue drops a proposal to end consensus mode. Otherwise classic mode would have to replace
-     * the primaries that are gone. */
+    /* Stay in consensus mode, even if a switch to classic mode was proposed before the voters were
+     * lost. Otherwise classic mode would be left to replace the primaries that are gone. */
     metadata->group.phase = GROUP_ON;
     metadata->leader = cluster->me->id;
     metadata_find_member(metadata, &cluster->me->id)->identity = group_identity(cluster);

@@ -1,4 +1,4 @@
-/* What consensus mode keeps a node from doing: serving, and moving slots. */
+/* Decides whether consensus mode allows this node to serve requests and to move slots. */
 #include "base/error_text.h"
 #include "cluster/group/internal.h"
 
@@ -13,9 +13,9 @@ bool group_serves(const struct cluster *cluster, const char **why_not)
     const struct metadata_shard *shard = group_my_shard(cluster);
     bool is_primary = group_is_active(group) && peer_is_primary(cluster->me) &&
                       (peer_is_owner(cluster->me) || cluster->me->replica_count > 0);
-    /* The node that starts the switch to consensus mode has no committed metadata until it has
-     * saved them. It may go on serving meanwhile, because it agrees to the switch only after that
-     * save. */
+    /* A primary without committed metadata normally must not serve. The exception is the node that
+     * starts the switch to consensus mode, while it saves the first metadata: it agrees to the
+     * switch only after that save. */
     is_primary &= group->is_named;
     if (group->is_forked)
         *why_not = why_metadata_forked;

@@ -1,7 +1,8 @@
-/* Operators' commands about the cluster's shape. Each becomes one request to the voters.
+/* Operators' commands that change the cluster's layout, such as CLUSTER SCALE. Each becomes one
+ * request to the voters.
  *
- * The request is made even if this node's metadata show its effect already: the metadata may be a
- * commit behind, and the later of two commands must win. */
+ * The request is sent even if this node's metadata already show the wanted state. They may lack the
+ * commit of an earlier, opposite command, and the later command must win. */
 #include "cluster/group/leader.h"
 #include "cluster/group/planning.h"
 

@@ -4,8 +4,8 @@
 #include "cluster/consensus/shared_files.h"
 #include "cluster/group/planning.h"
 
-/* The pause between status requests that ask whether a member has a commit. They are repeated
- * because the first may arrive before the commit. */
+/* The interval at which a member is asked whether it has a committed change of the shared settings.
+ * The question is repeated because it may reach the member before the change does. */
 #define ASK_MS 5
 
 /* Whether the members know the committed change of the shared settings. The client's reply waits

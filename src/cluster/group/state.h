@@ -73,7 +73,7 @@ enum slot_hold { HOLD_NONE, HOLD_OFFERS, HOLD_CHECKS, HOLD_RELEASES, HOLD_CLAIMS
 /* What consensus mode keeps of a slot move, in addition to cluster->transfer. */
 struct slot_move_state {
     enum slot_hold hold;
-    /* This shard's revision in the last offer or request sent for the slot move; 0: none. */
+    /* This shard's metadata revision, as last sent in a message about the slot move; 0: none. */
     uint64_t revision;
     uint64_t offset; /* on a slot move's target: its replication offset after the imported keys */
     time_ms told_ms; /* on a slot move's source: when it last offered the slots (GROUP_OFFER) */
@@ -84,8 +84,8 @@ struct slot_move_state {
     struct offer offer;
     /* This node's order to reassign slots failed, because their owner still has keys in them. */
     bool is_refused;
-    /* Other shards' slots for which this node got DELSLOTS. ADDSLOTS does not refuse them as
-     * busy. */
+    /* Slots of other shards that an operator has named in CLUSTER DELSLOTS at this node. A later
+     * ADDSLOTS here may take them without the error "already busy". */
     struct slot_set disowned;
     struct slot_set stray; /* slots whose keys are deleted when this node starts as primary */
 };
@@ -161,7 +161,7 @@ struct durability {
 /* The state of tenure_watch.c that is not kept in each peer. */
 struct tenure_watch {
     uint64_t version;         /* the metadata version whose tenures were last examined */
-    uint64_t crashed_version; /* the last metadata version of a process that crashed here, or 0 */
+    uint64_t crashed_version; /* if this node crashed: its metadata version at that time; else 0 */
     time_ms looked_ms;
 };
 
@@ -181,7 +181,7 @@ struct group {
     bool is_named; /* nodes.conf names this node's consensus group, or will at its next save */
     struct tenure_watch watch;
     enum load_mark load_mark;
-    bool has_exited; /* this process exits cleanly, so nodes.conf must show no crash */
+    bool has_exited; /* this process is exiting cleanly, which nodes.conf must record */
 
     struct consensus *core; /* owned; the consensus state machine; NULL in classic mode */
     /* The last committed and the last accepted consensus value. `accepted` is kept only while it

@@ -1,9 +1,9 @@
-/* A node's status: its store id, its group, and the facts by which others decide to switch, admit
- * and choose voters.
+/* The status message of consensus mode. It holds the ids of the sender's metadata store and
+ * consensus group, and the facts that others need to switch modes, admit members and choose voters.
  *
- * The status follows each PING of a node that has something to say, so a node that is behind is
- * found by the next PING. A cluster that was built by hand and never asked for consensus sends
- * none. */
+ * A node with a status to report sends it after each PING, so a node with outdated metadata is
+ * noticed by its next PING. A cluster that was built by hand and never asked for consensus mode
+ * sends no status. */
 #include "cluster/group/recovery.h"
 
 /* The status flags whose change a node reports to all other nodes immediately. */
@@ -40,7 +40,9 @@ static uint64_t hash_run(unsigned end, const struct node_id *owner)
     return hash_integer(hash_id(owner) ^ hash_integer(end));
 }
 
-/* The config epoch of a primary without slots claims nothing, so nodes may differ on it. */
+/* Returns a hash of this node's view of the cluster, for comparison with other nodes. The config
+ * epoch of a primary without slots is left out: it decides no slot's owner, so nodes may differ on
+ * it. */
 uint64_t status_digest_of_view(const struct cluster *cluster)
 {
     uint64_t digest = 0;

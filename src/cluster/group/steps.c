@@ -1,8 +1,8 @@
-/* A member carries out a step of the planner, by the means that an operator's command would use.
+/* A member carries out a step of the planner, in the same way as an operator's command.
  *
- * The leader could change roles by itself, but only the node knows that it holds no keys and no
- * open slot at this moment. A step that does not fit any more is dropped: the leader plans again.
- */
+ * The consensus leader could change a member's role directly, but only the member knows whether it
+ * has keys or a migrating or importing slot at this moment. The member drops a step that is no
+ * longer valid, and the leader plans again. */
 #include "cluster/group/planning.h"
 
 /* Whether a step from the planner is still valid: the shards that it concerns are as they were when

@@ -24,9 +24,9 @@ static bool is_running(const struct cluster *cluster, const struct peer *peer)
            !group_peer_says(cluster, peer, GROUP_IS_STOPPING);
 }
 
-/* Whether the other running voters are a majority, and have this node's metadata. Only a status
- * from after this node began to stop counts, so that two voters that stop together see each
- * other. */
+/* Whether a majority of the voters will still run, with metadata as new as this node's, after this
+ * node stops. Only status messages received since its shutdown began count. Otherwise two voters
+ * that stop together could each count on the other. */
 static bool others_are_majority(struct cluster *cluster, const struct voter_config *config,
                                 time_ms since_ms)
 {

@@ -9,8 +9,8 @@
 #include "cluster/gossip/rules.h"
 #include "cluster/group/leader.h"
 
-/* The wait before a node is refused because a member already has its name. If that member is gone,
- * this is noticed within the wait. */
+/* How long to wait before refusing a node whose cluster-member-name belongs to another member. That
+ * is long enough to notice if the other member is gone, so that the new node can replace it. */
 #define REFUSAL_MS 2000
 
 /* --- successors --- */
@@ -81,8 +81,8 @@ static bool has_started_primary(const struct cluster *cluster, const struct meta
     return primary->incarnation == shard->primary.incarnation;
 }
 
-/* A primary that restarts asks its replicas for newer data, so no replica is removed before the
- * primary has started. */
+/* Whether a member has been dead long enough to be removed from the cluster. A dead replica is kept
+ * until its primary is serving, because a restarted primary asks its replicas for newer data. */
 static bool has_expired(const struct cluster *cluster, const struct metadata *metadata,
                         const struct metadata_member *member)
 {
@@ -90,7 +90,8 @@ static bool has_expired(const struct cluster *cluster, const struct metadata *me
     if (!metadata->group.is_self_formed || metadata->shape.pause_s != 0 || peer == NULL)
         return false;
     if (!group_peer_is_dead(cluster, peer, group_removal_ms(cluster))) return false;
-    /* A leader that was cut off itself takes all members for dead, so it waits before a removal. */
+    /* Remove no dead member until the cluster has been stable for a while. The leader may have been
+     * the one that was cut off, and then all members look dead to it. */
     if (cluster->now_ms - cluster->group->stable_ms < group_silence_ms(cluster)) return false;
     return member->is_witness || is_spare(metadata, member) ||
            has_started_primary(cluster, &metadata->shards[member->shard]);
@@ -134,8 +135,8 @@ static bool has_returned(const struct cluster *cluster, const struct peer *peer)
     return peer == cluster->me || peer->group.status_ms > cluster->now_ms - TICK_MS;
 }
 
-/* Removes members that were replaced or have expired. Each removal needs a proposal of its own,
- * because it names the current revision of the member list. */
+/* Proposes to remove one member that was replaced or has expired. A proposal can hold only one
+ * removal, because a removal is valid only for the current revision of the member list. */
 void succession_survey(struct cluster *cluster, struct draft *draft)
 {
     const struct metadata *metadata = draft->base;
@@ -188,8 +189,9 @@ static bool is_dead_stranger(const struct cluster *cluster, const struct peer *p
            group_peer_is_dead(cluster, peer, group_removal_ms(cluster));
 }
 
-/* A restarted replica may have been removed meanwhile, and must then set its data aside (core.c). A
- * sync would replace those data, so it does not replicate until it has its primary's metadata. */
+/* A replica may have been removed from the cluster while it was down, and must then save a copy of
+ * its data (core.c). A sync would overwrite those data. So a restarted replica does not replicate
+ * until it has its primary's metadata, which show whether it is still a member. */
 static void review_return(struct cluster *cluster)
 {
     const struct group *group = cluster->group;

@@ -210,9 +210,9 @@ static void decide_end(struct cluster *cluster, struct draft *draft)
     struct metadata *metadata = draft_edit(draft);
     metadata->group.phase = GROUP_OFF;
     draft->has_changed = true;
-    /* When consensus mode ends, the source of an unfinished slot move serves the slots again.
-     * Raising the config epochs keeps the target from finishing that move by a classic transfer,
-     * which names the source's old epoch (election/transfer.c). */
+    /* When consensus mode ends, the source of an unfinished slot move serves the slots again. So
+     * the target must not go on to take them by the rules of classic mode. Its request would name
+     * the source's old config epoch (election/transfer.c), so raising the epochs makes it fail. */
     for (size_t i = 0; i < metadata->shard_count; i++)
         if (metadata_shard_has_slots(metadata, &metadata->shards[i]))
             metadata_raise_epoch(metadata, &metadata->shards[i], &draft->context);
@@ -228,8 +228,8 @@ void survey_phase(struct cluster *cluster, struct draft *draft)
 
 #define STOPPING_TOGETHER_MS 100
 
-/* A draining member keeps its vote while it holds data, since the cluster cannot do without it
- * until then. */
+/* Whether a member that is being drained holds no more data, so that it can stop being a voter.
+ * While it holds data, the cluster depends on it anyway, so it keeps its vote. */
 static bool is_drained(const struct cluster *cluster, const struct node_id *node)
 {
     const struct metadata *metadata = group_metadata(cluster);
@@ -395,8 +395,9 @@ static bool can_commit(struct cluster *cluster, const struct voter_config *old,
     return are_new_ones_there && heard >= voter_config_majority(next);
 }
 
-/* Returns the configuration with the wanted heartbeat timeout. If that has become shorter, the
- * bound on leases is lowered only later, when the longer leases have run out. */
+/* Returns the voter configuration with the wanted heartbeat timeout. The maximum length of a lease
+ * follows that timeout. It rises at once, but falls only after the leases of the old length have
+ * expired. */
 static struct voter_config adjust_timeouts(const struct cluster *cluster,
                                            struct voter_config config)
 {
@@ -411,9 +412,9 @@ static struct voter_config adjust_timeouts(const struct cluster *cluster,
     return config;
 }
 
-/* Whether a member is stopping and others may follow soon. A shutdown of the whole cluster reaches
- * the nodes one by one. Removing the first of them from the voters would leave a cluster that only
- * certain nodes can start again. */
+/* Whether to wait briefly before removing a stopping member from the voters, in case the whole
+ * cluster is shutting down. Its nodes then stop one by one. If each were removed in turn, only the
+ * last ones would remain voters, and the cluster could not restart without them. */
 static bool are_more_about_to_stop(struct cluster *cluster, const struct voter_prospect *members,
                                    size_t count)
 {
@@ -423,10 +424,10 @@ static bool are_more_about_to_stop(struct cluster *cluster, const struct voter_p
     return is_any_stopping && cluster->now_ms < due_ms;
 }
 
-/* Whether a primary is suspected, not failed, and has a replica to replace it. Changing the voters
- * is risky then: the primary may serve with lease grants from voters that this leader does not
- * hear, and only they know whether the replica is up to date. New voters might end its lease, and
- * fail it on an outdated suspicion. */
+/* Whether some primary is suspected but not marked FAIL, and has a replica that could replace it.
+ * Changing the voters is risky then. The primary may still hold a lease from voters that this
+ * leader cannot reach, and only they know whether the replica is up to date. New voters might end
+ * that lease, and mark the primary FAIL on an outdated suspicion. */
 static bool is_any_primary_suspected(const struct cluster *cluster)
 {
     PEERS_EACH(cluster, replica)
@@ -440,7 +441,8 @@ static bool is_any_primary_suspected(const struct cluster *cluster)
     return false;
 }
 
-/* Whether another voter hears the voters that are silent here, so that only a link is cut. */
+/* Whether another voter still hears the voters that this node cannot hear. If so, they are alive,
+ * and only their links to this node are cut. */
 static bool is_only_cut_off(struct cluster *cluster, const struct voter_config *config)
 {
     if (group_hears_all(cluster)) return false;
@@ -456,8 +458,9 @@ static bool is_only_cut_off(struct cluster *cluster, const struct voter_config *
     return is_heard;
 }
 
-/* Whether the voters must stay unchanged for now, because a link is cut or a primary is suspected.
- * False if a voter wants to leave, since it cannot wait for a cut link to heal. */
+/* Whether to postpone changing the set of voters, because a network link is cut or a primary is
+ * suspected to have failed. A voter that is leaving overrides both: it cannot wait for the network
+ * to heal. */
 static bool must_keep_voters(struct cluster *cluster, const struct voter_config *config)
 {
     for (unsigned i = 0; i < config->count; i++) {

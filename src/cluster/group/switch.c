@@ -100,9 +100,10 @@ static void forget_group(struct cluster *cluster)
     }
 }
 
-/* When consensus mode ends, its leases may still run at nodes that have not heard of that. So this
- * node casts no classic vote until they have expired, unless the primary has crashed or paused.
- * This node's own lease also runs on until it expires. */
+/* After consensus mode ends, a primary that has not heard of the end may still serve under a lease
+ * from that mode. So this node casts no vote in a classic election until such leases have expired,
+ * unless the primary to be replaced has crashed or paused. This node's own lease also stays valid
+ * until it expires. */
 static void carry_leases_over(struct cluster *cluster)
 {
     const struct voter_config *config = group_config(cluster);
@@ -113,9 +114,9 @@ static void carry_leases_over(struct cluster *cluster)
     cluster->lease.carried_until_ms = has_lease ? cluster->group->lease.until_ms : 0;
 }
 
-/* Whether this node's primary has never learned that it was promoted, and this node has lost its
- * metadata file, which held that commit. After a return to classic mode, the shard would stay
- * without a primary. */
+/* Whether the commit that promoted this node's primary is lost: that node never received it and
+ * still acts as a replica, and this node has since lost its own metadata file. After a return to
+ * classic mode, the shard would stay without a primary. */
 static bool is_promotion_lost(const struct cluster *cluster)
 {
     const struct group *group = cluster->group;
@@ -152,8 +153,8 @@ void switch_leave(struct cluster *cluster, enum group_standing standing, const c
         cluster_emit(cluster, EVENT_CONSENSUS_CANCELLED, .cause = cause);
     if (standing == STANDING_ABANDONED)
         cluster_emit(cluster, EVENT_CONSENSUS_ABANDONED, .cause = cause);
-    /* Repeat the restart check: this node's view may be old, and a successor may have served its
-     * slots meanwhile. */
+    /* After leaving consensus mode, check as after a restart whether this node was replaced: its
+     * view may be old, and a successor may have served its slots meanwhile. */
     if (standing == STANDING_OFF && !has_last_word) lineage_check_again(cluster);
     COVERAGE_MARK("lost-promotion-taken-back", takes_slots);
     if (takes_slots) {
@@ -322,7 +323,8 @@ static void absorb_committed(struct cluster *cluster, struct consensus_value *co
     requests_on_commit(cluster);
     member_reports_on_commit(cluster);
     if (phase == GROUP_ON || phase == GROUP_OFF) take_effect(cluster, was_started);
-    /* Update this node's lease first, because grants of the former voters count no more. */
+    /* The commit may have changed the voters, and lease grants from former voters no longer count.
+     * So recompute this node's own lease first. */
     tenure_on_committed(cluster);
     /* Decide again which primaries get lease grants, because the commit may have added nodes. */
     tenure_on_accepted(cluster);
@@ -346,7 +348,8 @@ static void replace_stale_store(struct cluster *cluster)
     core_destroy(cluster);
     group->store_id = prng_next(&cluster->prng) | 1;
     core_create_empty(cluster);
-    /* Like the metadata file, the data files may have been restored from an old copy. */
+    /* The metadata file was an outdated copy, and the data files may be one too. So stop claiming
+     * that they hold all acknowledged writes. */
     durability_forget(cluster);
     in_sync_on_commit(cluster);
     tenure_on_accepted(cluster);

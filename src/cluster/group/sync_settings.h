@@ -1,5 +1,5 @@
-/* cluster-sync-copies and cluster-sync-default as nodes.conf keeps them, so that they outlast the
- * metadata and the group. Only a command lowers them. */
+/* Keeps cluster-sync-copies and cluster-sync-default in nodes.conf, so that they survive a loss of
+ * the metadata or the end of consensus mode. Only an explicit command weakens them. */
 #ifndef EIR_CLUSTER_GROUP_SYNC_SETTINGS_H
 #define EIR_CLUSTER_GROUP_SYNC_SETTINGS_H
 

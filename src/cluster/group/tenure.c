@@ -38,8 +38,9 @@ static uint64_t token_of(const struct cluster *cluster, const struct known_value
 void tenure_on_accepted(struct cluster *cluster)
 {
     const struct known_value *accepted = &cluster->group->accepted;
-    /* A voter that is a primary also grants a lease to itself. Computing the lease renews that
-     * grant, which must happen before the code below changes which tenures get grants. */
+    /* A primary that is also a voter grants a lease to itself. This call is made only for its side
+     * effect of renewing that grant, which must happen before the newly accepted metadata change
+     * which primaries get grants. */
     (void)tenure_lease_until_ms(cluster);
     PEERS_EACH(cluster, peer) peer->lease.tenure_token = 0;
     bool grants = accepted->value != NULL && !group_is_closed(cluster);
@@ -105,8 +106,9 @@ static void take_grant(struct cluster *cluster, struct peer *voter, time_ms aske
 
 void tenure_on_heartbeat(struct cluster *cluster, struct peer *peer, const struct heartbeat *answer)
 {
-    /* A heartbeat's answer does not say for which tenure and voters it grants a lease, so it counts
-     * only if the heartbeat was sent after they last changed. */
+    /* A lease is valid for one tenure of the primary and one set of voters, but a heartbeat's
+     * answer names neither. So accept its lease only if the heartbeat was sent after the last
+     * change of either. */
     if (answer->is_for_tenure && answer->asked_ms > cluster->group->lease.token_ms)
         take_grant(cluster, peer, answer->asked_ms, answer->tenure_ms);
 }
@@ -150,15 +152,16 @@ time_ms tenure_lease_until_ms(struct cluster *cluster)
     }
     unsigned majority = voter_config_majority(config);
     lease->until_ms = MAX(lease->until_ms, lease_nth_latest_ms(bounds, config->count, majority));
-    /* The lease needs links to a majority: voters without a link to this node may conclude that it
-     * has crashed, and stop honouring their grants. */
+    /* This primary has no lease unless it has bus links to a majority of the voters. A voter
+     * without a link may conclude that the primary has crashed, and stop honouring the lease that
+     * it has granted. */
     if (linked < majority) return 0;
     return config->count == 1 && grants_itself ? TIME_NEVER : lease->until_ms;
 }
 
-/* Asks a voter for a lease grant. A voter that has not answered is asked again only after some
- * other message has come from it. Otherwise a primary that can send but not receive would renew the
- * grants for ever, and could never be replaced. */
+/* Asks a voter to renew this primary's lease. If the voter has not answered, it is asked again only
+ * after some other message has come from it. Otherwise a primary that can send but not receive
+ * would make the voters extend its lease for ever, and could never be replaced. */
 static void ask(struct cluster *cluster, struct peer *voter)
 {
     if (voter == NULL || voter == cluster->me) return;

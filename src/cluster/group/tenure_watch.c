@@ -39,7 +39,8 @@ static enum tenure_state find_state(const struct cluster *cluster, const struct 
     /* If the primary runs an earlier Eir release, do not take its disappearance for a failure: such
      * a release may shut down without announcing it. */
     if (!has_spoken || !(primary->eir_capabilities & EIR_CAN_AGE)) return state;
-    /* The FAIL flag alone may come from outdated reports of other nodes. */
+    /* The primary counts as silent only if this node does not hear from it either. Its FAIL flag is
+     * not enough, because that may rest on outdated reports of other nodes. */
     bool is_silent = !peer_is_healthy(primary) && group_peer_is_silent(cluster, primary);
     return primary->evidence.has_crashed || is_silent ? TENURE_FAILED : TENURE_RUNS;
 }
@@ -130,8 +131,8 @@ void tenure_watch_review(struct cluster *cluster)
     watch->crashed_version = 0;
     PEERS_EACH(cluster, peer)
     {
-        /* Assume that a newly known peer has very stale data. It may be a member that was removed
-         * long ago, and the age of its data was forgotten then. */
+        /* Assume that a newly known peer has very stale data. It may be a former member that
+         * returns after a long time, and this node keeps no data age for removed members. */
         if (peer->created_ms >= known_ms) peer->group.watch.age_ms = UINT32_MAX;
         count_age(cluster, peer, elapsed_ms);
         if (peer_is_replica(peer)) peer->group.watch.tenure = 0;

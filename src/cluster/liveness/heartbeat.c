@@ -96,9 +96,9 @@ static void renew_ordinary_link(struct cluster *cluster, struct peer *peer)
     heartbeat_schedule(cluster, peer);
 }
 
-/* Restarts a pending connect when the peer becomes reachable again. That connect has lost its SYN,
- * which TCP would resend only after a second. The peer's old link may close meanwhile, and with no
- * link the lease is void (lease.c). */
+/* Restarts an unfinished connection attempt when the peer becomes reachable again. The attempt's
+ * SYN was lost in the outage, and TCP would resend it only after a second. The peer's old link may
+ * close in that second, and without any link this node's lease is void (lease.c). */
 static void restart_pending_connect(struct cluster *cluster, struct peer *peer)
 {
     if (peer->outbound == NULL || peer_is_connected(peer)) return;
@@ -106,9 +106,9 @@ static void restart_pending_connect(struct cluster *cluster, struct peer *peer)
     peer->reconnect_ms = cluster->now_ms;
 }
 
-/* TCP doubles its retransmission timeout: after three seconds without network a link may stay idle
- * for three more. So new links are tried beside it. The old one is kept, because a node whose event
- * loop is blocked accepts no new one. */
+/* Opens a new heartbeat link to the peer. That recovers faster than waiting on a silent link: TCP
+ * doubles its retransmission timeout, so a three-second outage can stall a link for three more. The
+ * old link stays open, because a peer whose event loop is blocked accepts no new one. */
 static void dial(struct cluster *cluster, struct peer *peer)
 {
     struct heartbeat_peer *heartbeat = &peer->heartbeat;
@@ -272,8 +272,8 @@ static void judge(struct cluster *cluster, struct peer *peer)
 
 /* --- the clock --- */
 
-/* Heartbeats are sent at fixed times of the wall clock, so that those of all nodes wake the
- * answering thread only once. */
+/* Returns when to send the next heartbeats. All nodes send at the same wall-clock times, so that a
+ * voter's responder thread wakes once for all of them. */
 static time_ms next_round_ms(const struct cluster *cluster)
 {
     time_ms window_ms = cluster->promises.silence_ms;
@@ -281,8 +281,9 @@ static time_ms next_round_ms(const struct cluster *cluster)
     if (peer->lease.usual_ms > 0) window_ms = MIN(window_ms, peer->lease.usual_ms);
     time_ms period_ms = MAX(window_ms / HEARTBEAT_ROUNDS, CHECK_MIN_MS);
     time_ms wait_ms = period_ms - MAX(cluster->wall_ms, 0) % period_ms;
-    /* A timer that fires a little early by the wall clock must not cause a second round of
-     * heartbeats. */
+    /* Heartbeats are sent when the wall clock reaches a multiple of the period. If the timer fired
+     * just before such a time, skip to the next one, or the heartbeats would be sent twice in a
+     * row. */
     return cluster->now_ms + (wait_ms < period_ms / 8 ? wait_ms + period_ms : wait_ms);
 }
 
@@ -339,8 +340,9 @@ void heartbeats_tell_last_offset(struct cluster *cluster)
     ensure(cluster->facts.is_stopping && peer_is_owner(cluster->me));
     if (!cluster_has_heartbeats(cluster)) return;
     successor_review(cluster);
-    /* If no replica can take over from this stopping primary, send the voters a PONG too. Voters of
-     * release 0.3 judge replicas by the offset in the primary's last bus header. */
+    /* If no replica can take over from this stopping primary, send its final offset to the voters
+     * in a PONG too. Voters of release 0.3 use the offset in the primary's last bus header to
+     * decide whether a replica is up to date. */
     if (cluster_lacks_successor(cluster)) cluster->pong_to_voters = true;
     PEERS_EACH(cluster, peer)
     if (is_asked(cluster, peer) && peer->heartbeat.link != NULL) ask(cluster, peer);

@@ -36,7 +36,7 @@ void heartbeats_on_link_up(struct cluster *cluster, struct link *link);
 /* Handles a message that has arrived on a heartbeat link. */
 void heartbeats_on_message(struct cluster *cluster, struct link *link,
                            const struct cluster_message *message);
-/* EIR_HEARTBEATS: hands the link to the responder, or closes it. `sender` is NULL if unknown. */
+/* On EIR_HEARTBEATS, gives the link to the heartbeat thread or closes it. `sender` may be NULL. */
 void heartbeats_on_hello(struct cluster *cluster, struct link *link, struct peer *sender,
                          const struct cluster_message *message);
 /* Closes the peer's heartbeat links and resets their state. */

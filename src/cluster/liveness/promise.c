@@ -17,10 +17,10 @@
 #include "cluster/state/lease_grant.h"
 #include "cluster/state/rules.h"
 
-/* After a vote request of a forced failover, a voter gives the old primary no new lease grant for
- * this long. That exceeds the candidate's gap between two requests: an attempt of 200 ms, half a
- * second in which a voter holds the request, and a pause of at most a second (election.c,
- * vote.c). */
+/* After a vote request of a forced failover, a voter does not renew the old primary's lease for
+ * this long. The time must last until the candidate's next request, which follows an attempt of 200
+ * ms, half a second in which a voter holds the request, and a pause of at most a second
+ * (election.c, vote.c). */
 #define WITHHELD_MS 2000
 
 /* --- lengths --- */
@@ -267,9 +267,9 @@ void promise_close_grant(struct cluster *cluster, struct peer *peer)
     cluster->promises.grant_count--;
 }
 
-/* nodes.conf holds an upper bound on the length of lease grants. The heartbeat thread does not wait
- * for saves, so it may use a raised bound only from the core's next step on, when nodes.conf has
- * been saved with that bound. */
+/* A voter must not grant a longer lease than the maximum saved in nodes.conf. The heartbeat thread
+ * grants leases without waiting for saves. So it may use a raised maximum only from the core's next
+ * step on, when nodes.conf has been saved. */
 void promises_on_step_begin(struct cluster *cluster)
 {
     if (!cluster->save_failed) cluster->promises.durable_ms = on_record_ms(cluster);
@@ -285,14 +285,15 @@ void promises_on_step_end(struct cluster *cluster)
         promises->long_ms = long_ms(cluster);
         promises->lowered_until_ms = cluster->now_ms + promises->long_ms + promises->silence_ms;
     }
-    /* A node that keeps silent on the bus in order to be replaced answers no heartbeats either. */
+    /* In these states a node stays silent on the bus on purpose, so that the others replace it. It
+     * must then not answer heartbeats either. */
     bool is_mute = cluster->save_failed || cluster->is_duplicate_id || lineage_is_mute(cluster);
     time_ms length_ms = MIN(promises->silence_ms, promises->durable_ms);
     PEERS_EACH(cluster, peer)
     {
         if (peer->lease.grant == NULL) continue;
-        /* The heartbeat thread grants no lease to a peer that counts as paused or crashed, because
-         * only a message to the event loop can end that state. */
+        /* Do not let the heartbeat thread grant leases to a peer that is marked as paused or
+         * crashed. That thread cannot clear the mark; only a message to the event loop can. */
         bool is_released = peer->lease.is_paused || peer->evidence.is_hard;
         bool is_open = may_promise(cluster, peer) && !is_released;
         bool is_for_tenure = !cluster->mode->has_classic_voters;

@@ -29,7 +29,7 @@ struct promises {
     /* The upper bound on the length of lease grants that is to be saved in nodes.conf; 0 stands for
      * the node timeout. */
     time_ms recorded_ms;
-    /* The upper bound on the length of lease grants that is known to be on disk. */
+    /* The maximum length of this node's lease grants, as last saved successfully in nodes.conf. */
     time_ms durable_ms;
     uint32_t grant_count;
 };
@@ -58,8 +58,8 @@ void promise_note(struct cluster *cluster, time_ms length_ms);
 void promise_withhold(struct cluster *cluster, struct peer *peer);
 /* Returns when the last of this voter's promises not to vote against the peer expires. */
 time_ms promise_end_ms(const struct peer *peer);
-/* Whether the peer's heartbeats say if it has an up-to-date replica, so that it can get longer
- * lease grants while it has none. */
+/* Whether the peer can get the longer leases meant for a primary without an up-to-date replica.
+ * That requires its heartbeats to report whether it has such a replica. */
 bool promise_can_be_long(const struct peer *peer);
 /* When the heartbeat thread last granted the peer a lease; 0: never. */
 time_ms promise_granted_ms(const struct peer *peer);

@@ -10,7 +10,7 @@
 /* Whether this node hears a majority of the voters. A voter does not count if it is PFAIL or FAIL,
  * or has been silent for more than `within_ms` after a PING or heartbeat. */
 bool failure_hears_majority(const struct cluster *cluster, time_ms within_ms);
-/* The peer is marked FAIL but has answered since: only the timer keeps the mark. */
+/* Whether the peer has answered since it was marked FAIL, so that the mark only has to time out. */
 bool failure_is_answered(const struct peer *peer);
 /* Whether the peer was marked FAIL recently, and has not answered since. A FAIL that this process
  * read just after being paused does not count, because it may be old. */
@@ -38,9 +38,9 @@ uint16_t failure_flags_told(const struct cluster *cluster, const struct peer *pe
 void failure_on_silence(struct cluster *cluster, struct peer *peer);
 /* Tells failure detection that the peer has answered a PING. */
 void failure_on_answer(struct cluster *cluster, struct peer *peer);
-/* Broadcasts FAIL for the peer, when other nodes should have done so by now. */
+/* Broadcasts FAIL for the peer. It is the fallback if the nodes chosen to do so have not. */
 void failure_tell(struct cluster *cluster, struct peer *peer);
-/* When this node is to broadcast the peer's failure itself, by failure_tell. */
+/* Returns when this node stops waiting for others to broadcast the peer's FAIL, and does so. */
 time_ms failure_tell_ms(const struct peer *peer);
 /* Sends FAIL to a replica whose header flags show that it has missed the failure of its primary. */
 void failure_tell_replica(struct cluster *cluster, struct peer *replica, uint16_t its_flags);

@@ -16,8 +16,8 @@ void successor_init(struct cluster *cluster)
     cluster->successor = (struct successor){ .offset = HEARTBEAT_NO_SUCCESSOR };
 }
 
-/* Samples the replication offset. The newest sample that is at least CURRENT_MS old is kept, and so
- * are all younger samples. */
+/* Samples this primary's replication offset, to know later what the offset was CURRENT_MS ago.
+ * Keeps the newest sample that is at least that old, and all younger samples. */
 static void take_sample(struct cluster *cluster)
 {
     struct successor *successor = &cluster->successor;
@@ -42,16 +42,18 @@ bool successor_review(struct cluster *cluster)
     uint64_t offset = MIN(successor->samples[0].offset, facts->offset);
     bool had_one = successor->offset != HEARTBEAT_NO_SUCCESSOR;
     bool has_one = facts->has_successor && facts->successor_offset >= offset;
-    /* Do not begin to name a successor while the voters are unreachable. That would be useless, and
-     * would end the longer lease that a primary without a successor has. */
+    /* A primary's heartbeats tell the voters whether a replica could take over. While none could,
+     * the primary has a longer lease. Do not begin to announce such a replica while the voters are
+     * unreachable: they would not hear it, and the longer lease would end. */
     if (!had_one && cluster->heartbeats.deaf_ms == cluster->now_ms) has_one = false;
-    /* A stopping primary requires its successor to have every write, because after the stop its own
-     * files may have them all. */
+    /* When this primary is shutting down, a replica may take over only if it has every write.
+     * Otherwise the failover would discard writes that may be safe in the primary's own files. */
     if (facts->is_stopping) offset = facts->offset;
     ensure(offset != HEARTBEAT_NO_SUCCESSOR);
     successor->offset = has_one ? offset : HEARTBEAT_NO_SUCCESSOR;
-    /* Send the voters a PONG when no replica can take over any more: voters of release 0.3 judge
-     * replicas by the offset in the primary's last header. */
+    /* When no replica is fit to take over any more, send the voters a PONG with this primary's
+     * current offset. Voters of release 0.3 notice that the replicas are behind only from the
+     * offset in the primary's last bus message. */
     if (had_one && !has_one) cluster->pong_to_voters = true;
     return has_one != had_one;
 }

@@ -67,8 +67,8 @@ static void add_replica(const struct cluster *cluster, const struct peer *replic
                         struct failover_facts *facts)
 {
     bool is_me = replica == cluster->me;
-    /* If the primary is silent, its replica counts only if the replica has answered recently,
-     * because both may be on the same machine. */
+    /* If the primary has gone silent, consider a replica as its successor only if that replica has
+     * answered recently. The two may be on the same machine, and have failed together. */
     bool is_fresh = cluster->now_ms - replica->answered_ms <= cluster->promises.silence_ms / 2;
     if (!is_eligible(cluster, replica) || (facts->is_silent && !is_me && !is_fresh)) return;
     uint64_t offset = is_me ? position_offset_shown(cluster) : replica->offset;
@@ -81,9 +81,10 @@ static void add_replica(const struct cluster *cluster, const struct peer *replic
     facts->is_link_open = is_open;
 }
 
-/* Returns since when the peer counts as silent: since its last answer, but at most one heartbeat
- * interval before the unanswered heartbeat. A peer whose own heartbeats arrive is not silent: only
- * the links towards it are cut, and a failover would lose its last writes. */
+/* Returns the time at which the peer's silence began. That is its last answer, but no earlier than
+ * one heartbeat interval before the heartbeat that it left unanswered. Heartbeats that arrive from
+ * the peer count like answers: they show that only the links towards it are cut, and a failover
+ * would then lose its last writes. */
 static time_ms silent_since_ms(const struct cluster *cluster, const struct peer *peer)
 {
     time_ms since_ms = peer->heartbeat.waiting_ms - cluster->promises.silence_ms / HEARTBEAT_ROUNDS;

@@ -18,7 +18,7 @@ struct failover_facts {
     /* The primary's last known replication offset. It is used if the primary's last heartbeat
      * carried no offset. */
     uint64_t known_offset;
-    /* The following fields describe the best replica that is eligible and heard. */
+    /* The next fields describe the best of the primary's reachable replicas that may take over. */
     bool has_replica, is_link_open;
     uint64_t replica_offset;
 };

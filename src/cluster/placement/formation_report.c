@@ -6,7 +6,8 @@
 #include "base/error_text.h"
 #include "cluster/placement/rules.h"
 
-/* Nodes that start together pass through many states within a second: those are not logged. */
+/* The delay before the state of a forming cluster is logged. Nodes that start together pass through
+ * many states within a second, which are not worth logging. */
 #define LOG_AFTER_MS 1000
 /* A node that has connected with the wrong secret is reported for this long. While it runs, it
  * connects again several times a second. */
@@ -115,8 +116,8 @@ static bool is_worth_naming(const struct cluster *cluster, const struct seed_pro
                             enum seed_state state)
 {
     if (seeds_state(cluster, probe) != state) return false;
-    /* Do not report a failure at a bus port that was only guessed for a seed, because the report
-     * names that seed already. */
+    /* Do not report a failed connection to a guessed bus port of a seed. The report already has an
+     * entry for that seed. */
     if (probe->is_guess && state < SEED_SILENT) return false;
     if (state != SEED_REFUSES && state != SEED_UNREACHABLE) return true;
     return !seeds_is_other_family(cluster, probe);

@@ -20,9 +20,9 @@
 #define FANOUT    5
 #define ROUND_MS  200
 #define SILENT_MS 3000
-/* ROUND_MS and SILENT_MS are added once more for every MEMBERS_PER_STEP members, so that what a
- * waiting node sends in a second has a bound. Otherwise nodes that share a machine fall behind,
- * take each other for silent, and never settle on the new cluster's members. */
+/* A larger cluster forms at a slower pace, to bound the messages that each node sends per second:
+ * ROUND_MS and SILENT_MS grow by their base value for every MEMBERS_PER_STEP members. Otherwise
+ * nodes that share a machine fall behind, time each other out, and never agree on the members. */
 #define MEMBERS_PER_STEP 16
 
 static time_ms scaled_ms(time_ms ms, uint32_t member_count)
@@ -44,8 +44,9 @@ static bool is_earlier_release(const struct peer *peer)
     return (peer->eir_capabilities & EIR_CAN_RECOVERY) == 0;
 }
 
-/* A formation message is repeated twice in the time after which the peer would take this node for
- * silent. It is also repeated on each new link, since it may have been lost with the old link. */
+/* Whether to resend this node's cluster formation message to the peer. It is resent after half of
+ * the timeout at which the peer would consider this node silent. It is also resent on each new
+ * link, since it may have been lost with the old link. */
 static bool is_repeat_due(const struct cluster *cluster, const struct peer *peer)
 {
     if (peer->outbound->number != peer->formation.told_link) return true;
@@ -160,7 +161,8 @@ static void send_round(struct cluster *cluster, bool is_change)
     struct formation *formation = &cluster->formation;
     ensure(formation->said_ms <= cluster->now_ms);
     uint32_t count = count_reached(cluster);
-    /* While a node knows few others, its formation messages are short, so it sends them often. */
+    /* The interval between formation messages grows with the number of nodes reached. With few
+     * nodes the messages are short, so they can be sent often. */
     bool is_round = is_change || cluster->now_ms - formation->said_ms >= scaled_ms(ROUND_MS, count);
     bool is_open = formation_is_open(cluster);
     const struct peer *first = find_first_member(cluster);
@@ -205,21 +207,22 @@ void formation_send_answer(struct cluster *cluster, struct peer *sender,
 {
     bool has_lists = heard->heard_count > 0 || heard->member_count > 0;
     if (!formation_is_open(cluster)) {
-        /* Answer with the list of members only if the sender's message lists nodes too. A member
-         * that has just formed a cluster still receives a message without such lists from every
-         * other member. */
+        /* Send the list of members only in answer to a message that lists nodes too. Just after the
+         * cluster has formed, every other member still sends a message without lists, and those
+         * need no such answer. */
         bool is_short = find_first_member(cluster) == NULL;
         if (heard->phase < FORMATION_FORMED && (has_lists || is_short))
             send_to_one(cluster, sender, true);
         return;
     }
-    /* A sender on a new link is answered like a new sender: while it had no link to this node, it
-     * forgot what this node had said. */
+    /* Answer a node that has reconnected as if it were new. While it had no link to this node, it
+     * discarded this node's earlier messages about forming the cluster. */
     link_number link = sender->inbound != NULL ? sender->inbound->number : 0;
     is_new |= link != sender->formation.heard_link;
     sender->formation.heard_link = link;
-    /* A sender that knows few nodes gets the lists of the nodes that this node hears, and of the
-     * proposed members. That is how a new node learns of all others from its seed. */
+    /* If the sender knows far fewer nodes than this node does, send it two lists: the nodes that
+     * this node hears from, and the proposed members of the cluster. That is how a new node learns
+     * of all others from its seed node. */
     uint32_t count = count_reached(cluster);
     bool knows_few = heard->heard_count > 0 && heard->heard_count + FANOUT < count;
     if (knows_few || is_new) send_to_one(cluster, sender, knows_few || count <= FANOUT);

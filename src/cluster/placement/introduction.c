@@ -55,8 +55,8 @@ static bool is_needed(const struct cluster *cluster, const struct peer *sender,
     ensure(ping->type == MESSAGE_PING || ping->type == MESSAGE_MEET);
     if (IS_CLASSIC(cluster) || !ping->eir.is_present) return false;
     if (!(ping->eir.capabilities & EIR_CAN_INTRODUCTION)) return false;
-    /* While forming, send the cluster's name, shape and state only to unknown nodes. Known nodes
-     * get the same facts in formation messages. */
+    /* While the cluster is forming, this node introduces itself (with the cluster's name, shape and
+     * state) only to unknown nodes. Known nodes get the same facts in formation messages. */
     if (formation_is_open(cluster)) return sender == NULL;
     if (cluster->formation.membership == MEMBERSHIP_REMOVED) return true;
     if (!introduction_shows_past(ping)) return true;
@@ -87,8 +87,8 @@ void introduction_announce(struct cluster *cluster, struct peer *peer)
     if (peer->eir_capabilities & EIR_CAN_INTRODUCTION) introduce_on(cluster, peer->outbound);
 }
 
-/* A peer says that it has found a cluster. This node PINGs it like a seed, and forms no cluster
- * until it has the answer. */
+/* Handles a peer's announcement that it has found an existing cluster. This node PINGs the peer as
+ * it would a seed, and forms no new cluster until the peer has answered. */
 static void on_announcement(struct cluster *cluster, const struct cluster_message *message)
 {
     struct peer *peer = peers_find(cluster, &message->sender);

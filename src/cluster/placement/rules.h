@@ -33,10 +33,10 @@ struct peer *spare_find_place(struct cluster *cluster);
 /* Pings the primaries whose slot imports would keep this spare from replicating `primary`, to learn
  * whether they are importing. Returns true while an answer is pending. */
 bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary);
-/* Whether an operator is or may be filling the shard of `primary` with slots. A spare must not
- * follow that primary yet. */
+/* Whether this spare node must wait before it becomes a replica of `primary`, because an operator
+ * is or may be moving slots into that primary's shard. */
 bool spare_must_wait(struct cluster *cluster, const struct peer *primary);
-/* Whether a replica may soon be marked FAIL, which would leave a vacancy. */
+/* Whether a replica may soon be marked FAIL, so that a spare could take its place. */
 bool spare_may_place_open(const struct cluster *cluster);
 
 /* --- introduction.c --- */

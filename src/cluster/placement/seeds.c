@@ -20,7 +20,7 @@
 #define SEARCH_MS 5000
 /* A seed that accepts a connection, but does not answer within this time, counts as silent. */
 #define ANSWER_MS     1000
-#define CHECK_MS      2000 /* a check of a client port is given up after so long */
+#define CHECK_MS      2000 /* the timeout for testing whether a seed's client port is open */
 #define UNRESOLVED_MS 60000
 
 static bool is_same_place(const struct address *a, const struct address *b)
@@ -78,7 +78,8 @@ static void close_overdue_checks(struct cluster *cluster)
 static void on_check_result(struct cluster *cluster, const struct cluster_event *event)
 {
     struct seeds *seeds = &cluster->formation.seeds;
-    /* A failed TLS handshake still shows that the port is open. */
+    /* The seed counts as listening unless the connection was refused or its host was unreachable.
+     * Other failures, such as a failed TLS handshake, show that the port is open. */
     bool listens = event->type == CLUSTER_LINK_UP ||
                    (event->cause != CLOSE_REFUSED && event->cause != CLOSE_UNREACHABLE);
     for (size_t i = 0; i < seeds->probe_count; i++) {
@@ -169,9 +170,10 @@ void seeds_try(struct cluster *cluster)
     }
 }
 
-/* The known node at this address, this node and pending handshakes included; else NULL. An address
- * is never assumed to be this node's own: several nodes may share a host and a port at different
- * loopback addresses. A node that probes itself notices that by the id. */
+/* Returns the known node at this address, which may be this node or one still in its handshake;
+ * else NULL. A loopback address with this node's port is not assumed to be this node, since nodes
+ * on one host may use the same port at different loopback addresses. If this node then probes
+ * itself, it recognizes its own node id. */
 static const struct peer *peer_at(const struct cluster *cluster, const struct address *address)
 {
     ensure(address->ip[0] != 0);
@@ -223,8 +225,8 @@ static bool drop_old_probes(struct seeds *seeds, const struct cluster_event *eve
     return has_address;
 }
 
-/* Records the result of a seed's DNS look-up. A failure is recorded even if the seed has known
- * addresses, since its node may have moved. */
+/* Records the result of a seed's DNS look-up. A failure is recorded even if earlier look-ups gave
+ * addresses, because the seed may have moved to another address since. */
 static void record_outcome(struct cluster *cluster, const struct cluster_event *event)
 {
     ensure(!event->has_failed || event->address_count == 0);
@@ -261,9 +263,10 @@ static void try_address(struct cluster *cluster, size_t seed_index, const struct
     seeds_probe(cluster, address);
 }
 
-/* Whether a seed may have the same bus port as this node. A seed with this node's client port is
- * this node, or is probably configured like it. At a seed with another client port, this node's bus
- * port could belong to any other node of that host. */
+/* Whether to try this node's own non-default bus port at a seed whose bus port is not given. That
+ * is done only if the seed has this node's client port, and so is this node or is probably
+ * configured like it. At any other seed, that bus port could belong to a different node on the same
+ * host. */
 static bool may_share_bus_port(const struct cluster *cluster, const struct cluster_seed *seed)
 {
     const struct address *mine = &cluster->options.announced;
@@ -310,8 +313,9 @@ static void probe_refused(struct cluster *cluster, struct seed_probe *probe, enu
     } else if (cause == CLOSE_BY_PEER || cause == CLOSE_RESET) {
         probe_accepted(cluster, probe); /* the port is open; the TLS handshake was rejected */
     } else if (probe->state != SEED_SILENT && probe->state != SEED_OTHER_SECRET) {
-        /* A seed in the state SEED_SILENT is not marked unreachable: only a refused connection
-         * proves that its process is gone. */
+        /* Mark the seed as unreachable, unless it has accepted a connection before (as in
+         * SEED_SILENT). Its process may then still run: only a refused connection proves that it is
+         * gone. */
         probe->state = SEED_UNREACHABLE;
     }
     /* Check whether the seed's client port is open, unless that was tried before. Later checks come
@@ -350,8 +354,8 @@ void seeds_on_link_event(struct cluster *cluster, const struct cluster_event *ev
     }
 }
 
-/* Whether this node, or a peer that a new node would meet through it, has committed itself to the
- * members of the cluster that is forming. */
+/* Whether the list of members of the forming cluster is already fixed (FORMATION_LOCKED), on this
+ * node or on a peer that a new node would meet through it. */
 static bool is_set_locked(const struct formation *formation)
 {
     const struct agreement *agreement = &formation->agreement;
@@ -374,8 +378,9 @@ static enum seed_state judge_stranger(const struct cluster *cluster, const struc
         return SEED_OTHER_NAME;
     if (!placeholder->is_own_idea) return SEED_ANSWERED;
     if (said->flags & INTRODUCTION_REMOVED) return SEED_REMOVED;
-    /* A cluster member must not MEET a seed whose cluster id differs from its own. A cluster that
-     * was built by hand has no id, and its spares would otherwise adopt the other cluster's id. */
+    /* A cluster member must not MEET a seed with a different cluster id. That holds even if its own
+     * cluster was built by hand and has no id: its spare nodes would adopt the other cluster's
+     * id. */
     bool is_member = !is_open && cluster->slots_assigned > 0;
     if (is_member && message->eir.is_present && message->eir.cluster_id != cluster->cluster_id &&
         introduction_shows_past(message))
@@ -450,9 +455,10 @@ bool seeds_is_other_family(const struct cluster *cluster, const struct seed_prob
     return other_family_reaches(cluster, probe, SEED_SILENT);
 }
 
-/* Whether a node with a cluster-member-name must wait for a seed before it forms a cluster. Such
- * nodes restart without their files. Enough of them would form a second cluster while the member
- * that has the data is down or cut off for a moment. */
+/* Whether this node must not form a cluster yet, because it has a cluster-member-name and a seed
+ * has not answered. Nodes with such a name may restart without their files, and then look new.
+ * Several of them could form a second cluster while the member that has the data is briefly down or
+ * cut off. */
 bool seeds_hold_named_node(const struct cluster *cluster)
 {
     const struct seeds *seeds = &cluster->formation.seeds;
@@ -466,10 +472,10 @@ bool seeds_hold_named_node(const struct cluster *cluster)
     return false;
 }
 
-/* A seed that is not started yet often has no DNS name. But if no seed resolves, a stale DNS cache
- * may hide a running cluster. This node allows for that only for UNRESOLVED_MS, since a name may be
- * published only once its node is ready. With cluster-member-name there is no time limit, because
- * the data may be in memory alone. */
+/* A seed without a DNS name has usually just not started. But if no seed resolves, a stale DNS
+ * cache may be hiding a running cluster. This node suspects that only for UNRESOLVED_MS, since DNS
+ * may publish a name only once its node is ready. With cluster-member-name the suspicion has no
+ * time limit, because the hidden cluster may have its data only in memory. */
 time_ms seeds_unheard_ms(const struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;

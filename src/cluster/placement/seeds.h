@@ -38,10 +38,10 @@ struct seed_probe {
      * cluster secret. */
     const char *unproved;
     time_ms created_ms;
-    time_ms accepted_ms; /* when the seed first accepted a connection since its last answer, or 0 */
+    time_ms accepted_ms; /* time of the first connect to the seed after its last answer; 0: none */
     bool is_guess;       /* the probe tries this node's own bus port at the seed, not the default */
-    /* The seed's client port is checked while its bus port accepts no connection. */
-    link_number check_link; /* the link that last checked the client port; it may have ended */
+    /* If the seed's bus port accepts no connection, this node probes its client port as well. */
+    link_number check_link; /* the last link that probed the seed's client port; may be closed */
     bool is_checked;        /* a check of the seed's client port has had a result */
     time_ms listens_ms;     /* since when the seed's client port accepts connections, or 0 */
 };
@@ -83,7 +83,7 @@ bool seeds_on_answer(struct cluster *cluster, const struct peer *peer,
 /* Returns the state of the attempt to contact one address of a seed. Unlike `probe->state`, the
  * result takes into account whether the answer is overdue. */
 enum seed_state seeds_state(const struct cluster *cluster, const struct seed_probe *probe);
-/* Whether the seed whose address `probe` tries has answered over the other IP version. */
+/* Whether `probe`'s seed has answered over IPv6 while `probe` tries IPv4, or vice versa. */
 bool seeds_is_other_family(const struct cluster *cluster, const struct seed_probe *probe);
 /* Whether this node has a cluster-member-name, and an address of a seed has not answered. */
 bool seeds_hold_named_node(const struct cluster *cluster);

@@ -1,8 +1,9 @@
-/* Spares: which primary a member without slots or a primary should replicate. formation.c decides
- * when to look.
+/* Chooses a primary for a spare to replicate. A spare is a member that has no slots and is not a
+ * replica. formation.c decides when to choose.
  *
- * There is no coordinator. Each spare picks its vacancy by sorted ids, so that several do not pick
- * one primary. That works only if each knows the roles of all running nodes. */
+ * There is no coordinator. Each spare matches spares to primaries that lack replicas in the order
+ * of node ids, so that they do not all pick the same primary. That works only if each knows the
+ * roles of all running nodes. */
 #include "cluster/placement/rules.h"
 
 /* How long a spare keeps pinging Valkey nodes to learn of all replicas. Each answer gossips about
@@ -12,10 +13,10 @@
 /* Spares take turns to pick a primary, in the order of their own ids. A spare that has not picked
  * for this long is skipped: it may be an empty primary that was added by hand. */
 #define TURN_MS 5000
-/* A shard counts as being filled for this long after it gained a slot. The pause between two moves
- * of a resharding tool is far shorter. */
+/* For this long after a shard has gained a slot, assume that a resharding tool is still moving
+ * slots to it. Such a tool pauses far less between two moves. */
 #define FILLING_MS 10000
-/* A peer's answer that is older than this says too little about its slot imports. */
+/* How long a peer's last answer is trusted to show whether the peer is importing slots. */
 #define RECENT_MS 1500
 
 static bool is_spare(const struct cluster *cluster, const struct peer *peer)
@@ -47,8 +48,8 @@ bool spare_ask_round(struct cluster *cluster)
 {
     const struct formation *formation = &cluster->formation;
     ensure(cluster->shown.is_formation_done);
-    /* Asking peers for their roles ends after a node timeout. Otherwise the replica of a primary
-     * that all others have forgotten would be asked for ever. */
+    /* A spare asks peers whose role it does not know for at most a node timeout. Some roles never
+     * become known, such as that of a replica whose primary all other nodes have forgotten. */
     time_ms waited_ms = cluster->now_ms - MAX(formation->started_ms, formation->joined_ms);
     if (waited_ms >= cluster->options.node_timeout_ms) return false;
     bool has_asked = false;
@@ -81,8 +82,9 @@ static unsigned missing_replicas(const struct cluster *cluster, const struct pee
     if (!peer_has_slots(primary) || !peer_is_healthy(primary)) return 0;
     PEERS_EACH(cluster, peer)
     {
-        /* A replica without an address counts as gone even if only the metadata name it. Gossip
-         * leaves out such a node, so a new spare would never hear of its FAIL. */
+        /* Do not count a replica without an address if it is suspected, or is known only from the
+         * metadata and has never answered. Waiting for its FAIL would not work: gossip omits nodes
+         * without an address, so a new spare would never hear of it. */
         bool is_only_named = peer->is_member && peer->answered_ms == 0;
         bool is_gone = (peer->flags & NODE_NOADDR) && (peer_is_suspect(peer) || is_only_named);
         if (peer->primary == primary && !peer_is_failed(peer) && !is_gone) has++;
@@ -135,8 +137,8 @@ struct peer *spare_find_place(struct cluster *cluster)
     }
     PEERS_EACH(cluster, peer)
     {
-        /* Restart the timer after which a spare that has picked no primary is skipped: while a
-         * shard is being filled with slots, the other spares wait too. */
+        /* Spares pick their primaries in turn, and one that takes too long loses its turn. While a
+         * new shard is receiving slots, all spares wait on purpose, so restart that timer. */
         if (is_filling(cluster, peer)) formation->place_open_ms = 0;
     }
     if (formation->place_open_ms == 0) formation->place_open_ms = cluster->now_ms;
@@ -145,8 +147,9 @@ struct peer *spare_find_place(struct cluster *cluster)
     return find_place(cluster, place - (unsigned)MIN(skipped, (time_ms)place));
 }
 
-/* Notes when each primary last received slots by a migration. A node must have been a primary at
- * the previous call too, because a promoted replica also gains slots. */
+/* Notes when each primary last received slots by a migration, as shown by a rise in its slot count.
+ * Nodes that were not primaries at the previous call are skipped, because a promotion also raises
+ * the count. */
 void spare_watch_slots(struct cluster *cluster)
 {
     ensure(spare_is_me(cluster));
@@ -160,10 +163,10 @@ void spare_watch_slots(struct cluster *cluster)
     }
 }
 
-/* Whether this spare must wait to become a replica of `primary` while `peer` receives slots. A tool
- * that gives slots to empty primaries lists them all before its first move, this node among them,
- * and fails if one turns into a replica. So a shard that never had a replica waits while slots move
- * anywhere. A shard that has lost a replica waits only while it receives slots itself. */
+/* Whether slot imports at `peer` delay this spare (an empty primary) from becoming a replica of
+ * `primary`. A resharding tool may already have chosen this node as a later target, and would fail
+ * if it became a replica. So if `primary` never had a replica, imports at any primary cause the
+ * delay. If `primary` has lost a replica, only its own imports do. */
 static bool concerns(const struct peer *primary, const struct peer *peer)
 {
     if (peer == primary) return true;
@@ -171,8 +174,9 @@ static bool concerns(const struct peer *primary, const struct peer *peer)
     return !had_replica && peer_is_primary(peer);
 }
 
-/* Pings the relevant primaries that have not answered lately, because a node says that it imports
- * slots only when it is asked (introduction.c). Returns whether an answer is awaited. */
+/* Lets a spare find out which primaries are importing slots. A node tells that only when asked
+ * (introduction.c), so this pings those that have not answered lately. Returns whether an answer is
+ * awaited. */
 bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary)
 {
     bool has_asked = false;

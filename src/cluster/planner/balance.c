@@ -9,7 +9,8 @@
 #define STOP_PERCENT  3
 /* A memory imbalance between shards below this many bytes is ignored as noise. */
 #define EXCESS_MIN ((uint64_t)256 << 10)
-/* Empty slots between two moving slots up to this far apart move too, to keep the range whole. */
+/* When two slots chosen for a move are at most this far apart, the empty slots between them move
+ * too, so that slot ranges do not fragment. */
 #define GAP_MAX       16
 #define HOT_PER_S_MIN 100 /* a slot with fewer requests per second is never called hot */
 
@@ -34,7 +35,8 @@ static bool sum_up(const struct census *census, struct totals *totals)
     return totals->shards > 1;
 }
 
-/* A slot that alone exceeds a shard's share overloads whichever shard has it. */
+/* Finds the slots that each hold more data than an average shard. Moving such a slot would not
+ * help, because it overloads whichever shard has it. */
 void balance_find_hot_slots(struct census *census)
 {
     struct totals totals;
@@ -65,8 +67,9 @@ static bool may_move(const struct census *census, const struct census_shard *sha
            !slot_set_has(&census->plan->hot, slot);
 }
 
-/* Chooses slots of up to `wanted` bytes in all. If each slot is larger than that, it chooses the
- * smallest, provided that it is below `most`. */
+/* Chooses slots to move away from `source`, with at most `wanted` bytes of data in total. If every
+ * slot is larger than that, chooses the smallest one, provided that it has fewer than `most`
+ * bytes. */
 static uint64_t choose_slots(const struct census *census, const struct census_shard *source,
                              uint64_t wanted, uint64_t most, struct slot_set *slots)
 {
@@ -113,8 +116,9 @@ static bool move_from_largest(struct census *census, uint64_t mean, uint64_t thr
         uint64_t room = shard_room(target), gap = source->bytes - target->bytes;
         uint64_t wanted = MIN(MIN(source->bytes - mean, mean - target->bytes), MOVE_BYTES_MAX);
         bytes = choose_slots(census, source, MIN(wanted, room), MIN(gap - gap / 4, room), &slots);
-        /* Tiny moves are skipped. In a shard that one huge slot overloads, every other slot would
-         * otherwise be moved as soon as it gets a key, for no gain. */
+        /* Skip a slot move that would transfer very few bytes. Otherwise a shard that is overloaded
+         * by one huge slot would give away each of its remaining slots as soon as that slot gets a
+         * key, without improving the balance. */
         if (bytes < MIN(MIN(wanted, room) / 8, source->bytes / 100)) bytes = 0;
     }
     if (bytes == 0) {

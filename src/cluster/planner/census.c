@@ -128,7 +128,8 @@ static void count_member(struct census *census, struct census_member *member)
     member->next = shard->members;
     shard->members = member;
     shard->kept += member->is_kept;
-    /* A replica counts as synced only once it is in the in-sync set, unless that set is full. */
+    /* If the shard has an in-sync set with room left, the planner counts a replica as having the
+     * data only once it has joined that set. */
     bool is_outside = shard->entry->has_in_sync_set && member->entry->in_sync_incarnation == 0 &&
                       in_sync_set_count(census->input->metadata, shard->entry) < IN_SYNC_MAX;
     bool is_synced = facts->is_synced && !is_outside;
@@ -166,8 +167,9 @@ static void count_zones(struct census *census)
     }
 }
 
-/* A node with keys is no spare, even without slots: an operator's import has begun in its shard, or
- * was left unfinished. */
+/* Lists the spares: running members of shards without slots, which the planner may use elsewhere. A
+ * shard that has keys is left out, because an operator's slot import has begun there, or was left
+ * unfinished. */
 static void find_spares(struct census *census)
 {
     census->spares = memory_alloc((census->member_count + 1) * sizeof(struct census_member *));

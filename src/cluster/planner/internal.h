@@ -42,8 +42,8 @@ struct census_shard {
     bool is_busy;
     bool has_keys;
     bool has_loads; /* the memory use of all running members is known */
-    /* A member that is down, or not synced. Until it is up and synced, the planner takes neither a
-     * node with data nor a slot away from its shard. */
+    /* A member of this shard that is down, or has not synced with its primary. Until it has
+     * recovered, the planner takes no slot and no node with data away from the shard. */
     const struct census_member *awaited;
     /* A step of this plan touches the shard, or the shard is reserved for a step that will soon be
      * possible. */
@@ -62,11 +62,11 @@ struct census {
     /* A primary with slots, whose cluster-pinned-databases a new shard must have; or NULL. */
     const struct census_member *reference;
     unsigned size;  /* the wanted number of nodes in each shard */
-    unsigned least; /* members that a shard needs for a failover and for synchronous writes */
+    unsigned least; /* the fewest nodes per shard that allow a failover and synchronous writes */
     bool has_marks;
     bool is_any_busy;
     bool is_changing; /* a change of the cluster is under way, and will end by itself */
-    long work_left;   /* the remaining work budget of searches that may exceed linear time */
+    long work_left;   /* how much more work the planner may spend on its superlinear searches */
 };
 
 #define SHARDS_EACH(census, shard)                                                                 \
@@ -107,8 +107,8 @@ static inline bool member_is_primary(const struct census_member *member)
     return node_id_equal(&member->entry->identity.node, &member->shard->entry->primary.node);
 }
 
-/* Keys may not pass between two members whose pinned databases differ. Returns false if `other` is
- * NULL. */
+/* Whether two members have different pinned databases, in which case no keys may move between them.
+ * Returns false if `other` is NULL. */
 static inline bool pinned_databases_differ(const struct census_member *member,
                                            const struct census_member *other)
 {
@@ -124,10 +124,10 @@ const struct census_member *shard_find_differing(const struct census_shard *shar
                                                  const struct census_member *other);
 /* Orders members by name, with numbers in their order ("a-9" before "a-10"); then by id. */
 int member_compare(const struct census_member *a, const struct census_member *b);
-/* Returns the cost of having `member` in `shard`. It costs most if the member should be a spare,
- * because enough members for the shape have names that sort before its own. Each shard member in
- * the same zone adds a smaller cost, and each on the same host a still smaller one. Lost and
- * draining members do not count, nor does `without` (may be NULL). */
+/* Returns the planner's penalty for placing `member` in `shard`. Members fill the shards in name
+ * order, so the largest penalty is for one that is left over and should be a spare. Each shard
+ * member in the same zone adds a smaller penalty, and each on the same host a still smaller one.
+ * Lost and draining members do not count, nor does `without` (may be NULL). */
 int64_t member_cost(struct census *census, const struct census_member *member,
                     const struct census_shard *shard, const struct census_member *without);
 
@@ -154,7 +154,7 @@ void plan_await_pinned_databases(struct census *census, const struct census_memb
                                  const struct census_member *other);
 
 /* --- replicas.c --- */
-/* Whether the member could hold the shard's data. False while that is not known. */
+/* Whether the member has the memory and pinned databases for the shard's data; false if unknown. */
 bool replica_fits(struct census *census, const struct census_member *member,
                   const struct census_shard *shard);
 /* Whether a planned failover to this replica is allowed. Does not check that the replica has enough

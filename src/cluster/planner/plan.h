@@ -58,8 +58,8 @@ struct plan_step {
     enum step_reason reason;
     struct node_id node, target;
     struct slot_set slots;
-    uint64_t bytes; /* the size of the data in `slots`, or of the data that a new replica copies */
-    bool is_last_slot;    /* the step moves the last slot of a shard that is being removed */
+    uint64_t bytes;    /* the data that the step transfers: those of `slots`, or of a full sync */
+    bool is_last_slot; /* the step moves the last slot of a shard that is being removed */
     bool is_hypothetical; /* the step is shown but not run, because cluster-rebalance is off */
 };
 

@@ -66,7 +66,8 @@ static void review_shard(struct census *census, const struct census_shard *shard
     const struct census_member *awaited = shard->awaited;
     bool is_syncing = awaited != NULL && member_is_up(awaited) && shard->primary != NULL;
     if (is_syncing && pinned_databases_differ(awaited, shard->primary)) {
-        /* Report that the replica's pinned databases differ, because its sync may fail. */
+        /* The syncing replica and its primary differ in cluster-pinned-databases, which may make
+         * the sync fail. Report that as the reason why the plan waits. */
         plan_await_pinned_databases(census, awaited, shard->primary);
         return;
     }
@@ -110,8 +111,9 @@ static void list_draining(struct census *census)
     }
 }
 
-/* Whether spares are a majority of the voters. The leader corrects that at once, and until then the
- * spares must not be switched off. */
+/* Whether most voters are spares, which are nodes of shards without slots. Switching the spares off
+ * would then cost the quorum, so that must wait until the leader has chosen other voters, which it
+ * does at once. */
 static bool do_spares_outvote(const struct census *census)
 {
     int lead = 0;
@@ -139,9 +141,9 @@ static bool is_reached(const struct census *census)
     return !census->has_marks && census->plan->shards == census->plan->wanted.shards;
 }
 
-/* Reports the plan as waiting if every busy member has a migrating or importing slot. An
- * interrupted tool leaves a slot in that state, and steps that wait for such a member will not
- * proceed without help. */
+/* Reports the plan as waiting, not progressing, if all busy members have a slot in the MIGRATING or
+ * IMPORTING state. An interrupted resharding tool leaves slots in that state, and the plan's steps
+ * for such a member are stuck until an operator intervenes. */
 static void review_open_slots(struct census *census)
 {
     const struct census_member *open = NULL;
@@ -164,8 +166,8 @@ static void conclude(struct census *census)
     census->is_changing |= plan->is_declared && plan->shards > 0 && plan->degraded_shards == 0 &&
                            do_spares_outvote(census);
     census->is_changing |= plan->is_declared && is_any_saving(census);
-    /* A shard stays marked as being added or removed while any node is busy, for example moving
-     * slots. Until then the shape counts as changing. */
+    /* Report the cluster as still changing if a shard is marked as being added or removed, and a
+     * node is busy, for example moving slots. Such a mark is cleared only when no node is busy. */
     census->is_changing |= census->has_marks && census->is_any_busy && plan->reason[0] == 0;
     if (plan->is_declared && !has_steps && !census->is_changing && plan->reason[0] == 0 &&
         !is_reached(census))

@@ -26,13 +26,13 @@ struct planner_member {
     bool is_synced; /* a replica that has its primary's data, and follows its stream */
     /* The member is moving slots or failing over, or has yet to report that it is not. */
     bool is_busy;
-    bool has_open_slot; /* the member is busy until an operator ends a CLUSTER SETSLOT */
-    /* The member is saving imported slots; that delays the planner's state "ok", but none of its
-     * steps. */
+    bool has_open_slot; /* has a MIGRATING or IMPORTING slot, which an operator must close */
+    /* The member is still saving the keys of imported slots to disk. The planner goes on with its
+     * steps meanwhile, but does not report the state "ok". */
     bool saves_imports;
     bool has_keys;
     bool refuses_failover; /* the member has cluster-replica-no-failover set */
-    bool has_disk_alarm;   /* the member's disk fails, so it would not stay a primary */
+    bool has_disk_alarm;   /* the member's disk is failing; as a primary it would step down */
     bool has_load;         /* `load` is current, and for a primary so are the sizes of its slots */
     uint32_t pinned;       /* a hash of the member's cluster-pinned-databases; 0: it pins none */
     struct member_load load;

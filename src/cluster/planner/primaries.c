@@ -100,9 +100,10 @@ static const struct census_member *visit(struct primary_search *search, const st
     return best;
 }
 
-/* Finds a replica whose promotion spreads the primaries more evenly. The search is breadth-first,
- * and starts from the hosts with most primaries. A host that a failed search has reached leads only
- * to hosts that are too full for every later search, so no host is visited twice. */
+/* Finds a replica whose promotion spreads the primaries more evenly over the hosts. A breadth-first
+ * search goes from a host to the hosts of its primaries' replicas, looking for one with few
+ * primaries. It starts at the fullest hosts, and is repeated from less full ones. Each repeat needs
+ * an even emptier host, so the hosts already visited are skipped. */
 static const struct census_member *find_successor(struct primary_search *search)
 {
     unsigned gap = TEST_HOOK(search->census->input->primaries_swing) ? 1 : 2;

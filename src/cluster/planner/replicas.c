@@ -7,8 +7,9 @@
 
 /* --- adding --- */
 
-/* Whether the member can hold the shard's data as a replica. A cache is always at its maxmemory, so
- * its data count as fitting on any node whose maxmemory is no lower. */
+/* Whether the member can hold the shard's data as a replica. A primary that is used as a cache
+ * always fills its maxmemory. Its data count as fitting on any node whose maxmemory is at least the
+ * primary's. */
 bool replica_fits(struct census *census, const struct census_member *member,
                   const struct census_shard *shard)
 {
@@ -44,8 +45,8 @@ void replica_add(struct census *census, const struct census_member *member,
     step_add(census, STEP_ADD_REPLICA, reason, member, shard->primary);
 }
 
-/* Whether `member` should be chosen before `other`. The zone with the most spares comes first,
- * which leaves a choice of zones for the next shard. */
+/* Whether the planner should pick `member` rather than `other` for a shard. It picks from the zone
+ * with the most spare nodes, so that spares of several zones remain for the next shard. */
 bool member_is_preferred(const struct census_member *member, const struct census_member *other)
 {
     if (member->zone_spares != other->zone_spares) return member->zone_spares > other->zone_spares;
@@ -100,9 +101,9 @@ static void consider(struct census *census, struct replica_choice *choice,
         choice->has_misfit = true;
 }
 
-/* Looks for a replica for `shard` in donor shards, which have more than `least` members. A donor
- * would give up its worst-placed member anyway. So choosing a better-placed member is charged the
- * difference between their placement costs in the donor. */
+/* Looks for a replica that `shard` can take from a donor: a shard with more than `least` members. A
+ * donor should give up its worst-placed member. So a better-placed candidate gets a penalty: the
+ * difference between the two members' placement costs in the donor. */
 static void consider_replicas(struct census *census, struct replica_choice *choice,
                               const struct census_shard *shard, unsigned least)
 {
@@ -138,7 +139,9 @@ static bool add_replica(struct census *census, struct census_shard *shard)
         has_busy_spare |= spare->shard->is_busy;
     }
     consider_replicas(census, &choice, shard, census->size);
-    /* As in Valkey's replica migration, no shard keeps two replicas while another has none. */
+    /* If no node was found for a shard that is short of replicas, take one from a shard that has
+     * more than the minimum. As in Valkey, no shard should keep two replicas while another has
+     * none. */
     if (choice.member == NULL && !has_busy_spare && shard->kept < MAX(census->least, 2u) &&
         shard->slots > 0)
         consider_replicas(census, &choice, shard, MAX(census->least, 2u));
@@ -269,8 +272,8 @@ void replicas_remove(struct census *census)
     {
         if (steps_are_full(census)) return;
         if (!shard_stays(shard) || !shard_is_settled(shard)) continue;
-        /* A shard without slots is skipped, and keeps its replicas, if its primary is being drained
-         * (prepared for removal from the cluster). */
+        /* Remove no replica from a shard that has no slots and whose primary is being prepared for
+         * removal from the cluster. */
         if (shard->slots == 0 && shard->primary->entry->is_draining) continue;
         if (drain(census, shard) || shard->kept <= census->size) continue;
         int64_t cost;

@@ -175,9 +175,9 @@ static bool is_given_up(const struct census *census, const struct census_shard *
            (shard->primary != NULL && shard->kept < census->least);
 }
 
-/* Slots move only while some shard is marked as filling or leaving. An emptied shard must lose its
- * mark to free its nodes, so another shard is marked first. Returns false if no other shard has a
- * mark yet. */
+/* The planner moves slots only while some shard is marked as filling or leaving. An emptied shard
+ * must lose its mark to free its nodes, which could stop the remaining moves. So this function
+ * first gets another shard marked. Returns false if no other shard has a mark yet. */
 static bool pass_mark_on(struct census *census)
 {
     enum step_reason reason = REASON_GROW;

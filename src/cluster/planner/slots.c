@@ -63,8 +63,9 @@ static unsigned lack_of(const struct census_shard *shard)
 
 /* --- one move --- */
 
-/* A shard gets slots only when it has enough replicas to survive its primary. Slots of a leaving
- * shard are exempt, because the missing replica may be a node that only this move sets free. */
+/* Whether `shard` may receive slots from `source`. It must have enough replicas to survive the
+ * failure of its primary. That is waived if `source` is being removed, because the missing replica
+ * may have to come from `source`, whose nodes are free only after the move. */
 static bool can_take(const struct census *census, const struct census_shard *shard,
                      const struct census_shard *source)
 {
@@ -73,11 +74,12 @@ static bool can_take(const struct census *census, const struct census_shard *sha
            (shard->copies >= census->least || source->entry->mark == MARK_LEAVING);
 }
 
-/* Slots are chosen from the highest down, so that ranges stay whole. Returns false if no slot fits
- * in the target.
+/* Plans a move of up to `count` slots. They are chosen from the highest down, so that ranges stay
+ * whole. Returns false if no slot fits in the target.
  *
- * A shard's last slot goes alone. node-redis drops its connection to a node that has left CLUSTER
- * SLOTS, and fails the requests on it, so clients must learn of the other slots before that. */
+ * A shard's last slot gets a separate move, so that clients learn the new owners of its other slots
+ * while the shard is still in CLUSTER SLOTS. Once a node has left that list, node-redis drops the
+ * connection to it, and fails the requests on it. */
 static bool move(struct census *census, struct census_shard *source, struct census_shard *target,
                  unsigned count)
 {
@@ -109,7 +111,8 @@ static bool move(struct census *census, struct census_shard *source, struct cens
 /* --- all moves --- */
 
 struct round {
-    /* Slots may move between any shards. If false, shards that stay give slots only to new ones. */
+    /* Whether to even out the slots among all shards. If false, a shard that is not being removed
+     * gives slots only to newly added shards. */
     bool evens_all;
     const struct census_shard *full; /* a shard with too little memory for more slots */
     /* A shard that cannot move slots for a reason that this plan does not fix, such as a missing
@@ -151,7 +154,8 @@ static bool is_ready(struct census *census, struct round *round, const struct ce
     return false;
 }
 
-/* If all shards below their quota are full, a leaving shard's slots go wherever there is room. */
+/* Plans slot moves from `source` to shards that have fewer slots than they should. If all of those
+ * are full and `source` is being removed, its slots go to any remaining shard with room. */
 static void give(struct census *census, struct round *round, struct census_shard *source)
 {
     bool are_all_full = true;
@@ -232,9 +236,9 @@ static unsigned count_moves(const struct census *census, const struct round *rou
     return MAX(leaving, MIN(leaving + excess, lack));
 }
 
-/* Whether every shard has at least 7/8 of its share of the slots. That must do, because slot moves
- * leave a tenth of the target's memory limit free. So in a large cache, whose shards are all at
- * their limits, a new shard can never get its whole share. */
+/* Whether every shard has at least 7/8 of the slots that it should have, which is accepted as
+ * enough. Slot moves fill a target to only 90% of its memory limit. So in a large cache, whose
+ * shards are all at their limits, a new shard can never get its whole share. */
 static bool are_nearly_full(const struct census *census)
 {
     SHARDS_EACH(census, shard) if (lack_of(shard) > shard->quota / 8) return false;

@@ -35,7 +35,7 @@ struct cluster_options {
     int replica_validity_factor;
     int migration_barrier;
     bool allow_replica_migration;
-    bool requires_secret; /* the cluster secret is required; the core only saves this fact */
+    bool requires_secret; /* peers must prove the cluster secret; also saved in nodes.conf */
     bool require_full_coverage;
     bool replica_no_failover;
     bool no_failover_if_empty;
@@ -91,7 +91,7 @@ struct cluster_options {
     size_t seed_count;
 };
 
-/* The test hooks of a struct cluster. Both are constant false in the product. */
+/* Test-only switches: act as a Valkey node; enable a deliberate bug. False in release builds. */
 #define IS_CLASSIC(cluster)      TEST_HOOK((cluster)->options.is_classic)
 #define IS_PLANTED(cluster, bug) TEST_HOOK((cluster)->options.plant == (bug))
 
@@ -122,8 +122,8 @@ struct cluster_facts {
     bool saves_imports;
     /* CLUSTER MIGRATESLOTS is moving slots away from this primary, or is about to. */
     bool exports_slots;
-    /* Without an AOF, nonzero if there was a write since the last snapshot. The number is different
-     * for each snapshot. */
+    /* On a node without an AOF: 0 if the last snapshot has all writes, or else a nonzero number
+     * that identifies that snapshot. */
     uint64_t unsaved_since;
     bool has_keys;   /* this node has at least one key, in any database */
     bool link_is_up; /* on a replica: the replication link to the primary is up */
@@ -138,23 +138,23 @@ struct cluster_facts {
     bool has_data_files; /* at startup, the node has found keys, or data files of an earlier run */
     bool lacks_aof;      /* the node read no AOF with data when it started */
     bool has_torn_aof;   /* at startup, the AOF's end was incomplete and was cut off */
-    uint64_t aof_offset; /* a restart would load at least this much of the AOF; 0: unknown */
+    uint64_t aof_offset; /* the AOF would load to at least this replication offset; 0: unknown */
     bool brings_data;    /* at startup: a newly formed cluster is to begin with this node's data */
-    bool is_loading;  /* at startup: data are loading, so the facts about them are not valid yet */
-    bool is_stopping; /* SIGTERM was received */
+    bool is_loading;     /* still loading at startup: the fields about the data are not valid yet */
+    bool is_stopping;    /* SIGTERM was received */
     /* As a primary this node would take no writes: its AOF cannot be written or has no base yet, or
      * a snapshot has failed. */
     bool cannot_persist;
     /* Incremented every 10 s while a disk problem keeps the node from taking writes; otherwise
      * 0. */
     unsigned disk_alarms;
-    bool is_in_script; /* a script is half done: the offset is not final, even if paused */
+    bool is_in_script; /* a script is running, so the replication offset may grow despite a pause */
     /* A MIGRATE is running or replies are withheld, so this node's replication offset is not
      * final. */
     bool has_unfinished_writes;
     bool is_in_migrate; /* MIGRATE has sent keys, and has not deleted them yet */
-    /* A replica shall take over at this node's current replication offset, to undo a half-done
-     * script. */
+    /* This primary wants a replica to take over at the current replication offset, which discards
+     * the unreplicated writes of an unfinished script. */
     bool wants_successor;
     /* This node has allowed another node to take slots; they may be taken already. */
     bool gives_slots;

@@ -134,8 +134,9 @@ struct cluster_message *lease_grant_answer(struct lease_grant *grant,
         atomic_store(&grant->successor_offset, asked->successor_offset);
         atomic_store(&grant->present_offset, asked->present_offset);
     }
-    /* Grant a lease only if the heartbeat names the expected tenure, because the answer does not
-     * say which tenure it is for. */
+    /* Grant a lease only if the heartbeat names the tenure (period as primary) that this voter
+     * expects. The answer names no tenure, so the sender would take any grant as valid for its
+     * own. */
     uint64_t token = asked->is_for_tenure ? asked->tenure_token : 0;
     time_ms length_ms = atomic_load(&grant->tenure_token) == token ? promise(grant, now_ms) : 0;
     if (atomic_load(&grant->tenure_token) != token) length_ms = 0;

@@ -17,8 +17,8 @@ struct lease_grant;
 /* --- the core's side --- */
 
 struct lease_grant *lease_grant_create(void);
-/* Sets the length of future lease grants (0: none). After `due_ms`, answers to heartbeats report
- * the event loop as busy. If `due_ms` is 0, no heartbeat is answered. */
+/* Tells the thread that answers heartbeats how long a lease to grant (0: none). After the time
+ * `due_ms`, it reports the event loop as busy. If `due_ms` is 0, it does not answer at all. */
 void lease_grant_instruct(struct lease_grant *grant, time_ms promise_ms, time_ms due_ms);
 time_ms lease_grant_promised_until_ms(const struct lease_grant *grant);
 /* From now on leases are granted only to heartbeats that name the tenure with this token
@@ -28,13 +28,13 @@ void lease_grant_set_tenure(struct lease_grant *grant, uint64_t token);
 /* From now on, with each lease grant this voter also promises not to vote against the primary for
  * `long_ms`. That longer promise ends when the primary names a successor (promise.c). */
 void lease_grant_set_long_promise(struct lease_grant *grant, time_ms long_ms);
-/* When a heartbeat was last answered with a promise (0: never), and the offsets that it carried. */
+/* Returns when a heartbeat last got a lease (0: never). `named` gets that heartbeat's offsets. */
 time_ms lease_grant_granted_ms(const struct lease_grant *grant, struct heartbeat_offsets *named);
-/* The sender's time in the newest heartbeat; 0: there was none. */
+/* Returns when the primary sent its newest heartbeat, by the primary's clock; 0: none came. */
 time_ms lease_grant_asked_ms(const struct lease_grant *grant);
-/* Stops granting leases to this primary until the next lease_grant_instruct. Returns when the
- * grants already given end; unlike the result of lease_grant_promised_until_ms, that time cannot
- * advance meanwhile. */
+/* Stops granting leases to this primary until the next lease_grant_instruct. Returns the time at
+ * which the leases already granted expire. That time is final, whereas a new grant can outdate the
+ * result of lease_grant_promised_until_ms at any moment. */
 time_ms lease_grant_stop_promising(struct lease_grant *grant);
 /* Makes the thread that answers heartbeats close the links that use this grant. */
 void lease_grant_revoke(struct lease_grant *grant);

@@ -15,11 +15,11 @@ struct peer;
 
 struct mode {
     enum cluster_mode kind;
-    /* If this is set, the node takes roles, slots and config epochs from the headers of bus
-     * messages. It also answers AUTH_REQUEST and ballots, and lets slots change owner without a
-     * commit. */
+    /* Whether the node believes the roles, slots and config epochs that peers claim in bus headers.
+     * If so, it also answers requests for votes (AUTH_REQUEST and ballots), and slots can change
+     * owner without a consensus commit. */
     bool follows_claims;
-    /* The primaries with slots are the voters, and give lease grants with their PONGs. */
+    /* The primaries with slots act as the voters, and their PONGs renew other primaries' leases. */
     bool has_classic_voters;
 
     /* Whether an unknown node may join. `is_ordered`: an operator has named it in a CLUSTER MEET at
@@ -55,7 +55,7 @@ struct mode {
 /* The decisions of consensus mode that the core's lower layers need. All zero in classic mode. */
 struct group_terms {
     time_ms silence_ms;    /* the heartbeat timeout that all members of the cluster use */
-    uint64_t tenure_token; /* names this primary's tenure in its heartbeats; 0: it has none */
+    uint64_t tenure_token; /* identifies this node's term as primary in heartbeats; 0: none */
     bool may_be_removed;   /* this replica has restarted, and may have been removed meanwhile */
     bool may_be_promoted;  /* a commit may make this replica the primary at any moment */
 };

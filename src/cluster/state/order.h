@@ -23,7 +23,7 @@ enum cluster_order_type {
     ORDER_TAKE_SLOTS,  /* ends a migration: this node takes `slots` with an epoch above `epoch` */
     /* At the source of a slot transfer that needs votes: allows node `id` to claim `slots`. */
     ORDER_GRANT_SLOTS,
-    ORDER_CLAIM_SLOTS, /* at a transfer's target: `id` granted `slots` at config epoch `epoch` */
+    ORDER_CLAIM_SLOTS, /* this node claims `slots`, granted by node `id` at config epoch `epoch` */
     ORDER_ABANDON,     /* CLUSTER ABANDON: leaves consensus mode without the voters' agreement */
     ORDER_SCALE,   /* sets the wanted numbers of shards and replicas to `shards` and `replicas` */
     ORDER_DRAIN,   /* the planner shall drain the node `id` */

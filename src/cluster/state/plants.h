@@ -49,13 +49,14 @@ enum cluster_plant {
     /* Test bug: a node that has lost its metadata file can veto consensus mode. */
     PLANT_REFUSAL_BY_NEW_STORE,
     PLANT_LOST_STORE_IS_CLASSIC, /* test bug: losing the metadata file leads to classic mode */
-    PLANT_NO_WAIT_AFTER_OFF, /* test bug: classic votes are cast while consensus leases may run */
+    /* Test bug: after consensus mode ends, a node votes without waiting for leases to expire. */
+    PLANT_NO_WAIT_AFTER_OFF,
 
     /* Planted bugs in the planner. */
     PLANT_FIRST_SLOTS_FILL,    /* test bug: a new shard counts as complete after its first slots */
     PLANT_LEAVING_CHANGES,     /* test bug: scaling in empties whichever shard has most slots now */
     PLANT_LEADER_FORGETS_REST, /* test bug: a new leader moves recently moved slots again */
-    PLANT_ADDED_SHARD_UNWANTED, /* test bug: a shard added by hand does not change the shape */
+    PLANT_ADDED_SHARD_UNWANTED, /* test bug: adding a shard by hand keeps the wanted shard count */
     PLANT_PINS_IGNORED,
     PLANT_PAUSE_IGNORED,
     PLANT_REPLICAS_ROOM_IGNORED, /* test bug: the planner ignores replicas' memory limits */
@@ -96,12 +97,12 @@ enum cluster_plant {
     /* Test bug in recovery rule 7: a restarted replica does not wait for its absent primary. */
     PLANT_RESTARTED_REPLICA_WINS,
 
-    /* Planted bugs in recovery: what the voters remember, and loads that crash. */
+    /* Planted bugs in recovery: in the voters' records of nodes, and after crashes in loading. */
     PLANT_FAILED_PRIMARY_AWAITED, /* test bug: recovery waits for ever for a failed primary */
     PLANT_STOP_IS_FAILURE, /* test bug: voters ignore a primary's notice that it is shutting down */
     PLANT_STOPPED_VOTER_CRASHED, /* test bug: a voter's clean stop is recorded as a crash */
     PLANT_AGE_NOT_COUNTED,  /* test bug: voters treat every replica's data as recent, however old */
-    PLANT_AGE_BY_OWN_CLOCK, /* test bug: a replica ignores the voters' count of its data's age */
+    PLANT_AGE_BY_OWN_CLOCK, /* test bug: a replica ignores that the voters call its data recent */
     /* A test bug: a shard keeps waiting for a node that crashes each time it loads its data. */
     PLANT_CRASHING_LOAD_AWAITED,
     PLANT_SET_BEATS_PRIMARY, /* test bug: a lagging in-sync replica replaces a restarted primary */

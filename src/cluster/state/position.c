@@ -22,13 +22,13 @@ static uint64_t offset_as_shown(const struct position *position)
 
 int position_compare(const struct position *a, const struct position *b)
 {
-    /* If a node reports no data epoch, only the offsets in bus headers are compared. That node does
-     * so too, and all nodes must rank the replicas alike. */
+    /* A node that reports no data epoch ranks replicas only by the replication offsets in bus
+     * headers. All nodes must rank replicas alike, so compare with such a node in the same way. */
     if (a->is_offset_only || b->is_offset_only)
         return compare_numbers(offset_as_shown(a), offset_as_shown(b));
     if (!a->exists || !b->exists) return compare_numbers(a->exists, b->exists);
-    /* Ignore the data epochs if the replication ids are equal: the history is then the same, even
-     * if a file did not record the epoch. */
+    /* Two positions with the same replication id share one history, so compare only their offsets.
+     * Their data epochs may differ merely because a file did not record the epoch. */
     bool is_one_history = memcmp(a->history_id, b->history_id, sizeof(a->history_id)) == 0;
     int order = is_one_history ? 0 : data_epoch_compare(&a->epoch, &b->epoch);
     return order != 0 ? order : compare_numbers(a->offset, b->offset);

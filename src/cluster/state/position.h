@@ -13,16 +13,16 @@ struct peer;
 /* Whether a replica's data are those of its present primary. */
 enum attachment {
     ATTACHMENT_AS_LOADED, /* the replica's data are still those that it loaded from its files */
-    ATTACHMENT_NONE,      /* the replica has another primary now, or a full sync has begun */
-    ATTACHMENT_SYNCED,    /* the primary has continued its stream, or finished its full sync */
+    ATTACHMENT_NONE,      /* not synced: the replica has changed primaries, or is in a full sync */
+    ATTACHMENT_SYNCED,    /* a partial or full sync with the present primary has succeeded */
 };
 
 /* A report from a node of this shard on its replication position: how recent its data are. */
 struct position_report {
     const struct peer *peer; /* borrowed; the node that has reported its position */
     struct position position;
-    /* The reporting node may start an election. When it reports to its own primary, the flag means
-     * that it has not restarted. */
+    /* In a report between replicas: the sender is allowed to start an election. In a report to the
+     * sender's primary: the sender has not restarted. */
     bool is_eligible;
     bool may_recover; /* the node would stand for election if the recovery chose it */
     bool is_loading;
@@ -50,11 +50,11 @@ struct positions {
     /* Owned; the replication positions that the nodes of this shard have reported. */
     struct position_report *reports;
     uint32_t report_count;
-    /* The time at which this node, with writes paused, gave its slots to its present primary; else
-     * 0. It then had all of the shard's data, like a replica whose link broke at that moment. */
+    /* When this former primary handed its slots to its present primary with writes paused; else 0.
+     * It had all data then, so it counts like a replica whose link broke at that time. */
     time_ms handed_over_ms;
-    /* The time until which this replica may still be applying what its primary's former process has
-     * sent. */
+    /* After its primary has restarted, this replica may still be applying writes that it received
+     * before the restart. This is the time until which that may go on. */
     time_ms draining_until_ms;
 };
 

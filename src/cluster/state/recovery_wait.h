@@ -1,4 +1,4 @@
-/* Why a shard that has lost its primary's process does not serve yet. */
+/* The reasons why a shard is not serving yet after its primary has stopped or restarted. */
 #ifndef EIR_CLUSTER_STATE_RECOVERY_WAIT_H
 #define EIR_CLUSTER_STATE_RECOVERY_WAIT_H
 

@@ -68,7 +68,7 @@ void peers_bury(struct cluster *cluster);
 void peers_fini(struct cluster *cluster);
 /* Schedules a PING to the peer, to be sent before the cluster core finishes its current step. */
 void peer_ping_soon(struct cluster *cluster, struct peer *peer);
-/* `health` is 0, NODE_PFAIL or NODE_FAIL. FAIL takes the place of PFAIL. */
+/* Sets the peer's failure flag to 0, NODE_PFAIL or NODE_FAIL. A peer never has both flags. */
 void peer_set_health(struct cluster *cluster, struct peer *peer, uint16_t health);
 bool peer_texts_have_client_address(const struct peer_texts *texts);
 struct peer_texts *peer_texts_for_write(struct peer *peer);
@@ -97,7 +97,8 @@ const struct slot_set *peer_slots(const struct cluster *cluster, struct peer *pe
 struct slot_map *peer_slot_map(const struct cluster *cluster, struct peer *peer);
 /* Returns the first slot after `slot` that has another owner, but at most `limit`. */
 unsigned slot_owner_run_end(const struct cluster *cluster, unsigned slot, unsigned limit);
-/* `map` must hold exactly the peer's slots. From now on they are kept only in that map. */
+/* Replaces the peer's own record of its slots by the shared `map`, which must have the same
+ * slots. */
 void peer_share_slots(struct peer *peer, struct slot_map *map);
 
 /* --- reports.c --- */
@@ -119,7 +120,7 @@ void reports_clear(struct peer *subject);
 /* Records that another node now replicates `primary`, or is a primary if that is NULL. */
 void peer_set_primary(struct cluster *cluster, struct peer *peer, struct peer *primary);
 void peer_set_replica_of_unknown(struct cluster *cluster, struct peer *peer);
-/* Sets a role from nodes.conf, also this node's own. */
+/* Restores the role that nodes.conf records for `peer`, which may be this node itself. */
 void role_restore(struct cluster *cluster, struct peer *peer, struct peer *primary);
 /* Clears the MIGRATING and IMPORTING states of all slots. */
 void moves_clear(struct cluster *cluster);
@@ -127,7 +128,7 @@ void moves_clear(struct cluster *cluster);
  * CLUSTER_FOLLOW starts replication. Frees this node's slots if it had any. Emits the event `why`,
  * one of EVENT_FOLLOWS_*. */
 void role_follow(struct cluster *cluster, struct peer *primary, enum event_kind why);
-/* Makes this node a primary: CLUSTER_LEAD. The caller has set epoch and slots before. */
+/* Makes this node a primary, with the effect CLUSTER_LEAD. Set its epoch and slots first. */
 void role_lead(struct cluster *cluster);
 /* Takes over all slots of this node's primary under `config_epoch`, saves nodes.conf, and then
  * sends a PONG to all nodes. Used by elections, TAKEOVER and forced failovers. */
@@ -161,7 +162,7 @@ uint64_t epochs_highest(const struct cluster *cluster);
 /* Takes a new config epoch without a vote, unless this node's is the highest already. Returns true
  * if the epoch changed. The new epoch is saved before any message is sent. */
 bool epochs_bump(struct cluster *cluster);
-/* Makes the current epoch, which was just raised, this node's config epoch. */
+/* Sets this node's config epoch to the cluster's current epoch, which has just been raised. */
 void epochs_adopt(struct cluster *cluster);
 /* Whether a bus message's claim to slots is ignored, because in consensus mode only commits move
  * slots. The message's config epoch must then be ignored too. Otherwise, back in classic mode, this

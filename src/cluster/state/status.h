@@ -16,8 +16,8 @@ enum cluster_mode {
 enum cluster_guarantee {
     /* Enough voters run Eir, so a replaced primary stops serving before its successor starts. */
     GUARANTEE_LEASE,
-    /* Valkey voters, which ignore leases, could elect a successor while the old primary still
-     * serves. */
+    /* Too many voters run Valkey, which ignores leases. They could elect a new primary while the
+     * old one still serves. */
     GUARANTEE_CLASSIC,
     GUARANTEE_NONE, /* with fewer than three voters, no successor to a primary can be elected */
 };

@@ -6,12 +6,12 @@
 
 #include "base/units.h"
 
-/* The numbers of these states are on the wire and in nodes.conf. */
+/* What a node saw of a primary's process. Do not renumber: the bus and nodes.conf use these. */
 enum tenure_state {
-    TENURE_UNKNOWN,         /* the primary's process was not heard, or is of an earlier release */
-    TENURE_RUNS,            /* the reporting node still hears from the primary's process */
-    TENURE_RAN_UNTIL_STOP,  /* the reporting node heard the primary until its own shutdown */
-    TENURE_RAN_UNTIL_CRASH, /* the node heard the primary until the node crashed or lost power */
+    TENURE_UNKNOWN,        /* no word from the primary's process, or it runs an older Eir release */
+    TENURE_RUNS,           /* the reporting node still hears from the primary's process */
+    TENURE_RAN_UNTIL_STOP, /* the reporting node heard the primary until its own shutdown */
+    TENURE_RAN_UNTIL_CRASH, /* the reporter heard the primary until its own crash or power loss */
     TENURE_STOPPED,         /* the primary has announced that it is shutting down */
     TENURE_FAILED,          /* the node saw the primary's process crash or fall silent */
     TENURE_STATE_COUNT
@@ -19,9 +19,9 @@ enum tenure_state {
 
 struct tenure_report {
     enum tenure_state state;
-    /* When the primary's process last asked this node for a lease, by the primary's clock. So the
-     * reports of all voters can be compared, whatever their own clocks say. 0: never, or forgotten
-     * in a crash. */
+    /* When the primary's process last asked this node for a lease. The time is from the primary's
+     * clock, so that the reports of different voters can be compared. 0: never, or forgotten in a
+     * crash. */
     time_ms asked_ms;
 };
 

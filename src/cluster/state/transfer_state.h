@@ -25,8 +25,8 @@ struct transfer {
     uint64_t source_epoch; /* the source node's config epoch when it agreed to give up the slots */
     struct slot_set slots;
 
-    /* Either the source or the target may end up owning the slots, so their keys are neither served
-     * nor deleted. */
+    /* The slot transfer's outcome is not known yet: source or target may end up owning the slots.
+     * Meanwhile their keys are neither served nor deleted. */
     bool is_in_doubt;
     /* This node needs a new config epoch: its epoch equals another primary's, or a higher ballot
      * has overtaken its slot transfer. */

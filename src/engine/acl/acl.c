@@ -62,8 +62,8 @@ void acl_session_begin(struct engine *engine, struct session *session)
  * it. */
 static bool log_in_member(struct engine *engine, struct session *session, struct bytes ticket)
 {
-    /* A member's login is refused inside EXEC, because the rest of the transaction would run
-     * without a user to check permissions against. */
+    /* Logging in as a cluster member can leave the session without an ACL user. Refuse that inside
+     * EXEC, or the rest of the transaction would have no user to check permissions against. */
     if (session->flags & SESSION_EXECUTING) return false;
     if (engine->is_member == NULL || session->is_relayed) return false;
     enum member_proof proof = engine->is_member(engine->host, ticket);

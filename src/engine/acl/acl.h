@@ -105,8 +105,8 @@ bool acl_allows_subcommand(struct engine *engine, const struct acl_user *user, c
                            const char *subcommand);
 /* Checks a call against the user on whose behalf it runs. */
 struct acl_verdict acl_check_call(const struct call *call);
-/* Whether the caller may read every key, as a command must whose arguments do not name the keys
- * that it reads (SORT ... BY). */
+/* Whether the caller's ACL allows reading all keys. Commands such as SORT ... BY require that,
+ * because they read keys that their arguments do not name. */
 bool acl_call_reads_any_key(const struct call *call);
 bool acl_allows_subscriptions(const struct acl_user *user, const struct session *session);
 /* The client on whose behalf a call runs: its session, or the caller of its script. */

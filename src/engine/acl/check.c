@@ -84,8 +84,9 @@ static struct acl_verdict check_keys(struct engine *engine, const struct acl_sel
     return allowed;
 }
 
-/* A subscription pattern must equal one of the selector's. Matching is not enough: `a?` matches the
- * text `a*`, which covers more channels. */
+/* Whether an ACL selector allows a channel or a PSUBSCRIBE pattern. A pattern must equal one of the
+ * allowed patterns. A glob match is not enough: the allowed `a?` matches the text `a*`, which
+ * covers more channels. */
 static bool has_channel(const struct acl_selector *selector, struct bytes name, bool is_pattern)
 {
     if (selector->has_all_channels) return true;
@@ -144,7 +145,8 @@ static struct acl_verdict check_selector(struct engine *engine, const struct acl
     if (!selector->has_all_databases) verdict = check_databases(engine, selector, request);
     if (verdict.reason) return verdict;
     if (!has_command(selector, request)) return (struct acl_verdict){ ACL_DENIED_COMMAND, 0 };
-    /* Only a script's advance check (acl_check_cmd) can pass too few arguments. */
+    /* Skip the checks of keys and channels if the command has too few arguments. That happens only
+     * when a script asks about a command with server.acl_check_cmd. */
     if (request->argc < (uint32_t)MAX(entry->command->arity, -entry->command->arity))
         return allowed;
     if (!selector->has_all_keys && entry->key_shape != KEYS_ABSENT)

@@ -84,7 +84,8 @@ static bool words_are_a_user(const struct acl_reader *reader)
     return is_user;
 }
 
-/* Valkey splits at spaces only, so a file that it loads may have a tab inside a password. */
+/* Whether a tab in this line of an ACL file is part of a password, not a separator. Valkey splits
+ * lines at spaces only, so its files may have such passwords. */
 static bool has_tab_in_password(struct acl_reader *reader, struct bytes line)
 {
     if (bytes_index_of(line, '\t') < 0) return false;

@@ -12,7 +12,7 @@
 
 static const struct {
     const char *name;    /* the reason as ACL LOG shows it */
-    const char *error;   /* omits the key's name, which would end up in the client's logs */
+    const char *error;   /* the error reply; it names no key, since clients log their errors */
     const char *at_exec; /* the error at EXEC if the command was still allowed when queued */
 } reasons[ACL_REASON_COUNT] = {
     [ACL_DENIED_DATABASE] = { "database", "No permissions to access database", "no permission" },

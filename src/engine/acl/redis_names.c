@@ -19,8 +19,8 @@ static const char *const names[] = {
     "xidmprecord", "xnack",
 };
 
-/* The prefixes of the commands of Redis's modules. A dot alone is not enough: -config.set is a
- * misspelt -config|set. */
+/* The prefixes of the commands of Redis's modules. Accepting every name with a dot as a module
+ * command would hide typos in ACL rules, such as -config.set for -config|set. */
 static const char *const prefixes[] = {
     "_ft.", "bf.", "cf.", "cms.", "ft.", "json.", "search.", "tdigest.", "timeseries.", "topk.",
     "ts.",

@@ -214,7 +214,8 @@ static void keys_print(const struct acl_selector *selector, enum acl_style style
     for (uint32_t i = 0; i < keys->count; i++) {
         struct bytes pattern = acl_word_at(keys, i);
         uint8_t access = keys->items[i].marks;
-        /* No key pattern may follow ~*, so the equivalent %RW~* is printed if more follow. */
+        /* The printed ACL rules must parse again, and a key pattern after ~* is an error. So if
+         * more patterns follow, print the equivalent %RW~* instead. */
         bool needs_long_form = style != ACL_AS_FIELD && access == ACL_READS_AND_WRITES &&
                                i + 1 < keys->count && bytes_equal(pattern, BYTES("*"));
         word_print(needs_long_form ? "%RW~" : signs[access], pattern, style, into);

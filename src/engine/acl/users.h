@@ -24,7 +24,7 @@ const struct acl_user **acl_users_sorted(const struct acl_users *users);
 const struct acl_user *acl_roles_find(const struct acl_users *users, struct bytes name);
 struct acl_user *acl_roles_take(struct acl_users *users, struct bytes name);
 const struct acl_user **acl_roles_sorted(const struct acl_users *users);
-/* The sorted roles and then the sorted users, as in ACL LIST. */
+/* Returns all ACL roles and then all users, each sorted by name, as ACL LIST shows them. */
 const struct acl_user **acl_users_listed(const struct acl_users *users);
 /* Returns the first ACL role in `names` that is assigned to any user, or NULL. */
 const struct bytes *acl_roles_find_held(const struct acl_users *users, const struct bytes *names,

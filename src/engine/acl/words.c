@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "base/memory.h"
 
-#define INDEXED_FROM 64 /* in a shorter list a scan is as fast as a hash */
+#define INDEXED_FROM 64 /* word lists this long get a hash index; shorter ones scan as fast */
 
 void acl_words_fini(struct acl_words *words)
 {
@@ -129,8 +129,10 @@ void acl_words_pack(struct acl_words *words)
     *words = packed;
 }
 
-/* Nearly every pattern has the form "name:*", and a user's patterns tend to differ at the start or
- * the end of the name ("app:1:", "app:2:"). Comparing two bytes rejects most without a call. */
+/* Whether `text` begins with the literal prefix of an ACL pattern. Nearly every pattern has the
+ * form "name:*", and a user's patterns tend to differ at the start or the end of the name
+ * ("app:1:", "app:2:"). So those two bytes are compared first, which avoids most full
+ * comparisons. */
 static inline bool begins_with(struct bytes text, const char *literal, size_t size)
 {
     if (size > text.size) return false;
@@ -145,7 +147,8 @@ bool acl_words_match(const struct acl_words *words, struct bytes text, uint8_t m
         const struct acl_word *word = &words->items[i];
         if (!begins_with(text, words->text.data + word->at, word->literal)) continue;
         if ((word->marks & marks) != marks) continue;
-        /* As in Valkey, an empty name matches only the empty pattern, and not even "*". */
+        /* As in Valkey, an empty key or channel name matches only the empty ACL pattern, and not
+         * even "*". */
         if (text.size == 0 && word->size > 0) continue;
         if (word->is_prefix) return true;
         if (glob_matches(acl_word_at(words, i), text)) return true;

@@ -39,8 +39,8 @@ size_t hot_keys_look(struct engine *engine, time_ms now_ms, const struct hot_key
 
 /* Samples a call for HOTKEYS. It is called only while OBSERVER_HOT_KEYS is set. */
 void hot_keys_note(struct engine *engine, const struct call *call);
-/* Samples deleted keys for HOTKEYS, since a removal is an access of its own. It is called while
- * OBSERVER_HOT_KEYS is set, before the engine clears its list of changes. */
+/* Samples deleted keys for HOTKEYS, which counts each deletion as an access. It is called while
+ * OBSERVER_HOT_KEYS is set, before the engine clears its list of changed keys. */
 void hot_keys_note_changes(struct engine *engine);
 extern const struct command hot_key_commands[];
 

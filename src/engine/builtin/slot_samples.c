@@ -1,5 +1,5 @@
-/* A sample of the requests' slots. Counting every request (slot_counts.c) turns the fast path off;
- * this costs one comparison for each batch, and so is always on. */
+/* Finds the busiest slot by sampling requests. Exact counting (slot_counts.c) turns the fast path
+ * off. Sampling costs only one comparison for each batch of requests, and so is always on. */
 #include "engine/builtin/slot_samples.h"
 
 #include "base/memory.h"

@@ -26,7 +26,7 @@ struct request_rates engine_request_rates(const struct engine *engine, time_ms n
 
 /* ---- for the engine ---- */
 
-/* Samples the slots of the batch that has just run, which must have more than `skips` requests. */
+/* Samples slots from the batch of requests just run. Its size must exceed slot_samples.skips. */
 void slot_samples_take(struct engine *engine);
 
 #endif

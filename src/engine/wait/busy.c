@@ -43,15 +43,16 @@ static bool passes(const struct call *call, bool is_function, bool is_late)
     if (is_named(call, "script|kill")) return !is_function;
     if (is_named(call, "function|kill") || is_named(call, "function|stats")) return is_function;
     if (is_named(call, "shutdown")) return !is_late || !shutdown_needs_data(call);
-    /* WATCH waits for the running script until other commands get BUSY. If WATCH ran at once, the
-     * script's next write would needlessly fail the transaction. */
+    /* While a script runs, WATCH is delayed, or the script's next write would needlessly abort the
+     * client's transaction. Once the script has run so long that other commands get BUSY, WATCH is
+     * let through. */
     if (is_named(call, "watch")) return is_late;
     return call->entry->flags & CMD_ALLOW_BUSY;
 }
 
-/* Whether the command needs a consistent keyspace, as those that save or load data do. REPLICAOF
- * and similar commands, which have CMD_STALE, are exempt, because an operator needs them to recover
- * from an aborted script. */
+/* Whether the command must not see a script's half-done writes, as is true of commands that save or
+ * load data. REPLICAOF and similar commands, which have CMD_STALE, are exempt, because an operator
+ * needs them to recover from an aborted script. */
 static bool needs_consistent_keyspace(const struct call *call)
 {
     uint32_t flags = call->entry->flags;

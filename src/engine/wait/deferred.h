@@ -5,9 +5,9 @@
 
 #include "engine/call.h"
 
-/* Leaves the reply to engine_answer_blocked. Returns false if another command must run right after
- * the call: in a script, or in a transaction unless the call is its last command and the only one
- * that waits, and the transaction is not synchronous. */
+/* Lets the command reply later, through engine_answer_blocked. Returns false where it cannot wait:
+ * in a script or a transaction. As an exception, the last command of a transaction that is not
+ * synchronous may wait, if no other command in it does. */
 bool call_defer_reply(struct call *call);
 /* Deletes migrated keys as DEL would, on behalf of the session (or NULL). `argv` is that DEL
  * command. Returns false, having done nothing, while writes are paused. */

@@ -21,7 +21,7 @@ enum slot_lock {
     SLOT_LOCK_KINDS,
 };
 
-/* A key has one lock at most: a second MIGRATE of it is a write, and waits. */
+/* Locks or unlocks a key for MIGRATE. Locks never nest: a second MIGRATE of the key waits. */
 void migration_lock_key(struct engine *engine, struct bytes key, bool is_locked);
 void migration_lock_slot(struct engine *engine, unsigned slot, enum slot_lock lock);
 
@@ -29,8 +29,8 @@ void migration_lock_slot(struct engine *engine, unsigned slot, enum slot_lock lo
 
 /* The keys and slots that migrations have locked. A zeroed struct locks nothing. */
 struct migration_locks {
-    /* Locked keys go by the hash of the name alone, without the database, because MOVE, COPY and
-     * transactions reach into other databases. */
+    /* The hashes of the locked keys' names. A name is locked in all databases, because MOVE, COPY
+     * and transactions can write outside the client's selected database. */
     struct number_map keys;
     uint8_t slots[SLOT_COUNT]; /* how each slot is locked: an enum slot_lock */
     /* The number of slots with each kind of lock. The entry for SLOT_UNLOCKED has no meaning. */

@@ -43,8 +43,8 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
         .name = "ask_barrier", .stops = CMD_WRITE, .decided_by = "delay_ask",
         .summary = "An ASK redirect is delayed until the replicas have the deletion of migrated "
                    "keys." },
-    /* Without a lease, requests wait until the deadline of WAIT_LEASE, and then fail. While the
-     * node has a lease, that deadline has no effect. */
+    /* A primary without a lease makes requests wait for a new one, and fails them at the deadline
+     * of WAIT_LEASE. While the primary has a lease, that deadline has no effect. */
     [WAIT_LEASE] = {
         .name = "lease", .decided_by = "decide_cluster",
         .timeout = TIMEOUT_FAILS, .error = error_cluster_down,
@@ -55,7 +55,8 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_SHUTDOWN] = {
         .name = "shutdown", .stops = CHANGES, .pauses = PAUSES_STREAM,
         .summary = "The node is shutting down." },
-    /* In a cluster WAIT_FAILOVER can stop reads too: see await_handover in refusal.c. */
+    /* A planned failover delays writes. In a cluster it can delay reads too: see await_handover in
+     * refusal.c. */
     [WAIT_FAILOVER] = {
         .name = "failover", .stops = CHANGES, .pauses = PAUSES_STREAM, .timeout = TIMEOUT_ADMITS,
         .summary = "A planned failover is in progress." },
@@ -68,8 +69,8 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_SNAPSHOT] = {
         .name = "snapshot", .decided_by = "snapshot_must_wait",
         .summary = "A snapshot is encoding the large collection that the command changes." },
-    /* A synchronous command that lacks in-sync replicas waits until the deadline of WAIT_COPIES, so
-     * that replicas have time to attach to a new primary or to reconnect. */
+    /* With too few in-sync replicas, a synchronous command waits until a deadline before it fails.
+     * That gives replicas time to attach to a new primary or to reconnect. */
     [WAIT_COPIES] = {
         .name = "copies", .decided_by = "synchronous_admit", .timeout = TIMEOUT_FAILS,
         .error = error_few_copies,

@@ -28,7 +28,7 @@ enum wait_reason {
     WAIT_SNAPSHOT,
     WAIT_COPIES,
     WAIT_BARRIER,
-    /* With the following wait reasons, a command has already run, and blocks its client. */
+    /* The reasons above delay a command's start. Those below block a command that has started. */
     WAIT_PROXY,
     WAIT_KEYS,
     WAIT_ACKS,
@@ -44,7 +44,7 @@ enum wait_pause {
     PAUSES_NOTHING,
     /* Pauses expiry, eviction, the import of keys, and the deletion of migrated keys. */
     PAUSES_DATA,
-    PAUSES_STREAM, /* the replication offset does not move, not even for a PING */
+    PAUSES_STREAM, /* also pauses the replication stream, including its PINGs */
 };
 
 /* What happens to waiting requests at the deadline of their wait reason. */
@@ -58,8 +58,8 @@ struct wait_row {
     /* The wait reason's name in CLIENT LIST, INFO and /metrics. It never changes once released. */
     const char *name;
     const char *summary; /* explains the wait reason to operators, in one sentence */
-    /* While the reason is set, commands with one of these flags leave the fast path and wait.
-     * CMD_WRITE also covers scripts and transactions that may write. */
+    /* The command flags that this wait reason blocks: while it is set, such commands leave the fast
+     * path and wait. CMD_WRITE also covers scripts and transactions that may write. */
     uint32_t stops;
     /* The name of the function that decides whether a request waits, if that depends on its keys or
      * slot. If NULL, every command with one of the flags in `stops` waits, unless it gets a

@@ -29,8 +29,9 @@ bool snapshot_must_wait(const struct call *call)
     struct engine *engine = call->engine;
     const struct session *session = call->session;
     if (engine->running != NULL || engine->runs_last) return false;
-    /* A client that is unblocked from BLPOP and the like does not wait for a snapshot, because it
-     * must get its element before others. */
+    /* A write normally waits until a running snapshot has encoded the large collection that it
+     * changes. A client that is woken from BLPOP or the like does not, or another client could take
+     * its element. */
     if (engine->waiting.served != NULL) return false;
     struct snapshot_wait *budget = &engine->snapshot_wait;
     if (budget->turn != engine->turn)

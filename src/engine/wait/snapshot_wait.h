@@ -4,8 +4,8 @@
 
 #include "engine/call.h"
 
-/* How much of large collections a snapshot may still encode in this turn for writes that wait for
- * it. All those writes share the budget, so that their number does not lengthen the turn. */
+/* A write to a large collection waits until a running snapshot has encoded that collection. This is
+ * the turn's budget for such encoding, shared so that more writes do not lengthen the turn. */
 struct snapshot_wait {
     uint64_t turn;
     size_t pieces;

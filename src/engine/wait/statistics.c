@@ -34,7 +34,8 @@ void wait_statistics_begin(struct engine *engine, struct session *session, enum 
 void wait_statistics_end(struct engine *engine, struct session *session)
 {
     struct session_wait *wait = &session->blocked.wait;
-    /* The caller of a suspended script counts as running, so it has no wait to end. */
+    /* A blocked session may have no wait reason: a client whose script is suspended counts as
+     * running in these statistics. */
     if (wait->reason == WAIT_NONE) return;
     struct wait_count *count = &engine->wait_statistics.of[wait->reason];
     ensure(count->clients > 0);

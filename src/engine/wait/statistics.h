@@ -26,8 +26,8 @@ void wait_statistics_set_time(struct engine *engine, time_ms now_ms);
 struct session_wait {
     uint8_t reason;   /* enum wait_reason; WAIT_NONE while the session does not wait */
     uint8_t previous; /* the request's last wait reason; cleared when the slow path runs it */
-    /* The session's count of commands when the wait began. A change shows that the request has run
-     * on the fast path since. */
+    /* The session's count of commands when its request began to wait. If the count has changed, the
+     * wait is over: the request has run on the fast path. */
     uint64_t command_count;
     time_ms since_ms;
 };

@@ -31,7 +31,8 @@ void engine_set_synchronous_default(struct engine *engine, bool is_default)
     }
 }
 
-/* These subcommands show keys or libraries, although COMMAND INFO does not call them reads. */
+/* Whether the subcommand reads keys or function libraries although COMMAND INFO does not flag it as
+ * a read. */
 static bool is_listing(const struct command_entry *entry)
 {
     static const char *const names[] = { "function|list", "function|dump", "cluster|getkeysinslot",
@@ -143,7 +144,8 @@ void synchronous_note_expiry(const struct call *call, time_ms expiry_ms, bool is
     if (caller == NULL || !caller->needs_barrier || expiry_ms <= call->wall_ms) return;
     bool is_alone = call->session == caller && !(caller->flags & SESSION_EXECUTING);
     if (is_alone && !is_conditional) return;
-    /* The TTL is capped so that the deadline cannot overflow. No reply is withheld for weeks. */
+    /* Cap the TTL at about 25 days, so that the reply's deadline cannot overflow. The cap is
+     * harmless, because no reply waits that long for replicas. */
     time_ms ttl_ms = MIN(expiry_ms - call->wall_ms, (time_ms)INT32_MAX);
     time_ms until_ms = call->now_ms + MAX(ttl_ms, (time_ms)SYNCHRONOUS_EXPIRY_MIN_MS);
     if (caller->reply_expiry_ms == 0 || until_ms < caller->reply_expiry_ms)

@@ -13,8 +13,8 @@ struct refusal;
 /* While a session has this many bytes of withheld replies, its next synchronous request waits. */
 #define SYNCHRONOUS_WITHHELD_MAX (4 * MIB)
 
-/* A reply may be withheld this long even if the TTL that its command set is shorter. Otherwise
- * setting a TTL of a millisecond would fail among healthy nodes. */
+/* A reply that awaits synchronous replication may fail when the TTL that its command set runs out,
+ * but not before this time. Otherwise a TTL of 1 ms would fail even among healthy nodes. */
 #define SYNCHRONOUS_EXPIRY_MIN_MS 100
 
 /* Notes that the command has set a key's expiry, in Unix time. If the client may be using the key

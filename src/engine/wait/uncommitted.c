@@ -136,7 +136,8 @@ static uint64_t last_write_seen(struct engine *engine, const struct call *call)
     const struct uncommitted *uncommitted = engine->uncommitted;
     if (uncommitted->committed == uncommitted->last) return 0;
     uint32_t count = find_keys(engine, call);
-    /* KEYS, SCAN and DBSIZE depend on all keys, SORT_RO on keys derived from its patterns. */
+    /* A command that reads keys which its arguments do not name may have seen any write. That
+     * applies to KEYS, SCAN and DBSIZE, and to SORT_RO with its BY and GET patterns. */
     if (count == 0 || strcmp(call->command->name, "sort_ro") == 0) return uncommitted->last;
     uint64_t write = uncommitted->last_of_all;
     for (uint32_t i = 0; i < count; i++) {
@@ -160,7 +161,8 @@ void uncommitted_note_call(struct engine *engine, const struct call *call, struc
     caller->uncommitted_write = MAX(caller->uncommitted_write, write);
 }
 
-/* Commands from the replication stream or the AOF get no reply, so they are not numbered. */
+/* Gives a write the next sequence number, so that its reply can wait until the write is committed.
+ * Commands from the replication stream or the AOF get no reply, so they need no number. */
 void uncommitted_note_write(struct engine *engine, const struct call *call, struct session *caller)
 {
     struct uncommitted *uncommitted = engine->uncommitted;
@@ -181,7 +183,8 @@ void uncommitted_note_evicted(struct engine *engine, struct bytes key)
 /* A session's queue of replies that wait for a commit. The items before `first` are committed. */
 struct uncommitted_replies {
     size_t first, count, capacity;
-    /* The latest write and barrier that any queued reply waits for. */
+    /* The highest sequence numbers that any queued reply waits for: of a write, and of a barrier,
+     * which is a point in the replication stream that the in-sync replicas must acknowledge. */
     uint64_t last_write, last_barrier;
     struct uncommitted_reply items[];
 };
@@ -397,8 +400,9 @@ static time_ms expire_replies(const struct engine *engine, struct uncommitted_re
     return next_ms;
 }
 
-/* `next_expiry_ms` is not updated when a withheld reply is committed before it expires. That costs
- * at most one needless pass over the sessions per SYNCHRONOUS_EXPIRY_MIN_MS. */
+/* `next_expiry_ms`, the earliest deadline of any withheld reply, may belong to a reply that has
+ * since been committed. The scan of the sessions then finds nothing, but that happens at most once
+ * per SYNCHRONOUS_EXPIRY_MIN_MS. */
 void engine_expire_replies(struct engine *engine, time_ms now_ms)
 {
     struct uncommitted *uncommitted = engine->uncommitted;

@@ -78,8 +78,8 @@ void engine_pass_barriers(struct engine *engine, uint64_t barrier);
  * replication stream that the in-sync replicas must acknowledge. The replies that wait for these
  * barriers are marked BARRIER_LOST. */
 void engine_lose_barriers(struct engine *engine);
-/* Marks a withheld reply as BARRIER_EXPIRED if a TTL that its command set has run out. Call it
- * before replies are committed. */
+/* Among the replies that wait for a commit, marks as BARRIER_EXPIRED those whose command set a TTL
+ * that has run out during the wait. Call it before waiting replies are released. */
 void engine_expire_replies(struct engine *engine, time_ms now_ms);
 
 bool reply_depends_on(const struct engine *engine, const struct uncommitted_reply *reply,
@@ -110,8 +110,8 @@ void uncommitted_note_evicted(struct engine *engine, struct bytes key);
 /* Called after every write command. Gives the write its sequence number if the tracking mode is
  * UNCOMMITTED_WRITES. */
 void uncommitted_note_write(struct engine *engine, const struct call *call, struct session *caller);
-/* True if the session has at least `size_max` bytes behind a reply that waits for a barrier.
- * Waiting requests are then woken when the next barrier passes. */
+/* Whether the session must pause: `size_max` or more bytes of output are queued behind a reply that
+ * waits for the in-sync replicas. It is woken when they next acknowledge a barrier. */
 bool uncommitted_throttles(struct engine *engine, struct session *session, size_t size_max);
 
 static inline bool session_reply_may_wait(const struct session *session)

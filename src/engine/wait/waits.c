@@ -25,8 +25,8 @@ static void add_reason(struct waits *waits, const struct wait_row *row, uint32_t
     if (stops & CMD_WRITE) waits->mask |= CMD_MAY_REPLICATE;
     if (row->timeout == TIMEOUT_LIFTS) waits->next_lift_ms = MIN(waits->next_lift_ms, until_ms);
     if (row->pauses == PAUSES_NOTHING) return;
-    /* During a pause, reads leave the fast path too, because there they would delete expired
-     * keys. */
+    /* The data must not change during a pause, but a read on the fast path deletes the expired keys
+     * that it finds. So a pause takes reads off the fast path too. */
     waits->mask = STOPS_ALL;
     waits->has_pause = true;
     waits->paused_until_ms = MAX(waits->paused_until_ms, until_ms);

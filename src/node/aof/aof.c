@@ -147,7 +147,8 @@ static bool must_writers_wait(const struct node *node)
     return aof->policy != CONFIG_FSYNC_ALWAYS && aof_oldest_age_ms(node) >= AGE_LIMIT_MS;
 }
 
-/* A replica's replies do not wait for an AOF that cannot be written: its primary has the data. */
+/* Whether replies must wait until writes are in the AOF. On a replica they do not while the AOF
+ * cannot be written, because the primary still has the data. */
 static bool must_replies_wait(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -174,8 +175,9 @@ void aof_before_clients(struct node *node)
 
 /* ---- the turn ----------------------------------------------------------------------------- */
 
-/* Under `appendfsync everysec` a slow sync starts earlier, so that it ends one second after the
- * previous one started. */
+/* Returns when the AOF's next fsync is due. Under `appendfsync everysec`, each fsync should end
+ * within a second of the previous one's start. So the longer the last fsync took, the earlier the
+ * next begins. */
 static time_ms sync_due_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
@@ -240,8 +242,8 @@ static void submit_batch(struct node *node)
     bool writes_sync_record = sync_record_due_ms(node) <= now_ms;
     bool syncs = sync_due_ms(node) <= now_ms && aof->policy != CONFIG_FSYNC_ALWAYS;
     if (!aof->is_syncing) commit_on_aof_sync_started(node);
-    /* Under `appendfsync always`, or after an error, every write waits for the sync anyway, so one
-     * job appends and syncs. */
+    /* Append and fsync in a single background job under `appendfsync always`, or after an AOF
+     * error. In both cases writes wait for the fsync, so a separate append would gain nothing. */
     if (aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err)
         aof_job_submit(node, syncs)->flush.records_sync |= writes_sync_record;
     else
@@ -249,8 +251,8 @@ static void submit_batch(struct node *node)
     if (writes_sync_record) aof->sync_began_ms = now_ms;
 }
 
-/* Whether to drop the queued AOF records and rewrite the AOF. Where writes cannot be made to wait,
- * this is what bounds the queue. */
+/* Whether to drop the records that are queued for the AOF, and rewrite the AOF from memory instead.
+ * This bounds the queue on a node that cannot make writes wait for the disk, such as a replica. */
 static bool must_restart(const struct node *node)
 {
     if (node->aof->status.is_broken) return true;
@@ -285,7 +287,8 @@ static void follow_option(struct node *node)
     struct aof *aof = node->aof;
     aof_rewrite_cancel(node);
     aof->rewrite.next_ms = 0;
-    /* Forget failed rewrites, so that quick retries of a dead disk cause no long back-off. */
+    /* Switching appendonly resets the count of failed rewrites. Quick retries on a dead disk may
+     * have raised that count, which would now delay the next retry for long. */
     aof->rewrite.failures = 0;
     aof->rewrite.is_asked_for = false;
     if (node->config->appendonly) {
@@ -319,8 +322,9 @@ static void aof_turn(struct node *node)
         aof_recorder_collect(node);
         if (must_restart(node)) restart_by_rewrite(node);
     }
-    /* Mark the backlog as idle while replication does not use it. Do so even after the AOF has
-     * stopped, because a backlog that the AOF started stays allocated. */
+    /* The AOF shares the replication backlog. While replication does not use the backlog, mark it
+     * as idle, so that it does not count against maxmemory. Do so even after the AOF has stopped,
+     * because a backlog that the AOF started stays allocated. */
     if (aof->recorder.batch != NULL || aof->run > 0)
         backlog_set_idle(node->backlog,
                          primary_count_online(node->primary) == 0 && !node_is_replica(node));
@@ -375,7 +379,9 @@ void aof_finish(struct node *node)
 
 /* ---- the service -------------------------------------------------------------------------- */
 
-/* What the clients of a replica write goes into its AOF, and not into its primary's stream. */
+/* Propagates the engine's new writes, and records them for the AOF. Returns false if the AOF needs
+ * none of them. Writes by a replica's own clients go into its AOF, but not into the replication
+ * stream that it passes on from its primary. */
 static bool aof_append_records(struct node *node)
 {
     bool is_local = node->aof->state != AOF_OFF && node_is_replica(node);

@@ -41,8 +41,8 @@ struct aof_rewrite {
     uint64_t count;
     uint64_t failures; /* rewrites that have failed in a row */
     bool has_redis_base;
-    /* The engine's count of replayed Redis writes that Valkey could not run, as it was at the start
-     * of the AOF's present base, and at the start of the base that is being written. */
+    /* The engine's count of replayed Redis-only writes, when the AOF's present base and its next
+     * base were begun. A count that has grown since shows that Valkey could not replay the AOF. */
     uint64_t redis_writes_in_base, redis_writes_in_next;
 };
 
@@ -70,9 +70,9 @@ struct aof {
     unsigned jobs;
     unsigned sync_jobs;
     bool is_syncing;      /* a background fsync is running, so the AOF writer may only append */
-    struct list deferred; /* owned; jobs that wait for a background sync, counted in `jobs` */
+    struct list deferred; /* owned; jobs held until the background fsync ends; counted in `jobs` */
     uint64_t out_bytes;
-    time_ms out_oldest_ms; /* when the oldest record in any job was added; TIME_NEVER: none */
+    time_ms out_oldest_ms; /* when the oldest record in pending AOF jobs was made, or TIME_NEVER */
     time_ms moved_ms;      /* when the AOF writer got its first job, or was last seen to progress */
     uint64_t steps; /* the value that the AOF writer's progress counter had at time `moved_ms` */
     uint64_t run;   /* how often the AOF writer was stopped; results of earlier jobs are ignored */
@@ -81,8 +81,8 @@ struct aof {
     time_ms handed_ms;        /* when the last AOF job was given to the worker thread */
     time_ms sync_began_ms;
     time_ms sync_took_ms;
-    /* The count of snapshot saves when the AOF last recorded the time, as it does after each
-     * save. */
+    /* The AOF records the time after each snapshot save. This is the number of saves when it last
+     * did so. */
     uint64_t saves_recorded;
     bool is_checking_files;
     /* The time until which aof_check_files does not check again whether the AOF's files were
@@ -124,7 +124,7 @@ unsigned aof_alarms(const struct node *node);
  * rewritten. Returns false if it must be called again in a later turn. */
 bool aof_check_files(struct node *node);
 enum aof_flushing { AOF_FLUSHED, AOF_FLUSHING, AOF_FLUSH_FAILED };
-/* Requests a sync of all records under any policy. Call it in each turn until it is done. */
+/* Requests an fsync of all AOF records, whatever appendfsync says. Call it each turn until done. */
 enum aof_flushing aof_flush(struct node *node);
 /* Call this in the turn that emits NODE_EXIT. That turn then submits the job that syncs the AOF for
  * the last time, which the shell runs before it exits. */

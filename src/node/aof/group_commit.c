@@ -1,8 +1,10 @@
-/* Group commit: decides whether a sync waits for more writes. See group_commit.h. */
+/* Group commit: decides whether to delay an fsync of the AOF, so that it covers more writes. See
+ * group_commit.h. */
 #include "node/aof/group_commit.h"
 
-/* No group commit follows a sync that is faster than this: such a sync ends before a client could
- * send again, and the loop's timer is too coarse for it. */
+/* Group commit delays an fsync of the AOF to collect more writes, but only if the previous fsync
+ * took at least this long. A faster fsync ends before a client could send again, and the loop's
+ * timer is too coarse for so short a delay. */
 #define SYNC_MIN_NS 700000
 #define WAIT_MAX_NS 2000000
 #define SKIPS       8

@@ -13,8 +13,8 @@
 
 #include "base/units.h"
 
-/* The state of group commit. Its counts are numbers of writes (engine/wait/uncommitted.h). All
- * zero: the next sync does not wait. */
+/* The state of group commit, which delays an fsync of the AOF to cover more writes. It counts in
+ * writes (engine/wait/uncommitted.h). All zero: the next fsync is not delayed. */
 struct group_commit {
     uint64_t began_ns; /* when the last sync started */
     uint64_t covered;  /* the number of the last write that the latest AOF sync includes */

@@ -4,9 +4,9 @@
 
 #include "base/ensure.h"
 
-/* The event loop writes the AOF itself only if the worker thread has appended within this time. So
- * a disk that has hung for longer blocks the worker first, and not the loop. The worker also checks
- * the files. */
+/* The event loop appends to the AOF itself only for this long after an append by the worker thread
+ * has shown that the disk is quick. So a disk that has hung for longer blocks the worker, not the
+ * loop. The worker's regular appends also let it check the AOF's files. */
 #define PROOF_MS 1000
 /* The largest batch that the event loop appends to the AOF itself. Copying more to the kernel takes
  * longer than waking the worker thread, which then writes in parallel with the loop. */

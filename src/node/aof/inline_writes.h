@@ -17,8 +17,8 @@ struct inline_writes {
     /* After a slow append, the event loop leaves AOF writes to the worker thread until this
      * time. */
     time_ms from_ms;
-    /* The event loop may append to the AOF itself until then, because an append by the worker
-     * thread has shown that the disk is quick. */
+    /* Until this time the event loop may write the AOF itself, instead of the worker thread,
+     * because a recent write by that thread was fast. */
     time_ms until_ms;
 };
 

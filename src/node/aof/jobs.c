@@ -198,8 +198,9 @@ static bool run_inline(struct node *node, struct aof_job *job)
     inline_writes_on_inline_append(writes, node->clock.now_ms, took_ns);
     node_mark(node, "AOF write");
     if (!is_written) {
-        /* Count the time of a hung append towards the disk's timeout, although other timeouts treat
-         * it as a pause of the process. */
+        /* An AOF write that blocks the event loop looks like a pause of the process, and timeouts
+         * ignore pauses. But the disk has caused this one, so count it towards the disk's
+         * timeout. */
         time_ms took_ms = (time_ms)(took_ns / 1000000);
         if (took_ms > PAUSE_MIN_MS) node->aof->moved_ms -= took_ms;
         return false;

@@ -22,7 +22,7 @@ struct aof_job {
     bool ends_sync;
     struct aof_sync sync; /* the background fsync of the AOF that this job has started */
     struct aof_status status;
-    /* The clock that times the job; set if the job only appends, and so shows the disk's speed. */
+    /* The clock for measuring the disk's speed by this job; NULL unless the job only appends. */
     uint64_t (*ticks)(void);
     uint64_t took_ns;
 

@@ -25,10 +25,12 @@
 #include "persist/aof/redo.h"
 #include <stdio.h>
 
-/* The previous process may still be exiting: orchestrators start the next one early. */
+/* How long a starting server waits for the AOF's lock. The previous process may still hold it,
+ * because orchestrators start a new process before the old one has exited. */
 #define LOCK_TIMEOUT_MS 10000
 #define LOCK_RETRY_MS   50
-/* The kernel takes file times from a clock that is up to one tick behind. */
+/* The margin for comparing the AOF's modification time with a snapshot's creation time. The kernel
+ * dates files by a clock that is up to one tick behind. */
 #define FILE_DATE_LAG_NS 50000000
 /* At startup, at most this many bytes of an increment's unsynced end are read back from the disk,
  * to detect writes that are only in the page cache. It is twice the default of aof-queue-limit. */
@@ -174,9 +176,9 @@ static uint64_t data_digest(struct node *node, struct buffer *terms)
     return aof_data_digest(node->keyspace, &about, terms);
 }
 
-/* True for an empty first AOF. Valkey creates one when appendonly is enabled beside a snapshot, and
- * one is present when a backup is copied into the directory of a new server. It has no last write
- * that a snapshot could be older than. */
+/* Whether the AOF is a server's first, and has never held data. Such an AOF has no last write, so
+ * it must not count as newer than a snapshot. The case occurs when Valkey starts with appendonly
+ * enabled and only a snapshot, and when a backup is copied into the directory of a new server. */
 static bool was_never_written(const struct aof_load *load, struct node *node)
 {
     return load->manifest.base_sequence <= 1 && load->replay.summary.commands == 0 &&
@@ -192,9 +194,9 @@ static int64_t modified_ns(struct disk *disk, const char *path)
 }
 
 /* Whether the snapshot, created at `created_s`, is newer than the AOF. Valkey's AOF records carry
- * neither time nor offset, so only the modification time of their file is available. Copying a file
- * can only make that time later, which is also why the snapshot's modification time proves
- * nothing. */
+ * neither time nor offset, so the AOF file's modification time is used. Copying a file can only
+ * make that time later, so a snapshot created after it is certainly newer. The snapshot's own
+ * modification time is not used, since copying would make an old snapshot look new. */
 static bool was_saved_later(const struct aof_replay *replay, int64_t created_s)
 {
     if (replay->summary.is_dated && created_s > replay->summary.written_s) return true;
@@ -203,9 +205,9 @@ static bool was_saved_later(const struct aof_replay *replay, int64_t created_s)
     return aof_ns > 0 && created_s > (aof_ns + FILE_DATE_LAG_NS) / 1000000000;
 }
 
-/* Whether a Valkey with this AOF enabled could have saved the snapshot at shutdown. The AOF then
- * ends with an increment or is an old-style single file, and the snapshot has no data epoch, which
- * only Eir saves. */
+/* Whether the snapshot could be the one that Valkey saved at shutdown while it was using this AOF.
+ * Two things must hold. The AOF ends with an incremental file or is an old-style single file, as an
+ * AOF in use does. And the snapshot records no data epoch, which only Eir writes. */
 static bool may_be_of_shutdown(const struct aof_replay *replay,
                                const struct snapshot_lineage *snapshot)
 {
@@ -433,7 +435,8 @@ static enum err resume_aof(struct aof_load *load, struct node *node)
     return aof_resume(node, &found);
 }
 
-/* Files without a manifest are set aside too, because the new AOF would reuse their names. */
+/* Starts a new AOF, after moving the old AOF files to another directory. Old files are moved even
+ * if they have no manifest, because the new AOF would reuse their names. */
 static enum err begin_aof(struct aof_load *load, struct node *node)
 {
     const struct aof_location *location = &load->replay.location;

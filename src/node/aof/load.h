@@ -32,8 +32,8 @@ void aof_load_warn_ignored(const struct node *node);
 NODISCARD enum err aof_load_open(struct aof_load *load, struct node *node, char *why);
 /* Checks whether the node may write its AOF. A dry run calls this in place of the loading steps. */
 NODISCARD enum err aof_load_check(const struct aof_load *load, char *why);
-/* Call after the replay. True: the snapshot may be newer, and the keyspace was emptied to load
- * it. */
+/* Call this after replaying the AOF. If the snapshot may be newer than the AOF, it empties the
+ * keyspace and returns true: the caller must then load the snapshot. */
 bool aof_load_wants_snapshot(struct aof_load *load, struct node *node);
 /* Chooses between the data of the snapshot and of the AOF; call it after loading the snapshot. An
  * error (logged) means that they differ, and neither is known to be right. If `overrules_snapshot`

@@ -10,12 +10,12 @@ enum aof_move {
     AOF_STAYS,
     AOF_MOVE_WAITS,  /* the AOF's move to a new directory waits for a rewrite to end */
     AOF_MOVE_CLOSES, /* the AOF in the old directory is being closed */
-    AOF_MOVE_ASKED,  /* the shell was asked to change the directory */
+    AOF_MOVE_ASKED,  /* the node has asked the shell to change to the AOF's new directory */
 };
 
-/* Begins to move the AOF for a pending change of options (options.h). If this returns true, the
- * shell is told of the change when the AOF is closed. Otherwise the AOF has no file open, and the
- * caller tells the shell. */
+/* Begins to move the AOF for a pending change of options (options.h). Returns true if the AOF must
+ * be closed first; the shell is then asked to apply the change afterwards. Returns false if the AOF
+ * has no file open; the caller must then ask the shell itself. */
 bool aof_move_begin(struct node *node);
 void aof_move_turn(struct node *node);
 

@@ -1,7 +1,8 @@
-/* The AOF recorder: copies the replication stream into batches for the writer.
+/* The AOF recorder: copies the replication stream into batches for the AOF writer.
  *
- * A cursor follows the backlog, once a turn. Where the AOF and the stream differ, an annotation
- * (persist/aof/annotations.h) restates the offset, so that a restart knows it after any record. */
+ * Once a turn it reads the new bytes of the backlog. A restart must know the replication offset
+ * after any AOF record. So wherever the AOF's bytes differ from the stream's, an annotation
+ * (persist/aof/annotations.h) states the offset. */
 #include "node/aof/recorder.h"
 
 #include "node/aof/aof.h"

@@ -217,7 +217,8 @@ static enum err begin_part(struct aof_replay *replay, struct node *node)
         return ERR_NONE;
     }
     log_notice("Reading RDB base file on AOF loading...");
-    /* Expired keys are kept, since a later command may extend their expiry. */
+    /* Load even the expired keys of the AOF's base, since a later command in the AOF may extend
+     * their expiry. */
     rdb_load_init(&replay->rdb_load, node, true);
     return ERR_NONE;
 }
@@ -359,8 +360,8 @@ static bool refuse_flushslot(struct aof_replay *replay, const struct node *node,
     return true;
 }
 
-/* A failure is reported only at the end of the file: the command may turn out to be damaged
- * data. */
+/* Replays one AOF command. If it cannot run, the error is stored and reported only at the end of
+ * the file, because the command may turn out to be part of a damaged region. */
 static void run_one(struct aof_replay *replay, struct node *node, const struct bytes *argv,
                     uint32_t argc, struct buffer *source)
 {

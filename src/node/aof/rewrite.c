@@ -120,7 +120,8 @@ static void removal_run(struct node_job *job)
     struct removal *removal = CONTAINER_OF(job, struct removal, job);
     const struct aof_location *location = aof_writer_location(removal->writer);
     aof_manifest_remove_history(&removal->manifest, location);
-    /* If the removal fails, the next rewrite or the next start removes the file. */
+    /* Ignore a failure to remove the rewrite's base file: the next rewrite or the next start
+     * removes it. */
     enum err ignored = disk_remove(location->disk, aof_writer_base_path(removal->writer).text);
     (void)ignored;
 }
@@ -163,7 +164,8 @@ static void clean_up(struct node *node, const struct aof_manifest *manifest)
 static time_ms back_off_ms(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    /* Writes are refused until a rewrite succeeds, so the back-off must be short. */
+    /* Here the AOF lacks a usable base, and clients' writes are refused until a rewrite creates
+     * one. So retry the rewrite soon. */
     if (aof->state == AOF_NEEDS_BASE && aof->is_relied_on)
         return AGAIN_MS + 2 * (node->clock.now_ms - aof->rewrite.started_ms);
     if (aof->rewrite.failures < FAILURES_FREE) return AGAIN_MS;
@@ -182,8 +184,9 @@ static void fail(struct node *node, enum err err, const char *why)
     aof->rewrite.last_err = err;
     aof->rewrite.failures++;
     aof->rewrite.next_ms = node->clock.now_ms + back_off_ms(node);
-    /* Also delay the next rewrite that tries to free space on a full disk. It would underestimate
-     * the size of the new base again. */
+    /* On a full disk, an AOF rewrite is tried to free space if its base file is estimated to fit.
+     * This rewrite failed after it began to write, so delay that attempt too: it would
+     * underestimate the file's size again. */
     if (aof->rewrite.state >= REWRITE_WRITING) aof->rewrite.next_probe_ms = aof->rewrite.next_ms;
     if (aof->state == AOF_NEEDS_BASE) aof_stop_recording(node);
     clean_up(node, NULL);
@@ -195,7 +198,8 @@ static void act_commit(struct aof_job *job)
     job->err = aof_writer_commit(job->writer, job->is_snapshot);
     aof_writer_flush(job->writer, &job->flush);
     job->manifest = aof_writer_copy_manifest(job->writer);
-    /* The new base has the node's current data, so it supersedes any existing snapshot. */
+    /* The rewritten AOF is at least as new as the RDB file now on disk. Record that file's
+     * fingerprint, so that a restart does not load it instead of the AOF. */
     if (!job->err && !aof_writer_status(job->writer).err)
         aof_remember_snapshot(aof_writer_location(job->writer), job->dbfilename);
 }

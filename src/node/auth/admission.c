@@ -137,8 +137,9 @@ static void begin_check(struct node *node, const struct link *link)
     state_of(node, check)->checks = link->number;
 }
 
-/* Follows a link that was opened to verify a peer at its announced address, and returns false when
- * that has ended. The cron then decides whether the peer's own link is admitted. */
+/* To verify a peer that has connected, this node opens the link `check` to the peer's announced
+ * address. This records whether the same node authenticates there, and returns false when the check
+ * is over. The cron then decides whether to admit the peer's own link. */
 static bool review_check(struct node *node, struct link *check)
 {
     struct link *link = node_link_find(node, check->admission->checks);
@@ -154,8 +155,8 @@ static bool review_check(struct node *node, struct link *check)
 static void begin_proof(struct node *node, struct link *link)
 {
     struct link_admission *state = link->admission;
-    /* Start no authentication on an inbound link that is already admitted: the link may be on its
-     * way to the heartbeat responder. */
+    /* Do not start to authenticate an inbound bus link that is already admitted: it may be in the
+     * middle of being handed to the thread that answers heartbeats. */
     if (state->has_begun || (!node_link_is_outbound(link) && link->is_admitted)) return;
     state->has_begun = true;
     if (admission_of(node)->protection != PROTECTION_BY_CREDENTIAL)
@@ -244,16 +245,17 @@ static void try_to_admit(struct node *node, struct link *link)
     link->is_admitted = is_secured(node, link) || admission_of(node)->protection == PROTECTION_NONE;
     if (link->is_admitted || !(state->has_header || link->is_for_heartbeats)) return;
     link->is_admitted = judge(node, link) < ADMIT_END;
-    /* Forget the member key of a member that was downgraded: it can no longer prove that key on the
-     * links that it opens. */
+    /* If a member no longer supports authentication by member key, it was downgraded. Forget its
+     * key, because the links that it opens could never authenticate with that key. */
     if (link->is_admitted && node_link_is_outbound(link) && !link->takes_keys)
         member_key_remove(node, &state->sender);
 }
 
 bool admission_review(struct node *node, struct link *link)
 {
-    /* The cron reviews every link, so an admitted link returns early: reading the admission state
-     * of each would be a noticeable cost in a large cluster. */
+    /* Return early for a link that is already admitted to the bus, without reading
+     * `link->admission`. The cron calls this function for every link, so those reads would be a
+     * noticeable cost in a large cluster. */
     if (link->is_admitted && !link->has_unrecorded_key) return true;
     struct link_admission *state = link->admission;
     if (state == NULL || !node_link_is_open_bus(link)) return true;
@@ -290,8 +292,9 @@ void admission_on_created(struct node *node, struct link *link, const struct nod
     struct link_admission *state = state_of(node, link);
     if (dialed == NULL) return;
     state->sender = *dialed;
-    /* A member with which this node shares no key cannot be asked for a proof, so a link to it is
-     * admitted before its first message. */
+    /* Members authenticate their bus links with a key that each pair of them shares. If this node
+     * has no key for a known member, it cannot ask that member to authenticate, so it admits its
+     * own link to that member at once. */
     bool is_known = cluster_acquaintance(node->cluster, link->bus_link, dialed).is_known;
     link->is_admitted =
         protection == PROTECTION_BY_HOST || (is_known && member_key_find(node, dialed) == NULL);
@@ -307,8 +310,9 @@ void admission_on_connected(struct node *node, struct link *link)
         return;
     }
     link->is_admitted |= is_secured(node, link);
-    /* Assume that the peer supports member keys, since a heartbeat link has no bus header to
-     * announce that. A peer must authenticate here only if it shares such a key with this node. */
+    /* Authenticate a heartbeat link by the key that the two members share. Such a link has no bus
+     * header in which the peer could announce support for these keys. Assuming support is safe:
+     * only a peer that shares a key with this node has to authenticate here. */
     if (link->is_for_heartbeats && !link->is_admitted) {
         link->takes_keys = true;
         begin_proof(node, link);
@@ -322,8 +326,8 @@ bool admission_on_header(struct node *node, struct link *link,
     if (link->is_admitted && admission_of(node)->protection == PROTECTION_NONE) return true;
     struct link_admission *state = state_of(node, link);
     if (state->checks != 0) return false;
-    /* A link is admitted for one sender, and so all messages that wait must have the same
-     * sender. */
+    /* Admission to the bus holds for one sender id per link. So reject a change of the id while the
+     * link awaits admission, and check an admitted link again if its id changes. */
     if (!state->has_header || !node_id_equal(&state->sender, &message->sender)) {
         if (state->has_header && !link->is_admitted) return false;
         if (link->is_admitted) suspend(node, link);
@@ -373,8 +377,9 @@ static enum protection protection_of(const struct node *node)
     return is_protected ? PROTECTION_BY_HOST : PROTECTION_NONE;
 }
 
-/* When the credentials change, a member stays admitted. A stranger that has proved a former
- * credential does not. */
+/* Authenticates a bus link again after the credentials have changed. A member's link stays admitted
+ * meanwhile. A link from an unknown node loses the admission that it got with the old
+ * credentials. */
 static void prove_again(struct node *node, struct link *link)
 {
     struct link_admission *state = state_of(node, link);

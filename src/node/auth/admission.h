@@ -16,7 +16,7 @@ bool admission_holds(const struct node *node, const struct link *link);
 /* Detects changed credentials, and makes the open bus links authenticate with the new ones. */
 void admission_watch(struct node *node);
 
-/* A link was accepted (`dialed` is NULL), or is about to be opened to the node `dialed`. */
+/* Call this for a new bus link. `dialed` is the node to connect to; NULL for an accepted link. */
 void admission_on_created(struct node *node, struct link *link, const struct node_id *dialed);
 void admission_on_connected(struct node *node, struct link *link);
 /* Checks a bus link's admission for each message that has a full header, before the cluster core

@@ -28,9 +28,9 @@ enum admission_verdict admission_decide(const struct admission_facts *facts)
 {
     if (facts->protection == PROTECTION_NONE) return ADMIT_UNPROTECTED;
     if (facts->protection == PROTECTION_BY_HOST && facts->is_from_member_host) return ADMIT_BY_HOST;
-    /* A peer that claims the id of a member running elsewhere is not admitted even with a proof.
-     * The proof may be the real member's: a stranger can make this node verify it by connecting to
-     * that member's address. */
+    /* Do not admit a peer that claims the id of a member running elsewhere, even if that id has
+     * been authenticated. A stranger can make this node connect to the real member's address, and
+     * it is then the real member that authenticates. */
     if (facts->prover != PROVER_CURRENT && facts->peer.runs_this_eir) return HOLD_IMPOSTOR;
     if (facts->is_proved) return ADMIT_PROVED;
     if (facts->is_proving) return HOLD_PROVING;

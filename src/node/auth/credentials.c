@@ -6,7 +6,8 @@
 #include "node/core/options.h"
 #include "node/core/state.h"
 
-/* The prefix makes the digest differ from the password's plain digest, which ACL LIST shows. */
+/* Hashes the password with a fixed prefix. The result is used as a secret, so it must differ from
+ * the password's plain SHA-256, which ACL LIST shows. */
 void credentials_digest_password(struct bytes password, uint8_t digest[SHA256_SIZE])
 {
     struct buffer text = { 0 };
@@ -24,8 +25,9 @@ bool credentials_have_requirepass(const struct node *node)
     return !user->is_on || acl_user_admits(user, password);
 }
 
-/* primaryauth counts as a credential on the bus only while a local user accepts it. An outdated
- * value would keep a former password valid. */
+/* Whether primaryauth may serve as a credential on the cluster bus. It may only while a local ACL
+ * user accepts it as a password. Otherwise a primaryauth that was not updated after a password
+ * change would keep the old password valid on the bus. */
 static bool has_primaryauth(const struct node *node)
 {
     const struct config *config = node->config;

@@ -10,7 +10,8 @@ static struct authenticator *authenticator_clear(struct node *node, struct key_p
     memset(authenticator->secrets, 0, sizeof(authenticator->secrets));
     authenticator->count = 0;
     authenticator->id = *cluster_peer_id(node->cluster, 0);
-    /* The seed of the nonces must be unpredictable; secret_password says why. */
+    /* Seed the nonces unpredictably. Any peer can ask for a nonce, and with a known seed could use
+     * it to guess the password offline (see secret_password). */
     if (authenticator->nonces.seed == 0)
         authenticator->nonces.seed =
             node->options.entropy != NULL ? node->options.entropy() : node->options.seed;

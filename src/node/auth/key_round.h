@@ -21,7 +21,7 @@ struct key_prover {
 
 struct key_round {
     struct auth proof;
-    uint8_t attempt;    /* the index of the key that the link's opener is trying */
+    uint8_t attempt; /* the index of the member key with which the connecting node authenticates */
     bool wants_another; /* a credential has changed: the link's opener must authenticate again */
     bool has_failed;    /* the last attempt to authenticate with a key has failed */
     bool is_current; /* the key that authenticated the link comes from a credential still in use */
@@ -32,7 +32,7 @@ struct key_round {
  * for a round. */
 void key_round_begin(struct node *node, struct key_prover *prover, struct key_round *round,
                      struct buffer *out);
-/* Takes a message of the kind AUTH_BY_KEY. Returns true when it completes a proof. */
+/* Handles an AUTH_BY_KEY message. Returns true if it completes the peer's authentication. */
 bool key_round_receive(struct node *node, struct key_prover *prover, struct key_round *round,
                        struct bytes message, struct buffer *out);
 

@@ -87,7 +87,8 @@ bool secret_check_link(struct node *node, struct link *link)
         secret->awaited_ms = node->clock.now_ms;
     }
     if (is_blocked && secret->awaited_ms == 0) secret->awaited_ms = node->clock.now_ms;
-    /* A peer that knows only a withdrawn secret must not stay authenticated by not answering. */
+    /* An unanswered challenge counts as failed after a timeout. Otherwise a peer that knows only a
+     * withdrawn cluster secret could stay authenticated by never answering. */
     if (secret->awaited_ms == 0 || node_waited_ms(node, secret->awaited_ms) < SECRET_ROUND_MS)
         return true;
     secret->awaited_ms = 0;
@@ -132,8 +133,8 @@ bool secret_receive(struct node *node, struct link *link, struct bytes message)
     ensure(auth_kind_of(message) != AUTH_BY_KEY);
     if (auth_kind_of(message) != AUTH_BY_SECRET) return receive_for_password(node, link, message);
     link->speaks_eir = secret->was_asked = true;
-    /* The link has no version of the cluster secret yet if the peer has begun the
-     * authentication. */
+    /* Record which version of the cluster secret this link authenticates with. That is still unset
+     * if the peer, and not this node, began the authentication. */
     if (secret->version == 0) secret->version = node->secret->version;
     struct buffer out = { 0 };
     enum auth_result result =
@@ -186,8 +187,8 @@ size_t secret_count_unproved(const struct node *node)
     for (uint32_t place = 0; place < node->links.count; place++) {
         const struct link *link = node->links.items[place];
         if (!node_link_is_open_bus(link) || link->is_for_heartbeats) continue;
-        /* A link that is authenticating again also counts as unauthenticated: between the steps of
-         * a secret rotation, the operator waits for this count to reach 0. */
+        /* Count a link as unauthenticated also while it authenticates again with a changed secret.
+         * An operator who rotates the secret waits for a count of 0 before the next step. */
         count += !is_proved(link) || link->secret->awaited_ms != 0 ||
                  link->secret->version != node->secret->version;
     }

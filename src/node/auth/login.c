@@ -1,10 +1,11 @@
-/* Logins between cluster nodes: with primaryauth if it is set, else with a ticket from an
- * authenticated bus link.
+/* How one cluster node logs in to another: with primaryauth if it is set, or else with a ticket
+ * obtained from an authenticated bus link.
  *
- * Every bus link proves cluster-secret anyway. requirepass is proved by the same kind of round when
- * a ticket is needed: release 0.3 knows no keys (member_keys.h), and a key may be that of a former
- * password. Each end remembers which password a round was for, so CONFIG SET requirepass needs no
- * message. */
+ * Every bus link proves knowledge of cluster-secret by challenge and response. When a ticket is
+ * needed, a further such exchange proves knowledge of requirepass. The key that two members share
+ * (member_keys.h) cannot replace that proof: release 0.3 has no such keys, and a key may be derived
+ * from a former password. Each end remembers which password was proved, so CONFIG SET requirepass
+ * need not be announced to the other end. */
 #include "node/auth/login.h"
 
 #include "cluster/shared_view.h"
@@ -19,7 +20,8 @@
  * After a start, both connections come up at about the same time. A link that takes longer counts
  * as down, and the login is tried without a ticket. */
 #define LINK_TIMEOUT_MS 2000
-/* The pause between two attempts to prove a password that the peer does not share. */
+/* The least time between two attempts to authenticate a bus link by password. Attempts keep failing
+ * while the peer has another password. */
 #define ROUND_PERIOD_MS 250
 
 static bool make_ticket(struct login *login, struct auth *proof, const struct node_id *peer)

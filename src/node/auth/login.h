@@ -14,7 +14,7 @@ struct login {
     time_ms since_ms;
     bool has_asked; /* authentication by requirepass was started */
     bool has_ticket;
-    bool is_accepted; /* set by the caller: AUTH was answered with OK */
+    bool is_accepted; /* the peer answered AUTH with OK; set by the code that sent AUTH */
     char ticket[AUTH_TICKET_SIZE];
 };
 
@@ -23,8 +23,8 @@ struct login {
 bool login_prepare(struct node *node, struct login *login, const struct node_id *peer,
                    enum login_purpose purpose);
 
-/* Whether data may be sent to a peer that has accepted the connection. False if this node demands a
- * password of its clients, and the peer would show the data to anybody. */
+/* Whether this node may send keys to the peer. It may not if they are protected by a password here,
+ * while the peer would let anybody read them. */
 bool login_may_send_keys(struct node *node, const struct login *login, const struct node_id *peer);
 
 /* The arguments of AUTH, borrowed from the login or the configuration. An empty password means no

@@ -1,10 +1,10 @@
-/* What a node proves on the bus: its credentials, and a key for each other member.
+/* The secrets for authentication on the bus: a node's credentials, and a key for each member.
  *
- * Two nodes derive a key from a credential and both their ids, and prove that. Each keeps the last
- * key that they have proved, in a file. So they still know each other while one has a new password
- * and the other has not, also after a restart. A former password helps nobody else: a key is good
- * for one pair of nodes, is replaced as soon as the two share a credential again, and is deleted
- * when either is forgotten. */
+ * Two nodes derive a key from a credential and both their ids, and prove to each other that they
+ * know it. Each saves the last proved key in a file. So they can still authenticate while only one
+ * has a new password, even after a restart. An old password admits nobody else: a key is valid for
+ * one pair of nodes, is replaced as soon as the two share a credential again, and is deleted when
+ * either is forgotten. */
 #ifndef EIR_NODE_AUTH_MEMBER_KEYS_H
 #define EIR_NODE_AUTH_MEMBER_KEYS_H
 

@@ -47,8 +47,8 @@ static const char *read_file(struct disk *disk, const char *name, struct authent
      * of the two-byte line ending, which anybody can guess. */
     if (*is_utf16 && into->count > 1) why = "cluster-secret-file " TEXT_IS_UTF16;
     buffer_fini(&text);
-    /* An empty file is an error and does not remove the secret, because a file that is being
-     * rewritten is empty for a moment. */
+    /* Treat an empty cluster-secret-file as an error, not as the removal of the secret. A file that
+     * is being rewritten is empty for a moment. */
     return why == NULL && into->count == 0 ? "cluster-secret-file is empty" : why;
 }
 
@@ -77,7 +77,8 @@ const char *secret_configure(struct node *node)
                   ? "cluster-secret and cluster-secret-file cannot both be set"
                   : read_file(node->options.disk, config->cluster_secret_file, &values, &is_utf16);
     uint64_t file_name = crc64(0, bytes_text(config->cluster_secret_file));
-    /* A pipe can be read only once, so keep the secret that came from the same pipe before. */
+    /* If cluster-secret-file is a pipe that was already read, keep the current secret: a pipe
+     * cannot be read again. */
     if (why == pipe_was_read && file_name == node->secret->file_name) return NULL;
     if (why != NULL) return why;
     /* A secret file in UTF-16 only causes a warning, because the cluster works if all nodes have
@@ -102,12 +103,14 @@ struct authenticator *secret_password(struct node *node, enum auth_kind kind)
         is_requirepass ? &node->secret->password : &node->secret->primaryauth;
     struct bytes password =
         config_secret_bytes(is_requirepass ? &config->requirepass : &config->primaryauth);
-    /* Any peer can ask for a nonce, which is an HMAC of this seed under the password. A predictable
-     * seed, such as the node's own, would let the peer guess the password offline. */
+    /* Seed the authentication nonces with real entropy. Any peer can ask for a nonce, which is an
+     * HMAC of the seed, keyed by the password. With a predictable seed, such as the node's general
+     * random seed, the peer could test password guesses offline. */
     if (authenticator->nonces.seed == 0)
         authenticator->nonces.seed =
             node->options.entropy != NULL ? node->options.entropy() : node->options.seed;
-    /* The prefix makes the digest differ from the password's plain digest, which ACL LIST shows. */
+    /* Derive the authentication secret from the password with a prefix. Without one, the secret
+     * would equal the password's SHA-256, which ACL LIST reveals. */
     struct buffer text = { 0 };
     buffer_append_text(&text, is_requirepass ? "requirepass " : "primaryauth ");
     buffer_append(&text, password);

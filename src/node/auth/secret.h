@@ -5,9 +5,9 @@
 #include "cluster/codec/auth.h"
 #include "node/core/links.h"
 
-/* The most bytes that are queued for a link before it is authenticated. A peer that does not
- * require the secret sends messages at once, and this holds two round trips' worth. It also bounds
- * the answers to a peer that requests round after round and does not read them. */
+/* The most bytes queued for a bus link before it is authenticated. A peer that needs no cluster
+ * secret sends messages at once, so there is room for two round trips of them. The limit also
+ * bounds the replies to a peer that keeps asking to authenticate and never reads. */
 #define SECRET_EARLY_MAX (256 * KIB)
 
 #define SECRET_ROUND_MS 10000 /* an authentication round that takes longer has failed */
@@ -91,13 +91,13 @@ size_t secret_count_unproved(const struct node *node);
 /* Returns the link's authentication state of `kind` if the link has authenticated with secrets that
  * are still current; else NULL. */
 struct auth *secret_proved(struct node *node, struct link *link, enum auth_kind kind);
-/* Whether an authentication round for the secret or requirepass is running or due on an outbound
- * link. Release 0.1 never answers one, so only peers with EIR_CAN_LOGIN count. */
+/* Whether this node is proving, or about to prove, the cluster secret or requirepass on an outbound
+ * link. False for peers without EIR_CAN_LOGIN: release 0.1 would never answer. */
 bool secret_is_proving(const struct node *node, const struct link *link);
 /* Starts to prove to the peer of an outbound bus link that this node knows a password. The peer
  * must have the capability EIR_CAN_LOGIN. */
 void secret_prove_password(struct node *node, struct link *link, enum auth_kind kind);
-/* Starts to prove requirepass on the link, if that is set and no such proof is under way. */
+/* Starts proving to the peer that this node knows requirepass, unless unset or already begun. */
 void secret_offer_password(struct node *node, struct link *link);
 
 extern const struct service secret_service;

@@ -1,8 +1,8 @@
-/* One primary's part in the consistent cut of a backup.
+/* A primary's part in making a backup that shows all shards at one point in time.
  *
- * The tool sends CLUSTER BACKUP-HOLD to every primary, and BACKUP-RELEASE when all have answered.
- * If each was still holding then, there was a moment at which all held, and their snapshots are the
- * data of that moment. The tool then fetches them with BACKUP-READ, on the same connections. */
+ * The tool pauses writes on every primary with CLUSTER BACKUP-HOLD, and sends BACKUP-RELEASE when
+ * all have answered. If no pause had ended by then, all were paused at one moment, and their
+ * snapshots show that moment. The tool fetches them with BACKUP-READ, on the same connections. */
 #ifndef EIR_NODE_BACKUP_CUT_H
 #define EIR_NODE_BACKUP_CUT_H
 

@@ -58,7 +58,7 @@ static struct download *download_find(const struct node *node, connection_number
     return NULL;
 }
 
-/* Returns NULL if the download's client is gone. */
+/* Returns the session of the client that downloads this backup, or NULL if that client is gone. */
 static struct session *session_of(const struct node *node, const struct download *download)
 {
     const struct link *link = node_link_find(node, download->connection);
@@ -129,7 +129,8 @@ static bool target_is_urgent(const struct node *node, const struct snapshot_job 
     return false;
 }
 
-/* Encoding waits until the hold on writes is released, because it would prolong the hold. */
+/* Whether to encode more of the snapshot that a client downloads. Nothing is encoded while the
+ * backup still pauses writes, because that work would prolong the pause. */
 static bool target_wants_bytes(const struct snapshot_job *snapshot)
 {
     return DOWNLOAD_OF(snapshot)->is_allowed && DOWNLOAD_OF(snapshot)->lag < AHEAD_BYTES;
@@ -195,8 +196,8 @@ void backup_download_open(struct node *node, connection_number connection,
                                    .memory_usual = SPOOL_USUAL,
                                    .file_max = (uint64_t)node->config->repl_spill_limit_bytes,
                                    .memory_max = SPOOL_MAX };
-    /* Full syncs also name their spill files temp-PID.spill. They run on the same thread as backup
-     * downloads, so two files never have that name at once. */
+    /* Full syncs use the same name for their temporary files. The names cannot collide, because
+     * each file is unlinked right after its creation, and all are created on one thread. */
     (void)snprintf(spool.name, sizeof(spool.name), "temp-%ld.spill", node->options.process_id);
     spool_init(&download->spool, &spool);
     download->connection = connection;

@@ -13,7 +13,7 @@
 
 struct last_backup {
     int64_t time_s;
-    int64_t submitted_s; /* the newest backup time that was handed over to be saved */
+    int64_t submitted_s; /* the newest backup time for which a write to disk was started */
     bool is_writing;
 };
 

@@ -32,7 +32,7 @@ struct bus {
 uint64_t bus_group_number(const struct node *node);
 void bus_resolved(struct node *node, const struct node_input *input);
 void bus_gap(struct node *node, time_ms gap_ms);
-/* Reports the services' facts (offset, keys, shutdown ...) to the core, if they changed. */
+/* Tells the cluster core of changes in the node's state: replication offset, keys, shutdown ... */
 void bus_tell_facts(struct node *node);
 void bus_tell_load(struct node *node, const struct cluster_load *load);
 void bus_order(struct node *node, const struct cluster_order *order, struct cluster_answer *answer);

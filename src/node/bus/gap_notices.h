@@ -1,5 +1,5 @@
-/* Tells a node through third nodes that it has missed a PUBLISH. A publisher without a link to that
- * node cannot report this itself, and its process may end before it has one. */
+/* Tells a node, by way of other nodes, that it has missed a PUBLISH. The publishing node has no
+ * link on which to say so directly, and may exit before it gets one. */
 #ifndef EIR_NODE_BUS_GAP_NOTICES_H
 #define EIR_NODE_BUS_GAP_NOTICES_H
 
@@ -15,7 +15,7 @@ struct gap_notices {
      * that may have missed them. */
     uint64_t publication_count;
     time_ms next_ms; /* the earliest time to send the next notice of a missed PUBLISH */
-    uint32_t place;  /* the last link that has carried a notice, in the table of links */
+    uint32_t place;  /* the index of the bus link that last got a notice of a missed PUBLISH */
 };
 
 /* Whether a link may carry messages for the proxy: this node has opened it, to an admitted peer of

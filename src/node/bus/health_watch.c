@@ -1,9 +1,10 @@
-/* Telling the other nodes of this node's trouble, keeping what they tell, and logging the verdict.
+/* Health reports: tells other nodes of this node's problems, stores their reports, and logs the
+ * resulting health of the cluster.
  *
- * A report travels like a PONG, on the link that its receiver has opened, and holds until the next
- * one or the end of that link. So nothing is repeated and nothing expires. On a new link it goes
- * before the first PONG: a node that has sent that PONG and no report has no trouble, and a
- * healthy cluster sends no reports at all. */
+ * Like a PONG, a report is sent on the bus link that its receiver opened. It is valid until the
+ * next report or until that link closes, so it needs no repetition or expiry. On a new link it
+ * precedes the first PONG. A PONG without a report thus means "no problem", and a healthy cluster
+ * sends no reports. */
 #include "node/bus/health_watch.h"
 
 #include "base/memory.h"
@@ -21,7 +22,8 @@
 #include "node/core/state.h"
 #include <stdio.h>
 
-/* A problem whose expected end moves by less than this is not reported again. */
+/* A health report says when its problem is expected to end. A change of that time by less than this
+ * causes no new report. */
 #define BOUND_SLACK_MS 500
 
 struct heard_report {
@@ -47,7 +49,8 @@ struct health_watch {
      * computed. */
     uint64_t shape_group, shape_version;
     unsigned admission; /* last seen flags that make the node refuse requests (admission_of) */
-    /* These inputs of the health verdict are kept between reviews; see struct health_facts. */
+    /* State that one evaluation of the cluster's health passes on to the next; see struct
+     * health_facts. */
     time_ms timeout_ms, quorum_ms, assigned_ms;
     bool wants_replicas, lacks_quorum, was_ok, has_been_ok;
     bool has_logged_ok;
@@ -110,18 +113,18 @@ static bool is_worth_telling(const struct node *node, const struct health_watch 
 {
     enum problem_kind kind = watch->own.kind;
     bool has_lasted = node->clock.now_ms - watch->own.since_ms > watch->timeout_ms;
-    /* A node at its memory limit refuses one write and takes the next, so such a problem is
-     * reported only if it lasts. */
+    /* A problem that is only a warning may come and go, so report it only if it lasts. For example,
+     * a node at its memory limit refuses one write and accepts the next. */
     if (!problem_kind_refuses(kind)) return has_lasted;
     /* Tell other nodes that a primary is not being replaced only if that problem lasts, so that
      * sending health reports never delays a failover. */
     if (kind == PROBLEM_NOT_REPLACED) return has_lasted;
-    /* A replica reports a long loading, which explains why it acknowledges nothing. */
+    /* A replica that has been loading its data for long reports that, so that other nodes know why
+     * it acknowledges no writes. */
     if (cluster_peer_slot_count(node->cluster, 0) == 0)
         return problem_kind_is_of_shard(kind) || (kind == PROBLEM_LOADING && has_lasted);
-    /* During each failover all primaries see the cluster as down, and each would tell all nodes. So
-     * a primary reports the cluster as down only if that lasts, or if the cluster has never been
-     * up. */
+    /* A primary reports the cluster as down only if that lasts, or if the cluster has never been
+     * up. Otherwise each failover would make every primary send such a report to every node. */
     return kind != PROBLEM_SEES_DOWN || has_lasted || !watch->has_been_ok;
 }
 
@@ -274,9 +277,10 @@ static void review_replicas(struct node *node, struct health_watch *watch,
         log_replica(node, &watch->acks.items[i], health);
 }
 
-/* Whether the cluster's shape asks for replicas. The answer is cached for each version of the
- * metadata, because it can take a walk over all slots. In classic mode it is false: that mode has
- * no shape, but it does not remove a dead replica either. */
+/* Whether the operator wants each shard to have replicas. The answer is cached for each version of
+ * the metadata, because it can take a walk over all slots. Classic mode records no wanted number,
+ * so the answer is false there. A dead replica still shows in that mode, because it is never
+ * removed automatically. */
 static bool wants_replicas(const struct node *node, struct health_watch *watch)
 {
     struct group_view group;
@@ -289,8 +293,8 @@ static bool wants_replicas(const struct node *node, struct health_watch *watch)
     return watch->wants_replicas;
 }
 
-/* Returns since when the primary `id` has lacked a replica. The nodes seldom change their order, so
- * each search begins behind the last match. */
+/* Returns since when the primary `id` has had no replica. Primaries are usually looked up in the
+ * order in which they are stored, so the search resumes at `at`, just after the previous match. */
 static time_ms find_lack_ms(const struct health_watch *watch, const struct node_id *id, size_t *at,
                             time_ms now_ms)
 {
@@ -366,7 +370,8 @@ static void log_outage(struct node *node, struct health_watch *watch, const stru
     health_print_summary(health, &text);
     buffer_append_byte(&text, 0);
     struct bytes remedy = bytes_text(problem_remedy(health->problems));
-    /* Compare the remedy too, so that an outage is logged again when its remedy changes. */
+    /* An outage is logged again only when its text changes. Include the advice to the operator in
+     * that text, so that new advice is logged too. */
     buffer_append(&text, remedy);
     if (!bytes_equal(buffer_bytes(&text), buffer_bytes(&watch->logged)))
         node_emit(node, EVENT_OUTAGE, .cause = text.data, .name = remedy);

@@ -23,7 +23,8 @@ void heartbeat_links_hand_out(struct node *node, struct link *link, struct lease
     effect->connection = link->number;
     effect->grant = lease_grant_share(grant);
     buffer_init(&effect->first);
-    /* Pass the unsent output to the responder: it may hold the last authentication message. */
+    /* The thread that answers heartbeats takes over this link. Give it the link's unsent output,
+     * which may hold the last message of the authentication. */
     output_copy(&link->output, &effect->first);
     write_and_destroy(lease_grant_welcome(), &effect->first);
     node_link_release(node, link);

@@ -1,8 +1,9 @@
-/* The in-sync set between three parties: the cluster core keeps it, commit tracking waits for it,
- * and the policy (in_sync_policy.c) decides from the replicas' acknowledgements when it changes.
+/* Maintains the in-sync set: the nodes that must acknowledge a synchronous write. This file
+ * connects the cluster core, which stores the set, commit tracking, which waits for its members,
+ * and in_sync_policy.c, which adds and removes replicas according to their acknowledgements.
  *
- * The policy runs when the set or a link has changed, with the cron, and in every turn only while a
- * change is under way. */
+ * The policy runs from the cron, and when the set or a link has changed. While a change of the set
+ * is under way, it runs in every turn. */
 #include "node/bus/in_sync.h"
 
 #include "cluster/group_view.h"
@@ -16,8 +17,9 @@
 #include "node/core/state.h"
 #include "repl/primary.h"
 
-/* Replicas attach to a new primary, or reconnect, well within this time. Until then synchronous
- * commands wait, so that a failover or a broken link costs no errors. */
+/* How long synchronous commands wait for missing replicas before they fail. Replicas attach to a
+ * new primary, or reconnect, well within this time, so a failover or a broken link causes no
+ * errors. */
 #define COPIES_AWAITED_MS 1000
 
 struct in_sync {
@@ -162,7 +164,8 @@ static void log_refusal(struct node *node, const struct in_sync_facts *facts)
 
 /* ---- the service ---- */
 
-/* A refused change of the in-sync set is harmless: the policy decides anew when it runs again. */
+/* Asks the cluster core to change the in-sync set to `wanted`. A refusal is ignored, because the
+ * next review of the set decides again what to request. */
 static void request_change(struct node *node, const struct processes *wanted)
 {
     struct cluster_order order = { .type = ORDER_SET_IN_SYNC,

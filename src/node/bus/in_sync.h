@@ -5,8 +5,8 @@
 
 #include "node/core/service.h"
 
-/* The in-sync copies of this node's shard. A primary counts those that are connected and answer; a
- * replica knows only the size of the set. */
+/* Returns how many nodes of this shard's in-sync set are present. A primary counts those that are
+ * connected and answer; a replica cannot tell, and returns the size of the set. */
 unsigned in_sync_present_copies(const struct node *node);
 
 extern const struct service in_sync_service;

@@ -129,7 +129,8 @@ static void add_caught_up(const struct in_sync_policy *policy, const struct in_s
         const struct copy_facts *replica = find_replica(facts, &candidate->process);
         ensure(replica != NULL);
         if (!candidate->is_joining || replica->offset < candidate->offset) continue;
-        /* A joining replica replaces any earlier process of its node in the in-sync set. */
+        /* The in-sync set lists processes. If the joining replica has restarted, the set may still
+         * list its process from before the restart, so remove that entry. */
         processes_remove_node(set, &candidate->process.node);
         if (set->count < IN_SYNC_MAX) processes_add(set, &candidate->process);
     }

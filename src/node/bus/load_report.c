@@ -69,7 +69,8 @@ static bool differs(uint64_t now, uint64_t before, unsigned part)
     return MAX(now, before) - MIN(now, before) > before / part;
 }
 
-/* The keys of a slot that is being imported, or has moved away, count for its owner. */
+/* Returns the number of keys in the slot, or 0 if this node does not own it. A slot that is being
+ * imported or has moved away counts towards its owner's load, not this node's. */
 static uint64_t owned_key_count(const struct node *node, unsigned slot)
 {
     /* Count no keys in standalone client mode, where slots never move. */
@@ -202,7 +203,8 @@ static time_ms load_report_deadline(const struct node *node)
     return report->is_measuring ? report->answer_due_ms : node->clock.now_ms;
 }
 
-/* A replica's data may be replaced at any time, so their measured sizes are forgotten. */
+/* Discards the measured sizes of the slots when this node becomes a replica, because a full sync
+ * may replace a replica's data at any time. */
 static void load_report_role_changed(struct node *node)
 {
     struct load_report *report = node->load_report;

@@ -73,8 +73,8 @@ static void job_run(struct node_job *job)
                                      buffer_bytes(&save->content));
 }
 
-/* Keeps the larger of two reservations of disk space. There can be two, because saves of the
- * metadata file may overlap. */
+/* Moves the disk space reserved for saving the metadata file from `from` to `to`, unless `to` has
+ * more. Both can hold a reservation, because saves may overlap. */
 static void move_larger_reserve(struct save_reserve *from, struct save_reserve *to)
 {
     if (from->file == NULL || from->size < to->size) return;

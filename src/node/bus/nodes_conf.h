@@ -27,7 +27,8 @@ struct conf_writing {
  * exceptions: the node is a replica with keys, or the save only lacked space, inodes or
  * descriptors. */
 bool nodes_conf_save(struct node *node);
-/* Saves nodes.conf at once, for changes that no other node relies on: a failure is only retried. */
+/* Saves nodes.conf now, for changes that no peer relies on. If the save fails, it is just
+ * retried. */
 void nodes_conf_flush(struct node *node);
 /* Saves nodes.conf in a background job. If that fails, the cluster core is told when the job
  * ends. */

@@ -1,4 +1,5 @@
-/* Gathering this node's statistics. All are counters that exist anyway; nothing is measured. */
+/* Collects this node's statistics for the status page. It only reads existing counters, and takes
+ * no measurements of its own. */
 #include "node/bus/own_stats.h"
 
 #include "base/memory.h"

@@ -1,12 +1,12 @@
-/* Asking the other nodes for their statistics, and answering them.
+/* The exchange of statistics between nodes, for the status page.
  *
- * The planner's reports would not do: they exist only in consensus mode, and make a node measure
- * its keys. This exchange uses the bus links and bypasses the cluster core, so it is no sign of
- * life, and changes no decision.
+ * The members' reports to the planner cannot be used instead: they exist only in consensus mode,
+ * and make a node measure its keys. This exchange uses the bus links but bypasses the cluster core,
+ * so it affects neither failure detection nor any other decision.
  *
- * A question and its answer cost the asker two system calls and a turn. So a round asks a fixed
- * number of nodes, those with the oldest statistics, and a large cluster costs no more than a small
- * one; its figures are older instead. Only the first round asks more, to fill the page. */
+ * Asking one node costs two system calls and a turn. So each round asks a fixed number of nodes,
+ * those with the oldest statistics. A large cluster thus costs no more than a small one, but its
+ * figures are older. Only the first round asks more nodes, to fill the status page. */
 #include "node/bus/peer_stats.h"
 
 #include "base/memory.h"
@@ -143,7 +143,8 @@ static void ask_round(struct node *node, struct peer_table *table, size_t size)
             rank(chosen, count, size, (struct ranked_peer){ link, row, urgency_of(row, now_ms) });
     }
     for (size_t i = 0; i < count; i++) {
-        /* A peer that supports member keys also has detailed statistics: one release added both. */
+        /* Ask for detailed statistics only if the peer supports them. `takes_keys` shows that,
+         * because authentication by member keys came in the same release. */
         struct stats_question question = { .wants_details = chosen[i].link->takes_keys,
                                            .known_event_id = chosen[i].row->known_event_id };
         struct buffer message = { 0 };

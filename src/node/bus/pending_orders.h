@@ -8,15 +8,15 @@ struct call;
 struct node;
 struct resp_writer;
 
-/* Returns the ticket, a number that matches an order with its outcome. Call this before giving the
- * order to the cluster core. If the outcome is known before pending_order_end, it replaces
- * `answer`. */
+/* Call this before giving an operator's command (an order) to the cluster core. Returns a number,
+ * the ticket, that matches the order with its outcome. An outcome that arrives before
+ * pending_order_end is stored in `answer`. */
 uint64_t pending_order_begin(struct call *call, struct cluster_answer *answer);
 /* Call this after giving an order to the cluster core. Defers the call's reply if the core's answer
  * is still pending. */
 void pending_order_end(struct call *call);
-/* pending_order_end_with replaces pending_order_end for a reply that is more than the answer's
- * text. `reply` writes the reply when the answer is known, or at once if the client cannot wait. */
+/* pending_order_end_with is like pending_order_end, but the callback `reply` writes the reply. It
+ * runs when the cluster core has answered, or at once if the client cannot wait. */
 typedef void (*order_reply)(struct node *node, struct resp_writer *writer,
                             const struct cluster_answer *answer);
 void pending_order_end_with(struct call *call, const struct cluster_answer *answer,

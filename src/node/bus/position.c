@@ -1,8 +1,9 @@
-/* The data epoch: the service that keeps the epoch of this node's data up to date.
+/* Maintains the data epoch: the config epoch and shard id under which this node's data were last
+ * written.
  *
- * A primary writes its epoch into the replication stream, so that replicas, snapshots and the AOF
- * all learn it at the same offset. The shard id is not in the stream: a replica takes its own once
- * it is attached to its primary. */
+ * A primary writes the epoch into the replication stream, so that replicas, snapshots and the AOF
+ * all learn it at the same offset. The stream omits the shard id: a replica fills in its own
+ * shard's id once it has synced with its primary. */
 #include "node/bus/position.h"
 
 #include "cluster/view.h"

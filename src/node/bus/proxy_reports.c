@@ -47,7 +47,7 @@ struct reporter {
 struct proxy_reports {
     struct list reporters;
     struct number_map by_id;
-    uint64_t publication_count; /* PUBLISH messages that originated in this process */
+    uint64_t publication_count; /* how many pub/sub messages this process has published */
     struct gap_notices notices;
     const char *why_gap;
 };
@@ -140,7 +140,8 @@ static void report_to_all(struct node *node)
 
 /* ---- receiving ---- */
 
-/* Adds a link's PUBLISH messages to its sender's total for earlier links, and forgets the link. */
+/* Stops tracking a node's bus link. The count of PUBLISH messages received on that link is added to
+ * the count for the node's earlier links. */
 static void leave_link(struct reporter *reporter, const struct link *link)
 {
     reporter->report.elsewhere_count += link->publication_count;

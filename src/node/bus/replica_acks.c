@@ -20,8 +20,9 @@ static bool is_id(const struct node_id *id, const char *hex)
 
 /* ---- the list of replicas ---- */
 
-/* Creates the record of a replica's acknowledgements. A replica that the previous primary reported
- * as overdue stays overdue since the same time, because a failover repairs no replica. */
+/* Creates the entry that tracks a replica's acknowledgements. If the previous primary had reported
+ * that they were overdue, the entry keeps that state and its start time, because a failover does
+ * not fix a stuck replica. */
 static struct replica_ack first_entry(const struct replica_acks *acks, const char *id,
                                       time_ms now_ms)
 {
@@ -72,9 +73,10 @@ static bool is_link_of(const struct follower_view *link, const struct event_node
     return link->port == node->port && node->host != NULL && strcmp(link->ip, node->host) == 0;
 }
 
-/* Redis and older Valkey do not send their id, and may come from another address than they
- * announce. Acknowledgements on such a link count for each replica that it could be from, so that
- * no working replica stays reported as silent. */
+/* Credits a replication link's acknowledgements to the replica at its other end. Redis and older
+ * Valkey do not send their node id, and may connect from an address that they do not announce. Such
+ * a link counts for every replica that it could belong to, so that no working replica stays
+ * reported as silent. */
 static void see_link(struct replica_acks *acks, const struct follower_view *link,
                      const struct ack_facts *facts)
 {
@@ -100,7 +102,8 @@ static void review_as_owner(struct replica_acks *acks, const struct ack_facts *f
     if (now_ms - acks->role_ms > timeout_ms) acks->inherited.count = 0;
     list_replicas(acks, facts->health);
     for (size_t i = 0; i < facts->link_count; i++) see_link(acks, &facts->links[i], facts);
-    /* After a pause of this process, acknowledgements may still be unread. */
+    /* Do not blame replicas for missing acknowledgements while this node is not serving, or just
+     * after this process was paused, when their acknowledgements may still be unread. */
     bool is_own_fault = !facts->is_serving || now_ms - acks->reviewed_ms > timeout_ms / 2;
     report->count = 0;
     for (struct replica_ack *entry = acks->items; entry < acks->items + acks->count; entry++) {

@@ -14,8 +14,8 @@ struct replica_ack {
     struct node_id id;
     size_t index;     /* the replica's last known index in the list of cluster nodes */
     time_ms acked_ms; /* when the replica last acknowledged, or became this node's replica */
-    /* The last time that the replica's health was anything but PROBLEM_NOT_REPLICATING; the warning
-     * about that problem is delayed from then. */
+    /* When the replica was last seen without PROBLEM_NOT_REPLICATING. That problem is logged only
+     * once this time is more than ACK_TIMEOUT_MIN_MS ago. */
     time_ms excused_ms;
     bool is_named; /* the replica has sent its node id on a replication link */
     bool is_syncing, is_overdue, is_logged;

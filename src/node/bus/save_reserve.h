@@ -21,8 +21,8 @@ bool save_is_short_of_resources(enum err err);
  * enough. */
 void save_reserve_fill(struct save_reserve *reserve, struct disk *disk, const char *name,
                        size_t content_size);
-/* Replaces the file by `replace`. While that fails for lack of space, inodes or descriptors,
- * releases some of what is reserved, and tries again. */
+/* Writes `content` to the file `name` by calling `replace`. While that fails for lack of space,
+ * inodes or descriptors, releases a part of the reserve and tries again. */
 NODISCARD enum err save_reserve_replace(struct save_reserve *reserve, file_replacer replace,
                                         struct disk *disk, const char *name, struct bytes content);
 void save_reserve_fini(struct save_reserve *reserve);

@@ -1,10 +1,11 @@
-/* Setting data aside: a node that its cluster has removed, or that its shard has given up, saves
- * its data to a snapshot of its own, which nothing loads or replaces.
+/* Setting data aside: before a node discards its data, it saves them to a separate snapshot, which
+ * nothing loads or replaces. That happens when the cluster has removed the node, or its shard has
+ * gone on without the node's writes.
  *
  * One snapshot holds what the RDB file and all parts of the AOF held, and no file that is in use is
  * renamed. It is written in the foreground, since such a node serves nobody. Until it is on disk
- * the core does not act on the removal, so a failure or a crash loses nothing. A node that was
- * given up tries only once, because its shard needs the replica. */
+ * the cluster core does not act on a removal, so a failure or a crash loses nothing. A node that
+ * stays in its shard tries to save only once, because the shard needs it as a replica. */
 #include "node/bus/set_aside.h"
 
 #include "node/core/events.h"

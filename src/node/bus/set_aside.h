@@ -1,4 +1,5 @@
-/* Keeps the data of a node that its cluster has removed or given up, before they are replaced. */
+/* Saves a node's data before they are replaced, if its cluster has removed it or resumed without
+ * it. */
 #ifndef EIR_NODE_BUS_SET_ASIDE_H
 #define EIR_NODE_BUS_SET_ASIDE_H
 

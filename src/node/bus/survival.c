@@ -1,9 +1,10 @@
-/* Survival: a loss is survived if a majority of the voters and one copy of each shard remain.
+/* Judges whether the cluster would survive the loss of a node, host or zone. It does if a majority
+ * of the voters and one copy of each shard remain.
  *
- * Hosts are known only by their addresses, and containers on one machine have different ones. So
- * the verdict may always warn of the loss of a host, but promises to survive it only where each
- * address has several nodes. Zones are declared by the operator, so for them it both warns and
- * promises. */
+ * Hosts are told apart only by their addresses, but containers on one machine have different
+ * addresses. So a warning about the loss of a host is always allowed, while survival is promised
+ * only where each address has several nodes. Zones are declared by the operator, so for them both
+ * verdicts are given. */
 #include "node/bus/survival.h"
 
 #include "base/ensure.h"
@@ -140,9 +141,9 @@ static unsigned find_most_voters(const struct survival_judgement *judgement, enu
     return most;
 }
 
-/* Whether the nodes' addresses identify their hosts. That is assumed only if each address is shared
- * by several nodes, since a container has an address to itself, and if none is a loopback address,
- * of which one machine has many. */
+/* Whether different IP addresses of nodes can be taken to mean different machines. They cannot if
+ * some node has an address to itself, because it may be a container on a shared machine. Nor can
+ * they if an address is a loopback address, because one machine has many of those. */
 static bool addresses_are_hosts(const struct survival_facts *facts)
 {
     for (size_t i = 0; i < facts->count; i++) {
@@ -191,8 +192,8 @@ static void say_losses(struct survival_judgement *judgement)
     else
         say(judgement, "survives the loss of any %u nodes at once", losses);
     if (say_weak_domain(judgement, DOMAIN_HOST)) return;
-    /* Do not claim in classic mode that the loss of a host is survived: the primaries are the
-     * voters, and failovers may gather them on one host. */
+    /* In classic mode, never report that the cluster survives the loss of a host. The primaries are
+     * the voters there, and failovers may put a majority of them on one host. */
     if (!judgement->facts->is_classic && addresses_are_hosts(judgement->facts)) {
         /* A cluster that survives the loss of any host also survives that of one node, so drop the
          * clause about one node. */

@@ -49,13 +49,14 @@ static ptrdiff_t find_owner(const struct node *node, size_t index,
     ptrdiff_t primary = cluster_peer_primary(node->cluster, index);
     if (primary < 0 || cluster_peer_slot_count(node->cluster, (size_t)primary) == 0) return -1;
     if (peer->is_unsynced) return -1;
-    /* A Valkey replica does not announce whether it could stand for election, so it counts as a
-     * possible successor only if it does not lack data. */
+    /* Unlike Eir, a Valkey replica does not announce whether it could stand for election. Assume
+     * that it could, unless it is known to lack data. */
     return peer->may_succeed && (peer->is_eir || !peer->lacks_data) ? primary : -1;
 }
 
-/* Describes a node for survival_judge. Whether it is up is judged by the contact with it, because a
- * replica is marked FAIL only after the node timeout, long after its crash is known. */
+/* Describes a node for survival_judge, which works out what failures the cluster can survive. The
+ * node counts as up while it is in contact. The FAIL flag would be too late: a crashed replica gets
+ * it only after the node timeout. */
 static struct survival_node describe(const struct node *node, const struct group_view *group,
                                      const struct health_facts *health, size_t index)
 {

@@ -157,9 +157,10 @@ enum err acl_store_save(struct node *node)
 
 /* --- `user` lines ------------------------------------------------------------------------ */
 
-/* A default user with all other permissions (keys by ~* or %RW~*) gets all channels unless its line
- * removes them: files of Redis 6 do not mention channels and mean all. This grants nothing new,
- * since such a user may run ACL SETUSER. NULL: the line declares another kind of user. */
+/* Creates the default user from a `user` line that allows everything apart from channels (keys by
+ * ~* or %RW~*). Returns NULL for any other line. The user also gets all channels unless the line
+ * removes them, because Redis 6 allowed them by default and its files do not mention them. This
+ * grants nothing new, since such a user may run ACL SETUSER. */
 static struct acl_user *create_unrestricted_default(const struct config_user *line,
                                                     struct acl_terms terms)
 {
@@ -243,7 +244,8 @@ static bool lines_load(struct node *node)
     struct acl_words redis_rules = { 0 };
     struct acl_terms terms = acl_terms_of(node->engine);
     terms.redis_rules = &redis_rules;
-    /* Look up roles among the lines read so far, because roles are sorted before users. */
+    /* A user's line may refer to ACL roles. The lines of roles are sorted first, so every role is
+     * in `users` before a user needs it. */
     terms.roles = &users;
     bool is_read = true;
     for (size_t i = 0; i < lines->count && is_read; i++)

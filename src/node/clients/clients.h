@@ -31,7 +31,7 @@ struct primary_client {
 /* Turns `link`, which was not a client connection so far, into a new client with the addresses in
  * link->names. */
 void clients_adopt(struct node *node, struct link *link, const struct primary_client *client);
-/* Whether `more` new connections would exceed maxclients, less the places for priority clients. */
+/* Whether `more` new connections would exceed maxclients minus the priority clients' reserve. */
 bool clients_exceed_limit(const struct node *node, unsigned more);
 
 void clients_fini(struct node *node);

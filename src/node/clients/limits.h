@@ -32,7 +32,7 @@ int64_t limits_free_reserve(const struct node *node);
  * nodes. The second says whether a bus connection is known to belong to one of them. */
 size_t limits_peer_count(const struct node *node);
 bool limits_is_peer_link(const struct node *node, uint64_t connection);
-/* The shell has refused a client that the node never saw. */
+/* Counts a client connection that the shell has rejected without passing it to the node. */
 void limits_count_rejected(struct node *node);
 
 extern const struct service limits_service;

@@ -21,7 +21,8 @@
 
 /* A replica that needs longer than this to catch up is not in sync. */
 #define CATCH_UP_MS 1000
-/* KILL FORCE is answered within this time, whatever the other nodes do. */
+/* SCRIPT KILL FORCE may wait for a replica to take over, but is answered within this time, whatever
+ * the other nodes do. */
 #define ANSWER_MS 5000
 
 static bool is_paused(const struct node *node)
@@ -36,8 +37,8 @@ static bool has_lease(const struct node *node)
 
 /* ---- KILL FORCE --------------------------------------------------------------------------- */
 
-/* Testing for a pause is not enough to detect a planned failover: in consensus mode it waits for a
- * commit before it pauses writes. */
+/* Whether a planned failover is under way. Paused writes alone do not show every such failover: in
+ * consensus mode it first waits for a commit, and pauses writes only afterwards. */
 static bool is_failing_over(const struct node *node)
 {
     struct cluster_status status = { 0 };
@@ -82,7 +83,8 @@ static bool ask_for_successor(struct node *node)
         return true;
     }
     bus_tell_facts(node);
-    /* A failover has begun only if the cluster core has found a successor. */
+    /* The cluster core starts the requested failover only if a replica can take over, so check
+     * whether it has. */
     return is_failing_over(node);
 }
 
@@ -95,8 +97,9 @@ static void begin_force(struct node *node)
         force_here(node, "kept as one transaction, no replica can take over");
 }
 
-/* Checks the outcome of the failover that is to undo a killed script's writes. A replica may still
- * win its election after this primary's pause has ended; only a new lease proves that none has. */
+/* A killed script's writes are undone by failing over to a replica that lacks them. This function
+ * checks the outcome of that failover. A replica may still win its election after this primary's
+ * write pause has ended, so only a new lease proves that no replica took over. */
 static void follow_force(struct node *node)
 {
     bool is_late = node->clock.now_ms >= node->long_script->hand_over_by_ms;
@@ -111,9 +114,10 @@ static void follow_force(struct node *node)
 
 /* ---- shutdown ----------------------------------------------------------------------------- */
 
-/* Whether the node may shut down without a snapshot, which cannot be saved in the middle of a
- * script. The writes since the last snapshot then need to be in the AOF or on a replica. A replica
- * counts only in a cluster: otherwise it would sync the old snapshot from its restarted primary. */
+/* Whether the node may shut down in the middle of a script, when no snapshot can be saved. Its
+ * unsaved writes must then survive in the AOF or on a replica. A replica suffices only in a
+ * cluster, where it takes over. Elsewhere it would resync from the restarted primary, and lose
+ * those writes. */
 static bool may_stop_unsaved(const struct node *node)
 {
     if (node->stop.kind == STOP_NOSAVE || node->stop.is_forced) return true;
@@ -176,8 +180,8 @@ static void end_if_not_permitted(struct node *node, const struct script_coroutin
 static void keep_if_primary(struct node *node)
 {
     if (node_is_replica(node) || node->is_stopping || is_paused(node)) return;
-    /* Ask the cluster core for the role too: a demoted node begins to replicate only when it has
-     * saved its new role. */
+    /* node_is_replica misses a node that was just demoted, because replication starts only after
+     * the new role is saved. So check the role in the cluster core too. */
     if (node->cluster != NULL && cluster_peer_primary(node->cluster, 0) >= 0) return;
     node_emit(node, EVENT_SCRIPT_WRITES_KEPT);
     coroutine_keep_aborted(node->engine);
@@ -228,9 +232,9 @@ static void long_script_add_facts(const struct node *node, struct cluster_facts 
 {
     facts->wants_successor = node->long_script->hands_over;
     facts->is_in_script = long_script_is_suspended(node);
-    /* Do not tell the cluster core that the node has become empty while the script that deleted its
-     * keys is unfinished. Do not tell it of a shutdown either, so that the shutdown's failover
-     * waits for the script's end. */
+    /* Hide two changes from the cluster core until the running script ends: that the script has
+     * deleted the node's last key, and that a shutdown has begun. Hiding the shutdown makes its
+     * failover wait for the script. */
     if (!node_keyspace_is_consistent(node)) facts->has_keys |= told->has_keys;
     if (facts->is_in_script) facts->is_stopping &= told->is_stopping;
 }

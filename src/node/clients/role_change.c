@@ -19,14 +19,14 @@
 struct role {
     bool is_known;
     bool is_replica;
-    struct node_id primary_id; /* the member that this node replicates; none if there is none */
+    struct node_id primary_id; /* this node's primary; the empty id if it replicates no member */
 };
 
 struct role_change {
     struct role role;
-    time_ms lapse_seen_ms; /* since when the lease has been missing; 0: it is not */
-    /* The node's count of lost leases (lease_history.lapses), which tells this loss from the
-     * next. */
+    time_ms lapse_seen_ms; /* when this primary was first seen without its lease; 0: it has one */
+    /* How often this primary had lost its lease (lease_history.lapses) when last checked. A
+     * different count means that it has lost the lease again. */
     uint64_t lapse;
     bool has_closed; /* this primary has closed its subscribers since it lost its lease */
 };
@@ -93,8 +93,9 @@ static void role_change_check(struct node *node)
 
 /* ---- a lost lease -------------------------------------------------------------------------- */
 
-/* Closes subscribers and tracking clients. Other clients get an error with their next request, but
- * these only wait for messages and invalidations, which the successor sends to its own clients. */
+/* Closes subscribers and CLIENT TRACKING clients when this primary has lost its lease. Other
+ * clients find out by an error on their next request. These only listen, so they would silently
+ * miss the messages and invalidations of a new primary. */
 static void close_listeners(struct node *node)
 {
     struct session *session = NULL;

@@ -131,9 +131,9 @@ void memory_shares_measure(const struct node *node, struct memory_shares *shares
 
 /* ---- startup ------------------------------------------------------------------------------ */
 
-/* A fifth of the data size is allowed for fragmentation and for a snapshot's copies of keys that
- * change before it reaches them. These copies stay in memory while the disk is slower than the
- * writes. */
+/* The suggested maxmemory leaves 1/COPIED_PART of the data size free, for fragmentation and for
+ * snapshots. A snapshot copies each key that changes before it is saved. These copies pile up in
+ * memory while the disk is slower than the writes. */
 #define COPIED_PART 5
 
 /* The largest maxmemory, in MiB, that leaves room for client buffers and a snapshot's copies of

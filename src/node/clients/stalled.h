@@ -9,7 +9,7 @@ struct node;
 
 /* Notes whether the client has read or sent anything since the last call. */
 void stalled_note_progress(struct node *node, struct link *link);
-/* At the end of a turn: while buffers are over the bound, closes stalled clients, largest first. */
+/* After a turn, closes stalled clients, largest first, until client buffers fit their limit. */
 void stalled_close_over_bound(struct node *node);
 
 /* At startup: warns if maxmemory is too large for the available memory, or is not set in a

@@ -6,8 +6,8 @@
 
 #include "base/units.h"
 
-/* The capacity of the queue of barriers. Each turn may add a barrier, which stays for one round
- * trip to the replicas, so this is enough for a round trip of 10 ms at 100,000 turns a second. */
+/* The most barriers (markers in the replication stream) that can await acknowledgement. A turn adds
+ * at most one, so this covers a 10 ms round trip to replicas at 100,000 turns a second. */
 #define BARRIERS_MAX 1024
 
 struct barrier {

@@ -30,8 +30,9 @@
 #include "repl/primary.h"
 #include "repl/replica.h"
 
-/* This value replaces the offset of a write that a full sync may have discarded. No synced or
- * acknowledged offset ever reaches it. */
+/* A client may be waiting for a write that a full sync may have discarded. The write's offset is
+ * then replaced by this value, which no fsync or replica ever reaches, so the write is never
+ * confirmed. */
 #define OFFSET_DISCARDED INT64_MAX
 
 struct commit {
@@ -40,7 +41,7 @@ struct commit {
     enum aof_state aof_state;
     enum config_fsync policy;
     time_ms failed_since_ms; /* since when AOF writes fail; TIME_NEVER: they succeed */
-    int64_t synced_offset;   /* the replication offset synced in the AOF; -1: none */
+    int64_t synced_offset;   /* the AOF is fsynced up to this replication offset; -1: none */
     /* Some AOF records are never replicated. This was the replication offset when the last of them
      * was written, or is -1 if none awaits an fsync. */
     int64_t local_record_offset;
@@ -93,8 +94,9 @@ void commit_destroy(struct node *node)
 
 static bool is_synced(const struct commit *commit, int64_t offset)
 {
-    /* A write that goes to the AOF but not to replicas does not advance the replication offset. So
-     * a write exactly at the synced offset may have come after the sync, and not be on disk. */
+    /* A write is normally on disk if its replication offset is at most that of the AOF's last
+     * fsync. But a write that is not replicated does not advance the offset. So if the offsets are
+     * equal, such a write may have come after the fsync. */
     bool is_in_doubt = offset == commit->synced_offset && offset <= commit->local_record_offset;
     return commit->aof_state == AOF_ON && offset <= commit->synced_offset && !is_in_doubt;
 }
@@ -206,9 +208,10 @@ const struct node_id *commit_find_lagging_successor(const struct node *node, int
     return NULL;
 }
 
-/* Every replica that could be elected must acknowledge the write. WAIT does not say which replicas
- * did, so the required count also includes the other replicas that can be expected to
- * acknowledge. */
+/* Returns the replica count for a WAIT sent to another primary, so that a write reaches each of its
+ * replicas that could be elected. WAIT only counts acknowledgements, so one from an ineligible
+ * replica could hide a missing one. Ineligible replicas that are likely to acknowledge are
+ * therefore counted too. */
 unsigned commit_remote_replica_count(const struct node *node, ptrdiff_t primary)
 {
     unsigned candidates = 0, others = 0;
@@ -509,8 +512,8 @@ void commit_on_aof_policy(struct node *node, enum config_fsync policy, bool defe
     if (defers_replies) tracking = is_always ? UNCOMMITTED_READS_AND_WRITES : UNCOMMITTED_WRITES;
     commit->policy = policy;
     engine_track_uncommitted(node->engine, tracking);
-    /* A write that ran under `appendfsync always` is answered after a sync, even if the policy has
-     * changed. */
+    /* Replies to writes that ran under `appendfsync always` still wait for an fsync after the
+     * policy has changed, so request that fsync now. */
     if (!is_always && !commit_is_write_released(node, commit->last_always_write))
         commit_request_sync(node);
 }
@@ -568,7 +571,9 @@ void commit_on_data_replaced(struct node *node)
 {
     node->commit->last_lost_write = engine_last_write(node->engine, false);
     node->commit->synced_offset = -1;
-    /* The first ACK in the new replication stream must not report the old synced offset. */
+    /* A replica's REPLCONF ACK reports the offset up to which its AOF is fsynced. Reset that
+     * offset: it belongs to the replaced data, and the primary would take it for an offset in the
+     * new stream. */
     replica_set_durable(node->replica, -1);
 }
 
@@ -614,16 +619,17 @@ enum condition {
 
 enum verdict { VERDICT_WAIT, VERDICT_RELEASE, VERDICT_CLOSE };
 
-/* A write that began under the lease and outlasted it is applied, but must not be acknowledged
- * while a successor may be serving. Closing the connection would make the client retry, and run the
- * write twice. A new lease proves that no replica has taken over. If the slots have another owner
- * instead, the write may be lost with them, and the connection is closed without a reply. */
+/* Decides what happens to the reply to a write during which the primary's lease expired. The write
+ * is applied, but must not be acknowledged while a replica may have taken over. Closing the
+ * connection would make the client retry, and run the write twice. So the reply waits for a new
+ * lease, which proves that no replica has taken over. If the slots get another owner instead, the
+ * write may be lost, and the connection is closed without a reply. */
 static enum verdict judge_lease(struct node *node, struct link *link)
 {
     if (node->commit->are_slots_lost) return VERDICT_CLOSE;
     if (!permit_has_lease(engine_permit(node->engine), node->clock.now_ms)) return VERDICT_WAIT;
-    /* Treat the delayed reply as that of a write in this turn, so that the lease is checked again:
-     * the renewed lease may also expire before the reply is sent. */
+    /* The reply has waited for a renewed lease, but that lease too may expire before the reply is
+     * sent. Mark the session as having written in this turn, so that the lease is checked again. */
     link->session->write_turn = node->turn;
     return VERDICT_RELEASE;
 }
@@ -712,7 +718,9 @@ static enum verdict judge_snapshot(struct node *node, struct link *link)
 
 static const struct {
     enum verdict (*judge)(struct node *node, struct link *link);
-    bool defers_all_output; /* if false, the replies before the first uncommitted reply are sent */
+    /* Whether all of a client's output waits for this condition. If false, the replies before its
+     * first uncommitted reply are still sent. */
+    bool defers_all_output;
 } conditions[CONDITION_COUNT] = {
     [CONDITION_LEASE] = { judge_lease, true },
     [CONDITION_AOF] = { judge_aof, false },
@@ -756,8 +764,8 @@ void commit_defer_for_snapshot(struct node *node)
     while ((session = engine_session_next(node->engine, session)) != NULL) {
         if (session->kind != SESSION_CLIENT || session->active_ms < node->clock.now_ms) continue;
         struct link *link = node_link_find(node, session->connection);
-        /* A connection that has sent nothing is skipped: it may yet turn out to come from a relay,
-         * and then has no session. */
+        /* Do not defer replies on a connection that has sent nothing yet. Its first bytes may show
+         * that it comes from another node's relay, and it would then lose its session. */
         if (link != NULL && link->has_spoken) defer(node, link, CONDITION_SNAPSHOT);
     }
 }
@@ -794,8 +802,8 @@ void commit_defer_for_lease(struct node *node)
         count++;
     }
     if (count == 0) return;
-    /* Forget that this node has lost slots to another owner earlier: that does not affect the
-     * writes whose replies now wait for a lease. */
+    /* While are_slots_lost is set, clients whose replies wait for a lease are disconnected. Clear
+     * it, because slots that were lost before these writes do not affect them. */
     node->commit->are_slots_lost = false;
     log_verbose("The lease expired during an event loop iteration: %zu clients wait for the next "
                 "one",
@@ -819,9 +827,9 @@ static enum verdict judge_link(struct node *node, struct link *link)
 {
     ensure(link->deferred_for != 0);
     ensure(link->session != NULL);
-    /* Check again what a reply waits for while the AOF holds it back. A TTL that its command has
-     * set can run out in that time, even after the barrier has passed, and the reply must then
-     * become an error. */
+    /* While a reply is held back for the AOF, a TTL that its command has set may expire, and the
+     * reply must then become an error. That can happen even after the in-sync replicas have
+     * acknowledged the write. So check the reply's conditions again. */
     if (is_deferred(link, CONDITION_AOF)) commit_defer_uncommitted(node, link);
     for (unsigned i = 0; i < CONDITION_COUNT; i++) {
         if (!is_deferred(link, i)) continue;

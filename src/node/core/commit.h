@@ -61,13 +61,14 @@ void commit_on_aof_state(struct node *node, enum aof_state state);
 /* Tells commit tracking the AOF's fsync policy. Call it in each turn before clients are served.
  * With `defers_replies`, replies to writes wait for the AOF. */
 void commit_on_aof_policy(struct node *node, enum config_fsync policy, bool defers_replies);
-/* Reports the AOF's progress at the end of each turn, when the AOF has taken all writes of the
- * turn. */
+/* Tells commit tracking how far the AOF has come. Call it at the end of each turn, after all writes
+ * of the turn were passed to the AOF. */
 void commit_on_aof_progress(struct node *node, const struct aof_progress *progress);
 /* Reports that the AOF has taken a record that replicas do not get, at `offset` of the replication
  * stream. An offset of -1 means that the AOF is beginning to record, and has no such record yet. */
 void commit_on_aof_local_record(struct node *node, int64_t offset);
-/* The AOF has been unable to write since `since_ms`. TIME_NEVER: it can write. */
+/* Reports that writes to the AOF have failed since `since_ms`, or with TIME_NEVER that they
+ * work. */
 void commit_on_aof_failure(struct node *node, time_ms since_ms);
 /* The AOF has begun a sync that covers all records so far, or needs none. */
 void commit_on_aof_sync_started(struct node *node);
@@ -77,12 +78,12 @@ void commit_on_data_replaced(struct node *node);
 /* A full sync replaces the data and their replication stream. Earlier writes of this node's clients
  * may be lost, and their offsets mean other writes now: WAIT counts no replica for them. */
 void commit_on_history_replaced(struct node *node);
-/* A replica has raised its acknowledged or its synced offset. */
+/* Call this when a replica reports a higher offset, either as received or as fsynced to its AOF. */
 void commit_on_replica_ack(struct node *node);
-/* Call this when this node has lost slots to another owner. The replies that wait for a lease are
- * then never sent. */
+/* Call this when this node has lost slots to another owner. Replies that are being held back until
+ * this primary has a valid lease will then never be sent. */
 void commit_on_slots_lost(struct node *node);
-/* The snapshot file no longer has to be replaced because of a FLUSHALL. */
+/* Call this when FLUSHALL need no longer wait for the old RDB file to be replaced. */
 void commit_on_flush_saved(struct node *node);
 
 /* ---- requests for progress ---- */
@@ -102,7 +103,7 @@ void commit_request_copies(struct node *node);
 struct commit_goal {
     int64_t offset;        /* the replication offset at the end of the awaited write */
     int64_t replica_count; /* how many online replicas must acknowledge the awaited write */
-    /* The replicas must also have synced their AOFs; reply as WAITAOF does. */
+    /* For WAITAOF: a replica counts only once it has fsynced the write. The reply is WAITAOF's. */
     bool needs_replica_sync;
     bool needs_local_sync;
 };
@@ -113,7 +114,7 @@ int64_t commit_synced_offset(const struct node *node);
 /* True if this node's AOF is synced up to the replication offset `offset`, or if this node has no
  * AOF that it syncs. */
 bool commit_is_synced_by_policy(const struct node *node, int64_t offset);
-/* True if no reply waits for the AOF because of this write or an earlier one. */
+/* Whether the AOF no longer holds back the replies to the writes numbered up to `write`. */
 bool commit_is_write_released(const struct node *node, uint64_t write);
 bool commit_replica_has(const struct follower_view *replica, int64_t offset);
 
@@ -144,8 +145,8 @@ enum commit_remote commit_judge_remote(const struct node *node, ptrdiff_t primar
  * 0 means none. When the tenure changes, replies that still wait for the in-sync replicas can no
  * longer be confirmed. */
 void commit_on_tenure(struct node *node, uint64_t tenure);
-/* Sets the replicas that are about to join the in-sync set. All barriers, including pending ones,
- * wait for these replicas even before their addition to the set is requested. */
+/* Sets the replicas that are about to join the in-sync set. From now on, even before they are
+ * added, they must acknowledge all synchronous writes, including those that already wait. */
 void commit_on_joining(struct node *node, const struct processes *joining);
 /* Appends a barrier to the replication stream in this turn or the next, even if no reply waits for
  * one. A barrier is a mark that all in-sync replicas must acknowledge. */
@@ -159,7 +160,7 @@ bool commit_replica_process(const struct follower_view *replica, struct process 
  * or 0 if there is no such barrier. A barrier is a marker in the replication stream for which
  * synchronous replies wait. */
 time_ms commit_barrier_delay_ms(const struct node *node, int64_t offset);
-/* True if the in-sync set is large enough and has the offset, or if cluster-sync-copies is 0. */
+/* Whether the in-sync set is large enough and has reached `offset`, or cluster-sync-copies is 0. */
 bool commit_is_in_sync(const struct node *node, int64_t offset);
 /* Whether this turn adds a barrier, a mark in the replication stream that the in-sync replicas must
  * acknowledge. The replies that wait for it count as deferred only when the turn ends. */
@@ -176,11 +177,11 @@ void commit_wait(struct call *call, const struct commit_goal *goal, time_ms dead
  * like the reply to any write. */
 void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms,
                     bool needs_lease);
-/* Whether a reply of commit_confirm that needs the lease is still due. A planned failover waits for
- * it. */
+/* Whether a client still waits for its reply after commit_confirm with `needs_lease`. A planned
+ * failover waits until no such client is left. */
 bool commit_is_confirming(const struct node *node);
-/* Call this in each turn, once the clients' writes are in the replication stream. It answers the
- * sessions whose wait for replicas (commit_confirm) is over, and appends the turn's barrier. */
+/* Call this in each turn, after propagating writes. It answers the sessions whose commit_confirm
+ * wait is over, and appends to the stream the marker that in-sync replicas must acknowledge. */
 void commit_turn(struct node *node);
 
 /* ---- deferred replies: written to a client's output, and not to be sent yet ---- */
@@ -188,8 +189,8 @@ void commit_turn(struct node *node);
 /* Defers those of the client's replies that must wait for an acknowledgement from the in-sync
  * replicas (a barrier), or for a write to reach the AOF. */
 void commit_defer_uncommitted(struct node *node, struct link *link);
-/* Until commit_on_flush_saved, defers the replies of all clients that ran a command in this
- * turn. */
+/* Holds back the replies of all clients that ran a command in this turn, until the snapshot that
+ * follows a FLUSHALL is on disk (commit_on_flush_saved). */
 void commit_defer_for_snapshot(struct node *node);
 /* The lease ended during this turn: defers the replies of all clients that wrote in it until there
  * is a new lease, and removes their sends from the turn's effects. */

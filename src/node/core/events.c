@@ -23,7 +23,7 @@ struct events {
     uint64_t last_id;
     bool has_news;
 
-    bool awaits_write; /* a failover has made this node a primary, and no client has written */
+    bool awaits_write; /* a failover has promoted this node, and no client has written since */
     uint64_t promoted_epoch;
     time_ms promoted_ms;
 };

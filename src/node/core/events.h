@@ -22,8 +22,8 @@ void node_emit_event(struct node *node, const struct event *event);
 /* The records of events are indexed oldest first. A record is borrowed until the next event. */
 size_t events_count(const struct events *events);
 const struct event_record *events_at(const struct events *events, size_t index);
-/* True from a failover until a client's first write, which is detected among the propagation
- * records. */
+/* Whether the event log is waiting for the first client write after a failover. That write is
+ * detected among the propagation records. */
 bool events_await_write(const struct events *events);
 
 /* Takes ownership of an event's record from events_file.c, and appends it. Returns false and frees

@@ -20,10 +20,10 @@ enum stop_kind { STOP_DEFAULT, STOP_SAVE, STOP_NOSAVE };
 struct stop {
     enum stop_kind kind;
     bool is_forced;
-    bool is_by_signal; /* a signal began the shutdown, so expect SIGKILL to follow */
+    bool is_by_signal; /* a signal began the shutdown; its sender may follow up with SIGKILL */
     /* The ids of the clients that sent SHUTDOWN. They get a reply if the shutdown fails. */
     struct number_list sessions;
-    bool has_had_turn;   /* a turn has run, so the cluster core knows of the shutdown */
+    bool has_had_turn;   /* a turn has run since shutdown began, so the cluster core knows of it */
     bool is_finished;    /* nodes.conf is final, and the process exits after this turn */
     bool hand_over_done; /* the planned failover before the shutdown is over, or is not needed */
     time_ms hand_over_by_ms;
@@ -31,7 +31,7 @@ struct stop {
     int64_t offset;       /* the replication offset of the last write, which replicas must reach */
     time_ms by_ms;        /* the deadline of the wait for replicas */
     bool is_waiting;      /* the wait for replicas has been logged */
-    bool has_logged_replicas; /* the number of replicas in sync has been logged */
+    bool has_logged_replicas; /* the shutdown has logged how many replicas are in sync */
     bool holds_stream;        /* a replica applies nothing more, so that its AOF can be synced */
     bool is_unsaved;          /* the save before shutdown has failed, and writes are refused */
     time_ms save_again_ms;    /* when the final save is retried */

@@ -98,10 +98,10 @@ struct link {
     /* BUS: the state of admitting the peer to the bus; owned; NULL where there is nothing to
      * decide. */
     struct link_admission *admission;
-    /* For a bus link: a report for the proxy, kept until the cluster core knows its sender. All
-     * zero: there is none. */
+    /* For a bus link: the peer's status report for this node's proxy, if it came before the cluster
+     * core had identified the peer. All zero: there is none. */
     struct proxy_report pending_report;
-    /* BUS: the core has ignored a PUBLISH from a still unknown sender. */
+    /* For a bus link: the cluster core has ignored a PUBLISH because its sender was unknown. */
     bool has_dropped_publication;
 };
 
@@ -188,10 +188,10 @@ struct link *node_link_to_peer(const struct node *node, const struct node_id *pe
 void node_link_change_kind(struct node *node, struct link *link, enum connection_kind kind);
 /* Frees the link's place in the table. Its session and follower must be gone. */
 void node_link_release(struct node *node, struct link *link);
-/* Issues NODE_CLOSE and releases the link, of any kind. The cores are not told. */
+/* Closes (NODE_CLOSE) and frees a link of any kind. No cluster or replication core is told. */
 void node_link_close(struct node *node, struct link *link);
 void node_link_close_flushed(struct node *node, struct link *link);
-/* There will be one NODE_SEND for the link at the end of the turn. */
+/* Schedules the link's output to be sent, by a single NODE_SEND at the end of the turn. */
 void node_link_wants_send(struct node *node, struct link *link);
 /* "ip:port" of either end, as CLIENT LIST shows it. */
 #define LINK_ADDRESS_SIZE 64

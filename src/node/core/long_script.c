@@ -1,9 +1,9 @@
-/* Long scripts, as the other parts of a node deal with them: they postpone their work, or undo the
- * script.
+/* Helpers for the parts of a node that find a long script half done. They either postpone their
+ * work, or abort the script and undo its writes.
  *
  * There is no undo log. A script is undone by a full sync from a node that has seen none of its
- * writes. Until that has finished, the local data is neither served nor saved. It is not dropped
- * either: if the other node dies first, it is the only copy. */
+ * writes. Until that sync has finished, the local data are neither served nor saved. They are not
+ * dropped either: if the other node dies first, they are the only copy. */
 #include "node/core/long_script.h"
 
 #include "base/error_text.h"

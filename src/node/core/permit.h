@@ -16,9 +16,9 @@ const char *permit_endpoint_host(const struct node *node, const struct cluster_p
 uint16_t permit_endpoint_port(const struct cluster_peer_view *peer, bool is_tls);
 /* Recomputes the permit from the cluster view, the replication state and the configuration. */
 void permit_refresh(struct node *node);
-/* After a step of the cluster core: updates the cluster state, the lease and whether it serves. */
+/* After a cluster core step, updates the permit: cluster state, lease, whether this node serves. */
 void permit_refresh_cluster(struct node *node);
-/* After a process pause or a promotion: writes briefly wait for a lease instead of failing. */
+/* Makes writes wait briefly for a lease instead of failing. Used after a stall or a promotion. */
 void permit_await_lease(struct node *node);
 /* Returns why this node answers CLUSTERDOWN, if the cause is in the node itself, such as a missing
  * lease. Otherwise returns NULL. The text is borrowed until the next step of the cluster core. */
@@ -26,7 +26,7 @@ const char *permit_why_not_serving(const struct node *node);
 /* These set and lift a wait reason that pauses the replication stream, and tell the services. */
 void permit_pause(struct node *node, enum wait_reason reason, time_ms until_ms);
 void permit_resume(struct node *node, enum wait_reason reason);
-/* In every turn: updates what changes by time alone, such as min-replicas-to-write. */
+/* Call in each turn. Updates the permit's time-dependent checks, like min-replicas-to-write. */
 void permit_refresh_cheap(struct node *node);
 
 #endif

@@ -27,7 +27,7 @@ enum phase {
     PHASE_TIMERS, /* the phase after all input except client requests has been handled */
     PHASE_CRON,   /* periodic work: runs every 100 ms, or every 350 ms while clients are idle */
     PHASE_APPLY,  /* a replica applies the stream of its primary */
-    PHASE_BEFORE_CLIENTS, /* the last moment to change what clients may do in this turn */
+    PHASE_BEFORE_CLIENTS, /* the last phase that can change which requests may run this turn */
     PHASE_CLIENTS,        /* the phase that executes the clients' requests */
     PHASE_KEYSPACE,       /* background work on keys; skipped while a script is suspended */
     /* The usual phase for a service. All writes of the turn are in the replication stream by
@@ -39,7 +39,7 @@ enum phase {
 
 /* How far a CONFIG SET has come. */
 enum config_stage {
-    CONFIG_STAGE_APPLY,  /* node->config has other values: new ones, or the old ones again */
+    CONFIG_STAGE_APPLY,  /* apply node->config: the new values, or the old ones in a rollback */
     CONFIG_STAGE_UNDONE, /* CONFIG SET has failed, and the old values have been applied again */
     CONFIG_STAGE_FINAL,  /* CONFIG SET has finished, and node->config keeps its current values */
 };
@@ -113,14 +113,14 @@ struct service {
     /* ---- Role and slots (permit.c) ---- */
     /* The node's role, or whether its writes are paused, may have changed. */
     service_step role_changed;
-    /* The permit has decided anew which slots are served or redirected. The service may change that
-     * before the engine is told. */
+    /* Called when the node has recomputed in `permit` which slots it serves and which it redirects.
+     * The service may edit `permit` before the engine is told of the change. */
     void (*slots_changed)(struct node *node, struct permit *permit);
-    /* The slot has gone to another shard, and its keys may still be here. */
+    /* Called when a slot has moved to another shard. This node may still hold its keys. */
     void (*slot_lost)(struct node *node, unsigned slot);
 
     /* ---- The cluster core (bus/bus.c) ---- */
-    /* Adds the service's facts for the cluster core. `told` is what the core was last told. */
+    /* Fills in what this service reports to the cluster core. `told` is the previous report. */
     void (*add_facts)(const struct node *node, struct cluster_facts *facts,
                       const struct cluster_facts *told);
     /* Performs an effect of the cluster core that the bus service leaves to other services. It must

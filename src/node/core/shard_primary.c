@@ -1,8 +1,8 @@
-/* The primary of a cluster of one shard, and this node's reasons to doubt it.
+/* Finds the primary of a one-shard cluster, and any reason to doubt that it still serves.
  *
- * A doubt changes nothing in the cluster, and safety does not rest on it: a primary that was
- * replaced has no lease, and executes no write. It only keeps clients from being sent to a node
- * where they would hang or get errors. */
+ * A doubt only keeps clients from being sent to a node where they would hang or get errors. It
+ * changes nothing in the cluster, and safety does not rest on it: a primary that was replaced has
+ * no lease, and executes no write. */
 #include "node/core/shard_primary.h"
 
 #include "cluster/group_view.h"
@@ -58,7 +58,8 @@ static const char *doubt_peer(const struct node *node, const struct cluster_peer
     struct group_view group;
     cluster_group_view(node->cluster, &group);
     if (group.mode != MODE_CONSENSUS) return NULL;
-    /* Without a quorum, this node may not hear that the others have replaced the primary. */
+    /* Without contact to a majority of the voters, this node cannot vouch for the primary: the
+     * others may have replaced it unnoticed. */
     if (!group.has_quorum) return "the cluster has no quorum";
     if (peer->incarnation == 0) return "the primary is not connected";
     const struct metadata_shard *shard = metadata_shard_of(group.metadata, &peer->id);
@@ -77,8 +78,8 @@ static bool is_doubt_shared(const struct node *node, const struct shard_primary 
     const struct cluster_peer_view *peer = &primary->peer;
     struct group_view group;
     cluster_group_view(node->cluster, &group);
-    /* A node that is cut off from the voters must assume that others may know a serving primary: it
-     * cannot tell a failover from a fault of its own. */
+    /* A node that is cut off from the voters cannot tell whether the primary has failed, or only
+     * its own network. So it must assume that other nodes may still reach a serving primary. */
     if (!group.has_quorum || !group.is_member || is_ignored(node->cluster, peer)) return false;
     const struct metadata_shard *shard = metadata_shard_of(group.metadata, &peer->id);
     if (shard == NULL) return false;

@@ -24,7 +24,7 @@ typedef uint64_t connection_number;
 #define CONNECTION_PLACE_MASK ((1u << CONNECTION_PLACE_BITS) - 1)
 
 enum connection_kind {
-    CONNECTION_CLIENT,  /* accepted on a client port; replicas of ours are clients too */
+    CONNECTION_CLIENT,  /* accepted on a client port, from a client or from a replica */
     CONNECTION_BUS,     /* a connection accepted on the bus port, or made to a peer's bus port */
     CONNECTION_PRIMARY, /* made by this replica to its primary's client port */
     /* A connection to the outside server that the cluster replicates, made when the cluster takes
@@ -65,7 +65,7 @@ struct node_clock {
 };
 
 enum node_input_type {
-    NODE_RECEIVED, /* bytes of a connection; borrowed for this call */
+    NODE_RECEIVED, /* bytes have arrived on a connection; they are borrowed for this call */
     /* A connection requested by NODE_CONNECT is established, and `names` has its addresses. Output
      * on a bus link waits until the TLS handshake is done. */
     NODE_CONNECTED,

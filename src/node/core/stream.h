@@ -14,9 +14,9 @@ void propagate_writes(struct node *node);
  * through the cluster core. */
 void propagate_all(struct node *node);
 
-/* For a service's `append_records`: passes each new record to `append`, which puts it into the
- * backlog unless the record is to be kept from replicas. If `append` is NULL, this function does so
- * itself. */
+/* Hands over the engine's new propagation records, for a service's `append_records`. The callback
+ * `append` gets each record, and must add it to the backlog unless replicas are not to get it. With
+ * a NULL callback, propagate_to_backlog adds the records itself. */
 typedef void (*record_appender)(struct node *node, const struct propagation *element);
 void propagate_to_backlog(struct node *node, bool spares_replicas, record_appender append);
 /* Appends one of the engine's propagation records to the replication backlog. */

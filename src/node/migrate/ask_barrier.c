@@ -12,8 +12,9 @@ void ask_barrier_raise(struct node *node)
     struct ask_barrier *barrier = &node->migrations->ask_barrier;
     unsigned replicas = primary_count_online(node->primary);
     if (node->cluster == NULL || node_is_replica(node) || replicas == 0) return;
-    /* If ASK redirects already wait for the replicas, their timeout does not restart. Otherwise a
-     * hung replica would block clients for as long as keys move. */
+    /* During a slot migration, ASK redirects wait, with a timeout, until the replicas have
+     * acknowledged the move of keys. Do not restart a timeout that is already running, or a hung
+     * replica would block clients for as long as keys move. */
     if (!barrier->is_up) barrier->raised_ms = node->clock.now_ms;
     barrier->is_up = true;
     barrier->has_offset = false;

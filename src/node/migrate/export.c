@@ -192,8 +192,9 @@ static void send_capabilities(struct slot_job *job)
 
 static void take_line(struct node *node, struct slot_job *job, struct link *link, struct bytes line)
 {
-    /* A target whose password was removed refuses the ticket with which members log in, but then
-     * needs no login. */
+    /* Cluster members may log in to each other with a ticket instead of a password. An error reply
+     * to a ticket does not end the migration: a target whose password was removed refuses the
+     * ticket, but needs no login. */
     bool is_ticket = job->state == EXPORT_AUTHENTICATING && job->export->login.has_ticket;
     if (line.data[0] == '-' && !is_ticket) {
         take_refusal(job, line);
@@ -212,7 +213,8 @@ static void take_line(struct node *node, struct slot_job *job, struct link *link
 
 /* ---- messages from the target ---- */
 
-/* Once the target may own the slots, a connection error must not end the job and resume writes. */
+/* Fails a slot export, unless the target was already allowed to take the slots. The target may then
+ * own them, so a connection error must not end the export and let this node write to them again. */
 static void fail_unless_granted(struct slot_job *job, enum slot_job_end end, const char *why)
 {
     if (job->state != EXPORT_GRANTED) slot_job_decide(job, end, "%s", why);
@@ -338,7 +340,8 @@ static void pause_or_throttle(struct node *node, struct slot_job *job, const str
 {
     struct slot_export *export = job->export;
     const struct slot_stream *stream = &export->stream;
-    /* Only Eir reports what it has applied. For other targets, sent bytes count as applied. */
+    /* Only a migration target that runs Eir reports how many bytes it has applied. Assume that any
+     * other target has applied all bytes sent to it. */
     if (!export->is_eir)
         export->applied_size = stream->sent_size - MIN(link->output.size, stream->sent_size);
     struct throttle_facts facts = {
@@ -349,7 +352,8 @@ static void pause_or_throttle(struct node *node, struct slot_job *job, const str
     };
     if (may_pause(node, job, facts.behind)) {
         lock_slots(node, job, SLOT_LOCKED);
-        /* Stop forwarding writes. Keys may still expire here, but the target expires them too. */
+        /* The exported slots are locked now, so stop forwarding their writes to the target. Their
+         * keys may still expire here, but the target expires them by itself. */
         job->listener = NULL;
         send_syncslots(export, "PAUSED", -1);
         slot_job_move(node, job, EXPORT_PAUSED);
@@ -386,7 +390,8 @@ static void advance(struct node *node, struct slot_job *job, struct link *link, 
         slot_handover_give(node, job, &epoch))
         send_syncslots(export, "FAILOVER-GRANTED", (int64_t)epoch);
     if (job->state == EXPORT_GRANTED && job->is_voted)
-        /* Unlock the slots, because undecided.c blocks their clients from here on. */
+        /* Release the migration's lock on the slots. Their clients still wait, because undecided.c
+         * blocks them until the slots' owner is decided. */
         lock_slots(node, job, SLOT_UNLOCKED);
     send_slice(node, job, link);
 }

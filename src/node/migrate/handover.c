@@ -110,8 +110,8 @@ bool slot_handover_may_request(const struct node *node, const struct slot_job *j
         if (other->state == EXPORT_PAUSED && node_id_compare(&other->name, &job->name) < 0)
             return false;
     }
-    /* Only one import at a time asks for its slots, or a second source could grant slots while the
-     * voters decide about the first. */
+    /* Only one slot import at a time may ask its source to hand over ownership. Otherwise a second
+     * source could grant its slots while the voters are still deciding on the first transfer. */
     return is_confirmed_primary(node) &&
            slot_jobs_in_state(&node->migrations->jobs.imports, IMPORT_REQUESTED) == NULL;
 }
@@ -149,17 +149,17 @@ bool slot_handover_may_give(const struct node *node)
 
 static bool give_with_votes(struct node *node, struct slot_job *job, uint64_t *epoch)
 {
-    /* Only one export at a time may permit its target to take the slots. If one of two such exports
-     * failed, this node would raise its epoch to take the slots back, and so claim those of the
-     * other export too. */
+    /* Hand over the slots of only one migration at a time. After a failed handover, this node
+     * raises its config epoch to take the slots back. That epoch covers all its slots, so it would
+     * also take back those of a second handover. */
     if (slot_jobs_in_state(&node->migrations->jobs.exports, EXPORT_GRANTED) != NULL) return false;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     *epoch = status.config_epoch;
     slot_job_move(node, job, EXPORT_GRANTED);
     begin_transfer(node, job, *epoch, 0);
-    /* The permission to take the slots is sent to the target only if it is saved in nodes.conf.
-     * Otherwise the slots are taken back later. */
+    /* Tell the target that it may take the slots only if this node has saved that decision in
+     * nodes.conf. If the save has failed, this node takes the slots back later. */
     struct transfer_view transfer;
     return cluster_transfer_view(node->cluster, &transfer) && transfer.is_saved;
 }

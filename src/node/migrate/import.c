@@ -31,8 +31,9 @@
 /* An import stops reading from the source while more than this many received bytes wait to be
  * applied. */
 #define RECEIVED_MAX (512 * KIB)
-/* The minimum timeout of an import's wait for its replicas, before the source pauses writes. A full
- * sync may take 5 s to start. */
+/* The target of a slot import waits for its own replicas before it lets the source pause writes.
+ * The timeout of that wait is at least this long, because a replica's full sync may take 5 s to
+ * start. */
 #define REPLICAS_AWAITED_MIN_MS 10000
 
 #define COMMAND_FAILED "Failed to process command during slot migration"
@@ -43,7 +44,8 @@ struct slot_import {
     struct buffer received;    /* raw bytes from the source, possibly compressed */
     struct unpacker *unpacker; /* owned; decompresses the received bytes */
     struct buffer commands;    /* the received commands, decompressed */
-    /* A long command runs from this buffer, so that its value can be stored without a copy. */
+    /* Holds one large imported command by itself, so that the key's value can take over this memory
+     * instead of copying it. */
     struct buffer alone;
     struct request_parser parser;
     size_t memory_reported;
@@ -119,16 +121,17 @@ static void request_copies(struct node *node, struct slot_import *import)
     commit_request_copies(node);
 }
 
-/* How long a slot import waits for this node's replicas. Until the source pauses writes no client
- * is blocked, so the wait may last until a dead replica is marked FAIL. */
+/* Returns how long a slot import waits for this node's replicas to catch up. Before the source
+ * pauses its writes, waiting blocks no client, so the timeout is long enough for a dead replica to
+ * be marked FAIL. */
 static time_ms replicas_awaited_ms(const struct node *node, const struct slot_job *job)
 {
     if (job->state == IMPORT_COMPLETE) return node->config->cluster_manual_failover_timeout_ms;
     return MAX(2 * node->config->cluster_node_timeout_ms, REPLICAS_AWAITED_MIN_MS);
 }
 
-/* Fails the import if this node cannot write its AOF. Until this node has requested the slots, the
- * source can still keep them. */
+/* Fails a slot import if this node cannot write its AOF. Call it only before this node has
+ * requested ownership of the slots: until then the source can still keep them. */
 static void check_aof(const struct node *node, struct slot_job *job)
 {
     const char *why = engine_permit(node->engine)->lacks_aof;
@@ -209,8 +212,8 @@ static void take_command(struct node *node, struct slot_job *job, const struct r
     enum import_result result =
         engine_import(node->engine, import->applier, request, alone, job->slots->bits, &error);
     engine_propagation_switch(node->engine, true);
-    /* A buffer that has become a key's value counts as data, and no longer as the import's
-     * memory. */
+    /* The command may have taken over the request's buffer as a key's value. Update the import's
+     * memory count, which then no longer includes that buffer. */
     if (alone != NULL) report_memory(import);
     switch (result) {
     case IMPORT_DONE:
@@ -245,8 +248,9 @@ static bool has_permission(struct node *node, struct slot_job *job, struct sessi
     return false;
 }
 
-/* A database that is pinned here must be pinned at the source too. Otherwise the source has only
- * some of its keys, and other shards have the rest. */
+/* Whether the import may write to the selected database. A pinned database has all its keys in one
+ * slot. If it is pinned here but not at the source, the import is refused: the source has only some
+ * of its keys, and other shards have the rest. */
 static bool fits_database(const struct node *node, struct slot_job *job,
                           const struct request *request)
 {
@@ -271,7 +275,8 @@ static void take_request(struct node *node, struct slot_job *job, struct session
     }
 }
 
-/* Decompresses one slice at most, since a few bytes may expand to very many. */
+/* Decompresses received data of a slot import, but only about SLICE_BYTES of output per call, since
+ * a few bytes may expand to very many. */
 static void unpack_slice(struct slot_job *job)
 {
     struct slot_import *import = job->import;
@@ -309,8 +314,9 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
     struct slot_import *import = job->import;
     size_t before = import->commands.size;
     unpack_slice(job);
-    /* The bytes of a partial command count as applied, or during a large value the source would
-     * consider the target stalled. */
+    /* Count imported bytes as applied even if their command is still incomplete. Otherwise the
+     * migration's source would see no progress during a large value, and consider this node
+     * stalled. */
     import->applied_size += import->commands.size - before;
 
     struct request request;
@@ -356,8 +362,8 @@ static void advance(struct node *node, struct slot_job *job, struct link *link)
 {
     if (link->session->blocked.reason != BLOCK_NONE) begin(node, job, link);
     apply_slice(node, job, link->session);
-    /* An AOF error fails the import only after the source has said whether it is an Eir node, which
-     * can be told why the import failed (see `disconnect`). */
+    /* An AOF error fails the slot import, and a source that runs Eir should be told that reason
+     * (see `disconnect`). So check the AOF only after the source has said whether it runs Eir. */
     if (job->state > IMPORT_ESTABLISHED && job->state < IMPORT_REQUESTED) check_aof(node, job);
     if (slot_job_is_decided(job)) return;
     if (job->state == IMPORT_COPIED && copies_are_ready(node, job)) {
@@ -418,8 +424,9 @@ static void import_destroy(struct node *node, struct slot_job *job)
     job->import = NULL;
 }
 
-/* An Eir source closes the connection itself after reading the reason. Closing it here with unread
- * input would reset it, and the reason would be lost. */
+/* Ends the connection to the source of a slot import. If the import failed, a source that runs Eir
+ * is sent the reason, and then closes the connection itself. Closing it here with unread input
+ * would cause a TCP reset, and the reason would be lost. */
 static void disconnect(struct node *node, struct slot_job *job, struct link *link)
 {
     if (job->end == END_SUCCESS || job->end == END_TIMEOUT || !job->import->is_eir)
@@ -444,7 +451,8 @@ static void connected_turn(struct node *node, struct slot_job *job)
         check_outcome(node, job, link);
         if (!slot_job_is_decided(job) && !engine_is_paused(node->engine)) advance(node, job, link);
     }
-    /* Once an import claims its slots, the connection to the source no longer matters. */
+    /* Once this node has begun to claim the imported slots, the voters decide the outcome, even if
+     * the connection to the source is lost. */
     if (job->state == IMPORT_CLAIMING) {
         if (slot_handover_is_undecided(node, job)) return;
         if (is_with_my_shard(node, job)) slot_job_decide(job, END_SUCCESS, "%s", "");
@@ -499,13 +507,14 @@ void slot_imports_turn(struct node *node)
         if (job->import != NULL) connected_turn(node, job);
         if (job->import != NULL || slot_handover_is_undecided(node, job)) continue;
         if (!node_is_replica(node)) {
-            /* A node that may lack data must not write yet: its offset is being compared with those
-             * of its replicas. */
+            /* Ending the import writes to the replication stream, so wait until this node serves. A
+             * node that may have lost data must not change its offset while that is being compared
+             * with its replicas' offsets. */
             if (!engine_is_paused(node->engine) && engine_permit(node->engine)->not_serving == NULL)
                 conclude(node, job);
         } else if (job->state != IMPORT_ON_PRIMARY) {
-            /* This node has become a replica, so it leaves the import's cleanup to its
-             * successor. */
+            /* This node has become a replica during a slot import, so the shard's new primary
+             * cleans up the import. */
             job->source = job->target = (struct node_id){ { 0 } };
             slot_job_move(node, job, IMPORT_ON_PRIMARY);
         }

@@ -71,7 +71,8 @@ const char *slot_jobs_why_unsettled(const struct node *node)
 {
     if (node_is_replica(node)) return "ERR Slot migration can only be used on primary nodes.";
     if (node->config->cluster_voter_only) return "ERR A witness holds no slots";
-    /* A primary that is not serving could migrate stale data while a replica has newer data. */
+    /* Refuse to migrate slots while this primary does not serve clients: its data may be stale, and
+     * a replica may have newer data. */
     const char *not_serving = engine_permit(node->engine)->not_serving;
     if (not_serving != NULL) return not_serving;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
@@ -151,8 +152,9 @@ void slot_jobs_trim(struct slot_jobs *jobs, size_t ended_max)
 
 /* ---- one job ---- */
 
-/* A replica is not told where its primary imports from. The source is the owner of the slots, until
- * they have moved. */
+/* Returns the other node of a slot migration, for an event. A replica is not told where its primary
+ * imports from, so it takes the slots' current owner as the source, unless they have already
+ * moved. */
 static struct event_node event_partner(const struct node *node, const struct slot_job *job)
 {
     const struct node_id *partner = job->is_export ? &job->target : &job->source;
@@ -315,7 +317,9 @@ static void write_slot(struct buffer *into, unsigned slot)
     buffer_printf(into, "$%zu\r\n%u\r\n", number_print(slot, text), slot);
 }
 
-/* Valkey and earlier releases reject the argument PINNED, and so never get a pinned database. */
+/* Writes CLUSTER SYNCSLOTS ESTABLISH, which begins a slot migration. The argument PINNED is added
+ * if the migration has pinned databases. Valkey and older Eir releases reject that argument, which
+ * keeps such a database from being migrated to them. */
 void slot_job_write_establish(struct buffer *into, const struct slot_job *job)
 {
     struct buffer pinned = { 0 };

@@ -150,7 +150,7 @@ const char *slot_job_end_text(enum slot_job_end end);
 /* ---- messages between source and target ---- */
 
 #define SLOT_JOB_ACK_MS 1000
-/* Writes CLUSTER SYNCSLOTS subcommand [number]. Only Eir nodes take a number; negative: none. */
+/* Appends CLUSTER SYNCSLOTS `subcommand`, then `number` unless negative (only Eir accepts one). */
 void slot_job_write_syncslots(struct buffer *into, const char *subcommand, int64_t number);
 void slot_job_write_establish(struct buffer *into, const struct slot_job *job);
 bool slot_job_is_syncslots(const struct bytes *argv, uint32_t argc);

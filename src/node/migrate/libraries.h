@@ -7,8 +7,8 @@
 
 struct session;
 
-/* Queues all libraries at the source, unless they are unchanged since the last call. `sent_digest`
- * holds their digest, and starts as 0. */
+/* On a migration's source: queues all function libraries for the target, unless they are unchanged
+ * since the last call. `sent_digest` holds their digest, and starts as 0. */
 void slot_libraries_send(struct node *node, struct slot_stream *stream, uint64_t *sent_digest);
 /* On a migration's target: loads and replicates the function library in a SYNCSLOTS message, unless
  * the node has a library of that name. Returns false if the message holds no library. */

@@ -111,14 +111,15 @@ static void drop_orphans(struct node *node)
     const struct permit *permit = engine_permit(node->engine);
     if (permit->is_replica || node->permit_is_stale || permit->not_serving != NULL) return;
     if (engine_is_paused(node->engine) || node->conf_writing->is_running) return;
-    /* Drop no keys while nodes.conf cannot be saved: a restart would claim their emptied slots. */
+    /* Keep the keys of slots that have moved away while nodes.conf cannot be saved. After a restart
+     * with the old file, this node would claim those slots again, but without their keys. */
     if (nodes_conf_error(node)) return;
     if (migrations->orphans_generation == permit->generation) return;
     migrations->has_orphans = false;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(&migrations->orphans, slot)) continue;
-        /* Keep the slot's keys for now if its new owner is failing over, or is not confirmed
-         * yet. */
+        /* Do not delete the keys of a slot that this node has given away while the new owner is
+         * failing over, or is not confirmed yet. */
         if (permit->verdicts[slot] == SLOT_UNASSIGNED ||
             cluster_slot_is_in_transfer(node->cluster, slot)) {
             migrations->has_orphans = true;
@@ -216,9 +217,9 @@ static bool has_live_imports(const struct node *node)
     return false;
 }
 
-/* Tells the cluster core about migrations in progress. A shutdown or a disk alarm would start a
- * planned failover, so neither is reported to the core while a MIGRATE is in progress: see
- * quiesce.c. */
+/* Tells the cluster core about migrations in progress. A planned failover must wait for a running
+ * MIGRATE (quiesce.c). So meanwhile this hides a shutdown or a disk alarm from the core, which
+ * would start such a failover. */
 static void migrations_add_facts(const struct node *node, struct cluster_facts *facts,
                                  const struct cluster_facts *told)
 {

@@ -14,7 +14,7 @@ struct migrations {
     struct key_migrations keys;
     struct ask_barrier ask_barrier;
     struct slot_jobs jobs;
-    struct planned_export *planned; /* owned; the planner's export that waits to start, or NULL */
+    struct planned_export *planned; /* owned; a planned slot migration yet to start, or NULL */
     struct quiesce quiesce;
     /* The permissions to take over slots that this node has given to the targets of its
      * migrations. */
@@ -29,8 +29,8 @@ struct migrations {
     bool has_orphans;
     unsigned arriving_count; /* slots that are imported key by key */
     bool is_started;         /* this node was a serving primary at the last check */
-    /* The permit's change counter when leftover keys of moved slots were last kept because the
-     * slots had no owner. Deleting them is retried when the permit changes. */
+    /* Leftover keys of a moved slot are not deleted while the slot has no owner. This is the
+     * permit's change counter at the last such attempt; a new value triggers a retry. */
     uint32_t orphans_generation;
     struct request request; /* scratch space for parsing one request */
 };

@@ -1,9 +1,9 @@
-/* Quiescing writes before a planned failover or a shutdown.
+/* Lets running writes finish before a planned failover or a shutdown.
  *
- * A key that MIGRATE has sent is deleted when the target replies. If that deletion came after the
- * final offset, the successor would keep the key beside the target's copy. The pause of a failover
- * keeps everything out of the stream, so it begins only afterwards. Until then new writes wait, or
- * a busy resharding would never leave a gap. */
+ * MIGRATE deletes a key only when the target replies. If that deletion were not replicated, both
+ * the new primary and the target would have the key. A failover pauses the replication stream, so
+ * that pause must wait until no MIGRATE runs. New writes wait meanwhile; otherwise a busy
+ * resharding would always have a MIGRATE running. */
 #include "node/migrate/quiesce.h"
 
 #include "cluster/view.h"

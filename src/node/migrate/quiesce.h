@@ -1,5 +1,5 @@
-/* Quiescing: before a planned failover or a shutdown fixes its final offset, writes in progress may
- * finish, and no new ones start. */
+/* Quiescing: lets writes in progress finish, and starts no new ones, so that a planned failover or
+ * a shutdown can determine the final replication offset. */
 #ifndef EIR_NODE_MIGRATE_QUIESCE_H
 #define EIR_NODE_MIGRATE_QUIESCE_H
 
@@ -15,8 +15,8 @@ struct quiesce {
 
 /* True while a MIGRATE is in progress, or replies to writes are deferred. */
 bool quiesce_has_unfinished_writes(const struct node *node);
-/* True if a shutdown has not yet determined its final replication offset, and must wait before it
- * does. */
+/* True while a shutdown waits for unfinished writes, such as a MIGRATE, before it fixes the final
+ * offset that the replicas must reach. */
 bool quiesce_delays_stop(const struct node *node);
 void quiesce_turn(struct node *node);
 

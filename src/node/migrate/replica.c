@@ -11,8 +11,9 @@
 
 void slot_replica_hide(struct node *node, const struct slot_job *job, bool is_hidden)
 {
-    /* In standalone client mode there are no slots to hide. An import can still occur here: a
-     * snapshot that this node saved in cluster client mode may name one. */
+    /* A replica hides slots from clients while they are imported, but in standalone client mode the
+     * keyspace has no slots. An import can exist even then, if it was loaded from a snapshot that
+     * this node saved in cluster client mode. */
     if (!keyspace_is_clustered(node->keyspace)) return;
     SLOT_RANGES_EACH(&job->ranges, slot) keyspace_hide_slot(node->keyspace, slot, is_hidden);
 }
@@ -22,8 +23,8 @@ static void finish(struct node *node, struct slot_job *job, enum slot_job_end en
 {
     slot_job_decide(job, end, "%.*s", (int)MIN(message.size, MESSAGE_MAX), message.data);
     slot_replica_hide(node, job, false);
-    /* Note the imported keys for a later cleanup, because the primary's claim to their slots may
-     * never reach the cluster. */
+    /* Mark the imported slots for a later check that drops their keys if another shard owns them.
+     * The primary's claim to the slots may never reach the cluster. */
     SLOT_RANGES_EACH(&job->ranges, slot) slot_replica_note_orphans(node, slot);
     slot_job_end(node, job);
 }

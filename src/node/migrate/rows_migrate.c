@@ -10,8 +10,9 @@
 
 static const char syntax_error[] = "ERR syntax error";
 
-/* Returns NULL, or the error. A password may be "keys", so the arguments are read in order. Secrets
- * are hidden in `call`, unless that is NULL. */
+/* Parses the options of MIGRATE into `plan`. Returns an error text, or NULL. It reads from left to
+ * right and does not search for KEYS, because a password may be the word "keys". Credentials are
+ * redacted in `call`, unless that is NULL. */
 static const char *read_options(const struct bytes *argv, uint32_t argc, struct call *call,
                                 struct key_migration_plan *plan)
 {

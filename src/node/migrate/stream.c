@@ -33,8 +33,9 @@ static bool has_groups(const struct entry *entry)
     return entry_type(entry) == VALUE_STREAM && stream_group_count(entry_value(entry)) > 0;
 }
 
-/* No command sets the idle time of a consumer, or makes a deleted entry pending. So the consumer
- * groups of a stream are sent first, by RESTORE. */
+/* Starts encoding a key as commands for the migration's target. Ordinary commands cannot recreate a
+ * stream's consumer groups exactly: none sets a consumer's idle time, or makes a deleted entry
+ * pending. So the groups are sent first, by RESTORE. */
 static struct entry_commands *begin_key(struct slot_stream *stream, const struct entry *entry)
 {
     struct entry_commands *cursor = entry_commands_create(entry, ITEMS_PER_COMMAND);

@@ -30,14 +30,15 @@ struct slot_stream {
 
 void slot_stream_init(struct slot_stream *stream, bool is_packed);
 void slot_stream_fini(struct slot_stream *stream);
-/* Opens the snapshot. From now on, every change of these slots must be passed in. */
+/* Starts the snapshot of the migrating slots. Pass each later write in them to
+ * slot_stream_change. */
 void slot_stream_open(struct slot_stream *stream, struct keyspace *keyspace,
                       struct snapshot_iterator_options options);
 /* Encodes about `bytes` more of the snapshot; returns how many keys that completed. */
 uint64_t slot_stream_read(struct slot_stream *stream, size_t bytes);
 void slot_stream_change(struct slot_stream *stream, int32_t db, struct bytes command);
-/* Queues a message of the migration protocol behind all queued writes. If those writes still wait
- * for the snapshot to end, the message goes ahead of them. */
+/* Queues a control message of a slot migration, normally behind all queued writes. While writes are
+ * held back until the snapshot ends, the message goes ahead of them. */
 void slot_stream_add_message(struct slot_stream *stream, struct bytes command);
 /* Moves up to `bytes` bytes of the slot migration's queued stream to the output `to`. */
 void slot_stream_send(struct slot_stream *stream, struct output *to, size_t bytes);

@@ -1,12 +1,13 @@
-/* The write throttle of a slot export.
+/* Throttles client writes to slots that are being migrated away, so that the target catches up.
  *
- * Clients may add one byte for every two that the target takes. So the backlog halves with each
- * pass, whatever the speed of the link, and a job sends at most twice the size of its snapshot.
+ * Clients may write one byte for every two that the target receives. So sending the queued data
+ * leaves at most half as much newly queued, whatever the speed of the link, and a migration sends
+ * at most twice the size of its snapshot.
  *
- * Over that share, writes wait, but only for milliseconds at a time, so clients do not notice a
+ * Writes above that rate wait, but only for milliseconds at a time, so clients do not notice a
  * brief stall of the target. The waits grow only if the writes between two waits still outrun the
- * link. A target that has stopped entirely throttles no writes; its job ends at a limit of memory
- * or time. */
+ * link. If the target has stopped entirely, writes are not throttled; the migration then ends at a
+ * limit of memory or time. */
 #include "node/migrate/throttle.h"
 
 #define SHARE 2
@@ -15,8 +16,9 @@
  * half its size queued behind it. */
 #define SHARE_CROWDED 16
 #define CROWDED_BYTES (64 * MIB)
-/* Until the slots are handed over, clients may write this much more than the throttle allows before
- * they must wait. A target needs some tens of milliseconds for so many bytes. */
+/* Writes to migrating slots are throttled so that the target can keep up. Until the migration's
+ * last phase, clients may exceed their allowance by this many bytes before they must wait. A target
+ * applies that much in some tens of milliseconds. */
 #define SLACK_BYTES (4 * MIB)
 
 #define WAIT_FIRST_MS 4

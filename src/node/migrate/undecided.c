@@ -18,8 +18,8 @@ void undecided_slots_apply(struct node *node, struct permit *permit)
         migrations->undecided_slots = *transfer.slots;
         migrations->has_undecided = true;
     }
-    /* The target of a slot transfer is about to claim the keys that it has imported, so a flush
-     * must wait. */
+    /* On the target of an undecided slot transfer, make FLUSHALL and FLUSHDB wait: they would
+     * delete the imported keys of slots that this node is about to claim. */
     bool has_waiting = is_open && !transfer.is_source;
     for (unsigned slot = 0; migrations->has_undecided && slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(&migrations->undecided_slots, slot)) continue;

@@ -14,15 +14,16 @@
 #include "cluster/view.h"
 #include "node/bus/bus.h"
 
-/* A hop to a member without slots is dropped after this long without a reply. Such a member answers
- * everything at once, so a silent one is a primary that was replaced because it hangs. The voters
- * know that long before it is marked as failed. */
+/* The proxy closes a connection to a member without slots after this long without a reply. Such a
+ * member has no slow requests to run, so if it is silent, it is a hung primary that has been
+ * replaced. The proxy does not wait for its FAIL flag, which comes long after the voters have
+ * noticed the hang. */
 #define SILENCE_MS 2000
 /* A member must have been silent this long before the proxy opens a connection to probe it: a
  * request that has only just been sent needs no probe. */
 #define PROBE_AFTER_MS 100
-/* A probe that has not connected is replaced after this long, because TCP would wait ever
- * longer. */
+/* The proxy probes a silent member by connecting to it. An attempt that has not connected after
+ * this long is replaced by a new one, because TCP's own retries come at ever longer intervals. */
 #define PROBE_PERIOD_MS 1000
 #define QUIET_MAX_MS    2500
 
@@ -90,8 +91,8 @@ static void probe_if_due(struct node *node, struct proxy_peer *peer)
     peer->probed_ms = node->clock.now_ms;
     peer->probe = proxy_hop_create(node, peer, NULL, &why);
     if (peer->probe != NULL) peer->probe->user = &probe_hops;
-    /* If no probe can be opened because this node lacks a connection or a key, do not count the
-     * member as silent. */
+    /* This node may be unable to open the test connection, for lack of a free connection or an
+     * authentication key. That says nothing about the member, so do not count it as silent. */
     if (peer->probe == NULL && !peer->is_silent_on_bus) peer->silent_ms = 0;
 }
 
@@ -200,8 +201,9 @@ static void note_suspicion(struct node *node, struct proxy_peer *peer, uint16_t 
     peer->is_failed = flags & NODE_FAIL || (is_suspected && !is_awaited);
 }
 
-/* Whether a primary cannot serve, by what every node knows even without sending it a request. A
- * restarted primary is confirmed by the voters only when it has loaded its data. */
+/* Whether a primary is known to be unable to serve, from facts that every node has without sending
+ * it a request. That includes a restarted primary whose new process is not in the metadata yet: the
+ * voters confirm that process only after it has loaded its data. */
 static bool is_away(const struct proxy_peer *peer, const struct metadata *metadata)
 {
     if (peer->why_not != NULL || peer->is_silent_on_bus) return true;

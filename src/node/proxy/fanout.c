@@ -38,9 +38,10 @@ static struct written_shard *find_written(const struct proxy_client *client,
     return NULL;
 }
 
-/* Forgets the writes that the client's last WAIT has confirmed, and any possible loss that it has
- * reported. This happens only at the next write, because until then WAIT must give the same answer,
- * as on a node's own port. */
+/* The proxy tracks a client's writes in order to answer WAIT. This forgets the writes that the last
+ * WAIT has confirmed, and any possible loss of writes that it has reported. It runs only at the
+ * client's next write, because until then a repeated WAIT must give the same answer, as on a node's
+ * own port. */
 static void forget_reported(struct proxy_client *client)
 {
     size_t count;
@@ -72,9 +73,10 @@ void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct re
     hop->is_write_noted = true;
 }
 
-/* Updates each client's record of the shards it has written to after a planned failover. This is
- * done for every failover, because a primary knows only of the failover that promoted it, and a
- * rolling restart makes two failovers. */
+/* For WAIT, the proxy records which primaries each client has written to. After a planned failover,
+ * this function moves those records to the new primary. That cannot be left until the next WAIT: a
+ * primary knows only of the failover that promoted it, and a rolling restart makes two failovers in
+ * a row. */
 void fanout_follow_failovers(struct node *node)
 {
     const struct proxy *proxy = node->proxy;
@@ -122,8 +124,8 @@ static bool is_current(const struct proxy *proxy, const struct shard_tenure *ten
 void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
                       const struct proxy_request *request)
 {
-    /* WAIT 0 does not make the client's writes count as confirmed, since a replica without them can
-     * still be elected. */
+    /* A WAIT for 0 replicas succeeds without proving anything: a replica that lacks the client's
+     * writes can still be elected. So it does not mark those writes as confirmed. */
     bool is_confirmed = client->wait_replicas > 0;
     for (uint32_t i = 0; i < request->part_count; i++) {
         struct bytes reply = buffer_bytes(&request->parts[i].reply);
@@ -229,8 +231,9 @@ static void add_primaries(struct proxy *proxy, size_t size)
                                                                .slot = (int32_t)peer->first_slot,
                                                                .detail = peer->digest });
     }
-    /* A partial answer would pass for a whole answer. So a slot without an owner gets a part too,
-     * which waits until the slot has an owner. */
+    /* A request to all primaries must cover all slots, or the client would take an incomplete reply
+     * for a complete one. So if a slot has no owner, add a part to the request that waits until it
+     * has one. */
     for (int32_t slot = 0; slot_count < SLOT_COUNT && slot < SLOT_COUNT; slot++) {
         if (proxy->owners[slot] >= 0) continue;
         draft_add_part(&proxy->draft, (struct draft_part){ .size = size, .slot = slot });

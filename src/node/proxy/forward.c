@@ -12,7 +12,7 @@
 #include "node/core/effects.h"
 #include "script/scripts.h"
 
-/* When the node stops, a request that has no primary delays the stop for this long. */
+/* How long a shutdown waits for a proxied request that has no primary to be forwarded to. */
 #define LEAVING_WAIT_MS 500
 /* The proxy retries a read until this many of its connections to nodes have been lost for that
  * client. */
@@ -107,8 +107,9 @@ static struct hop_state state_of(const struct node *node, const struct proxy_cli
     };
 }
 
-/* Sends the client's session state to the member. That message also makes a member resume after a
- * refusal, so it may only go before the first outstanding request. */
+/* Sends the client's session state to the member. A member that has refused a request resumes
+ * running the client's requests when it gets this message. So the message may only be sent ahead of
+ * the oldest unanswered request. */
 static void send_state(struct node *node, struct proxy_hop *hop, const struct request_part *part)
 {
     const struct proxy_request *request = part->request;
@@ -263,10 +264,13 @@ static bool is_overdue(const struct node *node, const struct proxy_client *clien
     return node_waited_ms(node, pipeline->stalled_ms) >= timeout_of(node, pipeline);
 }
 
-/* Answers a request's part with an error, unless the client has already found the part's pinned
- * database ready. Such a client is closed instead, after its earlier replies, because a stand-alone
- * server shows LOADING only on a new connection. ioredis checks INFO on connecting and waits, but
- * passes a later LOADING to the application. Returns false if the part gets no error. */
+/* Fails a part of a request that the proxy cannot deliver. Returns false if the part gets no error
+ * reply.
+ *
+ * A client that has seen its pinned database ready does not expect LOADING from it: a stand-alone
+ * server shows that only on a new connection. For example, ioredis checks INFO on connecting and
+ * waits, but passes a later LOADING to the application. So such a client is closed instead, after
+ * its earlier replies. */
 static bool fail_part(struct node *node, struct proxy_client *client, struct request_part *part)
 {
     if (!client->knows_ready || part->slot != proxy_client_pinned_slot(node, client)) {
@@ -339,8 +343,9 @@ void forward_send_away(struct node *node, struct proxy_client *client)
     forward_make_due(node, client);
 }
 
-/* Gives a client that tracks in broadcast mode a hop to every primary. The changes of a primary
- * without a hop go unnoticed, but a failed primary makes no changes. */
+/* Opens a connection to every primary for a client with CLIENT TRACKING BCAST, which needs
+ * invalidations from all of them. Without a connection the client misses that primary's changes.
+ * That is harmless only for a failed primary, which makes none. */
 static void cover_broadcast(struct node *node, struct proxy_client *client)
 {
     const struct proxy *proxy = node->proxy;
@@ -574,8 +579,9 @@ static void drop_overdue_hops(struct node *node, struct proxy_client *client)
     }
 }
 
-/* Gives error replies for forwarded requests whose outcome is unknown, if later writes of the
- * client's pipeline have run. Closing the connection instead would put those writes in doubt too,
+/* When the outcome of a forwarded request is unknown, the proxy normally closes the client's
+ * connection. If later writes of the same pipeline have already run, this function answers such
+ * requests with an error instead. A close would leave the client unsure of those later writes too,
  * and ioredis would repeat them. */
 static void spare_later_writes(struct node *node, struct proxy_client *client)
 {
@@ -657,8 +663,9 @@ static bool must_close(struct node *node, struct proxy_client *client)
     return true;
 }
 
-/* Whether the proxy gives up resending the client's requests. A client that is being disconnected
- * finds another node sooner than the proxy finds a primary, and gets no error that way. */
+/* Whether the proxy gives up resending the client's requests, because it is about to disconnect the
+ * client. Reconnecting to another node is faster for the client than waiting until this proxy finds
+ * a primary, and spares it an error reply. */
 static bool is_not_sent_again(const struct node *node, const struct proxy_client *client)
 {
     const struct pipeline *pipeline = &client->pipeline;

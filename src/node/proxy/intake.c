@@ -1,7 +1,9 @@
-/* A request of a client of proxy-port: runs here, is refused, or becomes parts for the pipeline.
+/* Decides what happens to each request on proxy-port: it runs on this node, is refused, or is
+ * queued for forwarding in one or more parts.
  *
- * Whatever this node answers itself waits for all earlier replies. That keeps the replies in order,
- * and the session unchanged while any request is on its way. */
+ * A request that this node answers itself waits until the client's earlier requests are answered.
+ * That keeps the replies in order, and the session's state unchanged while a forwarded request is
+ * in flight. */
 #include "node/proxy/internal.h"
 
 #include "base/digest.h"
@@ -27,7 +29,8 @@ struct intake {
     struct call *call;
     const struct command_route *route;
     struct refusal *refusal;
-    /* The request is tried again, after asking members for something it needs, such as a script. */
+    /* This is a retry of the request, after the proxy has asked the members for something that it
+     * needs, such as a script. */
     bool has_found;
 };
 
@@ -302,9 +305,10 @@ static enum offer split_transaction(const struct intake *intake, uint32_t flags)
     return add(intake, proxy_request_create(draft), flags, MERGE_TRANSACTION);
 }
 
-/* Sends the sources of a transaction's scripts ahead of it, for when the primary cannot ask for a
- * missing script. Asking makes the proxy resend the transaction, which it never does after WATCH or
- * HOP_NO_SOURCE. */
+/* Sends the source code of a transaction's scripts to the primary, ahead of the transaction.
+ * Normally the primary asks for a script that it lacks, and the proxy resends the transaction. But
+ * the proxy never resends after WATCH or HOP_NO_SOURCE, so the scripts must then be sent in
+ * advance. */
 static void supply_scripts(const struct intake *intake)
 {
     struct node *node = intake->node;
@@ -565,10 +569,10 @@ bool intake_take_tracking(struct call *call, const struct tracking_mode *mode)
     return true;
 }
 
-/* Handles a proxy client's command about the cluster. With proxy-announce, the slot map that
- * clients get depends on no state, so this node answers even while it loads data or runs a script.
- * The command is refused in a transaction, which would take the map from a primary that may lack
- * the option. */
+/* Handles a proxy client's command about the cluster, such as CLUSTER SLOTS. With proxy-announce
+ * the reply depends only on options, so this node answers even while it loads data or runs a
+ * script. The command is refused inside MULTI, because a transaction runs on a primary, where
+ * proxy-announce may not be set. */
 static enum offer ask_about_cluster(const struct intake *intake)
 {
     if (!call_sees_announced_proxy(intake->call))

@@ -174,7 +174,7 @@ void forward_give_turn(struct node *node, struct proxy_client *client);
 void forward_send_away(struct node *node, struct proxy_client *client);
 /* Gives each proxy client that uses CLIENT TRACKING BCAST a connection to every primary. */
 void forward_cover_broadcasts(struct node *node);
-/* Ends up to `count` hops whose requests block. The requests are sent again after a pause. */
+/* Closes up to `count` proxy connections with blocked requests, which are resent after a pause. */
 void forward_evict_blocked(struct node *node, unsigned count);
 void forward_unwatch(struct node *node, struct proxy_client *client);
 void forward_fini(struct node *node, struct proxy_client *client);

@@ -250,8 +250,9 @@ static bool merge_values(const struct proxy_request *request, struct replies rep
     ensure_unreachable();
 }
 
-/* Writes the error of the failed part. An error made by the proxy itself implies that nothing has
- * run, so it gets a remark if the request is a write that has partly run. */
+/* Replies to a forwarded request with the error of its failed part. Clients take the proxy's own
+ * errors to mean that nothing has run. So if a write has partly run, a remark that says so is
+ * appended. */
 static void write_error(const struct proxy_request *request, const struct request_part *failed,
                         struct output *output)
 {

@@ -64,8 +64,8 @@ struct proxy_request *pipeline_take_answered(struct pipeline *pipeline)
     struct proxy_request *request = pipeline_first(pipeline);
     if (request == NULL || request->open_count > 0) return NULL;
     remove_request(pipeline, request);
-    /* While requests wait to be sent again, a reply to an earlier request does not restart their
-     * timeout. */
+    /* A reply normally restarts the pipeline's timeout. It does not while later requests are
+     * waiting to be sent again. */
     if (list_is_empty(&pipeline->requests)) pipeline->must_resend = false;
     if (!pipeline->must_resend) pipeline_note_progress(pipeline);
     return request;
@@ -101,8 +101,9 @@ bool pipeline_may_send(struct pipeline *pipeline, uint64_t generation, time_ms n
     return true;
 }
 
-/* A part is not sent to a member until other members have answered the earlier parts. Otherwise
- * `SET data; DEL lock` could release the lock first. */
+/* Whether the proxy may send this part of a request to `member` now. It must wait while another
+ * node has unanswered earlier requests of the same client. Otherwise `SET data; DEL lock` on two
+ * shards could release the lock first. */
 bool pipeline_allows(const struct pipeline *pipeline, const struct request_part *part,
                      const void *member)
 {

@@ -88,7 +88,7 @@ void pipeline_note_stall(struct pipeline *pipeline, time_ms now_ms);
 /* Resets the timer of the pipeline's wait for a member, for example when a request comes back after
  * blocking at its primary. */
 void pipeline_note_progress(struct pipeline *pipeline);
-/* True if the oldest request will never be answered. */
+/* Whether the oldest request can never be answered: it has unsent parts in a broken pipeline. */
 bool pipeline_is_stuck(const struct pipeline *pipeline);
 /* True if a write that comes after the pipeline's oldest request has a reply, or is about to get
  * one. */

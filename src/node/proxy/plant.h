@@ -14,8 +14,8 @@ enum proxy_plant {
     /* A bug that tests can enable, against rule 2 of pipeline.h: after declining a proxied request,
      * a member still runs the next request on the same connection. */
     PROXY_PLANT_RUNS_AFTER_NOT_RUN,
-    /* A test's bug against rule 3 of pipeline.h: a new slot map is used while replies are
-     * outstanding. */
+    /* A deliberate bug for tests: the proxy uses a new slot map while replies are outstanding,
+     * which breaks rule 3 of pipeline.h. */
     PROXY_PLANT_NEW_MAP_AT_ONCE,
     /* Test bug: a proxy client's WAIT counts replicas, although a change of primary may have lost
      * the client's write. */

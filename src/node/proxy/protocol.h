@@ -19,8 +19,8 @@ enum hop_message_type {
     HOP_MULTI, /* begins a transaction: the receiving node queues the commands that follow */
     HOP_UNWATCH,
     HOP_SCRIPT, /* supplies a script that the receiving node lacked; `text` is its source code */
-    /* The proxy cannot supply a missing script for the next request, so the member replies
-     * NOSCRIPT. */
+    /* The proxy cannot supply the script that the next request needs. If the receiving node lacks
+     * that script, it replies NOSCRIPT. */
     HOP_NO_SOURCE,
     /* HOP_TRACK to HOP_FIND_SCRIPT exist since release 0.5. An earlier release closes the hop when
      * it gets one of them, so key tracking never fails unnoticed. */
@@ -32,7 +32,7 @@ enum hop_message_type {
      * arrives, even if it is queued behind a blocked request. */
     HOP_PONG,
     HOP_CONFIRM,     /* asks for an OK, which shows that earlier messages have arrived */
-    HOP_FIND_SCRIPT, /* asks for the script whose digest is `text`; may get an error */
+    HOP_FIND_SCRIPT, /* asks for the script with the SHA1 in `text`; the reply may be an error */
     /* A proxy's connection that sends one of the message types below becomes a subscription link,
      * which carries Pub/Sub messages. */
     /* Subscribes to the channel or pattern `text` on behalf of `number` clients. `kind` is the kind
@@ -96,7 +96,7 @@ struct hop_message {
 void hop_message_write(const struct hop_message *message, struct buffer *into);
 /* Whether a request that is not a command is meant as a message of the proxy protocol. */
 bool hop_message_is(const struct bytes *argv);
-/* Returns false if the message is malformed. */
+/* Parses a message of the proxy protocol from a request's arguments. False: it is malformed. */
 bool hop_message_read(const struct bytes *argv, uint32_t argc, struct hop_message *message);
 
 /* The types of the control frames that a member sends to a proxy. The first three replace a reply:

@@ -28,7 +28,8 @@
  * repeat its requests elsewhere, and the originals must not run after the repeats. A client that
  * half-closes at once, such as `echo SET a 1 | nc`, is still served. */
 #define HALF_CLOSE_MS 100
-/* After its first quorum, a process lets PUBLISH wait this long for the other nodes to answer. */
+/* A node that has just started may not have heard from all other nodes yet. The proxy delays
+ * PUBLISH for their first answers, for at most this long after the node first has a quorum. */
 #define FIRST_ANSWERS_MS 250
 
 static const char why_cut_off[] = "this node has no quorum";
@@ -144,8 +145,9 @@ static void review_quorum(struct node *node)
     if (!proxy->may_publish) review_publishing(node);
     if (why == NULL || proxy->doubted_ms == 0)
         proxy->doubted_ms = why != NULL ? node->clock.now_ms : 0;
-    /* A node that was removed from the cluster closes its proxy clients without delay: their
-     * PUBLISH would reach no other node, and no subscriber would learn of the loss. */
+    /* A node that was removed from the cluster closes its proxy clients at once, without waiting
+     * for proxy-timeout. Their PUBLISH would reach no other node, and subscribers would miss those
+     * messages without knowing it. */
     bool is_alone = cluster_peer_count(node->cluster) == 1;
     proxy->had_others |= !is_alone;
     bool has_left = cluster_has_removed_me(node->cluster) || (is_alone && proxy->had_others);
@@ -188,8 +190,8 @@ static void proxy_accepted(struct node *node, struct link *link)
 
 /* ---- turns --------------------------------------------------------------------------------- */
 
-/* Once the proxy has had a client, it counts as in use even without clients. So it keeps track of
- * which members answer, for a client that connects anew for each request. */
+/* Whether the proxy has ever had a client. From then on it keeps track of which members answer even
+ * while no client is connected, because some clients connect anew for each request. */
 static bool is_in_use(const struct proxy *proxy)
 {
     return proxy->client_count > 0 || proxy->owners != NULL;
@@ -243,9 +245,9 @@ static void make_room(struct node *node)
     }
 }
 
-/* While connections are scarce, ends the hops that carry blocked requests of this proxy's clients.
- * This runs in the cron and not in every turn, because such a hop closes only after the member at
- * its other end has answered. */
+/* When the node is near maxclients, frees connections to other members on which this proxy's
+ * clients are blocked. This runs in the cron and not in every turn, because each such connection
+ * stays open until its member has answered. */
 static void evict_blocked(struct node *node)
 {
     unsigned wanted = (unsigned)(node->config->maxclients / HEADROOM_PART) + 1;
@@ -271,9 +273,9 @@ static void proxy_before_clients(struct node *node)
     settle_clients(node);
 }
 
-/* Closes the subscribers of a primary's pinned databases once in an outage, as the restart of a
- * server would. A Celery worker whose other connections fail stops fetching jobs, and starts over
- * only when its subscription ends. */
+/* When a primary's outage begins, closes the subscribed proxy clients that use its pinned
+ * databases, as the restart of a stand-alone server would. Celery needs this: a worker whose other
+ * connections fail stops fetching jobs, and starts over only when its subscription ends. */
 static void close_subscribers_of(struct node *node, struct proxy_peer *peer)
 {
     peer->is_outage_new = false;

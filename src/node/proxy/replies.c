@@ -151,10 +151,10 @@ static void answer_error(struct node *node, struct proxy_client *client, struct 
     buffer_fini(&reply);
 }
 
-/* Returns "LOADING " as the error code for a client of a pinned database, whose one server is
- * unavailable, and for a request that blocks on keys. Job queue workers retry after LOADING, and
- * exit on any other error. Other requests get no such code: only some keys are unavailable, which a
- * client library should not take for the state of the whole server. */
+/* Returns the error prefix for a request whose primary is unavailable: "LOADING " or nothing. Job
+ * queue workers retry after LOADING and exit on any other error, so requests that block on keys get
+ * it. So do clients of a pinned database, all of whose keys are on that primary. Other requests do
+ * not: their library would take the whole server for unavailable, when only some keys are. */
 static const char *retry_code(const struct node *node, const struct proxy_client *client,
                               const struct proxy_request *request)
 {

@@ -46,7 +46,7 @@ enum forward_flag {
     /* The request is an EXEC that must be forwarded on the same connection as its WATCH. That
      * connection's number is in `detail`. */
     FORWARD_WATCHED = 1 << 8,
-    FORWARD_VOID = 1 << 9, /* a WAIT for writes that may be lost; its reply counts 0 copies */
+    FORWARD_VOID = 1 << 9, /* a WAIT that must reply 0, since the client's writes may be lost */
     FORWARD_RAN_BEFORE = 1 << 10, /* parts of the request ran before the proxy's slot map changed */
     FORWARD_FAILED = 1 << 11,     /* no primary was found for some part of the request */
     FORWARD_CACHING = 1 << 12,    /* CLIENT CACHING has preceded the request */

@@ -8,7 +8,7 @@
 
 enum route_kind {
     /* Commands that this node answers: */
-    ROUTE_CONNECTION, /* answered here, even while this node loads or runs a script */
+    ROUTE_CONNECTION, /* the proxy's own node answers, even while it loads data or runs a script */
     ROUTE_HERE,
     ROUTE_PING,    /* PING: this node answers, unless a pinned database's primary is unavailable */
     ROUTE_PUBLISH, /* PUBLISH: this node answers it, even while it runs a script */
@@ -39,8 +39,8 @@ enum route_kind {
      * slot instead. */
     ROUTE_SCAN,     /* the command goes to the owner of the slot that its SCAN cursor is in */
     ROUTE_DATABASE, /* the command goes to all primaries */
-    /* The command goes to all primaries, if each database concerned is pinned or in
-     * proxy-split-databases. */
+    /* A flush: it goes to all primaries, but only if each database that it empties is pinned to one
+     * slot or listed in proxy-split-databases. */
     ROUTE_FLUSH,
 };
 

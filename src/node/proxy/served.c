@@ -37,9 +37,9 @@ struct served {
      * run. */
     const char *why_not;
     bool has_had_state; /* this node has accepted a session state (HOP_STATE) from the proxy */
-    /* Marks a request whose script neither this node nor the proxy has (HOP_NO_SOURCE), by the
-     * output position of its reply. The position still identifies the request if it waits and is
-     * tried again. */
+    /* Identifies a request for a script that neither this node nor the proxy has (HOP_NO_SOURCE).
+     * The value is the position of the request's reply in the output, which stays the same if the
+     * request waits and is retried. */
     uint64_t sourceless_reply;
     uint64_t digest, tenure;
 };
@@ -57,8 +57,8 @@ static void stop_running(struct served *served, const char *why_not)
     served->session->flags |= SESSION_INTERCEPTED;
 }
 
-/* Answers the current request with a frame that tells the proxy that it has not run. Later requests
- * are not run either, because they must not overtake it. */
+/* Tells the proxy that the current request has not run. The session's later requests are not run
+ * either, so that they cannot overtake that request. */
 static void send_back(struct engine *engine, struct session *session, enum frame_type type,
                       struct bytes text)
 {
@@ -126,8 +126,9 @@ static void set_flag(struct session *session, uint32_t flag, bool is_set)
     session->flags = is_set ? session->flags | flag : session->flags & ~flag;
 }
 
-/* Sets the last write offset of a new hop's session to the end of the replication stream. Otherwise
- * a WAIT in a transaction would ignore the client's writes on earlier hops. */
+/* A proxied client may have written over an earlier connection from its proxy, which this new
+ * session knows nothing of. So assume that its last write is at the end of the replication stream.
+ * Otherwise a WAIT in a transaction would ignore those writes. */
 static void begin_client(struct node *node, struct session *session)
 {
     session->write_offset = (uint64_t)backlog_lineage(node->backlog)->offset;
@@ -184,8 +185,9 @@ static void invalidate(struct output *into, const struct bytes *keys, size_t cou
         frame_write(&(struct hop_frame){ .type = FRAME_STALE, .text = keys[i] }, into);
 }
 
-/* Applies a client's CLIENT TRACKING mode to its hop. Returns false if an untrusted hop asks for
- * broadcast mode, which would show it the names of keys. */
+/* Applies a proxy client's CLIENT TRACKING mode to the connection that forwards its requests here.
+ * Returns false if an untrusted connection asks for broadcast mode, which would reveal key
+ * names. */
 static bool take_tracking(struct node *node, struct served *served,
                           const struct hop_message *message)
 {
@@ -474,8 +476,9 @@ static bool is_evictable(const struct session *session)
     return session->close == SESSION_STAYS && session->blocked.reason == BLOCK_KEYS;
 }
 
-/* The proxy closes its side of a hop when it needs the connection, or its client has left. If the
- * hop is blocked on keys, a frame then tells the proxy that nothing was popped. */
+/* Called when a proxy half-closes its connection to this node, because it needs to free a
+ * connection or its client has left. If a command such as BLPOP is blocked on that connection,
+ * tells the proxy that nothing was popped. */
 static void end_input(struct engine *engine, struct session *session)
 {
     if (is_evictable(session)) send_away(engine_host(engine), session, FRAME_WHY_EVICTED);
@@ -549,8 +552,8 @@ void served_close_all(struct node *node)
     LIST_EACH(&node->proxy->served, struct served, served, link)
     {
         struct session *session = served->session;
-        /* Skip a session whose request is suspended, or will be answered later by the node
-         * (BLOCK_HOST): the request has run, and its reply is still to come. */
+        /* Do not send a request back to its proxy if it has already begun to run: it is suspended,
+         * or the node will answer it later (BLOCK_HOST). */
         if (session->is_suspended || session->blocked.reason == BLOCK_HOST) continue;
         if (session->close == SESSION_STAYS)
             send_away(node, session, BYTES("the primary is stopping"));

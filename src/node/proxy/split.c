@@ -1,4 +1,5 @@
-/* Splitting by slot: the keys are sorted by slot, and each run of them becomes a part. */
+/* Splits a multi-key command for the proxy: its keys are sorted by slot, and the keys of each slot
+ * are forwarded as a command of their own. */
 #include "node/proxy/split.h"
 
 #include "base/digest.h"

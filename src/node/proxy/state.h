@@ -37,8 +37,8 @@ struct refusals {
 struct slot_doubt {
     struct slot_set slots;
     uint64_t version; /* the metadata's version before the slots changed their owner */
-    /* The sequence number of the request (HOP_SYNC) whose answer on the subscription link shows
-     * that no keyspace event was missed; 0: not sent yet. */
+    /* The sequence number of a HOP_SYNC request on the subscription link; 0: not sent yet. Its
+     * answer proves that no keyspace event of the moved slots was missed. */
     uint64_t sync;
     bool is_only_losing; /* in this change of owners the member lost slots, and gained none */
 };
@@ -51,7 +51,7 @@ struct subscription_link {
     uint64_t synced;
     /* The version of the member's metadata when this subscription link began; 0: unknown. */
     uint64_t version;
-    time_ms asked_ms; /* since when the link has owed an answer; 0: it owes none */
+    time_ms asked_ms; /* since when the proxy has waited for the member's answer; 0: not waiting */
     time_ms retry_ms;
     /* When the member shut down cleanly; 0: never. For the length of proxy-timeout after that, the
      * proxy assumes that it misses no keyspace events of that member. */
@@ -66,7 +66,7 @@ struct proxy_peer {
     struct list parked; /* idle connections to this node, kept for reuse; the newest first */
     bool is_myself, is_witness, is_voter, is_failed;
     bool lacks_additions; /* the node runs Eir before 0.5, and lacks newer proxy features */
-    const char *why_not;  /* why nothing is sent to the node now; static. NULL: no reason */
+    const char *why_not;  /* static; why the proxy sends this member nothing; NULL: it is usable */
     uint64_t incarnation;
     time_ms suspected_ms; /* since when the node is flagged PFAIL; 0: it is not */
     /* When authentication with the node was last started, to get the key that opening a hop needs;
@@ -79,8 +79,8 @@ struct proxy_peer {
     time_ms heard_ms; /* when the proxy last got a byte on any connection to the node */
     time_ms looked_ms, probed_ms;
     bool accepts, is_silent_on_bus, wants_ping;
-    time_ms away_ms; /* since when this primary cannot serve, across its restarts; or 0 */
-    bool has_outage; /* requests for this primary fail, or are about to */
+    time_ms away_ms; /* since when this primary cannot serve, or 0; a restart does not reset it */
+    bool has_outage; /* this primary is unavailable, so requests for it fail, or soon will */
     /* An outage of this primary has just begun, and the subscribed clients in its pinned databases
      * have yet to be disconnected. */
     bool is_outage_new;
@@ -95,7 +95,7 @@ struct proxy_peer {
      * WAIT, the clients' earlier writes are reassigned to that tenure. This version is set
      * afterwards, so that they are reassigned only once. */
     uint64_t planned_version;
-    bool is_asked; /* the node gets a part of the WAIT that is being built */
+    bool is_asked; /* the proxy will forward the WAIT that it is preparing to this node */
 
     /* While the proxy's attempts to connect to this node fail, it makes one attempt at a time for
      * all its clients. */
@@ -189,7 +189,7 @@ struct proxy_client {
     /* A counter that rises whenever the state of the client's session may have changed, so that the
      * proxy sends that state to the members again. */
     uint64_t state_version;
-    /* The `state_version` at which the user was last found to be known on every member. */
+    /* The `state_version` at which the client's ACL user was last found to exist on all members. */
     uint64_t checked_version;
     /* How many of the proxy's connections to members were lost with unanswered requests of this
      * client, since the client's last reply. */
@@ -199,13 +199,13 @@ struct proxy_client {
     bool is_tracking;
     bool is_sent_away; /* the client is closed after it has been sent the replies that are due */
     /* The client has half-closed its connection after waiting long for a reply. Its requests no
-     * longer wait for a hop to open. */
+     * longer wait for the proxy to connect to a member. */
     bool has_given_up;
     bool knows_ready; /* a reply or INFO has shown the client that its server is not loading */
-    /* `found` holds what the proxy has asked the members for, such as a script. */
+    /* The proxy has fetched something from the members, such as a script, into `found`. */
     bool has_found;
     struct buffer found;
-    /* Until its next reply, the client may open hops without queueing behind other clients. */
+    /* Until its next reply, this client skips the queue for new connections to members. */
     bool has_turn;
     char why[PROXY_WHY_SIZE]; /* why a request of the client last failed to run */
     time_ms subscribing_ms;   /* since when the client waits to subscribe; 0: it does not */

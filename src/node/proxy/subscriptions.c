@@ -16,14 +16,14 @@
 /* The longer pause after a member has refused a subscription link: a member of an earlier release
  * will refuse again. */
 #define RETRY_REFUSED_MS 1000
-/* How long a channel or pattern without subscribers is kept, for a client that still waits to
- * subscribe. */
+/* How long the proxy stays subscribed to a channel or pattern that none of its clients has. A
+ * client may still be waiting for its subscription to complete. */
 #define KEPT_MS 1000
 
 struct subscribed_name {
     struct list_link link;
-    /* The subscription's serial number. A subscription link that is confirmed up to this number has
-     * this subscription. */
+    /* The proxy numbers its subscriptions in order. This one is in effect at another node once that
+     * node has confirmed subscriptions up to this number. */
     uint64_t number;
     time_ms kept_until_ms;
     int32_t slot;    /* the slot whose owner has all messages of this subscription; -1: none */
@@ -279,10 +279,10 @@ static bool lacks_link(const struct node *node, const struct proxy_peer *peer)
            !has_just_stopped(node, peer);
 }
 
-/* Returns a member that has yet to confirm a new subscription, or NULL. Every member with a
- * subscription link must confirm, because any member may get the channel's slot later. A member
- * without a link is awaited only if it owns the slot now: if it gets the slot later, the proxy
- * checks for missed events. */
+/* Returns a member that has not yet confirmed the proxy's new subscription, or NULL. All members to
+ * which the proxy has a subscription link must confirm, because the channel's slot may move to any
+ * of them. A member without such a link must confirm only if it owns the slot now. If it gets the
+ * slot later, the proxy checks for missed events. */
 static const struct proxy_peer *find_lagging(const struct node *node,
                                              const struct subscribed_name *name)
 {

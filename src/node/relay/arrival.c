@@ -186,9 +186,10 @@ const char *arrival_why_orphaned(const struct node *node, struct relayed *relaye
     return "the relaying node has restarted";
 }
 
-/* Whether the relaying node may soon give up this client's hop. A relay that is cut off does so
- * after RELAY_WAIT_MS, and this node may not notice, so it closes the hop a little earlier. This
- * matters only for a blocked client, which could pop an element that nobody would receive. */
+/* Whether the primary should close a blocked, relayed client because the relaying node is silent. A
+ * relay that is cut off drops the client after RELAY_WAIT_MS, perhaps without the primary noticing.
+ * An element popped for the client after that would be lost, so the primary closes it a little
+ * earlier. */
 static bool may_be_given_up(const struct node *node, const struct link *link)
 {
     const struct session *session = link->session;

@@ -8,8 +8,8 @@
 #include "base/memory.h"
 #include "node/core/effects.h"
 
-/* A relay's output queue counts as full at the size of two socket reads of the event loop, so that
- * reading is never suspended while the receiver keeps up. */
+/* The relay stops reading from one side when this many bytes are queued for the other. The limit
+ * holds two full socket reads, so it is never reached while the receiver keeps up. */
 #define QUEUED_FULL    (128 * KIB)
 #define QUEUED_LOW     (32 * KIB)
 #define WARN_PERIOD_MS 10000
@@ -164,7 +164,8 @@ void relayed_close(struct node *node, struct relayed *relayed)
 {
     ensure(relayed->state != RELAYED_SERVED && relayed->state != RELAYED_WATCHED);
     relayed_drop_probe(node, relayed);
-    /* Requests of a client that has gone are executed, as on the client port. */
+    /* If the client has disconnected, keep the connection to the primary for now, so that the
+     * requests it has already sent still run, as they would on the client port. */
     bool has_requests = relayed->state == RELAYED_OPEN || relayed->state == RELAYED_CLOSING;
     if (!has_requests || relayed->client != NULL) relayed_drop_hop(node, relayed);
     struct link *rest = relayed->client != NULL ? relayed->client : relayed->hop;
@@ -176,7 +177,8 @@ void relayed_close(struct node *node, struct relayed *relayed)
     relayed->progress_ms = node->clock.now_ms;
     list_remove(&relayed->in_held);
     buffer_fini(&relayed->early);
-    /* Resume reading, only to discard input: the peer may not read until it has sent everything. */
+    /* The connection closes once its output is sent, but its peer may read nothing until it has
+     * sent all its own data. To avoid a deadlock, resume reading and discard the input. */
     relayed_read_again(node, rest);
     node_link_close_flushed(node, rest);
 }

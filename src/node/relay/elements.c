@@ -18,16 +18,19 @@
 #include "engine/intercept.h"
 #include "node/bus/bus.h"
 
-/* A blocked client of a relay or proxy counts as alive for this long after it was last heard.
- * Elements pushed in this time can be lost to a node that has just died, like a reply on its way.
- * Without any such time, each job of a busy queue would cost a ping. */
+/* Before a client that is blocked through a relay or proxy gets a popped element, a ping checks
+ * that it is still connected. The ping is skipped if the client was heard within this time, or each
+ * job of a busy queue would cost a ping. The price is that an element is lost if the forwarding
+ * node has just died, as any reply in flight would be. */
 #define FRESH_MS 10
-/* While the ping to a blocked client's node is unanswered, the clients queued behind that client
- * wait this long. Then they are served ahead of it. */
+/* Before a blocked client of a relay or proxy gets a popped element, that relay or proxy may be
+ * pinged to check that it is alive. Clients that blocked later wait this long for the answer. Then
+ * they are served first. */
 #define ANSWER_MS 250
-/* A relay or proxy that takes longer than PROMPT_MS to answer a ping, and has by then been silent
- * for ANSWER_MS, may not have noticed yet that its blocked client has left. It gets WAKING_MS to
- * close the hops of such clients, and is then pinged again. */
+/* Before a blocked client behind a relay or proxy gets an element, that node is pinged. If it takes
+ * over PROMPT_MS to answer, and has by then been silent for ANSWER_MS, it may have stalled and not
+ * yet noticed that the client has left. It gets WAKING_MS to close the connections of such clients,
+ * and is then pinged again. */
 #define PROMPT_MS 20
 #define WAKING_MS 100
 
@@ -67,8 +70,9 @@ enum taker relay_find_taker(void *host, const struct session *session)
     struct relayed *relayed = link->watched;
     if (relayed == NULL) return TAKER_PRESENT;
     if (!list_link_is_in(&relayed->in_asked)) {
-        /* A recent PONG of the relaying node does not prove that the client is there: the node may
-         * have restarted, and the cron may not have closed the client yet. */
+        /* A recent PONG from the relaying node normally shows that its blocked client is still
+         * connected. That is not so if the node has restarted: the client is then gone, but the
+         * cron may not have closed its session here yet. */
         bool is_orphan =
             !session->intercept.answers_ping && arrival_why_orphaned(node, relayed) != NULL;
         /* A ping's answer, which shows that the blocked client is alive, is used one turn after it
@@ -144,8 +148,9 @@ time_ms elements_deadline(const struct node *node)
     LIST_EACH(&node->relay->asked, struct relayed, relayed, in_asked)
     {
         const struct client_ping *state = &relayed->ping;
-        /* Ask for another turn at once if the relay or proxy has answered the ping: its input is
-         * handled after elements_turn, which has not seen the answer yet. */
+        /* A blocked client gets a popped element only after its relay or proxy has answered a ping.
+         * If the answer is in, ask for another turn at once: answers are read after elements_turn,
+         * which has not acted on this one yet. */
         const struct link *link = find_blocked(node, relayed);
         if (link == NULL || heard_ms(node, link) >= state->due_ms) return node->clock.now_ms;
         if (!state->is_sent) due_ms = MIN(due_ms, state->due_ms);

@@ -1,7 +1,7 @@
-/* The hop: a relay's connection to the primary's client port, one for each client.
+/* For each client that it relays, a node opens one connection to the primary's client port: a hop.
  *
- * No byte of the client is sent before the primary has accepted it. Until then a failure costs
- * nothing, and the client waits for the next attempt. After that nothing is ever sent twice. */
+ * The client's bytes are held back until the primary has accepted the hop, so a failed attempt can
+ * safely be repeated while the client waits. Once forwarding has begun, nothing is sent twice. */
 #include "node/relay/internal.h"
 
 #include "node/auth/login.h"

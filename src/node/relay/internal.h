@@ -17,8 +17,8 @@
 #include "node/relay/protocol.h"
 #include "node/relay/relay.h"
 
-/* A relayed client waits this long for a primary. A frozen primary is replaced in a little over two
- * seconds. */
+/* How long a relayed client waits for a primary. It is enough for a failover: a frozen primary is
+ * replaced in a little over two seconds. */
 #define RELAY_WAIT_MS 5000
 
 enum relayed_state {
@@ -55,8 +55,8 @@ struct client_ping {
     time_ms prompt_until_ms; /* if the ping is answered after this, a second one is sent */
     uint64_t end_turn;       /* the node's turn in which the ping ended; 0 until then */
     bool is_sent, is_second;
-    /* The client's relay or proxy has not answered the ping in time, so other blocked clients are
-     * served first. */
+    /* The node that forwards this blocked client has not answered a ping in time. The client may be
+     * unreachable, so other blocked clients get new elements first. */
     bool is_late;
 };
 
@@ -66,13 +66,13 @@ struct relayed {
     struct list_link in_state;
     struct list_link in_held;
     struct list_link in_asked;
-    /* The latest check that this blocked client is alive. It runs while `in_asked` is linked. */
+    /* The last ping to check that this blocked client is alive; pending while in `in_asked`. */
     struct client_ping ping;
     struct link *client; /* borrowed; the client's connection, or NULL once the client is gone */
     struct link *hop;    /* the connection to the primary, or NULL; borrowed */
-    /* An extra connection that asks the primary whether it still serves this client's stalled hop;
-     * borrowed. NULL unless the relay has stopped reading from one side because the other is slow
-     * (the list `held`). */
+    /* Borrowed; an extra connection that asks the primary whether it still serves this client. It
+     * is used only while the relay has stopped reading from the client or the primary because the
+     * other is slow (the list `held`); otherwise NULL. */
     struct link *probe;
     connection_number served; /* the client's connection, once this node serves the client itself */
     struct node_id primary;   /* the primary to which this client is relayed */
@@ -108,7 +108,7 @@ struct relayed {
 };
 
 struct silence {
-    time_ms since_ms; /* since when the primary has owed an answer; 0: it owes none */
+    time_ms since_ms; /* when the wait for the primary's answer began; 0: none is awaited */
     time_ms gone_ms;  /* when a client last gave up on the silent primary; 0: none has */
 };
 
@@ -171,11 +171,11 @@ bool relay_may_warn(struct node *node);
 
 /* ---- silence.c ---- */
 
-/* Resets the timer of how long the primary has not answered, unless a client waits for the primary
- * (`is_awaited`) or has just given up waiting. */
+/* The relay times the primary's silence while clients wait for it. Starts that timer if a client
+ * waits (`is_awaited`). Otherwise clears it, unless the primary was just judged to be gone. */
 void silence_review(struct node *node, bool is_awaited);
-/* Whether the primary has been silent for so long that a client's wait ends. `accepts` says that
- * the primary accepts connections, and so may only be busy. */
+/* Whether the primary has been silent for so long that a relayed client must stop waiting for it.
+ * `accepts` says that the primary accepts connections, and so may only be busy. */
 bool silence_ends_wait(struct node *node, const struct relayed *relayed, bool accepts);
 
 static inline void silence_end(struct relay *relay)

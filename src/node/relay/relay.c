@@ -14,8 +14,8 @@
 #include "node/relay/internal.h"
 #include "node/relay/verdict.h"
 
-/* The relay polls while clients wait, because doubts about the primary end and retries fall due
- * without an input. */
+/* How often the relay rechecks clients that wait for a primary. It must poll, because no event
+ * tells it that the primary is usable again or that a retry is due. */
 #define POLL_MS 10
 /* A relayed connection to a former primary is closed after this long without bytes from it. That
  * node then has no replies left to send, or is frozen. */
@@ -237,8 +237,8 @@ static void drain_open(struct node *node)
     }
 }
 
-/* Closes the clients of primary-port that are served here. Replies that are due are still sent.
- * Requests that have not begun never run. */
+/* Closes the clients of primary-port whose commands run on this node. They still get their pending
+ * replies, but their requests that have not begun never run. */
 static void close_served(struct node *node)
 {
     for (uint32_t place = 0; place < node->links.count; place++) {
@@ -278,15 +278,16 @@ static bool note_process(struct relay *relay, const struct shard_primary *primar
     return has_changed;
 }
 
-/* A node that is cut off never hears of the primary's successor. So it also closes its clients when
- * it has long been unsure of the primary, and they can try another node. */
+/* Closes the clients of primary-port when the shard's primary changes. A node that is cut off never
+ * hears of such a change. So it also closes them when it has long been unsure of the primary, and
+ * they can try another node. */
 static void follow_primary(struct node *node, const struct shard_primary *primary)
 {
     struct relay *relay = node->relay;
     time_ms now_ms = node->clock.now_ms;
     bool has_changed = note_process(relay, primary);
-    /* Restart the timeout for the primary's silence if the primary is new or back on the bus, or if
-     * a new fault has begun. */
+    /* The relay measures how long the primary has not answered. Reset that timer if the primary has
+     * changed, is reachable on the bus again, or has just begun a new outage. */
     bool is_back = primary->doubt == NULL && relay->doubted_ms != 0;
     bool is_new_fault =
         primary->doubt != NULL && relay->doubted_ms == 0 && relay->silence.gone_ms != 0;

@@ -29,8 +29,8 @@ const struct auth *relay_find_key(struct node *node, const struct node_id *peer,
  * client. Clears that connection's input. */
 void relay_introduce(struct node *node, struct link *hop, struct bytes challenge,
                      struct relay_introduction *introduction, const struct auth *key);
-/* Returns the session of the next hop from a proxy that has finished its handshake, or NULL. The
- * hop is a client of this node now, and awaits RELAY_ACCEPTED unless it was refused as a client. */
+/* Returns the session of the next proxy connection that has finished its handshake, or NULL. It is
+ * a client of this node now, and the proxy awaits RELAY_ACCEPTED unless that client was refused. */
 struct session *relay_take_hop(struct node *node, enum hop_trust *trust);
 
 /* The engine's `find_taker` callback, asked before a blocked client gets an element. Tells whether

@@ -27,8 +27,9 @@ bool silence_ends_wait(struct node *node, const struct relayed *relayed, bool ac
 {
     time_ms since_ms = node->relay->silence.since_ms;
     time_ms own_ms = node_waited_ms(node, relayed->since_ms);
-    /* If the bus reports no fault of the primary, let each client try for a moment before it is
-     * refused. Only an attempt to connect can show that such a primary is back. */
+    /* If the primary is silent towards the relay but looks healthy on the bus, only a new
+     * connection attempt can show that it is back. So let each client try for a moment before it is
+     * refused. */
     if (node->relay->doubted_ms == 0 && own_ms < VERDICT_LATE_MS) return false;
     struct verdict_facts facts = {
         .silent_ms = MAX(own_ms, since_ms == 0 ? 0 : node_waited_ms(node, since_ms)),

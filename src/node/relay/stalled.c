@@ -9,8 +9,9 @@
 /* A connection counts as stalled when its peer has read none of the pending output for this
  * long. */
 #define STALLED_MS 30000
-/* The most connections that probe stalled hops at once. They are not limited by maxclients, so they
- * must fit into NODE_FILES_RESERVED. */
+/* When a relayed connection stalls, the relay opens a probe connection to ask whether the primary
+ * still serves it. This is the most probes at once. They do not count against maxclients, so they
+ * must fit into the descriptors of NODE_FILES_RESERVED. */
 #define PROBES_MAX 8
 
 static bool is_stalled(struct node *node, struct relayed *relayed, const struct link *link)
@@ -50,7 +51,8 @@ void relay_check_stalled(struct node *node)
         else if (relayed->state == RELAYED_OPEN)
             probe_if_due(node, relayed);
         else
-            /* Abort a stalled connection that is draining, because it would close anyway. */
+            /* This stalled connection was only passing on its last data before closing, so abort
+             * it. */
             relayed_abort(node, relayed);
     }
     LIST_EACH(&node->relay->states[RELAYED_CLOSING], struct relayed, relayed, in_state)

@@ -1,4 +1,5 @@
-/* Decides from a member's silence whether it is late, silent or gone. */
+/* Rates a member that does not answer a proxy or relay, mainly by how long that has lasted. The
+ * rating (verdict.h) decides which requests are still sent to it. */
 #include "node/relay/verdict.h"
 
 /* The minimum time before a silent member counts as gone, however short proxy-timeout is. It is

@@ -24,16 +24,16 @@ enum verdict {
 /* A member counts as late after this long without an answer. A healthy member answers much sooner,
  * however far away it is. */
 #define VERDICT_LATE_MS 1000
-/* A silent member that still accepts connections is not given up before this time. It may be
- * running a long command, while its kernel accepts them. The voters wait equally long for such a
- * primary. */
+/* How long to wait for a member that does not answer but still accepts TCP connections. It may only
+ * be running a long command, while its kernel accepts the connections. The voters wait equally long
+ * before they fail such a primary. */
 #define VERDICT_BUSY_MS 30000
 
 struct verdict_facts {
     /* How long the member has owed an answer, without sending a byte on any connection that
      * forwards requests to it. */
     time_ms silent_ms;
-    /* How long the member may be silent: proxy-timeout for a proxy, a constant for a relay. */
+    /* How long the member may take to answer: proxy-timeout, or a constant for primary-port. */
     time_ms timeout_ms;
     bool accepts;   /* this node's last attempt to connect to the member was accepted by its host */
     bool is_failed; /* the cluster bus reports that the member is down */

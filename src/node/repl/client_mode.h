@@ -5,8 +5,8 @@
 struct follower;
 struct node;
 
-/* Checks a replica at PSYNC. Returns the whole error if the replica must not have this node's data,
- * or else NULL after logging what differs. */
+/* At PSYNC, compares a replica's client mode and number of databases with this node's. Returns the
+ * error reply if the replica must be refused. Otherwise logs any difference, and returns NULL. */
 const char *client_mode_check_replica(struct node *node, const struct follower *follower);
 
 #endif

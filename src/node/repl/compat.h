@@ -5,7 +5,7 @@
 struct follower;
 struct node;
 
-/* Decides whether the replica's snapshots hold libraries. Called before PSYNC is answered. */
+/* Decides, before PSYNC is answered, whether the replica's full syncs get function libraries. */
 void compat_offer_libraries(struct node *node, struct follower *follower);
 
 extern const struct service compat_service;

@@ -227,7 +227,8 @@ void cutover_start(struct node *node, time_ms timeout_ms)
     struct cutover *cutover = cutover_of(node);
     ensure(cutover->state == CUTOVER_IDLE && node->follow->is_from_source);
     struct link *link = node_link_find(node, cutover->connection);
-    /* Close the link of an earlier cut-over, which remains if the source never answered QUIT. */
+    /* An earlier attempt to take over from the external replication source may have left its
+     * connection open, if the source never answered QUIT. Close it. */
     if (link != NULL) node_link_close(node, link);
     const struct source *source = &node->follow->source;
     link = node_link_connect(node, CONNECTION_SOURCE, source->host, source->port, false);

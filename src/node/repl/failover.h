@@ -23,8 +23,8 @@ struct failover {
     int64_t offset; /* the replication offset that a replica must reach to take over */
     time_ms until_ms;
     char refusal[128]; /* in FAILOVER_ASKING, why the replica refused to take over; or empty */
-    /* The replica that the cluster has yet to ask to take over. FAILOVER in standalone client mode
-     * uses only this field. */
+    /* The replica that FAILOVER has chosen, until the cluster core asks it to take over. FAILOVER
+     * on a cluster node in standalone client mode uses no other field of this struct. */
     struct node_id member;
 };
 

@@ -30,7 +30,7 @@ struct follow {
     bool incoming_failed;
     time_ms incoming_since_ms;
     time_ms last_sync_ms;  /* how long the last successful full sync took; 0: there was none */
-    bool has_pending_aux;  /* a service has yet to act on the auxiliary fields of the full sync */
+    bool has_pending_aux;  /* a service has yet to apply RDB aux fields received in a full sync */
     bool has_been_primary; /* this process has accepted writes as a cluster primary */
     /* The earliest time at which stream_errors.c may log another failure of a replayed command. */
     time_ms log_error_ms;

@@ -64,8 +64,9 @@ bool json_has_unfit_replica(const struct node *node)
     return search.has_found;
 }
 
-/* A JSON write may be refused because a replica cannot hold documents. That includes the writes of
- * a slot import, but never those from this node's own primary or AOF. */
+/* Whether a JSON write is refused because a replica of this node does not support JSON documents.
+ * The writes of a slot import can be refused too. Writes from this node's own primary or AOF are
+ * never refused. */
 bool json_is_refused(const struct call *call)
 {
     const struct node *node = node_of(call);
@@ -111,8 +112,8 @@ bool json_admit_replica(struct call *call, struct follower *follower)
     if (unportable_writes(node) > 0)
         follower_deny_partial_sync(follower, "it may misread JSON writes in the backlog");
     if (!is_unfit(node, &view)) return true;
-    /* Deny a partial sync even if all JSON documents are gone: the backlog can still have writes to
-     * them. */
+    /* This replica may not support JSON. Deny it a partial sync if a JSON document was ever created
+     * here: even after all are deleted, the backlog can still have writes to them. */
     if (totals.created > 0) follower_deny_partial_sync(follower, "it may be unable to hold JSON");
     if (totals.count == 0) return true;
     tell_refusal(node, &view);

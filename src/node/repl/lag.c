@@ -1,11 +1,11 @@
-/* Replication lag, computed from samples of the stream's offset over time.
+/* Replication lag: the age of the oldest write that no replica has acknowledged.
  *
- * Writes pay nothing for this: the cron takes the samples, and adds one only when the stream has
- * grown. The first sample is the last one that a replica has acknowledged, so what the replicas
- * lack was written after it. When the array is full, every second sample is dropped, so the error
- * stays proportional to the age.
+ * Writes are not timed. Instead, the cron samples the replication offset with the time, and adds a
+ * sample only when the offset has grown. Of the acknowledged samples only the newest is kept; all
+ * that the replicas lack was written after it. When the array is full, every second sample is
+ * dropped, so the error stays proportional to the lag.
  *
- * A replica acknowledges once a second, so an age of up to a second is normal. */
+ * A replica acknowledges once a second, so a lag of up to a second is normal. */
 #include "node/repl/lag.h"
 
 #include "node/core/state.h"
@@ -24,7 +24,8 @@ struct replication_lag {
     /* Samples of the replication offset, in rising order of both offset and time. */
     struct lag_sample samples[LAG_SAMPLES];
     size_t count;
-    /* The highest offset that a replica has acknowledged, or that came from a primary. */
+    /* The replication offset up to which another node has this node's writes: a replica has
+     * acknowledged them, or this node got them from a primary. */
     int64_t confirmed;
 };
 
@@ -54,8 +55,8 @@ static void replication_lag_cron(struct node *node)
     struct replication_lag *lag = service_state(node, &replication_lag_service);
     const struct lag_sample sample = { backlog_lineage(node->backlog)->offset, node->clock.now_ms };
     primary_each(node->primary, node->clock.now_ms, take_confirmed, &lag->confirmed);
-    /* A replica reports no lag, since its primary has its data too. The samples also start over
-     * when a new replication history has made the stream shorter. */
+    /* The lag measures writes that only this node has. Reset it on a replica, whose primary has all
+     * its data. Also reset it when a new replication history has moved the offset backwards. */
     if (node_is_replica(node) || lag->confirmed > sample.offset || lag->count == 0) {
         lag->confirmed = sample.offset;
         lag->count = 0;

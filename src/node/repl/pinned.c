@@ -19,17 +19,17 @@
 /* The shortest time between log lines about a refused replica, which retries every second. */
 #define REFUSAL_LOG_PERIOD_MS 60000
 
-/* Returns the databases whose pinning differs between this node and a replica. There are none if
- * this node's keyspace is not divided into slots: it then never deletes keys by slot, and tells no
- * replica to do so. */
+/* Returns the databases that only one of this node and a replica pins to a single slot. Such a
+ * difference matters when keys are deleted by slot. So the result is empty if this node's keyspace
+ * is not divided into slots: it then never deletes keys by slot, nor tells a replica to. */
 static struct database_set find_disputed(const struct node *node, const struct follower_view *view)
 {
     const struct database_set *own = keyspace_pinned(node->keyspace);
     struct database_set disputed = { 0 };
     if (!keyspace_is_clustered(node->keyspace)) return disputed;
     if (!view->is_slotless) return database_set_differing(own, view->pinned);
-    /* A replica outside the cluster need not have this node's pinned databases, because it is never
-     * elected. */
+    /* A replica outside the cluster is never elected to replace this node, so it need not have the
+     * same pinned databases. */
     if (view->standalone_databases == 0) return disputed;
     for (uint32_t db = view->standalone_databases; db < DATABASE_SET_LIMIT; db++)
         if (database_set_contains(own, db)) database_set_add(&disputed, db);
@@ -79,9 +79,10 @@ bool pinned_admit_replica(struct call *call, struct follower *follower)
     return false;
 }
 
-/* Closes databases to writes if this node and the replica disagree on whether they are pinned. If
- * such a database has keys, disconnects the replica instead: even a closed database can get keys,
- * by a restore or from this node's own primary. */
+/* A primary and its replica must agree on which databases are pinned (keep all keys in one slot).
+ * This refuses writes to the databases on which they disagree. If one of those has keys, it
+ * disconnects the replica instead. Keys can arrive even while writes are refused, by a restore or
+ * from this node's own primary. */
 static void review_replica(void *context, const struct follower_view *view)
 {
     struct node *node = context;
@@ -105,9 +106,10 @@ void pinned_review_replicas(struct node *node)
     if (!permit->has_closed_databases) engine_permit_changed(node->engine);
 }
 
-/* Returns the databases that are pinned here, but not at the owner of their slot. That owner would
- * redirect a client by the hash of its key, and a node that pins the database would send the client
- * back. This node's own primary is left out: it never redirects to its replica. */
+/* Returns the databases that this node pins to a single slot, but that the slot's owner does not
+ * pin. Their clients would be redirected in a loop: the owner redirects by the key's hash, and a
+ * node that pins the database redirects back to the owner. Slots of this node's own primary are
+ * left out, since a primary never redirects to its replica. */
 static struct database_set find_unpinned_at_owner(const struct node *node, ptrdiff_t own_primary)
 {
     const struct database_set *own = keyspace_pinned(node->keyspace);
@@ -160,8 +162,10 @@ void pinned_describe(const struct node *node, struct replica_options *options)
     options->pinned = *keyspace_pinned(keyspace);
     for (uint32_t db = 0; db < database_set_end(&options->pinned); db++)
         if (!keyspace_has_database(keyspace, db)) database_set_add(&options->unused, db);
-    /* A pinned database 0 is a conflict even while it is empty: every primary has a database 0, and
-     * a primary that does not support pinned databases hashes that database's keys to all slots. */
+    /* A pinned database keeps all its keys in one slot, but a primary without that feature spreads
+     * them over all slots. So this replica conflicts with such a primary if it has keys in a pinned
+     * database. Pinning database 0 conflicts even without keys, because every primary has a
+     * database 0. */
     bool conflicts = keyspace_is_pinned(keyspace, 0) ||
                      keyspace_first_with_keys(keyspace, &options->pinned) >= 0;
     options->caution = node->follow->is_from_source ? REPLICA_TRUSTS

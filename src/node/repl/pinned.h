@@ -16,8 +16,8 @@ bool pinned_admit_replica(struct call *call, struct follower *follower);
  * disconnects replicas that disagree on a database with keys. Call it before the replication stream
  * is sent. */
 void pinned_review_replicas(struct node *node);
-/* After a change of the cluster: closes databases that are pinned on one shard and ordinary on
- * another, and stops redirects that could go in a circle. */
+/* Call this when the cluster has changed. Refuses access to databases that one shard pins to a
+ * single slot and another does not, and stops redirects that could loop between such shards. */
 void pinned_review_shards(struct node *node);
 /* Fills in what the replica core must know of this node's databases. */
 void pinned_describe(const struct node *node, struct replica_options *options);

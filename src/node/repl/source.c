@@ -12,9 +12,10 @@
 #include "node/repl/follow.h"
 #include "repl/replica.h"
 
-/* Returns the source: the outside server that the cluster replicates. Only a commit removes the
- * source, and it leaves an empty item in the metadata. If the item is missing, the last known
- * source stays, so that metadata that are lost or begun anew do not open a primary for writes. */
+/* Returns the source: the outside server that the cluster replicates, as the metadata name it.
+ * Removing the source leaves an empty item in the metadata. If there is no item at all, the last
+ * known source is kept. Otherwise lost or recreated metadata would end the replication, and the
+ * primary would accept writes. */
 static struct source find_source(const struct node *node)
 {
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);

@@ -1,5 +1,6 @@
-/* The record of a cluster's source, to and from text. It holds no password: the metadata are in a
- * file on every node, and may cross the bus in clear. */
+/* Converts to and from text the metadata record that names the outside server which a cluster
+ * replicates. The record holds no password, because the metadata are in a file on every node, and
+ * may cross the bus unencrypted. */
 #include "node/repl/source_record.h"
 
 #include "base/number.h"

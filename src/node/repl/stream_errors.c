@@ -75,8 +75,8 @@ void stream_errors_note(const struct call *call, struct bytes error)
         behavior == CONFIG_PROPAGATION_PANIC || (behavior == CONFIG_PROPAGATION_PANIC_ON_REPLICAS &&
                                                  is_of_primary && node->config->replica_read_only);
     node->traffic.stream_errors++;
-    /* Even if the error ends the process, the rest of the turn still runs, and must not acknowledge
-     * the failed write. */
+    /* Keep this replica from acknowledging the replicated write that has failed. That is needed
+     * even if the error makes the process exit, because the rest of the turn still runs. */
     if (is_of_primary && (panics || diverges(node->config, call, failure)))
         replica_refuse(node->replica, record->argv[0]);
     if (follow->has_panicked || (!panics && node->clock.now_ms < follow->log_error_ms)) return;

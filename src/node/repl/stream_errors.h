@@ -11,7 +11,7 @@ struct node;
 /* The engine's callback: a call from the stream or the AOF got this error, which no client will
  * read. */
 void stream_errors_note(const struct call *call, struct bytes error);
-/* Writes of the AOF were skipped, so a replica must not continue from the AOF's offset. */
+/* Records that loading the AOF skipped writes, so a partial resync from its offset is unsafe. */
 void stream_errors_note_incomplete_load(struct node *node);
 /* Records that a replayed command writes a key of a type that Eir lacks. The engine calls this from
  * call_note_unsupported. */

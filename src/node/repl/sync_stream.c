@@ -17,8 +17,9 @@
 #define SPOOL_USUAL   (8 * MIB)
 /* The memory limit for unsent snapshot bytes: twice the longest string allowed by default. */
 #define SPOOL_MAX (1 * GIB)
-/* The budget for writes that accumulate during a sync: the default soft output limit of replicas. A
- * higher limit does not raise it, since the writes still take memory. */
+/* The memory budget for writes that queue up for a replica during its full sync. It equals the
+ * default soft client-output-buffer-limit of replicas. Configuring a higher limit does not raise
+ * the budget, since the queued writes still take memory. */
 #define PENDING_USUAL (64 * MIB)
 
 struct receiver {

@@ -6,7 +6,8 @@
 #include "cluster/codec/types.h"
 #include "node/restore/footprint.h"
 
-#define RESTORE_PARTS_MAX SLOT_COUNT /* a backup has one snapshot for each shard */
+/* The most snapshots in a backup: it has one for each shard, and a shard has at least one slot. */
+#define RESTORE_PARTS_MAX SLOT_COUNT
 
 struct call;
 struct node;
@@ -24,14 +25,14 @@ bool restore_parts_have_ended(const struct restore_parts *parts);
  * evicted since. */
 const struct footprint *restore_parts_footprint(const struct restore_parts *parts);
 
-/* Only keys of `slots` and `open` are loaded; functions and auxiliary fields are not. An open slot
- * was moving, and has keys in two parts. If both have a key, the part with the key's slot in
- * `slots` wins.
+/* Begins to load a part (one RDB file) of a backup. Only keys of `slots` and `open` are loaded, and
+ * no functions or auxiliary fields. Slots in `open` were moving, and have keys in two parts. If
+ * both parts have a key, the one with the key's slot in `slots` wins.
  *
- * `slots` and `open` name the slots that the keys had in the backup. Keys have other slots here if
- * their database is pinned on one side only. With `is_whole`, every primary gets all slots of the
- * part, and takes the keys that are its own now. Otherwise such a key is an error, unless this node
- * has all slots. */
+ * Both sets name the slots that keys had in the backup. A key's slot changes if its database is
+ * pinned only in the backup or only here. With `is_whole`, every primary gets the whole part, and
+ * keeps the keys that it owns now. Otherwise a changed slot is an error, unless this node has all
+ * slots. */
 void restore_part_begin(struct restore_parts *parts, size_t index, const struct slot_set *slots,
                         const struct slot_set *open, bool is_whole);
 /* Loads the next bytes of one of a backup's RDB files. Like restore_part_end, it replies to `call`,

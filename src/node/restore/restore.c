@@ -42,7 +42,9 @@
 #include "script/scripts.h"
 
 #define STEPS_VERSION 2
-/* While a string is read, it may take twice its size as input, and once more decompressed. */
+/* A partly read value of a backup may use this many times the node's memory limit before the backup
+ * is refused as too large. A string may need twice its size in the input buffer, plus its size once
+ * more when it is decompressed. */
 #define UNFINISHED_PER_LIMIT 3
 
 struct dry_run {
@@ -311,8 +313,8 @@ static bool run_close(struct call *call, struct node_restore *restore)
     return true;
 }
 
-/* Deletes all keys for a restore. Only the session that runs the current restore may do so, so that
- * a restore which another has displaced cannot delete the other's keys. */
+/* Deletes all keys for the restore of a backup. Only the session of the current restore may do so.
+ * Otherwise an earlier, displaced restore could delete the keys that the current one has loaded. */
 static bool run_flush(struct call *call, struct node_restore *restore)
 {
     engine_counters(call->engine)->has_flushed_all = true;
@@ -570,9 +572,9 @@ static void restore_cron(struct node *node)
     if (id != 0 && engine_session_find(node->engine, id) == NULL) end_dry_run(restore_of(node));
 }
 
-/* Evicts keys during a restore. This runs before the clients' requests, because by then the keys
- * restored in the last turn are in the replication stream, and their memory no longer counts
- * twice. */
+/* Evicts keys during a restore. Restored keys count twice towards used memory until they have
+ * entered the replication stream. So this runs before the turn's client requests, when all keys
+ * restored so far are in that stream. */
 static void evict_excess(struct node *node)
 {
     if (restore_of(node)->evicts && engine_permit(node->engine)->restorer_id != 0 &&
@@ -592,7 +594,8 @@ static void restore_slot_lost(struct node *node, unsigned slot)
     end_session(node);
 }
 
-/* During a restore a primary reports a slot export, so that the planner leaves it alone. */
+/* During a restore a primary pretends to be exporting slots, because the planner leaves such a node
+ * alone. */
 static void restore_add_facts(const struct node *node, struct cluster_facts *facts,
                               const struct cluster_facts *told)
 {

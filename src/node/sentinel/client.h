@@ -12,7 +12,7 @@
 /* The limits of one client. For scale: a request to a Sentinel has a few dozen bytes, and the
  * description of a node in a reply about 700. */
 #define SENTINEL_INPUT_MAX (64 * KIB) /* bytes of requests that have not run */
-/* Bytes of unread replies; the last reply may exceed this limit. */
+/* The limit on a Sentinel client's unread replies, in bytes. The last reply may go beyond it. */
 #define SENTINEL_OUTPUT_MAX (256 * KIB)
 /* A client's limit of subscriptions. It is enough for all of the about 45 channels of Valkey's
  * Sentinel. */

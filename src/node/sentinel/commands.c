@@ -30,7 +30,8 @@ static const struct sentinel_node *ask_primary(struct sentinel_call *call)
     return primary;
 }
 
-/* Predis tries the next Sentinel only after the code IDONTKNOW. */
+/* The error code when this node cannot name the primary. The client library Predis tries the next
+ * Sentinel only after this code. */
 #define CANNOT_TELL "IDONTKNOW"
 /* The error code of SENTINEL MASTERS when the primary is unknown. redis-py uses that command, and
  * tries the next Sentinel only after an error that it treats as a failed connection. */

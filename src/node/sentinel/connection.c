@@ -155,8 +155,8 @@ static void run_client_getname(struct sentinel_call *call)
         resp_bulk_text(call->writer, call->client->name);
 }
 
-/* Libraries send CLIENT SETINFO, TRACKING or NO-EVICT on every connection. Here there is no list of
- * clients to show a library's name in, no key to track, and no eviction. */
+/* Replies OK and does nothing. Client libraries send CLIENT SETINFO, TRACKING or NO-EVICT on every
+ * connection, but the Sentinel port has no client list, no keys to track, and no eviction. */
 static void run_without_effect(struct sentinel_call *call)
 {
     resp_ok(call->writer);

@@ -7,8 +7,9 @@
 #include "node/core/shard_primary.h"
 #include "node/core/state.h"
 
-/* Addresses are chosen as in a redirect, except that a Sentinel client can do nothing with "?" or
- * an empty host. */
+/* Chooses the hosts that Sentinel clients are given for a node: the same as in a MOVED redirect.
+ * Where a redirect would have "?" or an empty host, which a Sentinel client cannot use, an IP
+ * address is given. */
 static void gather_addresses(const struct node *node, const struct cluster_peer_view *peer,
                              struct sentinel_node *shown)
 {
@@ -40,8 +41,9 @@ static time_ms age_of(const struct node *node, time_ms wall_ms)
     return wall_ms == 0 ? 0 : MAX(0, node->clock.wall_ms - wall_ms);
 }
 
-/* A replica in cluster client mode redirects reads. The replica-serve-stale-data of other nodes is
- * not known, and is taken to be this node's. */
+/* Whether a replica would refuse a Sentinel client's reads. A replica in cluster client mode does,
+ * because it redirects them. This node does not know another node's replica-serve-stale-data, and
+ * assumes that it equals its own. */
 static bool refuses_reads(const struct node *node, const struct cluster_peer_view *peer,
                           const struct shard_primary *primary)
 {

@@ -5,7 +5,7 @@
 #include "node/sentinel/client.h"
 
 #define SHOWN_MAX 128 /* the most bytes of a client's argument that an error quotes */
-/* The two arguments of "%.*s" for a client's word in an error. */
+/* Expands to the length and pointer for "%.*s", to quote a client's argument in an error. */
 #define SHOWN(word) (int)MIN((word).size, SHOWN_MAX), (word).data
 
 struct sentinel_command;

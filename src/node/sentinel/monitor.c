@@ -66,15 +66,16 @@ static void tell_primary_down(struct monitor *monitor, const struct sentinel_nod
     monitor->has_told_odown = true;
 }
 
-/* node-redis 5 misses +switch-master, and follows +slave. So the former primary is named even if
- * it is no member any more. */
+/* Publishes Sentinel's events for a change of primary. The client library node-redis 5 misses
+ * +switch-master, and reacts only to +slave. So +slave is published for the former primary even if
+ * it has left the cluster. */
 static void tell_switch(struct monitor *monitor, const struct sentinel_node *former)
 {
     const struct sentinel_view *view = &monitor->trusted;
     const struct sentinel_node *primary = primary_of(view);
     const struct sentinel_node *now = find(view, &former->id);
-    /* If the former primary is down, announce that before the switch: the commit of a failover can
-     * arrive before the news of the failure. */
+    /* If the former primary is down, tell the Sentinel clients so before +switch-master. They may
+     * not have been told yet: this node can learn of a failover before it learns of the failure. */
     if (now != NULL && now != primary && now->is_down) tell_primary_down(monitor, former, true);
     if (view->epoch != monitor->before.epoch)
         tell(monitor, CHANNEL_NEW_EPOCH, ROLE_PRIMARY, primary);
@@ -140,9 +141,10 @@ static void trust(struct monitor *monitor, bool was_in_doubt)
     } else if (was_in_doubt) {
         if (monitor->has_told_sdown) tell(monitor, CHANNEL_SDOWN_ENDS, ROLE_PRIMARY, primary);
         if (monitor->has_told_odown) tell(monitor, CHANNEL_ODOWN_ENDS, ROLE_PRIMARY, primary);
-        /* Publish +switch-master although no switch was seen. A client may ask for the primary only
-         * once, when it subscribes, and then rely on that event. If it got no answer, it may still
-         * use a primary from before this node's start. */
+        /* The primary is no longer in doubt: publish +switch-master, although no failover was seen.
+         * Some clients ask for the primary only once, when they subscribe, and then rely on this
+         * event. One that got no answer may still use a primary that was replaced before this node
+         * started. */
         tell(monitor, CHANNEL_SWITCH, ROLE_PRIMARY, primary)->is_repeat = true;
     }
     monitor->has_told_sdown = monitor->has_told_odown = false;

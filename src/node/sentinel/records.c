@@ -217,8 +217,8 @@ void records_print_event(const struct record_context *context, const struct sent
         buffer_printf(into, " @ %s", context->name);
         print_address(context, event->primary, ROLE_PRIMARY, into);
     }
-    /* Print the quorum as the number of agreeing nodes too: a node is marked FAIL when a quorum
-     * agrees, and the actual number is not kept. */
+    /* Sentinel's +odown event ends with "#quorum AGREEING/NEEDED". Eir does not keep how many nodes
+     * agreed on the failure, only that a quorum did, so print the quorum for both numbers. */
     if (event->channel == CHANNEL_ODOWN)
         buffer_printf(into, " #quorum %u/%u", view->quorum, view->quorum);
 }

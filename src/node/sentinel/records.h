@@ -19,7 +19,7 @@ void records_write_primary(const struct record_context *context, struct resp_wri
 /* Writes an array with the records of the replicas, or of the other Sentinels. */
 void records_write_all(const struct record_context *context, enum sentinel_role role,
                        struct resp_writer *writer);
-/* The line `master0` of INFO; nothing before a primary was named. */
+/* Prints the `master0` line of a Sentinel's INFO, or nothing if no primary is known yet. */
 void records_print_summary(const struct record_context *context, struct buffer *into);
 
 const char *records_channel_name(enum sentinel_channel channel);

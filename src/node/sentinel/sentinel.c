@@ -1,8 +1,9 @@
-/* The service of sentinel-port: its connections, their limits, and when the view is renewed.
+/* The service of sentinel-port: its connections, their limits, and when its view of the shard is
+ * refreshed.
  *
- * Requests are kept when they arrive, and run at the end of the turn. By then the cluster core has
- * seen the bus input and the time of that turn, so a node that wakes from a pause does not answer
- * from what it knew before. */
+ * Requests are buffered when they arrive, and run at the end of the turn. By then the cluster core
+ * has processed that turn's bus input and clock, so a node that wakes from a pause does not answer
+ * from outdated state. */
 #include "node/sentinel/sentinel.h"
 
 #include "base/log.h"
@@ -256,9 +257,9 @@ static bool is_used(const struct node *node)
     return node->config->standalone.sentinel_port != 0 || sentinel_of(node)->client_count > 0;
 }
 
-/* The view of the cluster is renewed when a client asks, when the cluster has changed, and by the
- * cron. While no primary can be named, it is renewed in every turn: a lease or a PONG may end that
- * state without any other change. */
+/* Refreshes the cluster state that sentinel-port reports: on a client's request, after a change of
+ * the cluster, and from the cron. While it is uncertain who is primary, this is done in every turn,
+ * because a lease or a PONG can settle that without causing a refresh. */
 static void sentinel_turn(struct node *node)
 {
     struct sentinel_port *service = service_of(node);

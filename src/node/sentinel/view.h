@@ -28,7 +28,7 @@ struct sentinel_node {
     uint64_t offset;
     time_ms ping_age_ms; /* the age of the PING that the member has not answered; 0: none */
     time_ms pong_age_ms;
-    /* monitor_update sets the remaining fields. */
+    /* Since when the node has had its role, and has been unusable; set by monitor_update. */
     time_ms role_since_ms;
     time_ms unusable_since_ms;
 };

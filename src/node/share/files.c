@@ -156,7 +156,8 @@ void own_files_review(struct node *node, const struct shared_items *items)
 
 /* --- proposals --- */
 
-/* Takes a proposed change of a shared setting back if it was refused or is too large. */
+/* Discards a prepared change of a shared setting if preparing it gave an error, or if the shared
+ * settings would become too large. */
 static void check(struct node *node, struct proposal *proposal, struct bytes setting)
 {
     struct shared_items result = shared_change_apply(&proposal->change, proposal->base);
@@ -164,7 +165,7 @@ static void check(struct node *node, struct proposal *proposal, struct bytes set
     shared_items_fini(&result);
     if (proposal->reply.size == 0 && fits) return;
     buffer_append_byte(&proposal->reply, '\0');
-    /* The reason for the refusal is the text after the error reply's code. */
+    /* Skip the error reply's code, such as "-ERR", to get the message to log. */
     const char *reason = strchr(proposal->reply.data, ' ');
     struct share *share = share_of(node);
     if (!share->is_refusal_logged)

@@ -29,7 +29,8 @@ static void put_library(void *items, struct bytes name, struct bytes code)
     shared_items_put(items, SHARED_LIBRARY, name, code);
 }
 
-/* Changing the libraries needs the same conditions as a client's write. */
+/* Whether this node may change its function libraries now. The conditions are those for a client's
+ * write. */
 static bool may_write(struct node *node)
 {
     if (!node->has_begun || node->is_stopping || node_is_replica(node)) return false;

@@ -47,7 +47,7 @@ struct share_command {
     const struct bytes *words;
     size_t word_count;
     enum library_action action; /* what a FUNCTION command does to the libraries */
-    /* A FUNCTION command came by proxy-port, so a replica accepts it too. */
+    /* This FUNCTION command arrived on proxy-port, where even a replica accepts it. */
     bool is_of_proxy_port;
     struct shared_items users; /* owned; the users that ACL LOAD has read */
     uint64_t session_id, ticket;
@@ -83,7 +83,7 @@ struct share {
 
     /* These numbers identify the version of the shared settings that this node has last seen. */
     uint64_t group_number, revision, change_id;
-    time_ms entered_ms; /* when the group began or was joined; 0: before this process started */
+    time_ms entered_ms; /* when this node entered the consensus group; 0: before process start */
     bool is_current;    /* this node's users and options match the shared ones in the metadata */
     /* A bit for each option in `shared_guarantees` that has been in the metadata at any time in the
      * current period of consensus mode. */
@@ -127,8 +127,8 @@ bool share_is_founders_time(const struct node *node);
 /* Whether this node still waits for a cluster-share list from the node that founded its group. */
 bool share_awaits_founder(const struct node *node);
 bool share_is_founder(const struct node *node);
-/* Whether this node is to propose the first value of an option that the metadata lack. The index is
- * into `shared_guarantees`. */
+/* Whether this node should propose the initial cluster-wide value of the option
+ * `shared_guarantees[guarantee_index]`, for which the metadata have no value yet. */
 bool share_gives_first_value(const struct node *node, size_t guarantee_index);
 bool share_bus_is_protected(const struct config *config);
 /* Queues or refuses a command that changes a shared setting; returns false for a local setting. It
@@ -194,7 +194,8 @@ bool sync_options_are_awaited(const struct node *node, const struct metadata *me
 /* Whether the cluster-sync-* values that most members have in their configuration files can take
  * effect now. If not, the reason is logged once. */
 bool sync_options_may_follow_files(struct node *node, const struct metadata *metadata);
-/* For a CONFIG SET that would result in `config`: NULL, or why it is refused. */
+/* Returns why CONFIG SET may not give the cluster-sync-* options the values in `config`, or
+ * NULL. */
 const char *sync_options_refusal(const struct node *node, const struct config *before,
                                  const struct config *config, const char **blamed);
 /* `setting` is cluster-sync-copies or cluster-sync-default. Returns the other of the two if the

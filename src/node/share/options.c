@@ -96,7 +96,8 @@ static void set_here(struct node *node, struct bytes name, struct bytes value, b
 
 bool shared_options_apply(struct node *node, const struct shared_items *items)
 {
-    /* A pending CONFIG SET must end first: if it fails, it puts all former values back. */
+    /* Do not apply the cluster's shared options while a local CONFIG SET is pending. If that
+     * command fails, it restores all options, and would undo these changes too. */
     if (node->change->before != NULL) return false;
     bool is_protected = share_bus_is_protected(node->config);
     SHARED_EACH(items, SHARED_OPTION, item)
@@ -320,8 +321,9 @@ bool share_takes_config_set(struct call *call, bool is_local_client)
     /* Leave an invalid CONFIG SET to the local command, which replies with the error. */
     if (config == NULL) return false;
     struct option_routes routes = routes_of(call, config);
-    /* Log here any value that was clamped to its usable range. Only the clamped value, on which no
-     * release aborts, is stored in the metadata, so no other node can tell that it was clamped. */
+    /* Log a warning for each shared option whose value was clamped to its usable range. Only this
+     * node sees the original value: the metadata store the clamped one, so that no release of Eir
+     * aborts on it. */
     if (routes.local == NULL)
         config_warnings_of_change(config, node_of(call)->config, log_line, NULL);
     config_destroy(config);

@@ -76,8 +76,9 @@ bool share_awaits_founder(const struct node *node)
     return share_is_founders_time(node) && share_awaits_list(node);
 }
 
-/* Decides where a change of a setting goes. A setting that is about to be shared is not changed
- * locally, because the change would be acknowledged, and then overwritten. */
+/* Decides whether a change of a setting applies to this node only, or to the whole cluster through
+ * the metadata. A setting that is about to be shared is not changed locally: the client would get
+ * OK, and the shared value would then overwrite its change. */
 enum share_route share_route(const struct node *node, const char *setting)
 {
     if (node->cluster == NULL) return ROUTE_LOCAL;

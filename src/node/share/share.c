@@ -116,9 +116,9 @@ static void take_answer(struct node *node)
     struct share_command *command = share->ordered;
     if (command == NULL) {
         if (share->answer.is_error) share->files.next_ms = node->clock.now_ms + RETRY_MS;
-        /* This node retries a failed change that no client asked for. Only a change of
-         * cluster-sync-copies may be refused by the cluster core on every retry, so log that
-         * refusal, once. */
+        /* A change of shared settings that this node began by itself has no client to tell of a
+         * failure, and is retried silently. But a change of cluster-sync-copies may be refused on
+         * every retry, so log that refusal once. */
         if (strncmp(share->answer.text, COPIES_REFUSED, strlen(COPIES_REFUSED)) == 0 &&
             !share->is_refusal_logged) {
             node_emit(node, EVENT_SHARED_REFUSED, .name = BYTES(SHARED_SYNC_COPIES),

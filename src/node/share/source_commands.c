@@ -95,7 +95,9 @@ static void compute_source(struct node *node, const struct share_command *comman
         put_source(proposal, &source);
 }
 
-/* A late REPLICAOF from a Sentinel must not restart replication from a source that was removed. */
+/* REPLICAOF may change the external server that the cluster replicates, but fails if there is none.
+ * Otherwise a late REPLICAOF from a Sentinel could restart a replication that was ended on
+ * purpose. */
 static void compute_replicaof(struct node *node, const struct share_command *command,
                               struct proposal *proposal)
 {

@@ -84,8 +84,9 @@ void sync_options_restore(struct node *node)
     share_of(node)->configured = of_config(node->config);
 }
 
-/* While this node has no metadata, only a command can have changed the cluster-sync-* options. So
- * if an option was lowered, also lower the value that nodes.conf keeps for it. */
+/* Called when options have changed. If a cluster-sync-* option was lowered on a node without
+ * metadata, also lowers the value that nodes.conf keeps for it. On such a node the change must come
+ * from a command, since there are no shared settings. */
 void sync_options_on_configure(struct node *node)
 {
     struct sync_settings before = share_of(node)->configured, now = of_config(node->config);
@@ -126,7 +127,8 @@ struct shard_size {
     unsigned one_slot; /* one of the shard's slots, which identifies the shard */
 };
 
-/* Returns the smallest of the shards that have slots. Without any, `nodes` is IN_SYNC_MAX. */
+/* Returns the size of the shard with the fewest nodes, among those that own slots. If no shard owns
+ * slots, the result's `nodes` is IN_SYNC_MAX. */
 static struct shard_size smallest_shard(const struct node *node, const struct metadata *metadata)
 {
     struct shard_size *sizes = memory_alloc_zero((metadata->shard_count + 1) * sizeof(*sizes));
@@ -190,9 +192,10 @@ static bool knows_slots(const struct node *node)
     return false;
 }
 
-/* Returns why a node without metadata refuses this change of the options for synchronous commands,
- * or NULL. A node that knows no assigned slots serves no commands that the change could stop, so it
- * may be configured in advance for its cluster. */
+/* Checks a change of the cluster-sync-* options on a node that is not in consensus mode. Returns
+ * why it is refused, or NULL. Synchronous commands need that mode, so turning on
+ * cluster-sync-default would make all data commands fail. A new cluster node that knows no assigned
+ * slots serves no data yet, so it may be configured in advance. */
 static const char *refusal_without_metadata(const struct node *node, struct sync_settings before,
                                             struct sync_settings after)
 {
@@ -237,7 +240,9 @@ const char *sync_option_implied(const struct config *config, const char *setting
 
 /* --- files --- */
 
-/* Returns whether most members' files have changed the option to the value in this node's file. */
+/* Returns whether this node should update a shared option from its configuration file: most
+ * members' configuration files were changed to one value, and this node's file has that value
+ * too. */
 static bool is_due(const struct node *node, const struct shared_items *items, const char *name)
 {
     const struct shared_item *agreed = shared_items_find(items, SHARED_AGREED, bytes_text(name));
@@ -283,9 +288,9 @@ static bool awaits_founder(const struct node *node, const struct metadata *metad
                                             shared_note_of(metadata, founder).size == 0);
 }
 
-/* Whether this node's stricter options for synchronous commands are still expected to appear in the
- * shared settings. Meanwhile a command that clients expect to be synchronous gets an error, instead
- * of running asynchronously. */
+/* Whether this node's cluster-sync-* options are stricter than the cluster's shared settings, and
+ * the cluster is still expected to adopt them. Until it does, a command that clients expect to be
+ * synchronous gets an error, instead of running asynchronously. */
 bool sync_options_are_awaited(const struct node *node, const struct metadata *metadata)
 {
     const struct shared_items *items = &metadata->shared.items;

@@ -55,9 +55,9 @@ static bool declares(const struct shared_item *item, bool is_role)
            bytes_index_of(rest, '\n') < 0;
 }
 
-/* Reads the ACL line of a shared user or role. If the line names a command that this node lacks or
- * has renamed, the user is switched off, or the role grants nothing, because the former rules may
- * allow more than the new ones. */
+/* Reads the ACL line of a user or role that the cluster shares. If the line names a command that
+ * this node lacks or has renamed, the user is switched off, or the role grants nothing. Keeping the
+ * previous rules instead would be unsafe: they may allow more than the new line does. */
 static void read_item(struct node *node, const struct shared_item *item, bool is_role,
                       struct acl_users *into)
 {
@@ -122,8 +122,8 @@ void shared_users_replace(struct proposal *proposal, const struct shared_items *
     }
 }
 
-/* As on a single node, setting requirepass to its present value does not take away passwords that
- * rules gave. */
+/* Applies CONFIG SET requirepass to the shared default user. As on a single node, setting the
+ * option to its present value keeps the passwords that ACL rules have added. */
 void shared_users_require_password(struct node *node, struct proposal *proposal,
                                    struct bytes password)
 {
@@ -259,7 +259,8 @@ static void compute_load(struct node *node, const struct share_command *command,
 {
     shared_users_replace(proposal, &command->users);
     if (shared_items_find(&command->users, SHARED_USER, ACL_DEFAULT_USER) != NULL) return;
-    /* Keep the roles of the unchanged default user, which would be switched off without them. */
+    /* The loaded users do not include the default user, so it stays as it is. Keep its ACL roles
+     * too, because it would be disabled if they were deleted. */
     const struct acl_words *roles = &engine_acl(node->engine)->default_user->roles;
     struct buffer name = { 0 };
     for (uint32_t i = 0; i < roles->count; i++) {

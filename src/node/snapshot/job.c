@@ -13,8 +13,9 @@
  * thread and then the event loop. */
 #define BATCH_BYTES_MIN (128 * KIB)
 #define BATCH_BYTES_MAX (1 * MIB)
-/* The iteration pauses when AHEAD_BYTES are unwritten. Client writes still add encoded keys; from
- * HURRY_BYTES on the worker stops compressing to keep up, trading file size for memory. */
+/* Limits on the snapshot bytes that are encoded but not yet written. At AHEAD_BYTES, the iteration
+ * over the keys pauses, but keys that clients modify are still encoded. At HURRY_BYTES, the worker
+ * thread stops compressing to keep up, which saves memory but enlarges the file. */
 #define AHEAD_BYTES (1 * MIB)
 #define HURRY_BYTES (4 * MIB)
 
@@ -140,8 +141,9 @@ static bool may_read(const struct node *node, const struct snapshot_job *snapsho
     if (snapshot->encoder == NULL || snapshot->is_read) return false;
     if (node->clock.now_ms < not_before_ms(snapshot)) return false;
     if (snapshot_encoder_chunks(snapshot->encoder)->size >= AHEAD_BYTES) return false;
-    /* Keys that changed while a large value is being encoded wait in memory until its end. If they
-     * take much memory, encoding goes on even if the target wants no bytes. */
+    /* While a large value is being encoded, the snapshot's copies of other keys that change must
+     * wait in memory. If they take much memory, go on encoding to finish that value, even if the
+     * snapshot's receiver wants no more bytes now. */
     if (snapshot_encoder_deferred_size(snapshot->encoder) >= AHEAD_BYTES) return true;
     return snapshot->target->wants_bytes == NULL || snapshot->target->wants_bytes(snapshot);
 }
@@ -261,8 +263,8 @@ static time_ms snapshot_jobs_deadline(const struct node *node)
     time_ms due_ms = TIME_NEVER;
     LIST_EACH(&snapshot_jobs_of(node)->all, const struct snapshot_job, snapshot, link)
     {
-        /* The loop is about to sleep, so a snapshot job that could continue must have used up its
-         * time budget. The loop wakes for that job in a millisecond. */
+        /* If a snapshot job could continue although the event loop is about to sleep, the job has
+         * only run out of its time budget. Wake the loop in a millisecond to resume it. */
         time_ms next_ms =
             can_step(node, snapshot) ? node->clock.now_ms + 1 : not_before_ms(snapshot);
         if (next_ms > node->clock.now_ms) due_ms = MIN(due_ms, next_ms);

@@ -29,8 +29,8 @@ int64_t job_budget_begin(struct job_budget *budget, struct snapshot_job_shares s
     uint64_t others_ns = now_ns - budget->since_ns;
     budget->since_ns = now_ns;
     budget->has_commands = has_commands;
-    /* The time that snapshots may take from busy clients is not carried over if unused, since
-     * spending it at once would be a latency spike. */
+    /* While clients are busy, snapshots get a share of the event loop's time. An unused share is
+     * not saved up, since spending it at once would cause a latency spike. */
     budget->due_ns = MIN(budget->due_ns, 0) + earned_ns(others_ns, shares.due_percent);
     budget->spare_ns += earned_ns(others_ns, shares.spare_percent);
     budget->spare_ns = MIN(budget->spare_ns, BALANCE_NS_MAX);
@@ -42,9 +42,9 @@ int64_t job_budget_begin(struct job_budget *budget, struct snapshot_job_shares s
     return MIN(budget->spare_ns, GAP_NS);
 }
 
-/* Charges a turn's snapshot work to the time budget. A deficit is capped unless the work delayed
- * replies. Otherwise the work of an idle minute would stop the snapshot for the following busy
- * minutes. */
+/* Charges a turn's snapshot work to the snapshot's time budget. If no client commands were delayed,
+ * the resulting debt is capped. Without the cap, a minute of work on an idle server would have to
+ * be repaid by pausing the snapshot for minutes once clients are busy. */
 void job_budget_end(struct job_budget *budget, uint64_t now_ns)
 {
     int64_t spent_ns = (int64_t)(now_ns - budget->since_ns);

@@ -37,7 +37,7 @@ void job_budget_init(struct job_budget *budget, uint64_t now_ns);
 int64_t job_budget_begin(struct job_budget *budget, struct snapshot_job_shares shares,
                          uint64_t now_ns, bool has_commands);
 void job_budget_end(struct job_budget *budget, uint64_t now_ns);
-/* True if the loop should sleep, for a millisecond or until the next request. */
+/* Whether snapshot jobs pause, so that the event loop may sleep for 1 ms or until a request. */
 bool job_budget_rests(const struct job_budget *budget);
 
 #endif

@@ -42,9 +42,9 @@ static void file_destroy(struct snapshot_job *snapshot)
 
 static const struct snapshot_job_target file_target = {
     .queue = QUEUE_SNAPSHOT,
-    /* A save gets only a small share of the event loop's time. The worker and the disk need the
-     * same amount of CPU time on top of that, and on a small machine it is taken from clients
-     * too. */
+    /* Saving a snapshot gets only a small share of the event loop's time, because its real cost is
+     * double: the worker thread and the disk I/O use as much CPU time again. On a small machine,
+     * clients lose that time too. */
     .shares = { .due_percent = 3, .spare_percent = 7 },
     .is_urgent = file_is_urgent,
     .close = file_end,

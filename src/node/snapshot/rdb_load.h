@@ -19,8 +19,8 @@ void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expi
 void rdb_load_fini(struct rdb_load *rdb_load);
 /* Loads one slice of the snapshot. On an error `reason` says why. */
 NODISCARD enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file);
-/* Whether loading failed because the options do not fit the file. The file may be sound, so a
- * repair would only lose keys. */
+/* Whether an RDB file failed to load because the server's configuration does not suit it. The file
+ * itself may be intact, so repairing it would only lose keys. */
 static inline bool rdb_load_needs_other_options(enum err err)
 {
     return err == ERR_INVALID;

@@ -24,7 +24,7 @@ struct snapshots {
     struct snapshot_jobs snapshot_jobs;
 
     struct snapshot_job *file; /* borrowed; the job that is writing a snapshot file, or NULL */
-    /* The callback for the end of writing, if the file is an AOF base; otherwise NULL. */
+    /* Called when the snapshot file has been written, if it is an AOF base; otherwise NULL. */
     snapshots_written base_written;
     /* The callback for replicas that wait for the snapshot file; NULL if none waits. */
     snapshots_saved for_replicas;
@@ -45,8 +45,8 @@ struct snapshots {
     uint64_t aof_switched_at;
     uint64_t dirty_saved; /* the count of key changes (keyspace_dirty) at the last snapshot */
     uint64_t saves;
-    /* Counts of slot imports: all so far, those that the running save includes, and those that the
-     * saved file includes. */
+    /* Counters that show whether imported slots are on disk: the number of slot imports so far,
+     * that number when the running RDB save began, and the number that the saved file covers. */
     uint64_t imports, imports_at_start, imports_saved;
     time_ms imported_ms; /* the time of the last import of slots */
     /* The most bytes that waited in memory for the disk, during the last RDB save and the last AOF
@@ -71,13 +71,13 @@ bool snapshots_reload(struct node *node);
 bool snapshots_merge(struct node *node, bool replaces);
 enum snapshot_start { SNAPSHOT_STARTED, SNAPSHOT_BUSY, SNAPSHOT_SCHEDULED };
 enum snapshot_start snapshots_save_in_background(struct node *node, bool may_wait);
-/* If there are save points, saves soon after any running save, even if no save point is reached. */
+/* Schedules a new RDB save, to follow any running one. Does nothing without save points. */
 void snapshots_renew(struct node *node);
 /* Records that a full sync has replaced the data with `key_count` keys, which this node has not
  * saved to disk yet. */
 void snapshots_data_replaced(struct node *node, uint64_t key_count);
-/* This shard has gained slots. With save points and no AOF, that counts as reaching a save
- * point. */
+/* Call this when this shard has imported slots. If the node has save points and no AOF, a snapshot
+ * becomes due, so that the imported keys reach the disk. */
 void snapshots_slots_imported(struct node *node);
 /* Starts saving an RDB file for replicas at once. The caller ensures that no other snapshot file is
  * being written. */

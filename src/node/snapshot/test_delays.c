@@ -9,7 +9,8 @@
 #include "node/core/state.h"
 #include "node/snapshot/snapshots.h"
 
-/* A shorter sleep costs more than its duration, so short delays are added up. */
+/* The shortest sleep for a test's per-key delay. Shorter delays are added up until they reach it,
+ * because a very short sleep takes longer than requested. */
 #define WAIT_US_MIN 1000
 
 /* Returns a test's delay of saving, in microseconds per key. A negative value means keys per

@@ -9,7 +9,8 @@
 
 void aof_summary_set_time(struct aof_summary *summary, int64_t wall_s)
 {
-    /* Keep the latest time that the AOF has named, because the clock may have been set back. */
+    /* Keep the highest timestamp found in the AOF, not the last one, because the clock may have
+     * been set back. */
     summary->written_s = MAX(summary->written_s, wall_s);
     summary->is_dated = wall_s > 0;
 }
@@ -53,15 +54,15 @@ enum aof_age aof_age_compare(const struct aof_summary *aof, int64_t created_s,
      * options, and so without data. */
     if (!has_same_id && is_after_failover(&aof->lineage, lineage) && lineage->epoch.restart_ms == 0)
         return AOF_SNAPSHOT_DESCENDS;
-    /* A snapshot made after the AOF's last write may have the newer data even if its replication
-     * offset is lower: a cluster primary of release 0.1 ignores the AOF, and continues the
-     * replication id of an old snapshot. */
+    /* If the snapshot was made after the AOF's last write, replication offsets cannot tell which
+     * file is newer. A cluster primary of release 0.1 ignores the AOF and continues the replication
+     * id of an old snapshot. So it can save newer data with a lower offset than the AOF's. */
     if (aof->is_dated && created_s > aof->written_s) return AOF_AGE_UNKNOWN;
 
-    /* Replication offsets decide which file is newer when the AOF and the snapshot were written in
-     * the same second, or when the AOF ends in records without a time, as after a kill. The AOF's
-     * offset may be too large, by a SELECT or by what another writer appended, but never too
-     * small. */
+    /* Compare replication offsets, since timestamps cannot tell which file is newer: the AOF and
+     * the snapshot are from the same second, or the AOF's last records are undated, as after a
+     * kill. The offset computed for the AOF may be too large, because it can include a SELECT or
+     * what another program appended. It is never too small. */
     if (has_same_id && lineage->offset <= aof->lineage.offset) return AOF_IS_NEWER;
     for (size_t i = 0; i < AOF_FORMER_IDS; i++)
         if (is_one_stream(&aof->former[i], lineage) && lineage->offset <= aof->former[i].offset)
@@ -81,20 +82,22 @@ enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_ep
                               const char *shard_id, bool is_replica)
 {
     if (snapshot->shard_id[0] == 0) return AOF_AGE_UNKNOWN;
-    /* An AOF base that was written during a full sync belongs to no replication history. */
+    /* The AOF names no shard if its base was written during a full sync. It then belongs to no
+     * replication history, so a replica prefers the snapshot. */
     if (aof->shard_id[0] == 0) return is_replica ? AOF_SNAPSHOT_FITS_SHARD : AOF_AGE_UNKNOWN;
     if (!is_of_shard(aof, snapshot->shard_id))
         return is_of_shard(snapshot, shard_id) ? AOF_SNAPSHOT_FITS_SHARD : AOF_FITS_SHARD;
-    /* Between the AOF and the snapshot, only a replica prefers the file with the later data epoch.
-     * On a primary that epoch proves nothing: it may have begun the epoch itself, after a start
-     * with the wrong options. */
+    /* The AOF and the snapshot each record the epoch in which their data were written. A replica
+     * prefers the file with the later epoch. A primary does not: after a start with the wrong
+     * options, it may itself have begun a later epoch with the wrong data. */
     int order = data_epoch_compare(aof, snapshot);
     if (!is_replica || order == 0) return AOF_AGE_UNKNOWN;
     return order < 0 ? AOF_SNAPSHOT_FITS_SHARD : AOF_FITS_SHARD;
 }
 
-/* Sums the hashes of the commands that recreate the key, with one element per command. Order
- * matters only for a list, whose commands are numbered. */
+/* Returns a digest of a key and its value: the sum of the hashes of the commands that recreate it,
+ * with one element per command. A sum ignores the order of elements, so for a list each hash also
+ * covers the element's position. */
 static uint64_t entry_digest(const struct entry *entry, uint32_t db, struct buffer *command)
 {
     struct hash_key key = { { db, 0 } };

@@ -163,7 +163,9 @@ static bool parse_redis(struct bytes line, struct aof_annotation *annotation)
     return annotation->is_of_redis || bytes_equal(line, BYTES("#R:0\r\n"));
 }
 
-/* Recognizes an AOF sync line even if its prefix is corrupt, or it would pass as a comment. */
+/* Whether the line is the AOF annotation that starts with "#S:". It is recognized even if that
+ * prefix is corrupt. Otherwise it would be skipped as a comment, and the damage would go
+ * unnoticed. */
 static bool is_sync_line(struct bytes line)
 {
     if (bytes_starts_with(line, SYNC_PREFIX)) return true;

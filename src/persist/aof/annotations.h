@@ -46,8 +46,8 @@ struct aof_tail {
  * lines. */
 void aof_tail_add(struct aof_tail *tail, struct bytes bytes);
 
-/* Each function prints a line with CRLF into AOF_ANNOTATION_MAX bytes and returns it.
- * aof_annotation_sync also adds its line to `tail`. `db` is the database selected in the
+/* These functions print an AOF annotation with its CRLF into `line` (AOF_ANNOTATION_MAX bytes), and
+ * return it. aof_annotation_sync also adds its line to `tail`. `db` is the database selected in the
  * replication stream, or -1. */
 struct bytes aof_annotation_sync(char *line, struct aof_tail *tail, int64_t offset, int64_t wall_s);
 struct bytes aof_annotation_id(char *line, const char *id, int64_t offset, int db);
@@ -77,8 +77,8 @@ struct aof_annotation {
     int64_t offset;
     uint64_t synced;
     uint32_t checksum;
-    /* The annotation is at the file offset where it was written: it is not shifted, and not a copy
-     * inside a value. */
+    /* The annotation was found at the file offset that it records for itself. So it was not shifted
+     * within the AOF, and is not just matching text inside a key's value. */
     bool is_in_place;
     bool is_of_redis;
     int db;

@@ -59,8 +59,8 @@ void aof_batch_copy(struct aof_batch *batch, struct bytes bytes)
     piece_extend(batch, bytes.size);
 }
 
-/* Appends `next` to `batch` if possible. No annotation in the AOF will give the replication offset
- * at which `next` starts, so that must equal the start of `batch` plus its size. */
+/* Merges the AOF batch `next` into `batch` if possible. The merged batch records only one starting
+ * replication offset, so `next` must start at exactly that offset plus the size of `batch`. */
 bool aof_batch_absorb(struct aof_batch *batch, struct aof_batch *next)
 {
     ensure(!batch->begins_file && !next->begins_file);

@@ -30,7 +30,7 @@ struct aof_batch {
     struct buffer own;
     size_t size;      /* the total bytes in `pieces` */
     time_ms since_ms; /* when the batch's first record was added */
-    /* This batch has no records. It marks where a new base ends, so a new increment must start. */
+    /* This empty batch marks where a rewrite's snapshot was taken: a new AOF increment starts. */
     bool begins_file;
 
     /* Each batch keeps the replication id, offset and database that were current before it. So any

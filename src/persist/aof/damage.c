@@ -1,8 +1,9 @@
 /* Classifying AOF damage by the bytes after it, and truncating a damaged file.
  *
- * Record boundaries after the damage are unknown, so records and sync lines must be searched for. A
- * value can contain anything, even a copy of an AOF. So a match within the length that the bad
- * record declares counts only if it proves that this length is itself corrupt. */
+ * Record boundaries after the damage are unknown, so the rest of the file is searched for records
+ * and sync lines (the AOF's checksum lines). A match may be mere user data, since a value can
+ * contain even a copy of an AOF. So a match within the declared length of the damaged record counts
+ * only if it proves that this length is itself corrupt. */
 #include "persist/aof/damage.h"
 
 #include "base/crc32c.h"
@@ -130,8 +131,9 @@ static enum err find_hole(struct aof_window *window, const struct aof_damage *da
     return ERR_NONE;
 }
 
-/* Sets `is_edit` if the damage cannot be from a power cut, because it lies in the same disk sector
- * as the intact start of its record. A sector is written atomically. */
+/* Sets `is_edit` if AOF damage must come from an edit and not from a power cut. A disk writes each
+ * sector atomically, so a power cut cannot leave the start of a record intact and damage later
+ * bytes of the same sector. */
 static enum err find_edit(struct aof_window *window, const struct aof_damage *damage, bool *is_edit)
 {
     enum err err = aof_window_hold(window, damage->at, 1);
@@ -168,8 +170,9 @@ enum err aof_damage_classify(struct aof_window *window, struct aof_damage *damag
     uint64_t synced = 0;
     damage->verdict = AOF_TORN;
     enum err err = find_synced(window, damage, &has_line, &synced);
-    /* A conversion, such as compression or changed line ends, affects a whole file. So signs of one
-     * are a coincidence in the middle of an AOF that has intact sync lines. */
+    /* Check whether the damage comes from a conversion of the file, such as compression or changed
+     * line ends. A conversion affects the whole file, so it cannot explain damage in the middle of
+     * an AOF that has intact sync lines. */
     if (!err && (!has_line || damage->at == 0) && damage->fault != AOF_FAULT_CHECKSUM)
         err = find_conversion(window, damage);
     if (!err && !has_line) err = classify_by_shape(window, damage);
@@ -177,8 +180,9 @@ enum err aof_damage_classify(struct aof_window *window, struct aof_damage *damag
         damage->verdict = AOF_WAS_SYNCED;
         if (damage->fault == AOF_FAULT_CHECKSUM) damage->valid_size = damage->checked_size;
     } else if (has_line) {
-        /* The blocks of this write reached the disk out of order. Another block may be missing
-         * inside a value that looks intact, so the whole write is dropped. */
+        /* Intact data follow the damage, so the blocks of an unsynced AOF write reached the disk
+         * out of order. Drop that whole write: an earlier block may be missing too, unnoticed
+         * inside a value. */
         damage->valid_size = MAX(damage->checked_size, synced);
     }
     return err;

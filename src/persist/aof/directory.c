@@ -132,9 +132,9 @@ size_t aof_directory_clean(const struct aof_location *location)
 
 /* ---- files that no manifest lists --------------------------------------------------------- */
 
-/* The marker of an unfinished first AOF is the manifest's temporary file, so saving the manifest
- * removes it. If it cannot be created, a crash before the manifest is saved makes the next start
- * refuse to load. */
+/* Creates a marker file which says that a new AOF has no manifest yet. The marker has the name of
+ * the manifest's temporary file, so saving the manifest removes it. Failure is ignored: at worst,
+ * after a crash before that save, the next start refuses to load the AOF. */
 static void mark_unfinished(const struct aof_location *location)
 {
     struct aof_path path = aof_temporary_path(location, "manifest");
@@ -273,8 +273,9 @@ static enum err rename_unlisted(const struct aof_location *location,
     return err;
 }
 
-/* Increments are renamed before bases. Otherwise a crash in between could leave an increment that
- * the manifest does not list without its base, and the next start would fail. */
+/* Renames the AOF files that the manifest does not list, incremental files before base files. In
+ * the other order, a crash in between could leave an unlisted incremental file without its base,
+ * which would make the next start fail. */
 enum err aof_directory_rename_unlisted(const struct aof_location *location,
                                        const struct aof_manifest *manifest)
 {
@@ -295,8 +296,8 @@ static enum err move_files(const struct aof_location *location, const struct aof
     }
     if (!err) err = disk_sync_name(location->disk, aside->text);
     if (err) return err;
-    /* Move the manifest aside before the AOF's other files. If a crash follows, there is no AOF
-     * without the manifest, and the next start moves the remaining files. */
+    /* Move the manifest aside first, since without it the other files no longer count as an AOF. If
+     * the server then crashes, its next start moves the remaining files. */
     struct aof_location target = { .disk = location->disk,
                                    .directory = aside->text,
                                    .stem = location->stem };
@@ -318,8 +319,9 @@ enum err aof_directory_set_aside(const struct aof_location *location,
                                    .found = aof_manifest_copy(manifest) };
     enum err err = disk_list(location->disk, location->directory, collect, &listing);
     if (!err && listing.found.count > 0) mark_unfinished(location);
-    /* Prefer a sibling directory. Fall back to a subdirectory, because files cannot be renamed out
-     * of a mount point. */
+    /* Move the old AOF files into a directory next to the AOF directory. If that fails, use a
+     * subdirectory: the AOF directory may be a mount point, and rename cannot move files out of
+     * one. */
     if (!err && listing.found.count > 0 && move_files(location, &listing.found, '.', wall_s, aside))
         err = move_files(location, &listing.found, '/', wall_s, aside);
     aof_manifest_fini(&listing.found);

@@ -12,9 +12,9 @@ struct aof_path aof_directory_find(const struct aof_location *location);
  * moved into the AOF directory, where it becomes the base file. */
 NODISCARD enum err aof_directory_open(const struct aof_location *location,
                                       struct aof_manifest *manifest, bool *is_upgraded, char *why);
-/* Call this before the files of a newly created AOF get their final names. If the server restarts
- * before the manifest is saved, it then treats them as unfinished work, and not as an AOF that lost
- * its manifest. */
+/* Marks a new AOF as unfinished; call it before the files get their final names. If the server
+ * restarts before the manifest is saved, the mark keeps it from mistaking those files for an AOF
+ * that has lost its manifest. */
 void aof_directory_mark_unfinished(const struct aof_location *location);
 /* Finds a base or increment with data that the (possibly empty) manifest should list but does not.
  * Empty if there is none. Leftovers of a crash during a rewrite do not count. */
@@ -35,9 +35,9 @@ bool aof_directory_lacks_files(const struct aof_location *location,
 /* Removes temporary files; returns how many. */
 size_t aof_directory_clean(const struct aof_location *location);
 
-/* Times have a resolution of one second, and clocks differ. So the AOF directory stores a
- * fingerprint of the snapshot that existed when the AOF was last known to be current. That snapshot
- * is never loaded instead of the AOF. Failure to store the fingerprint is ignored. */
+/* Timestamps cannot always tell whether the AOF or the snapshot is newer: they count whole seconds,
+ * and clocks differ. So while the AOF is current, the snapshot's fingerprint is stored beside it,
+ * ignoring errors. A snapshot with that fingerprint is never loaded instead of the AOF. */
 void aof_remember_snapshot(const struct aof_location *location, const char *snapshot);
 bool aof_remembers_snapshot(const struct aof_location *location, const char *snapshot);
 

@@ -29,8 +29,8 @@ static enum err count(struct sink *sink, struct bytes bytes)
     return ERR_NONE;
 }
 
-/* Estimates a large value's encoded size from how well its first bytes compress. About half of a
- * collection's memory is structure, not payload. */
+/* Estimates a large value's size in an AOF base from its payload, and from how well its first bytes
+ * compress. A collection's payload is taken to be half of its memory; the rest is overhead. */
 static uint64_t estimate_large(const struct entry *entry, uint64_t memory, bool is_compressed)
 {
     struct buffer commands = { 0 };

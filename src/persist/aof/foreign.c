@@ -6,7 +6,8 @@
 
 #define NAME_SIZE_MAX 64
 
-/* A name that ends with a dot stands for all commands of that module. The first match counts. */
+/* The commands that write data types which Eir lacks. A name that ends with a dot stands for all
+ * commands of that module. The first matching row is used. */
 static const struct {
     const char *name;
     const char *type;

@@ -27,7 +27,8 @@ enum err aof_lock(const struct aof_location *location, long process_id, struct f
     if (err == ERR_LOCKED) read_holder(location->disk, path.text, holder);
     if (err) return err;
 
-    /* On a full disk the process id cannot be written, but the lock still holds. */
+    /* Write the process id into the lock file. A failure, as on a full disk, is ignored: the lock
+     * holds without the id. */
     char text[NUMBER_TEXT_MAX];
     snprintf(text, sizeof(text), "%ld\n", process_id);
     (void)(file_truncate(*lock, 0) || file_append(*lock, bytes_text(text)));

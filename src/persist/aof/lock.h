@@ -11,7 +11,7 @@
  * ERR_LOCKED, `holder` (AOF_HOLDER_SIZE bytes) names the holder, such as "process 17". */
 NODISCARD enum err aof_lock(const struct aof_location *location, long process_id,
                             struct file **lock, char *holder);
-/* Takes a held lock again if its file or directory was removed or replaced. */
+/* Takes the held AOF lock again if the lock file or its directory was removed or replaced. */
 NODISCARD enum err aof_lock_renew(const struct aof_location *location, long process_id,
                                   struct file **lock, char *holder);
 

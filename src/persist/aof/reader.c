@@ -72,8 +72,9 @@ static bool may_have_hole(struct aof_reader *reader)
 
 static enum aof_step ended(struct aof_reader *reader)
 {
-    /* Zeros in the file may be a hole left by a power cut. There is no proof of that, so the data
-     * are kept, but not used for a partial resync. */
+    /* A run of zeros in the AOF may be real data, or a sector that a power cut left unwritten.
+     * Since damage is not proven, keep the data. But forget their replication id and offset, so
+     * that no partial resync builds on them. */
     if (may_have_hole(reader)) {
         reader->summary->lineage.is_known = false;
         reader->summary->offset_min = 0;
@@ -108,9 +109,9 @@ static enum aof_step bad_record(struct aof_reader *reader, uint64_t at, enum aof
                                                 .valid_size = reader->at });
 }
 
-/* A wrong checksum does not show which of the bytes that it covers are damaged. A power cut can
- * explain it if some of those bytes were not synced, but not if the line with the checksum has
- * moved from where it was written. */
+/* Handles a checksum mismatch in the AOF. Any of the bytes that the checksum covers may be the
+ * damaged ones. The mismatch may come from a power cut only if some of those bytes were not
+ * fsynced, and the checksum's line is still at the file offset where it was written. */
 static enum aof_step bad_checksum(struct aof_reader *reader)
 {
     const struct aof_annotation *annotation = &reader->annotation;
@@ -237,7 +238,8 @@ static enum aof_step take_multi(struct aof_reader *reader)
     return AOF_READ_OTHER;
 }
 
-/* The record of pinned databases is not in the replication stream, so the offset stays. */
+/* Reads the AOF record that lists the pinned databases. It does not advance the replication offset,
+ * because this record is not part of the replication stream. */
 static enum aof_step take_pinned(struct aof_reader *reader)
 {
     struct bytes text = bytes_from(reader->record.argv[0], strlen(PINNED_RECORD));
@@ -263,8 +265,9 @@ static enum aof_step take_one(struct aof_reader *reader)
     pass_records(reader, record->size, is_own ? 0 : 1);
     if (db >= 0) {
         reader->summary->lineage.db = reader->run.db = (int)db;
-        /* Another server may have appended this SELECT, so the replication offset is unknown until
-         * it is annotated again (annotations.h). */
+        /* A SELECT may be the start of commands that another server has appended to this AOF. So
+         * the replication offset counts as unknown until the next annotation states it
+         * (annotations.h). */
         if (reader->summary->lineage.is_known)
             reader->summary->offset_min = reader->summary->lineage.offset - (int64_t)record->size;
         reader->summary->lineage.is_known = false;

@@ -43,8 +43,8 @@ struct aof_reader {
     struct aof_window window;
     struct aof_summary *summary; /* borrowed; the summary of the AOF files read so far */
     uint64_t checked_size;       /* the offset in the AOF file just after the last checksum read */
-    /* The position in the AOF file after the last checksum, or after a later #ID annotation. The
-     * bytes before that annotation may have been written by Valkey. */
+    /* The offset from which Eir's records have no checksum yet, and so may be torn. It moves past
+     * each checksum, and past each #ID line, before which Valkey may have appended records. */
     uint64_t unchecked_at;
     /* The position in the AOF just after the current transaction's EXEC, which the reader finds by
      * looking ahead. */

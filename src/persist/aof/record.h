@@ -43,8 +43,8 @@ struct aof_record {
 
 void aof_record_fini(struct aof_record *record);
 enum aof_shape aof_record_parse(struct bytes input, struct aof_record *record);
-/* Reads the record at `at`, keeping the bytes from `kept` on in the window. AOF_SHORT means that
- * the file ends inside it. */
+/* Reads the AOF record at file offset `at`. The read buffer `window` keeps the bytes from offset
+ * `kept` on. `*shape` is AOF_SHORT if the file ends inside the record. */
 NODISCARD enum err aof_record_read(struct aof_window *window, uint64_t kept, uint64_t at,
                                    struct aof_record *record, enum aof_shape *shape);
 

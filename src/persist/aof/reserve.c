@@ -1,5 +1,6 @@
-/* The AOF's reserve of disk space. It is released piece by piece, because whatever filled the disk
- * would otherwise consume all of it at once. */
+/* Disk space that is set aside so that the AOF can still be written when the disk is full. It is
+ * released piece by piece, because whatever filled the disk would otherwise consume all of it at
+ * once. */
 #include "persist/aof/reserve.h"
 
 #include "base/ensure.h"

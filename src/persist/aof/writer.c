@@ -16,8 +16,9 @@
 /* Small pieces of AOF data are gathered in a buffer of this size, which fits the CPU cache, and
  * written with one call. */
 #define STAGE_SIZE (128 * KIB)
-/* Synced data are dropped from the page cache in steps of this size. They would count against a
- * container's memory, and reused pages are cheaper than fresh ones. */
+/* AOF data that are already on disk are dropped from the page cache in steps of this size. Cached
+ * pages count against a container's memory limit, and later writes are cheaper if they reuse freed
+ * pages. */
 #define UNCACHE_STEP (4 * MIB)
 
 /* The end of the AOF's incremental file, and the replication position that loading the file up to
@@ -36,8 +37,8 @@ struct file_end {
     uint64_t writes;
 };
 
-/* The part of the AOF that a running background sync makes durable. Later writes are described by
- * struct aof_writer itself. */
+/* The part of the AOF that a background fsync is making durable right now. Writes made after that
+ * fsync began are tracked in struct aof_writer instead. */
 struct syncing {
     /* The file being synced; NULL: no sync is running. This struct owns it once the writer no
      * longer appends to it. */
@@ -71,7 +72,7 @@ struct aof_writer {
     bool has_dropped;
     struct list waiting;   /* owned; batches of AOF records that wait to be written */
     bool is_dirty;         /* some AOF records are unsynced, and no fsync in progress covers them */
-    bool has_acknowledged; /* clients may have replies for records that are not synced */
+    bool has_acknowledged; /* clients may have got replies to writes that are not fsynced yet */
     struct syncing syncing;
     bool has_redo_file;
     struct buffer stage;
@@ -126,8 +127,8 @@ static void batches_drop(struct aof_writer *writer, struct list *batches)
 
 void aof_writer_destroy(struct aof_writer *writer)
 {
-    /* Treat the open file as listed in the manifest, so that closing removes no file. The next
-     * start cleans up. */
+    /* aof_writer_close deletes the open AOF file if the manifest does not list it. No file should
+     * be deleted here, so mark it as listed. The next start cleans up. */
     writer->is_listed = true;
     aof_writer_close(writer);
     file_close(writer->syncing.file);
@@ -230,8 +231,8 @@ enum err aof_writer_open(struct aof_writer *writer, struct file *lock, char *why
     err =
         aof_manifest_read(location->disk, aof_manifest_path(location).text, &writer->manifest, why);
     if (err == ERR_NOT_FOUND) {
-        /* The directory may be new. Unless it is synced, a power cut could lose it with all its
-         * files. */
+        /* Without a manifest, the AOF directory may have just been created. Sync its entry in the
+         * parent directory, or a power cut could lose it with all its files. */
         err = disk_sync_name(location->disk, location->directory);
         if (err) snprintf(why, AOF_REASON_SIZE, "%.128s: %s", location->directory, err_text(err));
     }
@@ -375,8 +376,8 @@ static void append_batch(struct append *append, const struct aof_batch *batch)
         append_select(append, batch);
     append->end.has_records |= batch->size > 0;
     for (size_t i = 0; i < batch->count; i++) append_bytes(append, aof_batch_piece(batch, i));
-    /* The data epoch is written after the records, so that a torn batch is not taken for data of
-     * the new epoch. */
+    /* Write the annotation with a new data epoch after the batch's records. Otherwise a crash in
+     * the middle of the batch would leave an AOF that claims the new epoch but lacks its data. */
     if (!data_epoch_equal(&append->end.epoch, &batch->epoch))
         append_bytes(append, aof_annotation_epoch(line, &batch->epoch));
     append->end.epoch = batch->epoch;
@@ -481,8 +482,9 @@ static struct append append_kept(struct aof_writer *writer, struct file *file)
 {
     ensure(!writer->has_dropped);
     struct append append = { .writer = writer, .file = file, .end = writer->good };
-    /* Truncating the AOF after a failed sync also removes annotations that are not written again.
-     * Forgetting the id forces a new #ID line, which restores the replication offset. */
+    /* After a failed fsync the AOF is truncated, and the unsynced batches are written again. Some
+     * annotations are lost that way, so a loader could compute a wrong replication offset. Clear
+     * the remembered replication id to force a new #ID line, which states the offset. */
     memset(append.end.id, 0, AOF_ID_SIZE);
     LIST_EACH(&writer->kept, struct aof_batch, batch, link)
     {
@@ -644,8 +646,9 @@ static void mark_safe(struct aof_writer *writer)
 
 /* ---- switching files ------------------------------------------------------------------------- */
 
-/* Creates an AOF increment, and syncs its header line before any record is written. From that
- * header a loader knows that a torn record is due to a power cut, even if no sync line survived. */
+/* Creates an incremental AOF file, and fsyncs its header line before any record is written. The
+ * header thus survives a power cut, even if none of the lines that mark later fsyncs does. It lets
+ * the loader attribute a half-written record to the power cut. */
 static enum err create_increment(struct aof_writer *writer, const char *path, struct bytes head,
                                  struct file **file)
 {
@@ -775,8 +778,8 @@ static enum err advance(struct aof_writer *writer, const struct aof_flush *flush
 void aof_writer_put(struct aof_writer *writer, struct aof_batch *batch)
 {
     ensure(writer->lock != NULL);
-    /* A new file names the pinned databases only if there are any, so that otherwise a rewrite
-     * leaves files that Valkey can read. */
+    /* Valkey cannot read an AOF that records the list of pinned databases. So a new AOF file omits
+     * the list if it is empty, and a rewrite then leaves files that Valkey can read. */
     if (batch->begins_file && writer->end.has_pinned)
         writer->must_name_pinned = !database_set_is_empty(&writer->pinned);
     writer->status.queued += batch->size;
@@ -848,10 +851,11 @@ uint64_t aof_writer_room(const struct aof_writer *writer)
 
 enum err aof_writer_try_files(const struct aof_writer *writer)
 {
-    /* A rewrite needs three new files: an increment, a manifest and a base. */
+    /* Create three trial files, because an AOF rewrite will need three: an increment, a manifest
+     * and a base. */
     static const char *const suffixes[] = { "try1", "try2", "try3" };
-    /* Skip the check for free inodes and descriptors unless the AOF is working: its only purpose is
-     * to keep a rewrite from blocking appends. */
+    /* This check keeps a rewrite that lacks inodes or descriptors from blocking appends to a
+     * working AOF. If there is no working AOF, there is nothing to protect, so skip the check. */
     if (!writer->is_listed || writer->status.err) return ERR_NONE;
     struct file *files[COUNT_OF(suffixes)] = { NULL };
     enum err err = ERR_NONE;
@@ -863,8 +867,8 @@ enum err aof_writer_try_files(const struct aof_writer *writer)
         file_close(files[i]);
         remove_quietly(writer, aof_temporary_path(&writer->location, suffixes[i]).text);
     }
-    /* Ignore a failure to create a file if the disk has no free blocks: the reserved disk space
-     * covers that case. */
+    /* This check is only for inodes and file descriptors. A lack of free disk blocks is no error
+     * here, because the AOF has reserved disk space for that case. */
     bool lacks_blocks = err == ERR_NO_SPACE && writer->reserve.is_short;
     return lacks_blocks ? ERR_NONE : err;
 }
@@ -873,8 +877,8 @@ void aof_writer_make_room(struct aof_writer *writer, uint64_t size)
 {
     uint64_t room = disk_room(writer->location.disk, writer->location.directory).free;
     if (room >= size && !writer->reserve.is_short) return;
-    /* Release all reserved disk space for the new AOF base, because the base's size is only an
-     * estimate. */
+    /* Make room for the new AOF base file by releasing all of the AOF's reserved disk space.
+     * Releasing only a part might not be enough, because `size` is an estimate. */
     (void)aof_reserve_spend(&writer->reserve, writer->reserve.size);
     writer->is_reserve_lent = true;
 }
@@ -925,8 +929,8 @@ enum err aof_writer_commit(struct aof_writer *writer, bool is_snapshot)
     aof_manifest_fini(err ? &next : &writer->manifest);
     if (err) return err;
 
-    /* After a failed save the disk may hold either manifest, so the switch to the new base cannot
-     * be undone from here on. */
+    /* From here on, the switch to the new AOF base is final, even if saving the manifest fails:
+     * after such a failure the disk may hold either the old or the new manifest. */
     writer->manifest = next;
     writer->must_save_manifest = true;
     writer->size_before = size + (writer->is_listed ? writer->size_before - writer->size_split : 0);

@@ -42,9 +42,9 @@ struct aof_flush {
      * line is up to date. */
     bool records_sync;
     bool records_time;  /* append a #S annotation (sync line) even if the last is up to date */
-    bool drops_written; /* no sync is expected soon, so do not keep written batches */
+    bool drops_written; /* appendfsync no: do not keep written records for a retry of fsync */
     int64_t wall_s;
-    bool checks_files; /* check now that the files exist, not only once per second */
+    bool checks_files; /* force the once-per-second check that the AOF's files still exist */
 };
 
 struct aof_status {
@@ -53,7 +53,7 @@ struct aof_status {
     bool lacks_files; /* the AOF is broken because some of its files were removed */
     bool is_short;    /* the disk is full, except for the space that the AOF has reserved */
     bool is_unsynced; /* some AOF records are not yet synced to disk */
-    bool is_sync_record_pending; /* the AOF does not yet have a line that notes its last sync */
+    bool is_sync_record_pending; /* the AOF still lacks the #S line that records its last fsync */
     /* When the oldest record was added, among the batches that wait to be written or are kept in
      * case their fsync fails. TIME_NEVER: those batches have no records. */
     time_ms oldest_ms;
@@ -112,15 +112,15 @@ bool aof_writer_try_append(struct aof_writer *writer, const struct aof_flush *fl
  * The exception is the final stop when the process exits. */
 
 struct aof_sync {
-    struct file *file;     /* borrowed; NULL: there was nothing to sync, or the flush failed */
+    struct file *file; /* borrowed; the file to fsync; NULL: none needs it, or the flush failed */
     uint64_t uncache_size; /* bytes to drop from the page cache; 0: none */
 };
 
 struct aof_sync aof_writer_sync_begun(const struct aof_writer *writer);
 /* Performs a background sync of the AOF. Any thread may call it. */
 NODISCARD enum err aof_sync_run(const struct aof_sync *sync);
-/* Reports a background sync's result. After an error the next flush should sync, because it writes
- * the records again. */
+/* Reports the result of a background fsync. After a failure, the next flush writes the affected
+ * records again, so the caller should request an fsync with that flush. */
 void aof_writer_sync_ended(struct aof_writer *writer, enum err err);
 
 /* ---- a new base ---- */

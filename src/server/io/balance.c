@@ -10,7 +10,7 @@
 
 #define BUSY_PERCENT 75
 #define EASY_PERCENT 50
-#define GAP_PERCENT  15 /* a smaller difference between the loads of two threads is noise */
+#define GAP_PERCENT  15 /* threads whose loads differ by less than this count as equally busy */
 #define CALM_MS      2000
 /* Connections move away from a busy thread only if it has at least this many active ones. With
  * fewer, the thread is busy with their commands or with work of its own, and another thread would
@@ -51,7 +51,8 @@ struct io_move io_balance_step(struct io_balance *balance, const struct io_load 
         to_percent = 0;
     }
     if (from_percent < to_percent + GAP_PERCENT) return none;
-    /* As many connections move as would level the two threads, if all connections cost the same. */
+    /* Move enough connections from the busier thread to equalize the two threads' loads, assuming
+     * that each connection causes the same load. */
     uint64_t count =
         (uint64_t)loads[from].active_count * (from_percent - to_percent) / from_percent;
     return (struct io_move){ .from = from, .to = to, .count = (unsigned)MAX(count / 2, 1) };

@@ -56,7 +56,7 @@ bool io_queue_may_sleep(struct io_queue *queue);
 /* The consumer calls this after its loop has waited, to see what has been published. False: the
  * queue is closed, so no more will follow. */
 bool io_queue_look(struct io_queue *queue);
-/* Returns the next message that io_queue_look has seen, or NULL. Valid until io_queue_release. */
+/* Returns the next message as of the last io_queue_look, or NULL. Valid until io_queue_release. */
 const struct io_message *io_queue_peek(struct io_queue *queue);
 void io_queue_pop(struct io_queue *queue);
 /* Lets the producer reuse the queue's space of all popped messages. */

@@ -1,8 +1,9 @@
-/* An I/O thread: a loop of its own, between its sockets and two queues.
+/* An I/O thread: an event loop that serves its own sockets, and talks to the main thread through
+ * two queues.
  *
- * It never waits for anything but its loop, or for room in the queue of reports. The main thread
- * never waits for it. So the two cannot deadlock, and input that the main thread does not take
- * stays in the kernel. */
+ * The I/O thread waits only for events, or for room in its queue to the main thread. The main
+ * thread never waits for the I/O thread, so the two cannot deadlock. If the main thread falls
+ * behind, further input stays in the kernel. */
 #include "server/io/thread.h"
 
 #include "base/ensure.h"
@@ -15,8 +16,9 @@
 #include <stdio.h>
 
 #define EVENTS_MAX 512
-/* A connection keeps a buffer of up to this size for its encrypted output. Allocating for each
- * reply would change this thread's memory counter, which the main thread reads for each write. */
+/* A connection reuses its buffer for TLS output, up to this size. Allocating one for each reply
+ * would keep changing this thread's memory counter. That would slow the main thread, which reads
+ * the counter for each write command. */
 #define WIRE_KEPT_MAX  (2 * KIB)
 #define PLAIN_KEPT_MAX (256 * KIB)
 

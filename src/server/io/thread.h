@@ -10,7 +10,7 @@
 
 enum io_message_type {
     /* The main thread sends these orders to an I/O thread. */
-    IO_ADOPT = 1, /* take over the connection whose struct io_socket is in the data */
+    IO_ADOPT = 1, /* take over a connection; the message's data are its struct io_socket */
     IO_SEND,  /* send the data, one send at a time; IO_SENT follows unless the connection ends */
     IO_HOLD,  /* suspend reading the connection if `value` is set, or else resume it */
     IO_CLOSE, /* close the connection; only reports that are already queued still arrive */
@@ -25,7 +25,7 @@ enum io_message_type {
     IO_TLS_ENDED, /* TLS input has ended; `value` is true if the peer sent close_notify */
     IO_TLS_WROTE, /* TLS itself has output for the peer, which the main thread must send */
     IO_CLOSED,    /* the connection has closed; `value` is the cause, an enum err */
-    IO_RETURNED,  /* the main thread gets a connection back, as a struct io_socket in the data */
+    IO_RETURNED,  /* a connection returns to the main thread; the payload is a struct io_socket */
 };
 
 /* A connection on its way between threads. Whoever takes the message owns it. */

@@ -25,7 +25,8 @@ struct layer {
     enum err from_err;
 
     struct byte_source *gzip; /* owned; the gzip decompressor, or NULL for other formats */
-    /* Owned; NULL unless libarchive unpacks this layer of compression or tar. */
+    /* Owned; the libarchive reader that decompresses or untars this layer of the input. NULL if
+     * libarchive is not used for it. */
     struct archive *archive;
     struct byte_source content; /* reads the archive's current member */
     bool has_ended;             /* libarchive has found no more files in the archive */
@@ -99,7 +100,8 @@ static enum err fail(struct layer *layer)
     layer->content.why = layer->input.why;
     if (layer->from_err) return layer->from_err;
     const char *said = archive_error_string(layer->archive);
-    /* libarchive has no option for a larger zstd window, which would take up to 2 GB. */
+    /* A zstd file may need a decompression window of up to 2 GB. libarchive allows 128 MB and has
+     * no option for more, so tell the user how to unpack the file. */
     if (said != NULL && strstr(said, "requires too much memory") != NULL) {
         layer->content.why = "it is compressed by zstd with a window above 128 MB. Unpack it "
                              "first, with zstd -dc --long=31";
@@ -137,7 +139,8 @@ static enum err open_library(struct layer *layer, bool is_compressed)
         archive_read_support_filter_lz4(archive);
     } else {
         archive_read_support_format_tar(archive);
-        /* By default, libarchive silently drops whatever follows an end-of-archive mark. */
+        /* Read on past a tar end-of-archive marker, as in concatenated archives. By default,
+         * libarchive silently ignores whatever follows that marker. */
         archive_read_set_format_option(archive, "tar", "read_concatenated_archives", "1");
     }
     int status = archive_read_open2(archive, layer, NULL, on_read, on_skip, NULL);

@@ -80,8 +80,9 @@ static enum err read_content(struct byte_source *source, struct bytes *bytes)
     if (!gzip->is_open) return ERR_NO_MEMORY;
     stream->next_out = (Bytef *)gzip->slice;
     stream->avail_out = sizeof(gzip->slice);
-    /* Reading more input whenever zlib has none left is safe. zlib may hold output back when the
-     * output buffer is full, but the gzip trailer is then still unread in its input. */
+    /* Read more compressed input whenever zlib has used up its input. That cannot hit the end of
+     * the file while zlib still holds back output for lack of buffer space, because the gzip
+     * trailer would then still be unread. */
     while (!gzip->has_ended && stream->avail_out == sizeof(gzip->slice)) {
         enum err err = stream->avail_in == 0 ? refill(gzip) : unpack(gzip);
         if (err) return err;

@@ -6,7 +6,7 @@
 
 bool gzip_head_matches(struct bytes head);
 
-/* Unpacks `from`, which is borrowed. The last read fails if a checksum is wrong. */
+/* Creates a gzip decompressor that borrows `from`. Its last read fails if a checksum is wrong. */
 struct byte_source *gzip_source_create(struct byte_source *from);
 void gzip_source_destroy(struct byte_source *source); /* `source` may be NULL */
 

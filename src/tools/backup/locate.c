@@ -118,7 +118,8 @@ bool backup_locate_add_file(struct backup_reader *reader, const struct listed_fi
     slot_set_add_range(&part->slots, 0, SLOT_COUNT - 1);
     reader->parts = memory_realloc(reader->parts, (count + 1) * sizeof(*reader->parts));
     reader->parts[count] = (struct part_reading){ .file = file };
-    /* An interrupted backup of a cluster leaves snapshots of shards without a manifest. */
+    /* A shard's snapshot without a manifest may come from an interrupted backup of a cluster, so
+     * other shards may be missing. */
     reader->may_lack_shards |= backup_name_is_of_shard(member_path_name(file->plain).data);
     return true;
 }
@@ -326,8 +327,9 @@ static bool take_newest(struct backup_reader *reader, struct series *series)
     return take_manifest(reader, series->newest);
 }
 
-/* Finds the backups that --cluster-keep has written. If all dated directories but one are empty,
- * the reader's root is that one directory, so the search begins in its parent. */
+/* Finds the backups that --cluster-keep has written, each in a directory named by its date. If only
+ * one of those directories has files, the reader has taken it as its root, so the search begins in
+ * its parent. */
 static struct series find_series(const struct backup_reader *reader)
 {
     struct series series = { .home = root_of(reader) };

@@ -30,7 +30,8 @@ void backup_manifest_fini(struct backup_manifest *manifest)
     *manifest = (struct backup_manifest){ 0 };
 }
 
-/* Makes room for one more element. The capacity is the count, rounded up to a power of two. */
+/* Makes room for one more element in an array. No capacity is stored: it is always `count` rounded
+ * up to a power of two. */
 static void *grow(void *array, size_t count, size_t element_size)
 {
     if (count & (count - 1)) return array;
@@ -162,8 +163,9 @@ static bool has_kept_a_slot(const struct backup_part *part, const struct backup_
     return false;
 }
 
-/* Whether most slots of the older backup belong to primaries that still own at least one of their
- * old slots in the newer backup. Added nodes and changes of replicas do not affect this test. */
+/* Whether two backups have mostly the same primaries. A primary counts if it still owns at least
+ * one of its old slots in the newer backup. Together, such primaries must have owned over half of
+ * the older backup's slots. Added nodes and changes of replicas do not affect this test. */
 static bool keeps_most_primaries(const struct backup_manifest *older,
                                  const struct backup_manifest *newer)
 {

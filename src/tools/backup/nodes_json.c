@@ -16,7 +16,8 @@ static bool take_slot(struct bytes *rest, uint64_t *slot)
     return number_parse_unsigned(json_take_word(rest), slot) && *slot < SLOT_COUNT;
 }
 
-/* Slot ranges must ascend, which also bounds the work. A single slot may stand alone. */
+/* Parses a JSON array whose items are slot numbers or [first, last] ranges. The items must ascend,
+ * which also limits how many there can be. */
 static bool take_slots(struct bytes *rest, struct slot_bitmap *slots)
 {
     if (slots->count > 0 || !json_take_char(rest, '[')) return false;

@@ -191,7 +191,8 @@ static bool read_side_by_side(struct pass *pass, size_t first, size_t count)
     return is_good;
 }
 
-/* Sums the sizes of the wanted parts. So a part that cannot be opened fails before any is read. */
+/* Sums the sizes of the backup's parts that are to be read. This opens their files, so a file that
+ * cannot be opened is reported before any part is read. */
 static bool measure_files(struct pass *pass)
 {
     struct backup_reader *reader = pass->reader;

@@ -82,8 +82,8 @@ static bool list_archive(struct backup_reader *reader)
                                archive_reader_content(input->archive));
     }
     if (!locate(reader)) return false;
-    /* An archive without its end marker is accepted only with a manifest or nodes.json, which would
-     * show that files are missing. */
+    /* A tar archive without its end marker may have lost its last files. Accept it only if it has a
+     * manifest or nodes.json, from which any missing file would be noticed. */
     bool has_index = reader->index == SOURCE_MANIFEST || reader->index == SOURCE_NODES_JSON;
     if (has_index || !archive_reader_lacks_end(input->archive)) return true;
     return backup_reader_fail(reader, ERR_TRUNCATED, "", "the archive is cut short after a file");

@@ -46,7 +46,7 @@ struct backup_reader {
     uint64_t done, total; /* input bytes read so far, and in all; `total` is 0 if unknown */
     struct buffer warnings; /* warnings, one on each line; the caller prints and clears them */
     enum err err;           /* why the reading has failed; ERR_NONE if the consumer stopped it */
-    struct buffer culprit, why; /* after a failure: a file's name, if any, and the cause */
+    struct buffer culprit, why; /* after a failure: the faulty file, if any, and the error text */
 
     struct disk *disk; /* borrowed; the disk from which the backup is read */
     char *directory;   /* owned; the path of the directory that the backup is read from */
@@ -78,8 +78,8 @@ bool backup_reader_open(struct backup_reader *reader, struct disk *disk, const c
 /* Opens the backup in an open file, which the reader adopts. NULL is standard input. */
 bool backup_reader_open_file(struct backup_reader *reader, struct file *file);
 void backup_reader_fini(struct backup_reader *reader);
-/* Passes the snapshots to the consumer. Their bytes are valid only if the whole reading succeeds. A
- * later reading also fails if a part has changed since the first. */
+/* Streams the backup's snapshots to `consumer`, which may trust them only if this returns true. A
+ * repeated call also fails if a file of the backup has changed since the first call. */
 bool backup_reader_read(struct backup_reader *reader, const struct backup_consumer *consumer);
 
 #endif

@@ -45,7 +45,7 @@ struct snapshot_survey {
     struct database_set pinned, ordinary;
     /* Estimated memory of each slot's keys. It lacks the overhead of elements, so it is low. */
     uint64_t slot_bytes[SLOT_COUNT];
-    struct buffer *libraries; /* owned; the code of the first library of each name */
+    struct buffer *libraries; /* owned; the code of the function libraries, the first per name */
     size_t library_count, library_bytes;
     size_t conflict_count; /* libraries left out because their name was taken */
     char why[320];         /* the error message; empty before an error */

@@ -1,5 +1,5 @@
-/* Starts the proxy, the relay and twemproxy. Behind all three are servers of Eir, so that replies
- * arrive in the same way, and only the forwarding differs. */
+/* Starts the three forwarders that the benchmark compares: Eir's proxy, Eir's relay and twemproxy.
+ * All three forward to Eir servers, so that only the forwarding differs. */
 #include "tools/benchmark/proxy_servers.h"
 
 #include "base/ensure.h"
@@ -176,12 +176,14 @@ bool forwarder_start_twemproxy(struct forwarder *forwarder, const struct compari
     for (size_t i = 0; i < FORWARDER_SHARDS; i++)
         if (add_server(forwarder, comparison, "") == NULL) return false;
     uint16_t port = free_port();
-    /* For twemproxy's statistics, use the port 10,000 higher: free_port has checked it too. */
+    /* twemproxy needs a second port, for statistics. Use its client port plus 10,000, which
+     * free_port has also found to be free. */
     snprintf(stats_port, sizeof(stats_port), "%u", port + 10000);
     snprintf(pool, sizeof(pool), "%s/pool.yml", forwarder->servers[0].directory);
     if (!write_pool(forwarder, pool, port)) return false;
 
-    /* By default twemproxy would write under /var and /run, and listen on all interfaces. */
+    /* Keep twemproxy's files in the benchmark's directory, and its statistics port on loopback. By
+     * default it writes under /var and /run, and listens on all interfaces. */
     const char *words[] = { program,    "-c", "pool.yml", "-o", "pool.log", "-p",
                             "pool.pid", "-a", LOOPBACK,   "-s", stats_port };
     char *argv[COUNT_OF(words) + 1] = { 0 };

@@ -79,7 +79,8 @@ static bool start_replica(struct comparison *comparison, struct server_pair *pai
         !benchmark_link_order(&pair->replica.link, COUNT_OF(follow), follow))
         return fail(pair, "replication could not be set up");
     time_ms deadline_ms = clock_now_ms() + SYNC_MS;
-    /* The offset is 0 or missing until the sync has finished. */
+    /* Wait for the full sync. Until it ends, slave_repl_offset in the replica's INFO is 0 or
+     * missing. */
     while (measured_server_info(&pair->replica, "slave_repl_offset") == 0 ||
            measured_server_info(&pair->replica, "master_sync_in_progress") != 0) {
         if (clock_now_ms() > deadline_ms) return fail(pair, "the replica's full sync timed out");

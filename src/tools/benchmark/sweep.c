@@ -225,7 +225,8 @@ static bool run_round(struct comparison *comparison, const struct sweep_trial *t
     return true;
 }
 
-/* Warms up with ever longer rounds, until one says how many requests cost ROUND_CPU_US. */
+/* Finds how many requests cost a server ROUND_CPU_US of CPU time, by running ever larger batches.
+ * These also warm the servers up. */
 static bool calibrate(struct comparison *comparison, struct sweep_trial *trial)
 {
     for (uint64_t pipelines = PIPELINES_MIN;; pipelines *= 4) {

@@ -1,13 +1,14 @@
-/* The scenario "threads", in three parts.
+/* The benchmark scenario "threads", which measures I/O threads in three parts.
  *
  * "rates" gives every thread of the server a core, and the clients the other cores.
  *
  * "cpu" and "one-client" need only two cores: the main thread has one, and the I/O threads share
- * the other with the clients. So their figures are costs, and they print no rate. The main thread's
- * cost bounds the rate of a larger machine, but leaves out the waking of more threads.
+ * the other with the clients. That sharing distorts throughput, so these parts report only the cost
+ * per request. The main thread's cost gives an upper bound for the throughput on a larger machine,
+ * but omits the cost of waking more threads.
  *
- * Valkey's threads spin, even without a load. So only the server that is measured runs, and the
- * others are suspended. */
+ * Valkey's threads busy-wait, even without a load. So only the server that is measured runs, and
+ * the others are suspended. */
 #include "tools/benchmark/threads.h"
 
 #include "base/memory.h"
@@ -30,9 +31,9 @@
 static const struct threads_part {
     const char *name;
     struct number_list io_threads;
-    /* With threads pinned to CPUs, two values of io-threads are compared in alternating rounds.
-     * Without pinning, one server is measured after the other, since connections take a while to
-     * move between threads as the load changes. */
+    /* Whether the servers' threads are pinned to CPUs. If so, two values of io-threads are compared
+     * in alternating rounds. If not, each server is measured without interruption, because after a
+     * change of load its connections take a while to move between threads. */
     bool is_pinned;
     bool is_always_active;
     bool has_one_client;
@@ -149,8 +150,9 @@ static bool add_servers(struct trial *trial, int64_t io_threads)
     return true;
 }
 
-/* Resumes the suspended server for a warm-up and some rounds. The server may count its suspension
- * as active time; the warm-up keeps that time out of the measured rounds. */
+/* Resumes the suspended server, and runs a warm-up and some measured rounds. The server's INFO may
+ * count the suspension as time that its threads spent working; the warm-up keeps that error out of
+ * the measured rounds. */
 static bool run_turn(struct trial *trial, struct threads_subject *subject,
                      const struct load_work *work, size_t first_round, size_t round_count)
 {

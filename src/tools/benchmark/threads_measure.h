@@ -7,7 +7,7 @@
 /* What the benchmark "threads" measures. The first four figures are microseconds per request. */
 enum threads_figure {
     THREADS_MAIN_CPU,
-    THREADS_MAIN_ACTIVE, /* active time from INFO, without the spinning of Valkey's main thread */
+    THREADS_MAIN_ACTIVE, /* main thread's working time from INFO; excludes Valkey's busy-waiting */
     THREADS_IO_CPU,      /* the CPU time of all I/O threads together */
     THREADS_ALL_CPU,
     THREADS_PER_ITERATION, /* requests per iteration of the main thread's loop */

@@ -33,8 +33,9 @@ static double ratio_of(const struct comparison *comparison, const double *a, con
     return ratio_quantile(a, b, comparison->rounds, 50);
 }
 
-/* Compares Eir with I/O threads to Eir without them, and to the other server with them. That
- * server's threads may spin, so the ratio uses its active time and not its CPU time. */
+/* Compares Eir with I/O threads to two baselines: Eir without I/O threads, and the other server
+ * with I/O threads. The other server's threads may busy-wait, which inflates its CPU time. So the
+ * comparison uses the time in which they did real work. */
 static size_t ratios_of(const struct comparison *comparison, const struct threads_row *row,
                         struct ratio *ratios)
 {

@@ -363,8 +363,9 @@ bool check_aof(struct disk *disk, const struct check_options *options)
     const char *failure = exam.is_torn ? "torn" : "broken";
     bool is_refused = check_support_is_refused(&exam.support);
     bool fails = check_support_fails(&exam.support);
-    /* An AOF with unsupported data is reported as refused even if its last write is torn: the
-     * server would truncate that write, and still refuse the file. */
+    /* The verdict "refused", for data that Eir does not support, takes precedence over "torn", for
+     * an incomplete last write. The server would truncate that write, but still not load the
+     * AOF. */
     bool is_readable = is_good || exam.is_torn || exam.support.has_unknown_type;
     json_text(json, "verdict", is_readable && is_refused ? "refused" : is_good ? "good" : failure);
     check_support_json(&exam.support, json);

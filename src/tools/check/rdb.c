@@ -64,7 +64,8 @@ static enum err read_all(struct rdb_source *source, struct snapshot_reader *read
 
 /* ---- checking ---- */
 
-/* Uses the server's default limits, which decide the encoding of each value. */
+/* Creates the keyspace into which the checked keys are loaded. It has the server's default size
+ * limits for encodings, so values are encoded as in a server. */
 static struct keyspace *keyspace_new(void)
 {
     return keyspace_create(
@@ -133,7 +134,8 @@ struct check_outcome check_rdb_preamble(struct file *file, const char *name,
     return check(&(struct rdb_source){ .file = file }, is_quiet ? NULL : name, &report);
 }
 
-/* The format has no marker for the start of a key, so everything after the damage is dropped. */
+/* Repairs a damaged RDB file by dropping everything from the damage on. Later keys cannot be found,
+ * because the format has no marker for the start of a key. */
 static bool fix(struct disk *disk, const struct check_options *options,
                 const struct check_report *report, const struct check_outcome *outcome)
 {

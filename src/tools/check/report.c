@@ -60,7 +60,8 @@ static void take_record(struct check_report *report, const struct snapshot_recor
     if (is_expired) report->expired++;
     if (record->unsupported_type != NULL)
         check_support_add_key(report->support, record->unsupported_type, report->db, record->key);
-    /* An expired key is no duplicate, because a server drops it when loading. */
+    /* Leave expired keys out of the search for duplicate keys, because a server drops them when
+     * loading. */
     else if (report->duplicates != NULL && !is_expired)
         duplicates_add(report->duplicates, 0, report->db, record->key);
     if (report->stats != NULL) check_stats_record(report->stats, record, is_expired);

@@ -9,7 +9,7 @@
 
 /* The unsupported data found in a file. Start with all zero, and set `is_aof`. */
 struct check_support {
-    bool is_aof;         /* an AOF may name a key many times, so unsupported keys are remembered */
+    bool is_aof; /* the file is an AOF, in which the same unsupported key may occur many times */
     bool is_of_redis;    /* Redis 7.4 or later wrote the file, or a part of it */
     bool has_redis_json; /* the file's JSON commands come from Redis, of any version */
     struct aof_foreign_keys keys;
@@ -26,12 +26,12 @@ void check_support_add_key(struct check_support *support, const char *type, uint
 void check_support_add_command(struct check_support *support, uint32_t db, const struct bytes *argv,
                                uint32_t argc);
 bool check_support_is_refused(const struct check_support *support);
-/* Do unsupported data make the exit status 1? For files of Valkey and older Redis the status says
- * only whether they are valid, as valkey-check-rdb's does. */
+/* Whether eir-check exits with 1 because the file has data that Eir does not support. For files of
+ * Valkey and older Redis it does not: like valkey-check-rdb, it fails only if they are invalid. */
 bool check_support_fails(const struct check_support *support);
 /* Prints what the server would drop or refuse, in lines that begin with "[info] eir-server". */
 void check_support_print(const struct check_support *support);
-/* Adds what the server would drop or refuse to the open JSON object. */
+/* Adds JSON fields for the data in the checked file that eir-server would drop or refuse. */
 void check_support_json(const struct check_support *support, struct json *json);
 
 #endif

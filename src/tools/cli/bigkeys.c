@@ -29,7 +29,8 @@ static const struct {
     { "string", "STRLEN", "bytes" }, { "set", "SCARD", "members" }, { "zset", "ZCARD", "members" },
 };
 
-/* Module types are added as they appear. Types beyond this limit share the last entry. */
+/* The most data types that get their own statistics. Module types are added as the scan finds them;
+ * any beyond this limit are counted together in the last entry. */
 #define KINDS_MAX 64
 
 struct key_survey {

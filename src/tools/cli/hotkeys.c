@@ -63,7 +63,7 @@ static bool take_frequency(void *context, size_t index, const struct resp_value 
         fprintf(stderr, "Error: %s\n", value->text.data);
         return false;
     }
-    /* Skip a key that is gone or was never used. */
+    /* Skip a key that no longer exists, or whose LFU counter is 0. */
     if (value->type != RESP_INTEGER || value->integer <= 0) return true;
     uint64_t counter = (uint64_t)value->integer;
     if (search->count == search->capacity && counter <= search->found[search->count - 1].counter)

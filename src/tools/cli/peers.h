@@ -12,8 +12,8 @@ bool cli_peers_switch(struct cli_link *link);
 /* Is the command safe to send to any node? One with keys is redirected to their owner, but FLUSHALL
  * or SHUTDOWN would hit a node that the user did not choose. */
 bool cli_peers_is_routed(struct cli_link *link, size_t argc, const struct bytes *argv);
-/* Returns the primary if the server is another node in standalone client mode, and otherwise NULL.
- * The result is borrowed until the peers are learned again. */
+/* For a cluster in standalone client mode, returns its primary, unless `link` already leads to it.
+ * Otherwise returns NULL. The result is borrowed until `link->peers` is refreshed. */
 const struct member *cli_peers_find_primary(struct cli_link *link);
 
 #endif

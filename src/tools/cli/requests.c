@@ -135,8 +135,8 @@ bool cli_requests_pass_barrier(struct cli_requests *requests, const struct resp_
     if (requests->barrier == CLI_BARRIER_EXEC) {
         if (cli_queue_is_refused(&requests->queue, reply)) return false;
         end_transaction(requests);
-        /* Forget which databases the user could select: the transaction may have changed the
-         * user. */
+        /* Forget for which databases SELECT is known to succeed: the transaction may have logged in
+         * as a user with other permissions. */
         requests->selected = 0;
     } else {
         if (cli_context_is_refused(reply)) return false;

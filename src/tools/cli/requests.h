@@ -33,7 +33,7 @@ struct cli_requests {
     uint64_t existing;
     int64_t database;  /* the database of the SELECT that is waited for; -1: none */
     bool is_uncounted; /* replies no longer match requests one to one, so none is waited for */
-    bool is_broken;    /* not RESP: the rest passes unchanged, and the server reports the error */
+    bool is_broken;    /* the input is not RESP: the rest is sent as is, for the server to reject */
 };
 
 void cli_requests_init(struct cli_requests *requests);

@@ -39,7 +39,8 @@ static bool read_total(struct cli_walk *walk)
     return is_known;
 }
 
-/* A cluster replica serves its keys only after READONLY. Other servers' replies are ignored. */
+/* Sends READONLY, without which a cluster replica does not serve its keys. The reply is ignored,
+ * because other kinds of server may reject the command. */
 static bool read_from_replicas(struct cli_walk *walk)
 {
     struct bytes readonly = BYTES("READONLY");

@@ -43,7 +43,7 @@ struct cluster_options {
     bool only_primaries;
     bool only_replicas;
     bool with_users;
-    bool is_unrecorded; /* the caller sends CLUSTER BACKUP-DONE, once the backup is in safety */
+    bool is_unrecorded; /* omit CLUSTER BACKUP-DONE; the user sends it after storing the backup */
 };
 
 void cluster_options_init(struct cluster_options *options);

@@ -47,7 +47,8 @@ static bool read_host(struct bytes text, char host[MEMBER_HOST_MAX])
     return bytes_to_text(text, host, MEMBER_HOST_MAX);
 }
 
-/* A node has other addresses too, so a hostname that cannot be used is no error. */
+/* Reads a node's hostname from CLUSTER NODES. An unusable hostname is ignored, because the node has
+ * other addresses too. */
 static void read_hostname(struct bytes text, struct member *member)
 {
     ptrdiff_t comma = bytes_index_of(text, ',');

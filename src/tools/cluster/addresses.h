@@ -6,8 +6,8 @@
 
 struct address_rules {
     enum {
-        /* The arguments have no address to complete: there is none, or only those of new nodes,
-         * which get no default host or port. */
+        /* No argument of the subcommand gets a default host or port: it takes no address, or only
+         * those of new nodes. */
         ADDRESSES_NONE,
         ADDRESSES_ONLY_ONE, /* as "host:port" or "host port" */
         ADDRESSES_FIRST,    /* the first argument is an address, and other arguments follow */

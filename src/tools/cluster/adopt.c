@@ -77,8 +77,8 @@ static bool migrate_to_owner(struct mover *mover, struct remote_node *from,
 {
     console_print(mover->view->console, CONSOLE_PLAIN, "Moving slot %zu from %s to %s", slot,
                   from->address, owner->address);
-    /* Before moving keys, tell their node who owns the slot now: it may not know yet, and rejects
-     * commands for a slot without an owner. */
+    /* First tell the node that holds the keys who owns the slot now. It may still see the slot as
+     * unowned, and would then reject the commands that move the keys. */
     bool is_good = server_set_slot(from, slot, "NODE", owner->self.id) &&
                    server_set_slot(from, slot, "IMPORTING", owner->self.id) &&
                    mover_move_keys(mover, from, owner, slot);

@@ -1,8 +1,9 @@
 /* An atomic slot migration from the operator's side: start the job at the source, and poll it.
  *
- * Whether a failed job counts as a refusal is decided by who owns the slots afterwards, and not by
- * its message. Messages differ between servers, and a target that lacks memory or a permission may
- * just close the connection. */
+ * After a failure, the caller must know whether the migration was merely refused, with nothing
+ * changed. That is decided by who owns the slots afterwards, and not by the job's error message.
+ * Messages differ between servers, and a target that lacks memory or a permission may just close
+ * the connection. */
 #include "tools/cluster/atomic_move.h"
 
 #include "base/ensure.h"
@@ -90,7 +91,8 @@ static const struct resp_value *find_new_job(const struct resp_value *jobs,
     return NULL;
 }
 
-/* Returns the list of jobs once none runs between source and target. Prints an error on failure. */
+/* Polls CLUSTER GETSLOTMIGRATIONS until no migration runs between the two nodes in `ends`, and
+ * returns the last reply. Prints an error on failure. */
 static struct resp_value *await_jobs(struct remote_node *server, const struct move_ends *ends,
                                      time_ms deadline)
 {

@@ -138,8 +138,8 @@ enum cut_result backup_cut_take(struct remote_node **primaries, size_t count,
     uint64_t started_ns = clock_ticks();
     for (size_t i = 0; i < count; i++) send_step(primaries[i], "BACKUP-HOLD");
     for (size_t i = 0; i < count; i++) holds[i] = read_reply(primaries[i]);
-    /* Writes are resumed even if a primary has refused the cut, or the other primaries would hold
-     * them back until their timeout. */
+    /* Resume writes on each primary that has paused them for the backup, even if another primary
+     * refused to pause. Otherwise writes would stay paused until a timeout. */
     for (size_t i = 0; i < count; i++) {
         judge_reply(&attempt, primaries[i], holds[i]);
         if (holds[i] != NULL && holds[i]->type != RESP_ERROR)

@@ -105,7 +105,8 @@ static enum err remove_file(struct disk *disk, const char *directory, const char
     return err == ERR_NOT_FOUND ? ERR_NONE : err;
 }
 
-/* The manifest is removed last, so that the tool's next run can finish an interrupted removal. */
+/* Removes a backup's files. The manifest, which lists them, goes last, so that the tool's next run
+ * can finish an interrupted removal. */
 static enum err remove_files(struct disk *disk, const char *directory,
                              const struct backup_manifest *manifest)
 {
@@ -145,9 +146,10 @@ static bool remove_backup(const struct backup_writer *writer, const char *name,
     return !err;
 }
 
-/* The new backup must have over half the keys of every older backup. A comparison with the last one
- * alone would pass on the second run after a loss, and the good backups would then be removed one
- * by one. */
+/* Old backups are removed only if the new one has more than half as many keys as each of them;
+ * fewer suggests that the cluster has lost data. Comparing with the previous backup alone is not
+ * enough: the second backup after a loss would pass, and the good backups would be removed one by
+ * one. */
 static bool has_kept_keys(const struct backup_writer *writer, const struct older_backup *all,
                           size_t count, uint64_t key_count)
 {

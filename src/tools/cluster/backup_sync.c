@@ -9,7 +9,8 @@
 #include "tools/common/info_reply.h"
 #include <stdio.h>
 
-/* While a primary prepares its snapshot, it sends a newline every second, except during a fork. */
+/* How long a primary may send nothing while its snapshot is awaited. It sends a newline every
+ * second while it prepares the snapshot, but is silent during a fork. */
 #define SNAPSHOT_IDLE_MS 10000
 #define RUN_ID_MAX       48
 
@@ -201,7 +202,8 @@ bool backup_sync_read(struct remote_node **primaries, size_t count,
 
 /* ---- afterwards ---- */
 
-/* A shard is recognized by its slots and not by its primary's id, since a failover moves no key. */
+/* Whether some primary still owns and imports the same slots as when this part of the backup was
+ * taken. The primary's id is not compared, because a failover moves no keys. */
 static bool is_shard_unchanged(const struct backup_part *part, const struct view *view)
 {
     for (size_t i = 0; i < view->count; i++) {

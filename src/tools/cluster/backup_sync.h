@@ -1,5 +1,5 @@
-/* A backup without a cut: one primary after another is read as a replica reads it. This works with
- * every version of Valkey and Eir. */
+/* A backup without a common point in time: the tool fetches a snapshot from one primary after
+ * another, as a replica does in a full sync. This works with every version of Valkey and Eir. */
 #ifndef EIR_TOOLS_CLUSTER_BACKUP_SYNC_H
 #define EIR_TOOLS_CLUSTER_BACKUP_SYNC_H
 

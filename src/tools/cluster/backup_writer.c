@@ -1,9 +1,10 @@
-/* Writes the parts of a backup (backup_writer.h).
+/* Writes the files of a backup (backup_writer.h).
  *
- * A directory may hold an earlier backup under the same names. So the new one is first completed
- * in a sub-directory, manifest included. A dated backup then takes one rename. Otherwise its files
- * are linked into place one by one, and the sub-directory stays whole until all are there. If the
- * tool is killed meanwhile, the next run finishes that before it does anything else. */
+ * The destination may hold an earlier backup with the same file names. So the new backup, manifest
+ * included, is first completed in a sub-directory. If it is to have its own dated directory, one
+ * rename publishes it. Otherwise its files are linked into the destination one by one, and the
+ * sub-directory stays complete until all are there. If the tool is killed meanwhile, its next run
+ * finishes the linking first. */
 #include "tools/cluster/backup_writer.h"
 
 #include "base/ensure.h"
@@ -72,7 +73,8 @@ static void remove_staged(void *context, const char *name)
 static enum err clear_staging(struct backup_writer *writer)
 {
     if (!directory_is_real(writer->staging)) return ERR_NONE;
-    /* The manifest is removed first, because it says that the other files are there. */
+    /* Remove the backup's manifest first. If the removal is interrupted, no manifest is then left
+     * that lists missing files. */
     char *manifest = backup_path(writer->staging, BACKUP_MANIFEST_NAME);
     enum err err = disk_remove(writer->disk, manifest);
     memory_free(manifest);

@@ -25,7 +25,8 @@ struct backup_writer {
     struct buffer archive;
 };
 
-/* `root` is a directory, which is created and locked, or "-". Close the writer in any case. */
+/* Starts a backup in the directory `root`, which is created and locked, or on standard output if
+ * `root` is "-". Call backup_writer_close even after a failure. */
 bool backup_writer_open(struct backup_writer *writer, struct console *console, const char *root,
                         bool is_dated);
 /* Closes the writer, and discards any backup files that it has not committed. */

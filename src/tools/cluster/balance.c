@@ -45,7 +45,8 @@ static void settle_rounding(int64_t *balances, size_t count)
     }
 }
 
-/* Drains the primaries of weight 0, even if all others already have their rounded shares. */
+/* Gives the remaining slots of primaries with weight 0 to the other primaries, even if those
+ * already have their share of slots after rounding. */
 static void settle_draining(const struct slot_share *shares, int64_t *balances, size_t count)
 {
     int64_t left = 0;

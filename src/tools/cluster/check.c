@@ -124,7 +124,8 @@ static bool holds(const struct view *view, const struct slot_bitmap *orphans, si
            slot_set_has(&orphans[index], slot);
 }
 
-/* Like valkey-cli, this also counts a node as an owner if it only holds keys of the slot. */
+/* Reports a slot that has several owners. As in valkey-cli, a node that merely holds keys of the
+ * slot counts as an owner too. */
 static void check_slot(struct view *view, const struct slot_bitmap *orphans, size_t slot,
                        struct findings *findings)
 {
@@ -215,14 +216,17 @@ bool check_pinned(struct view *view)
 
 /* ---- whether it serves ---- */
 
-/* A join or a planned failover makes a node refuse requests briefly, so the check waits. */
+/* How long the check waits for a node to stop refusing requests. A brief refusal is normal while a
+ * node joins, or during a planned failover. */
 #define REFUSAL_WATCH_MS 2000
 #define REFUSAL_PAUSE_US 100000
 
-/* What one node says about whether the cluster serves. */
+/* One node's answer to whether the cluster is serving requests. */
 struct opinion {
     struct remote_node *server;
-    struct resp_value *health; /* owned: the reply to CLUSTER HEALTH; NULL: unknown or denied */
+    /* Owned; the node's reply to CLUSTER HEALTH. NULL if the node lacks that command or denies
+     * it. */
+    struct resp_value *health;
     bool refuses;
 };
 
@@ -337,7 +341,8 @@ bool check_service(struct view *view, struct json *json)
         check_warn_if_excluded(view->console, view->servers[0]);
     struct slot_bitmap covered;
     view_covered(view, &covered);
-    /* If slots have no owner the check fails anyway, so it does not wait for refusals to end. */
+    /* Nodes may refuse requests only briefly, so give them time to recover. Skip that wait if some
+     * slots have no owner, because the check then fails anyway. */
     time_ms until_ms = clock_now_ms() + (covered.count == SLOT_COUNT ? REFUSAL_WATCH_MS : 0);
     struct opinion worst = find_worst_opinion(view);
     while (worst.refuses && clock_now_ms() < until_ms) {

@@ -49,9 +49,9 @@ void console_note_failure(struct console *console, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Prints a JSON document that a subcommand has built, in place of the standard result document. */
 void console_print_json(struct console *console, const struct json *json);
-/* In JSON mode, prints the result as a document, unless a document has been printed already. It has
- * `ok`, the members of `result`, and after a failure `error`, which has what was printed as
- * CONSOLE_BAD or noted as a failure. */
+/* In JSON mode, prints the subcommand's result, unless a JSON document was printed already. The
+ * result has the field `ok` and the fields of `console->result`. After a failure, the field `error`
+ * has the messages that were printed as CONSOLE_BAD or noted as failures. */
 void console_print_result(struct console *console, bool is_good);
 
 /* Prints the question and reads one line, trimmed. Returns false at the end of input. */

@@ -1,5 +1,5 @@
-/* Checking that each shard has the in-sync copies that cluster-sync-copies requires. Only a primary
- * knows which of them answer, so each is asked for its CLUSTER INFO. */
+/* Checks that each shard has as many in-sync nodes as cluster-sync-copies requires. Only a shard's
+ * primary knows which of those nodes answer, so every primary is asked for its CLUSTER INFO. */
 #include "tools/cluster/copies.h"
 
 #include "tools/common/info_reply.h"
@@ -12,7 +12,8 @@ static struct copies ask_copies(struct remote_node *server)
 {
     struct bytes argv[] = { BYTES("CLUSTER"), BYTES("INFO") };
     struct resp_value *info = server_try(server, COUNT_OF(argv), argv);
-    /* Valkey and earlier releases of Eir do not report in-sync copies. */
+    /* Valkey and earlier releases of Eir lack these CLUSTER INFO fields, so both counts default to
+     * 0. */
     struct copies copies = { .present = info_reply_integer(info, "eir_in_sync_copies", 0),
                              .required = info_reply_integer(info, "eir_sync_copies", 0) };
     resp_value_destroy(info);

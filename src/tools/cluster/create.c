@@ -148,7 +148,8 @@ static bool introduce(struct view *view)
     return true;
 }
 
-/* The nodes were empty before, so resetting them loses nothing. */
+/* Resets all connected nodes after the cluster could not be created. That loses nothing, because
+ * the nodes were empty before. */
 static void undo(struct view *view)
 {
     for (size_t i = 0; i < view->count; ++i)

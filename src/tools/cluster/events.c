@@ -222,7 +222,8 @@ static struct event_entry *merge(struct history *history, size_t *count)
 
 /* ---- showing ------------------------------------------------------------------------------- */
 
-/* Returns a time field, or 0 if it is no time of this era: printing that could overflow. */
+/* Returns a time field of a reply, or 0 if the value is not positive or is so large that printing
+ * it could overflow. */
 static time_ms time_of(const struct resp_value *map, const char *field)
 {
     int64_t value = field_integer(map, field);
@@ -372,8 +373,8 @@ static bool read_filters(const struct cluster_options *options, struct history *
         return false;
     }
     history->since_ms = since.wall_ms;
-    /* The zone's offset is looked up twice: summer time may begin or end between the first guess
-     * and the moment that is meant. */
+    /* Convert the local time to UTC. The time zone's offset depends on the UTC time, because of
+     * daylight saving, so estimate that time first and then look up the offset again. */
     for (int i = 0; since.is_local && i < 2; ++i)
         history->since_ms = since.wall_ms - clock_zone_offset_ms(history->since_ms);
     return true;

@@ -67,8 +67,9 @@ static void read_migration(struct view *view, const int64_t *keys, struct open_m
     }
 }
 
-/* The owner is migrating and another node is importing, so the migration is completed. If the owner
- * lacks MIGRATE and no key has moved, the slot stays with it. */
+/* Completes the migration of a slot that is MIGRATING on its owner and IMPORTING on another node.
+ * If the owner does not support MIGRATE and no key has moved yet, the owner keeps the slot
+ * instead. */
 static struct remote_node *finish_migration(struct mover *mover,
                                             const struct open_migration *migration,
                                             const int64_t *keys)
@@ -286,7 +287,8 @@ int subcommand_fix(struct cluster_run *run)
     check_agreement(view, &findings);
     if (!check_open_slots(view, &findings))
         is_good = fix_each(&mover, &findings.open, fix_open_slot);
-    /* The slots of a node that refuses the login have a live owner, and must not get another. */
+    /* Do not assign uncovered slots if some slots belong to a node that refused this tool's login.
+     * That node is running, so its slots must not get a second owner. */
     if (!check_coverage(view, &findings) &&
         (view->unchecked.count > 0 || !fix_coverage(&mover, &findings.uncovered)))
         is_good = false;

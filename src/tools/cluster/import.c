@@ -76,8 +76,9 @@ static void find_owners(struct import *import)
                 import->owners[slot] = view->servers[i];
 }
 
-/* MIGRATE may send its key without waiting for the reply to SELECT, so a primary that lacks the
- * database would store the key in database 0. */
+/* Selects the database on the source, after checking that every primary has it. MIGRATE may send
+ * its key without waiting for the reply to SELECT, so a primary that lacks the database would store
+ * the key in database 0. */
 static bool select_database(struct import *import)
 {
     struct view *view = &import->run->view;
@@ -106,8 +107,9 @@ static struct node_address address_for_source(const struct import *import,
     const struct view *view = &import->run->view;
     bool is_local = import->is_source_here;
     struct node_address used = { owner->link.host, owner->link.port };
-    /* The address that the user gave for the entry node is not preferred as MIGRATE's target,
-     * because it may be that of a load balancer or a tunnel. */
+    /* MIGRATE's target is normally the address at which this tool reaches the slot's owner. The
+     * node named on the command line is an exception, because that address may belong to a load
+     * balancer or a tunnel. */
     if (owner != view->servers[0] && (is_local || !route_is_loopback(used.host))) return used;
     (void)server_ask_inner_address(owner);
     struct node_addresses addresses = member_addresses(&owner->self);
@@ -227,9 +229,10 @@ static bool count_unsupported(struct import *import, const struct resp_value *ke
     return !err;
 }
 
-/* Refuses unsupported types before the first key moves: such a key would stop the import halfway,
- * and every repetition too. A node without skip-unsupported-keys may be a Valkey with modules, and
- * decides for itself. */
+/* Refuses the import before any key moves if the source has types that the cluster does not accept.
+ * Such a key would stop the import halfway, and every retry too. The check is skipped if a primary
+ * does not know the option skip-unsupported-keys, since it may be a Valkey with modules for those
+ * types. */
 static bool types_are_accepted(struct import *import)
 {
     struct view *view = &import->run->view;

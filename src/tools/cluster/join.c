@@ -89,8 +89,8 @@ static void print_stuck(const struct view *view, size_t count, time_ms timeout_m
 bool join_wait(struct view *view, size_t count, time_ms timeout_ms, bool is_quiet)
 {
     time_ms start = clock_now_ms();
-    /* A large cluster takes long to join, so the timeout applies to lack of progress. Only a new
-     * minimum of the remaining work counts as progress. */
+    /* A large cluster takes long to join, so the timeout restarts at each progress. Progress means
+     * that fewer steps are left than ever before. */
     time_ms progressed = 0;
     size_t least_left = SIZE_MAX;
     time_ms dots = 0;

@@ -19,8 +19,9 @@
 #define DOWN_PAUSE_US     50000
 #define DUMP_MAX_MS       60000 /* the timeout of DUMP; a value may be gigabytes */
 
-/* Keys per MIGRATE. With small values, round trips dominate a reshard; with large ones, clients
- * wait for each batch. So the batch grows only while it is fast. Ten is valkey-cli's default. */
+/* The limits for the number of keys per MIGRATE. Small batches waste time on round trips, but
+ * clients must wait while a batch of large values moves. So the batch size grows only while MIGRATE
+ * stays fast. Ten is valkey-cli's default. */
 #define BATCH_KEYS_MIN 10
 #define BATCH_KEYS_MAX 160
 #define BATCH_FAST_NS  2000000
@@ -69,7 +70,8 @@ static struct resp_value *dump(struct remote_node *server, struct bytes key, boo
     return server_try_long(server, 2, argv, DUMP_MAX_MS);
 }
 
-/* A timeout can leave a key on both nodes. That is no conflict if the values are equal. */
+/* Whether a key has the same value on both nodes. A MIGRATE that timed out can leave a key on both,
+ * which is no conflict if the values are equal. */
 static bool is_same_key(struct remote_node *from, struct remote_node *to, struct bytes key)
 {
     struct resp_value *here = dump(from, key, false);
@@ -244,7 +246,8 @@ static bool move_keys_of(struct mover *mover, struct remote_node *from, struct r
 bool mover_move_keys(struct mover *mover, struct remote_node *from, struct remote_node *to,
                      size_t slot)
 {
-    /* A slot has keys in every database, but GETKEYSINSLOT lists only the selected one. */
+    /* Move the slot's keys database by database: any database may have some, and GETKEYSINSLOT
+     * lists only those of the selected one. */
     int64_t databases = server_database_count(from);
     bool is_good = true;
     for (int64_t i = 0; i < databases && is_good; ++i) {
@@ -295,8 +298,9 @@ static bool moves_only_atomically(struct remote_node *from, struct remote_node *
 
 static bool open_slot(struct remote_node *from, struct remote_node *to, size_t slot)
 {
-    /* Do not repeat CLUSTER SETSLOT for a slot that is already open: nodes with proxy-port refuse
-     * to open a slot, even one that was open before they got the port. */
+    /* Do not repeat CLUSTER SETSLOT if the slot is already MIGRATING and IMPORTING. Nodes with
+     * proxy-port refuse to set these states, even on a slot that has had them since before
+     * proxy-port was enabled. */
     if (server_has_open_slot(from, slot) && server_has_open_slot(to, slot) &&
         moves_only_atomically(from, to))
         return true;

@@ -1,7 +1,8 @@
-/* Connecting to a member that another node has listed. Every subcommand does that here.
+/* How all --cluster subcommands connect to a node that another node has listed.
  *
- * A member with several addresses is first tried at each, briefly and silently. If none works, the
- * most probable one gets the full time limit and the error message, like an only address. */
+ * If the node has several addresses, each is tried with a short timeout and no error message. If
+ * none works, the most likely one is tried again with the full timeout, and that failure is
+ * reported. */
 #include "tools/cluster/reach.h"
 
 #include "os/connect.h"

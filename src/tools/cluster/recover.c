@@ -84,9 +84,9 @@ static void forget(struct recover *recover, const struct recover_survey *survey,
             STEP(recover, &survey->nodes[i], "CLUSTER", "FORGET", absent->member.id);
 }
 
-/* Sends CLUSTER RECOVER to `node` if the cluster has no quorum. The absent nodes may then know
- * later config epochs, and only this command picks an epoch above those. Returns false if the
- * command is not needed, or the node's release does not have it. */
+/* Sends CLUSTER RECOVER to `node` if the cluster has no quorum. Without a quorum, the unreachable
+ * nodes may know higher config epochs than the reachable ones, and only this command picks an epoch
+ * above those. Returns false if the command is not needed, or the node's release lacks it. */
 static bool outbid(struct recover *recover, const struct recover_node *node,
                    const struct recover_node *primary)
 {
@@ -98,8 +98,9 @@ static bool outbid(struct recover *recover, const struct recover_node *node,
     return true;
 }
 
-/* Sends CLUSTER RECOVER, where needed, to every primary with slots, to raise its config epoch. Even
- * a primary that has kept running may have been replaced in a failover among the absent nodes. */
+/* Sends CLUSTER RECOVER, where needed, to every primary with slots, so that its config epoch beats
+ * those of the unreachable nodes. Even a primary that never stopped needs this: those nodes may
+ * have replaced it in a failover that it has not heard of. */
 static void outbid_at_all_primaries(struct recover *recover, const struct recover_survey *survey)
 {
     for (size_t i = 0; i < survey->count; i++) {
@@ -128,9 +129,9 @@ static void promote(struct recover *recover, const struct recover_survey *survey
     const struct recover_plan *plan = &survey->plan;
     const struct recover_node *best = shard->best;
     if (shard->primary->answers && !shard->primary->is_waiting) {
-        /* Votes for an absent replica can keep this primary from getting its lease, until that
-         * replica is forgotten. But wait a while after other recovery commands, which may be enough
-         * to bring the lease back. */
+        /* This primary runs, but voters that have voted for one of its absent replicas may deny it
+         * a lease. Making the cluster forget those replicas ends that. First give earlier recovery
+         * commands SETTLE_MS to work, since they may restore the lease by themselves. */
         if (clock_now_ms() - recover->steps_ms >= SETTLE_MS)
             forget_absent_replicas(recover, survey, shard->primary);
         return;
@@ -162,8 +163,8 @@ static void add_slots(struct recover *recover, const struct recover_node *node,
     }
 }
 
-/* Assigns slots that have no owner. Fails if a primary has keys in them, which only --cluster fix
- * would keep. */
+/* Gives unassigned slots an owner. Fails if some primary still has keys in those slots, because
+ * they could be lost here; only --cluster fix preserves such keys. */
 static bool assign(struct recover *recover, const struct recover_survey *survey,
                    const struct slot_bitmap *slots)
 {
@@ -172,7 +173,8 @@ static bool assign(struct recover *recover, const struct recover_survey *survey,
         const struct recover_node *node = &survey->nodes[i];
         if (node->answers && !node->member.is_replica &&
             !server_find_keys(node->server, slots, &found))
-            /* A failed search for keys is no error: the recovery's next round repeats it. */
+            /* The node could not be asked whether it has keys in the unassigned slots. That is no
+             * error: the tool asks again after its next survey of the nodes. */
             return true;
     }
     if (found.count > 0 || survey->plan.taker == NULL) {
@@ -199,16 +201,17 @@ static bool knows_slots_of(const struct recover_node *node, const struct recover
     return knows;
 }
 
-/* Removes a lost shard. In classic mode its nodes stay known, because forgotten nodes would return
- * as a second cluster. In consensus mode they are forgotten, since they would find no quorum, and
- * CLUSTER RECOVER only records the loss. */
+/* Removes a shard whose data are lost. In classic mode the cluster does not forget its nodes: if
+ * they came back, they would run as a second cluster. In consensus mode they could not, for lack of
+ * a quorum. So there they are forgotten, and CLUSTER RECOVER only records the data loss. */
 static void remove_shard(struct recover *recover, const struct recover_survey *survey,
                          const struct recover_node *primary)
 {
     const struct recover_node *taker = survey->plan.taker;
     if (!taker->position.is_offset_only) {
-        /* Assign the lost primary's slots directly if the node that takes them has never heard that
-         * primary's claim, as when it joined after the loss. */
+        /* The node that takes over the lost primary's slots may not know which slots those are, as
+         * when it joined after that primary was lost. In that case, assign the slots to it
+         * explicitly. */
         bool is_unknown = !survey->plan.is_in_consensus && !knows_slots_of(taker, primary);
         if (is_unknown) add_slots(recover, taker, &primary->member.slots);
         STEP(recover, taker, "CLUSTER", "RECOVER", (is_unknown ? taker : primary)->member.id);
@@ -370,7 +373,8 @@ static const char *decide_and_act(struct recover *recover)
         return "simulated";
     }
     if (lacks_names) return NULL;
-    /* With --json nobody has been shown the plan, so there is nothing to confirm. */
+    /* With --json the recovery plan has not been shown, so the user cannot be asked to confirm it,
+     * and --cluster-yes is required. */
     if ((recover->console->is_json && !recover->console->says_yes) ||
         !console_confirm(recover->console, "Recover the cluster?", false)) {
         buffer_append_text(error, "Nothing was changed. To go on, type yes or use --cluster-yes.");

@@ -104,8 +104,9 @@ static void check_views(struct recover_plan *plan, const struct node_span *clust
     }
 }
 
-/* In classic mode, a node that has voted for a replica renews no lease of its primary until that
- * replica has been heard again or forgotten. */
+/* Whether the primary may lack its lease because of an absent replica. In classic mode, a node that
+ * has voted for a replica stops renewing the lease of that replica's primary, until the replica is
+ * heard again or removed by CLUSTER FORGET. */
 static bool may_await_candidate(const struct node_span *cluster, const struct recover_node *primary)
 {
     NODES_EACH(cluster, node)
@@ -142,7 +143,8 @@ static void find_shards(struct recover_plan *plan, const struct node_span *clust
             add_shard(plan, cluster, node);
     }
     plan->serves &= is_any_ok && plan->shard_count == 0;
-    /* With cluster-require-full-coverage no, slots may be unassigned on purpose. */
+    /* Do not repair unassigned slots if a node reports the cluster as ok. With
+     * cluster-require-full-coverage no, they may be unassigned on purpose. */
     if (is_any_ok) plan->unassigned = (struct slot_bitmap){ 0 };
 }
 

@@ -38,7 +38,7 @@ struct recover_node {
     bool is_forked;
     bool lacks_lease; /* the node has no lease, in classic mode */
     bool is_waiting;  /* the node's shard waits for data */
-    time_ms wait_ms;  /* the time until the node's shard serves by itself; or TIME_NEVER */
+    time_ms wait_ms;  /* time until the node's shard recovers without an operator; or TIME_NEVER */
     struct data_position position;
     int64_t key_count;
 };

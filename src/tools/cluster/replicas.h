@@ -5,9 +5,9 @@
 #include "tools/cluster/view.h"
 #include "tools/common/json.h"
 
-/* Reports each replica that does not have its primary's data, and adds two lists of them to the
- * open JSON object. False if one cannot sync although its primary answers; a sync that waits or
- * runs is only a warning. Prints nothing when all is well. */
+/* Reports each replica that lacks its primary's data, also as refused_replicas and
+ * unsynced_replicas in `json`. Returns false if a replica cannot sync although its primary answers.
+ * A pending or running sync is only a warning. Prints nothing when all is well. */
 bool check_replicas(struct view *view, struct json *json);
 
 #endif

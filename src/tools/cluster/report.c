@@ -114,7 +114,8 @@ int subcommand_check(struct cluster_run *run)
     struct findings findings;
     json_open(&json, NULL, '{');
     bool is_good = report(view, &json);
-    /* The survival report must not come last: scripts read the verdict from the last line. */
+    /* Report early which node failures the cluster would survive. That must not be the last line of
+     * output, because scripts read the check's result from there. */
     report_survival(view, &json);
     shape_report(view->servers[0], &json);
     if (!check_copies(view, &json)) is_good = false;

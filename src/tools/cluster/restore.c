@@ -147,10 +147,11 @@ static bool has_databases(struct cluster_restore *restore)
     return true;
 }
 
-/* Plans the restore of pinned databases. If only the backup or only the cluster pins a database,
- * each primary picks its keys out of the whole backup. All primaries must pin the same databases,
- * or a key might be picked by none. A backup from a pipe cannot be inspected beforehand, so it is
- * assumed to differ if the cluster pins any database. */
+/* Plans the restore of pinned databases, which keep all their keys in one slot. If only the backup
+ * or only the cluster pins a database, its keys change slots, so each primary picks its keys out of
+ * the whole backup. All primaries must pin the same databases, or a key might be picked by none. A
+ * backup from a pipe cannot be inspected beforehand, so its keys are assumed to change slots if the
+ * cluster pins any database. */
 static bool plan_pinned(struct cluster_restore *restore)
 {
     struct restore_targets *targets = &restore->targets;
@@ -178,7 +179,9 @@ static bool needs_flushall(const struct restore_target *target)
            (target->state.has_keys && !restore_mark_is_closed(&target->state.mark));
 }
 
-/* Permissions are tested with malformed requests, which get a harmless error if permitted. */
+/* Whether the ACL user may run the commands that the restore needs, on every primary. Each command
+ * is sent with invalid arguments, so it does nothing, and the kind of error shows whether it is
+ * permitted. */
 static bool has_rights(struct cluster_restore *restore)
 {
     bool has_libraries =
@@ -263,7 +266,8 @@ static bool flush_all(struct cluster_restore *restore)
     return true;
 }
 
-/* Every primary gets every library: the slots of any shard may have come to it. */
+/* Loads all function libraries of the backup on every primary, because a primary may now own slots
+ * from any shard of the backup. */
 static bool load_libraries(struct cluster_restore *restore)
 {
     const struct snapshot_survey *survey = restore->source.survey;
@@ -314,8 +318,8 @@ static bool open_all(struct cluster_restore *restore, struct restore_mark mark)
     mark.stage = RESTORE_OPEN;
     TARGETS_EACH(targets, target)
     {
-        /* If the first primary refuses to open to clients, the others stay closed, so that the
-         * restore may still be able to start over. */
+        /* A restore can start over only while no primary has reopened to clients. So if the first
+         * primary refuses to reopen, leave the others closed too. */
         if (!is_open && target == targets->items + 1) break;
         is_open &= target_step(targets, target, "OPEN", mark.run);
     }
@@ -396,9 +400,9 @@ static bool reload_targets(struct cluster_restore *restore)
     return restore_targets_load(&restore->targets, run);
 }
 
-/* Whether another restore has taken over, as shown by an unknown restore mark. A mark left by an
- * earlier restore does not count: a replica still has that mark if it was promoted before the
- * current restore's mark reached it. */
+/* Whether another restore has taken over the cluster. Each restore marks the nodes with its run id,
+ * so an unknown id shows that. Ids that nodes had before this restore do not count: a replica keeps
+ * such an id if it was promoted before this restore's mark reached it. */
 static bool is_displaced(const struct restore_targets *before, const struct restore_targets *now)
 {
     TARGETS_EACH(now, target)

@@ -1,8 +1,8 @@
-/* A restore and maxmemory.
+/* Checks whether a backup fits within the maxmemory of the nodes that it is restored into.
  *
- * What a key takes depends on the encoding limits and the allocator of the node that gets it, and
- * no size in a file tells that. So each node builds its keys once in a dry run, and decides itself
- * (node/restore/footprint.h). */
+ * The memory that a key needs depends on the node's encoding limits and allocator, so file sizes
+ * cannot predict it. Instead each node builds its keys once in a dry run, and decides whether they
+ * fit (node/restore/footprint.h). */
 #include "tools/cluster/restore_room.h"
 
 #include "base/number.h"

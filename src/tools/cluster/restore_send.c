@@ -32,8 +32,8 @@ static bool has_share(const struct sending *sending, size_t part_index,
     return any != 0;
 }
 
-/* Starts sending a snapshot to a primary, if that needs keys from it. `moving` has the slots that
- * any shard was importing when the backup was taken. */
+/* Starts sending one snapshot of the backup to a primary, unless that primary needs no keys from
+ * it. `moving` has the slots that any shard was importing when the backup was taken. */
 static bool begin_part(struct sending *sending, size_t part_index, struct restore_target *target,
                        const uint8_t moving[SLOT_COUNT / 8])
 {

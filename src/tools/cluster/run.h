@@ -8,8 +8,8 @@
 struct cluster_run {
     const struct cluster_options *options;
     struct view view;
-    /* The host in the first address argument; the subcommand backup reads its own list of
-     * addresses. */
+    /* The host of the first node address on the command line. The subcommand `backup` does not use
+     * it, and parses its own list of addresses. */
     char host[MEMBER_HOST_MAX];
     uint16_t port;
 };

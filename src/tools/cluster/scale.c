@@ -10,8 +10,10 @@
 #include "os/terminal.h"
 #include <stdio.h>
 
-#define POLL_US 200000 /* the pause between polls; each CLUSTER PLAN asks all members */
-/* A node that is cut off shows an old plan. So while there is no progress, others are asked. */
+/* The pause between polls of CLUSTER PLAN, which is costly because it queries all members. */
+#define POLL_US 200000
+/* After this long without progress, the tool asks another node for CLUSTER PLAN. The present node
+ * may be cut off from the cluster, and show an outdated plan. */
 #define STAY_MS 2000
 
 struct scale_watch {
@@ -120,7 +122,8 @@ static enum progress look(struct scale_watch *watch)
     return progress;
 }
 
-/* A move may take any time, so the timeout runs only while nothing changes. */
+/* Waits until the cluster has finished scaling. Moving slots may take arbitrarily long, so the
+ * timeout restarts whenever the cluster makes progress. */
 static bool await_goal(struct scale_watch *watch)
 {
     time_ms progress_ms = clock_now_ms(), switch_ms = progress_ms;

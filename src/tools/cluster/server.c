@@ -273,8 +273,8 @@ bool server_has_proxy_port(struct remote_node *server)
     return has_it;
 }
 
-/* Counts the selected database's keys. DBSIZE of a pinned database would be redirected to the owner
- * of its slot. */
+/* Counts this node's keys in the selected database. For a database that is pinned to one slot, it
+ * uses CLUSTER COUNTKEYSINSLOT, because DBSIZE would be redirected to that slot's owner. */
 static int64_t database_size(struct remote_node *server, int64_t database)
 {
     if (database_set_contains(server_pinned(server), (uint64_t)database)) {
@@ -309,7 +309,8 @@ int64_t field_integer(const struct resp_value *map, const char *field)
     return value != NULL && value->type == RESP_INTEGER ? value->integer : 0;
 }
 
-/* A node's id is checked only once on a connection, because CLUSTER RESET HARD may change it. */
+/* Checks that the connected node has the expected id. Once the id has matched, any id is accepted
+ * on that connection, because CLUSTER RESET HARD gives the same node a new id. */
 static bool identify(struct remote_node *server, const char *id)
 {
     bool is_expected = server->self.id[0] == '\0' || strcmp(server->self.id, id) == 0;
@@ -488,7 +489,8 @@ static size_t write_select_next(struct buffer *requests, int64_t database, int64
     return 1;
 }
 
-/* Counts the keys of the slot's pinned database, if its number is beyond cluster-databases. */
+/* Counts the keys of the database that is pinned to this slot. Returns 0 if there is none, or if
+ * its number is within the range of cluster-databases. */
 static int64_t count_pinned_above(struct remote_node *server, size_t slot)
 {
     uint32_t database = pinned_database_of((uint32_t)slot);

@@ -16,7 +16,7 @@ struct remote_node {
     bool has_no_password; /* the node has replied to AUTH that it has no password */
     bool is_quiet;        /* error replies are not printed */
     bool is_identified;   /* the node has told its id on this connection */
-    bool is_other_node;   /* the node has answered with another id than that in `self` */
+    bool is_other_node;   /* the node at this address has a different id than `self` records */
     /* Whether CLUSTER ADDRESSES was sent to the node, and whether the node refused it. */
     bool has_asked_inner, hides_inner;
     bool is_witness, has_told_witness;
@@ -73,7 +73,7 @@ struct resp_value *server_try_long(struct remote_node *server, size_t argc,
 void server_extend_timeout(struct remote_node *server, time_ms work_ms);
 void server_print_error(struct remote_node *server, const struct resp_value *error);
 
-/* A field of a map in a reply; "" or 0 if it is missing or of another type. */
+/* These return a field of a map reply, or "" or 0 if the field is missing or has another type. */
 const char *field_text(const struct resp_value *map, const char *field);
 int64_t field_integer(const struct resp_value *map, const char *field);
 

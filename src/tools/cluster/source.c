@@ -1,4 +1,5 @@
-/* Reading a backup: the survey of its snapshots, the search for duplicate keys, the messages. */
+/* Reads and checks a backup: scans its snapshots, looks for duplicate keys, and prints warnings and
+ * errors. */
 #include "tools/cluster/source.h"
 
 #include "base/ensure.h"
@@ -117,9 +118,9 @@ static bool read_parts(struct source_reading reading)
     return report(source, backup_reader_read(&source->reader, &consumer));
 }
 
-/* Values are decoded as a test only if the backup has no manifest, which would show that a server
- * wrote them. Other files may come from any program, so a right checksum does not say that a server
- * would load them. */
+/* Decodes the backup's values, to test that a server could load them. A backup with a manifest is
+ * skipped, because a server wrote its files. Files without a manifest may come from any program, so
+ * a correct checksum does not prove that they load. */
 static bool decode_values(struct backup_source *source)
 {
     if (source->index == SOURCE_MANIFEST || source->is_pipe) return true;
@@ -155,8 +156,8 @@ static void see_key(void *context, size_t index, const struct snapshot_sighting 
     struct bytes key = sighting->record->key;
     time_ms expiry_ms = sighting->record->expiry_ms;
     slot_set_add(&part->slots, sighting->record->slot);
-    /* Expired keys and those of unsupported types are no duplicates, since no node would keep
-     * them. */
+    /* Leave expired keys and keys of unsupported types out of the search for duplicate keys, since
+     * the restore drops them anyway. */
     if (sighting->record->unsupported_type != NULL ||
         (expiry_ms != EXPIRY_NONE && expiry_ms <= search->source->survey->wall_ms))
         return;
@@ -251,7 +252,8 @@ static bool check_files(struct source_reading reading)
     source->survey->observe = NULL;
     source->survey->observer = NULL;
     is_good = is_good && has_no_duplicates(&search);
-    /* With the slots of each file known, a restore sends it only to the primaries that need it. */
+    /* Record which slots each RDB file has keys in, so that a restore sends the file only to the
+     * owners of those slots. */
     for (size_t i = 0; is_good && source->index == SOURCE_FILES && i < manifest->part_count; i++)
         manifest->parts[i].slots = search.parts[i].slots;
     duplicates_destroy(search.duplicates);

@@ -66,8 +66,9 @@ static bool refuse(struct restore_targets *targets, const struct remote_node *se
 
 /* ---- finding the targets ---- */
 
-/* Release 0.3 answers LOADBACKUP VERSION with a syntax error. Any other error shows again at the
- * first step of the restore. */
+/* Finds out whether the node supports the restore steps added after release 0.3, which answers
+ * LOADBACKUP VERSION with a syntax error. Other errors are ignored here, because the first step of
+ * the restore will get them again. */
 static bool ask_version(struct restore_target *target)
 {
     struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("VERSION") };
@@ -292,8 +293,8 @@ static bool await_node(struct restore_targets *targets, struct remote_node *serv
 {
     bool is_replica = server->self.is_replica;
     for (struct target_state state;; terminal_pause(POLL_US)) {
-        /* An unreachable replica is no failure here: its primary knows whether that replica may
-         * still take over. */
+        /* An unreachable replica does not fail the restore here. That decision is left to its
+         * primary, which knows whether the replica could still be promoted. */
         if (!target_read_state(server, &state)) return is_replica;
         if (is_replica && !state.can_restore) return true;
         bool has_mark = restore_mark_equal(&state.mark, mark);

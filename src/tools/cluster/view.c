@@ -66,7 +66,8 @@ static void add_absent(struct view *view, struct member *member)
     member->open_count = 0;
 }
 
-/* A node marked FAIL gets a short timeout, because a whole zone of them may be unreachable. */
+/* Connects to a member and adds it to the tool's view of the cluster. A node marked FAIL gets a
+ * short timeout, because the waits would add up when a whole zone is unreachable. */
 static bool add_member(struct view *view, const struct member *member)
 {
     struct cli_options options = view->options;

@@ -37,7 +37,7 @@ enum view_need {
      * hear. */
     NEEDS_NOT_FAILED,
 };
-/* Prints an error and returns true if the subcommand should have reached this absent node. */
+/* If the subcommand needs this unreachable node, prints an error and returns true. */
 bool view_reports_missed(const struct view *view, const struct member *absent, enum view_need need);
 /* Prints an error for each unreachable node that the subcommand needs. Returns true if there is
  * such a node. */

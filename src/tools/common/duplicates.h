@@ -16,8 +16,8 @@ struct duplicates_found {
     uint64_t fingerprint[2]; /* identifies one of the duplicate keys */
 };
 
-/* `table_size` is how many fingerprints are compared at once: a power of two, or 0 for the usual
- * number. */
+/* Creates a detector of duplicate keys. `table_size` is how many key fingerprints it compares at
+ * once: a power of two, or 0 for the default. */
 struct duplicates *duplicates_create(size_t table_size);
 void duplicates_destroy(struct duplicates *duplicates); /* does nothing if given NULL */
 void duplicates_add(struct duplicates *duplicates, size_t part_index, uint64_t db,

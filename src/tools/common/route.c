@@ -1,10 +1,10 @@
 /* Choosing among the addresses of a cluster node.
  *
- * Nodes in a container may announce other addresses to clients than they use among themselves, and
- * each kind works on one side only. On the other side it may lead to another cluster. The caller
- * finds that out by the node's id, but a node tells its id only after the login. So the password
- * must be kept from such addresses beforehand, and the only evidence is the address that the user
- * has given. */
+ * A node in a container may have one address for outside clients and another inside the container's
+ * network. Used from the wrong side, an address may lead to a different cluster. The node's id
+ * would show the mistake, but only after the login has given the password away. So wrong addresses
+ * must be ruled out before connecting. The only hint of which side the tool is on is the address
+ * that the user has given. */
 #include "tools/common/route.h"
 
 #include <ctype.h>

@@ -43,8 +43,8 @@ static bool cut(struct bytes *rest, char byte, struct bytes *before)
     return true;
 }
 
-/* Reads up to the last '@', because generated passwords often contain unescaped ones. Returns the
- * rest. */
+/* Reads a URI's user and password, and returns the text after them. They end at the last '@',
+ * because generated passwords often contain an unescaped '@'. */
 static struct bytes read_credentials(struct uri *uri, struct bytes text)
 {
     size_t end = text.size;

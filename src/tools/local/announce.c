@@ -139,7 +139,8 @@ static bool check_all_present(struct local *local)
     return true;
 }
 
-/* A host that the certificate does not name is no error: many tests do not verify the name. */
+/* Warns that the cluster's TLS certificate may not name the announced `host`. This is not an error,
+ * because many tests do not verify the host name. */
 static void warn_of_certificate(const struct local_state *state, const char *host)
 {
     bool is_same = state->mapping.host != NULL && strcmp(state->mapping.host, host) == 0;

@@ -102,7 +102,8 @@ static void add_defaults(const struct local_state *state, const struct local_nod
     if (state->http_port != 0) words_add(argv, "--http-bind", LOCAL_HOST, (char *)NULL);
 }
 
-/* Of two values of an option, the server takes the later one. */
+/* Builds a node's command line. The order matters: if an option occurs twice, the server uses the
+ * later value. */
 struct word_list arguments_list(const struct local *local, const struct local_state *state,
                                 const struct local_node *node, const struct node_place *place)
 {

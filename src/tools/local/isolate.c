@@ -39,8 +39,9 @@ static bool follows_isolated(struct local *local, const struct local_node *node)
            local->state.nodes[index].is_isolated;
 }
 
-/* The replicas of an isolated primary are told last. If it lost them first, it would tell the
- * voters that it has no successor, and the failover would take the node timeout. */
+/* Tells each node which nodes it must not reach. The replicas of an isolated primary are told last.
+ * If the primary lost them while it still reached the voters, it would report that no replica can
+ * take over, and the failover would then take the whole node timeout. */
 bool isolation_tell_all(struct local *local)
 {
     struct number_list last = { 0 };
@@ -62,9 +63,10 @@ bool local_isolate(struct local *local)
 {
     struct node_range range;
     if (!nodes_find(local, local->options.argument, &range) || !ask_prepare(local)) return false;
-    /* A node must not be restarted with an option that its server refuses. So the servers first get
-     * their current debug-unreachable-ports, as a test. The new value is saved before any link is
-     * cut, so that `status` shows the work of a run that was interrupted. */
+    /* First test that each server accepts debug-unreachable-ports, by setting it to its current
+     * value: a saved option that a server refuses would break its restart. Then save the new value
+     * before cutting any link, so that `status` shows the isolation even if the tool is
+     * interrupted. */
     for (size_t i = 0; i < local->state.node_count; i++)
         if (!tell(local, &local->state.nodes[i])) return false;
     for (struct local_node *node = range.first; node != range.end; node++) node->is_isolated = true;

@@ -82,13 +82,14 @@ static bool can_check(const char *server)
 
 bool nodes_check_options(struct local *local, const struct local_state *plan)
 {
-    /* The options are checked with TLS only if the stopped cluster has left certificates, because
-     * new ones are made later. */
+    /* Checking the server options with TLS on needs certificates, and new ones are made only after
+     * this check. So turn TLS on only if the stopped cluster has left its certificates. */
     struct local_state checked = *plan;
     checked.has_tls = plan->has_tls && local->state.has_tls;
     if (plan->options.count == 0 || !can_check(plan->server)) return true;
-    /* The options are checked in an empty directory beside those of the nodes, so that relative
-     * paths resolve as for a new node, and find no files of the stopped cluster. */
+    /* Run --check-config in an empty directory beside the nodes' directories. Relative paths in the
+     * options then resolve as for a new node, and the check sees no files left by a stopped
+     * cluster. */
     char *directory = store_path(local, "check");
     const char *place = directory_create_private(directory) ? local->directory : directory;
     struct local_node first = { .port = (uint16_t)plan->port };

@@ -6,7 +6,8 @@
 #include "os/socket.h"
 #include "os/terminal.h"
 
-/* The kernel closes the listeners of an io_uring some time after its process has ended. */
+/* How long to wait for a port to become free. With io_uring, the kernel closes a process's
+ * listening sockets only some time after the process has ended. */
 #define PORT_TIMEOUT_MS 2000
 
 /* `--port 0` allocates ports in blocks, so that `add` finds free ports after those of the existing
@@ -85,14 +86,15 @@ bool ports_choose(struct local *local, struct local_state *plan, size_t count)
         unsigned block = (start + i) % BLOCK_COUNT;
         int64_t port = SEARCH_START + block / BLOCKS_IN_A_ROW * ROW_SIZE +
                        block % BLOCKS_IN_A_ROW * BLOCK_SIZE;
-        /* The search for free ports ignores those that the user has named: they stay the same
-         * whichever range is chosen. */
+        /* Test only the ports that derive from the candidate range. Ports that the user has set
+         * explicitly are left out, because choosing another range would not change them. */
         struct local_state tried = { .port = port,
                                      .plain_port = port + LOCAL_PLAIN_OFFSET,
                                      .has_proxy = plan->has_proxy,
                                      .is_standalone = plan->is_standalone };
-        /* The first pass of the search skips ports that were in use a moment ago, because a test
-         * that has just killed all its nodes wants their ports back. */
+        /* The search for free ports makes two passes. The first skips ports that were in use a
+         * moment ago: they may belong to a test that has just killed all its nodes, and will
+         * restart them there. */
         if (reserve(local, port, block_count) &&
             find_taken(&tried, 0, block_count * BLOCK_SIZE, i < BLOCK_COUNT) == 0) {
             plan->port = port;

@@ -1,8 +1,9 @@
-/* `reset`: a whole and empty cluster for the next test, at the same addresses.
+/* The subcommand `reset`: provides a healthy, empty cluster for the next test, at the same
+ * addresses.
  *
- * Emptying the nodes is quick, and keeps the clients' connections. But a failed test may leave
- * anything behind: a script that runs for ever, a pause, another password, a shard that waits for
- * an operator. Whatever it is, new nodes are rid of it. */
+ * It first tries to empty the running nodes, which is quick and keeps the clients' connections. But
+ * a failed test may leave anything behind: an endless script, a pause, another password, a shard
+ * that waits for an operator. If emptying fails, the nodes are replaced by new ones. */
 #include "tools/local/settled.h"
 
 #include "base/memory.h"
@@ -67,7 +68,8 @@ static bool empty_all(struct local *local, const struct local_step *step)
      * are ignored, since only Eir has the command. */
     resp_value_destroy(ask_node(local, &local->state.nodes[0], "CLUSTER ACKNOWLEDGE-LOSS"));
     local->denial[0] = '\0';
-    /* The replicas are empty only once the cluster has settled again. */
+    /* Wait until the replicas have caught up with the emptied primaries, before emptying the nodes'
+     * files. */
     if (!wait_until_settled(local, step)) return false;
     for (size_t i = 0; i < local->state.node_count; i++)
         if (!empty_files(local, &local->state.nodes[i])) return false;

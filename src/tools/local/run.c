@@ -1,4 +1,4 @@
-/* The table of verbs, with what each needs before it runs. */
+/* The table of the subcommands of `--cluster local`, with the preconditions of each. */
 #include "tools/local/run.h"
 
 #include "base/memory.h"

@@ -87,7 +87,8 @@ static bool is_outside(const struct cluster_survey *survey, int index)
            !has_slots(view->self);
 }
 
-/* Do the others know that the node has left? After CLUSTER RESET HARD they list its former id. */
+/* Whether no other node lists this node as a member any more. An unknown id in a list counts as
+ * this node's, because CLUSTER RESET HARD changes a node's id. */
 static bool was_removed(const struct cluster_survey *survey, int index)
 {
     bool has_cluster = false;
@@ -248,8 +249,8 @@ static bool is_given_up(struct cluster_survey *survey, const struct local_node *
                 survey, OBSTACLE_OTHER,
                 "no replica has taken over from node %d, which needs one, and most voters",
                 node->index);
-        /* A node that joined later need not mark the absent node as failed: it knows no address of
-         * that node, and sends no client there. */
+        /* Require the FAIL flag only at nodes that know the absent node's address. A node that
+         * joined later does not know it, and so redirects no client there. */
         if (seen != NULL && seen->is_reachable && !seen->is_failed)
             return note_obstacle(survey, OBSTACLE_OTHER,
                                  "node %zu has not marked node %d as failed", i, node->index);

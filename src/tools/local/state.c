@@ -1,8 +1,8 @@
-/* cluster.json, to and from text.
+/* Parses and prints cluster.json, which describes a local cluster.
  *
- * The format is that of tools/cluster in releases 0.1 and 0.2, with more fields, so each of the two
- * tools can manage a cluster of the other. Paths are written for that tool only: this one derives
- * them from the cluster's directory, so no file can direct it to remove something else. */
+ * The format extends that of tools/cluster in releases 0.1 and 0.2, so the old tool and eir-cli can
+ * manage each other's clusters. Paths are written only for the old tool. eir-cli derives them from
+ * the cluster's directory, so that an edited file cannot make it remove anything else. */
 #include "tools/local/state.h"
 
 #include "base/memory.h"

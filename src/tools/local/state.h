@@ -34,7 +34,7 @@ struct local_state {
      * known. */
     int64_t boot_id;
     char *server;     /* owned; the server program that the nodes run */
-    char *first_node; /* owned: the directory of node 0 when the file was written; may be NULL */
+    char *first_node; /* owned: node 0's directory as recorded in cluster.json; may be NULL */
     enum local_form form;
     struct word_list options; /* the nodes' configuration options, each as NAME=VALUE */
     struct mapping mapping;

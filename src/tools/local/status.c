@@ -251,8 +251,9 @@ static size_t count_slots(const char *slots)
     return count;
 }
 
-/* Only slots of primaries that answer count: the others notice a failure some time later. A dead
- * node whose replica has taken over leaves the cluster healthy. */
+/* Checks that all slots are served. A slot counts only if its primary answers this tool, because
+ * the other nodes take some time to notice a primary's failure. A dead node whose replica has taken
+ * over does not fail the check. */
 static bool check_health(struct local *local, const struct status_row *rows)
 {
     if (local->state.is_forming) return local_fail(local, "the cluster has not formed yet");

@@ -10,7 +10,8 @@
 
 #define VERSION_TIMEOUT_MS 10000
 
-/* Installed, the server is beside this program; in a build directory it is one level up. */
+/* Finds the server program. By default it is in this tool's directory, as in an installation, or
+ * one level up, as in a build directory. */
 static char *find_server(const char *given)
 {
     if (given != NULL && (strchr(given, '/') != NULL || directory_has_entry(given)))
@@ -208,7 +209,8 @@ bool local_up(struct local *local)
     return local_supervise(local);
 }
 
-/* Finds a running node, preferably one that serves: a node that `del-node` has removed runs too. */
+/* Finds a running member of the local cluster. A node with cluster_state:ok is preferred, because
+ * one that `del-node` has removed from the cluster still runs. */
 static const struct local_node *find_member(struct local *local, size_t count)
 {
     const struct local_node *any = NULL;

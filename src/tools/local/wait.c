@@ -10,9 +10,10 @@
 /* How long to wait until a primary reports a replica that could take over from it. That takes only
  * a few messages. If an option forbids the replica to take over, a longer wait would not help. */
 #define SUCCESSOR_MS 3000
-/* While other nodes are down, `start` waits this long for a node to get in sync; the time restarts
- * while data are being copied. It covers a failover of a silent primary: 2 s, or with a server
- * other than Eir the node timeout of 5 s and an election. */
+/* While other nodes are down, the subcommand `start` waits this long for a node to get in sync. The
+ * timeout restarts while data are being copied. It is long enough for the failover of a silent
+ * primary, which takes 2 s with Eir, and the node timeout of 5 s plus an election with other
+ * servers. */
 #define WITHOUT_OTHERS_MS 8000
 
 static bool is_being_made(const struct local_state *state)
@@ -32,7 +33,8 @@ static bool may_be_replaced(const struct local *local)
 bool wait_for_formation(struct local *local)
 {
     time_ms start_ms = clock_now_ms();
-    /* Taking the lock waits for a running `up`, which holds it until the cluster has formed. */
+    /* A running `--cluster local up` holds the directory's lock until the cluster has formed, so
+     * taking the lock waits for that. */
     while (store_lock(local) && store_load(local)) {
         time_ms waited_ms = clock_now_ms() - start_ms;
         bool is_awaited =

@@ -132,7 +132,8 @@ void json_document_edit(struct json_document **document, struct json_edits *edit
     buffer_fini(&buffer);
 }
 
-/* A snapshot may point to a large document, so compaction moves only the blocks inside it. */
+/* Moves a JSON document's memory for defragmentation. A large document keeps its own address,
+ * because a running snapshot may point to it; only the blocks inside it move. */
 size_t json_document_vacate(struct json_document **document, size_t offset)
 {
     struct json_document *old = *document;

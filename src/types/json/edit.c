@@ -1,6 +1,7 @@
-/* Applying edits to text and to nodes. Nothing here can fail: plan.c has checked them.
+/* Applies planned edits to a JSON document's text and tree nodes. Nothing here can fail: plan.c has
+ * checked the edits.
  *
- * The offsets of all edits are those of the text before the first of them. */
+ * Each edit's offset refers to the text as it was before any edit. */
 #include "base/ensure.h"
 #include "types/json/internal.h"
 
@@ -109,8 +110,8 @@ static void edit_text_run(struct edit_pass *pass, uint32_t id, uint32_t start)
     bool keeps_children = only_replaces(pass->edits, start + size);
     json_text_edit(bytes_of(run->text, size), start, pass->edits, &pass->text);
     struct bytes text = buffer_bytes(&pass->text);
-    /* Usually an edit changes neither the number of children nor their names, so the new text need
-     * not be scanned. */
+    /* Usually an edit changes neither the number of a JSON container's children nor their names. In
+     * that case, store the new text without scanning it for children again. */
     if (keeps_children && text.size <= (run->count == 1 ? BLOCK_SIZE_MAX : 2 * RUN_SIZE))
         json_block_fill(json_node_resize_run(node, id, text.size), text);
     else

@@ -53,7 +53,8 @@ static void walk_bisect(struct walk *walk, uint32_t offset)
     walk_init(walk, walk->container, low);
 }
 
-/* Goes forward to the child whose name or value has this offset. */
+/* Advances through a JSON object or array to the child whose name or value contains this text
+ * offset. */
 static void walk_to(struct walk *walk, uint32_t offset)
 {
     for (size_t steps = 0; end_of(&walk->child) <= offset; steps++) {

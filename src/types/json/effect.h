@@ -16,7 +16,7 @@ struct json_write {
 
 struct json_effect_sink {
     bool is_for_module; /* the generated commands must also work in the module valkey-json */
-    size_t key_size;    /* the length of the key, which adds to the size of each write */
+    size_t key_size;    /* length of the document's key, counted in each generated command's size */
     void (*take)(void *context, const struct json_write *write);
     void *context;
 };

@@ -49,7 +49,8 @@ struct json_index *json_index_copy(const struct json_index *index)
 
 size_t json_index_memory(const struct json_index *index)
 {
-    /* The size of the slot array is a power of two, which the allocator does not round up. */
+    /* Nothing is added for the allocator's rounding: the size of the hash table's array is a power
+     * of two, which is allocated exactly. */
     return sizeof(*index) + slots_size(index);
 }
 

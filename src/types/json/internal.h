@@ -41,7 +41,7 @@ struct json_run {
     uint16_t count; /* the number of JSON values in this piece of a container's text */
     /* The remaining fields place this piece of JSON text in a tree. Only tree.c writes them. */
     uint8_t height;
-    struct json_sums sums; /* the bytes and JSON values in this run and its left subtree */
+    struct json_sums sums; /* byte and value counts of this piece of text plus its left subtree */
     uint32_t below[2];     /* the ids of the left and right subtrees of this piece of JSON text */
     uint32_t parent;       /* the parent in the tree; in an unused entry, the next free id */
     uint32_t beside[2];    /* the ids of the previous and the next run in the text */
@@ -146,7 +146,7 @@ void json_index_remove(struct json_index *index, const struct json_run *run, uin
 void json_index_renumber(struct json_index *index, const uint32_t *new_ids);
 void json_index_shrink(struct json_index *index);
 
-/* An iterator over the runs that may hold a member's name; there is nearly always one, or none. */
+/* Iterates over the chunks (runs) of a JSON object that may hold a given name: usually 0 or 1. */
 struct json_probe {
     uint32_t hash;
     uint32_t slot;

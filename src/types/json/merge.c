@@ -5,7 +5,8 @@
  * this much, plus four times the size of those values; a costlier merge is refused. */
 #define PATCH_BYTES_ALLOWED (32 * MIB)
 
-/* A merge patch, and a copy without its null members. Edits take all their texts from the copy. */
+/* The patch of a JSON.MERGE, and a copy of it without the null members, which stand for deletions.
+ * All text that is inserted into the document comes from the copy. */
 struct patch {
     struct json_value whole;
     /* The merge patch without its null members. Its offset points into the edit plan's `texts`
@@ -40,7 +41,8 @@ static void strip(const struct json_value *patch, struct buffer *into)
 struct json_span json_patch_strip(struct json_plan *plan, struct json_span patch)
 {
     size_t start = plan->texts.size;
-    /* The patch is read from this same buffer, so the buffer must not move meanwhile. */
+    /* Reserve space for the result first. The JSON patch is read from the buffer that the result is
+     * appended to, so that buffer must not be reallocated midway. */
     (void)buffer_reserve(&plan->texts, patch.size);
     struct json_value whole = json_value_of(json_plan_text(plan, patch));
     strip(&whole, &plan->texts);

@@ -193,8 +193,9 @@ static struct text_range range_take(struct text_range *range, size_t size)
     return part;
 }
 
-/* Returns the run in which a range of a container's text begins. The range's start counts from
- * after the opening bracket on entry, and from that run on return. */
+/* A large JSON container stores its text in pieces, called runs. Returns the run in which `range`
+ * begins. Converts `range->start` from an offset after the container's opening bracket to an offset
+ * in that run. */
 static uint32_t range_seek(struct text_range *range, const struct json_node *node)
 {
     struct json_place place = json_tree_find_offset(&node->tree, range->start);

@@ -18,7 +18,7 @@
 #define PADDING SPAN_MAX
 /* An object with more members than this is checked for duplicate names by sorting them. */
 #define MEMBERS_FEW 64
-/* A number with so few digits and an exponent below 100 cannot overflow a double. */
+/* A JSON number with fewer digits than this and an exponent below 100 cannot overflow a double. */
 #define DIGITS_SMALL 200
 
 /* The parser is inlined: a value takes a few dozen instructions, and a call would add as many. */
@@ -30,7 +30,7 @@ struct parsed_member {
      * decides the member's position. */
     const char *place;
     uint32_t name_size;
-    uint32_t size; /* the size of name and value; set only while duplicates are removed */
+    uint32_t size; /* bytes in the JSON member's name and value; set only to remove duplicates */
 };
 
 struct json_parser {
@@ -331,7 +331,8 @@ static enum json_fault parse(struct bytes input, unsigned depth_max, struct buff
     memcpy(text, input.data, input.size);
     memset(text + input.size, 0, PADDING);
 
-    /* The parser is not zeroed, because its inline array `few` is large. */
+    /* Set the parser's fields one by one. Zeroing the whole struct would waste time on its large
+     * inline array `few`. */
     struct json_parser parser;
     parser.stop = parser.write = parser.kept = text;
     parser.depth_max = depth_max;

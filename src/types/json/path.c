@@ -287,7 +287,8 @@ static bool are_equal(const struct compiler *compiler, struct json_range a, stru
     return a.count == b.count;
 }
 
-/* Marks a path with syntax that release 0.4 lacks, and that valkey-json is not known to have. */
+/* Records that the JSON path being compiled uses syntax that other servers may not understand: Eir
+ * 0.4 does not support it, and valkey-json is not known to. */
 static void note_extension(struct compiler *compiler)
 {
     compiler->path->is_new = compiler->path->is_unclear = true;
@@ -418,8 +419,8 @@ static void join_steps(struct compiler *compiler, struct json_step *step, bool h
 {
     struct json_path *path = compiler->path;
     const struct json_step *last = (void *)(path->steps.data + path->steps.size - sizeof(*step));
-    /* An index after a filter makes the path's meaning in valkey-json unclear: there it might
-     * select among the filter's matches. */
+    /* Mark a path with an index right after a filter, such as [?(...)][0], as ambiguous:
+     * valkey-json might take the index to select one of the filter's matches. */
     if (last->kind == STEP_FILTER && step->kind == STEP_CHILDREN && !has_dot)
         path->is_unclear |= selector_at(compiler, step->selectors.first)->name.count == 0;
     if (step->kind != STEP_FILTER || last->kind != STEP_WILDCARD) return;

@@ -76,12 +76,12 @@ struct json_test {
 
 struct json_path {
     bool is_legacy;
-    bool is_root; /* the path is `$` or `.`; no other can create or delete a key */
+    bool is_root; /* the path is `$` or `.`; only these paths can create or delete the key */
     /* The path is the root, or a few steps of one name or index each, such as $.a[0]. Every server
      * interprets such a path in the same way. */
     bool is_plain;
     bool is_new;     /* Eir 0.4 rejects this JSON path, or interprets it differently */
-    bool is_unclear; /* what a write at this path does in valkey-json is unknown */
+    bool is_unclear; /* valkey-json may execute a write at this JSON path differently from Eir */
     unsigned descent_count;
     struct buffer steps;
     struct buffer selectors;

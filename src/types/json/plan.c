@@ -56,7 +56,8 @@ struct json_span json_plan_keep(struct json_plan *plan, struct bytes scalar)
 struct json_span json_plan_member(struct json_plan *plan, struct bytes name, struct json_span value)
 {
     size_t start = plan->texts.size;
-    /* The value is copied from this same buffer, so the buffer must not move meanwhile. */
+    /* Reserve all the space first: `value` is copied from `plan->texts` into that same buffer, so a
+     * reallocation during the copy would invalidate the source. */
     (void)buffer_reserve(&plan->texts, name.size + 1 + value.size);
     buffer_append(&plan->texts, name);
     buffer_append_byte(&plan->texts, ':');
@@ -120,7 +121,8 @@ struct json_edits json_plan_edits(const struct json_plan *plan)
                                 plan->key };
 }
 
-/* Orders edits by offset. Insertions at the same offset keep the order of their texts. */
+/* Orders JSON edits by their offset in the document. Insertions at the same offset stay in the
+ * order in which their texts were added to the plan. */
 static int by_offset(const void *left, const void *right)
 {
     const struct json_edit *a = left, *b = right;

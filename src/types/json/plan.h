@@ -63,7 +63,7 @@ void json_plan_remove(struct json_plan *plan, const struct json_value *first,
 /* Returns a merge patch (RFC 7396) without its null members, as it is stored where there is no
  * value to merge it with. */
 struct json_span json_patch_strip(struct json_plan *plan, struct json_span patch);
-/* Merges a patch into each of these distinct values, the innermost first. It sorts them. */
+/* Plans to merge `patch` into each of the distinct `targets`, innermost first. Sorts `targets`. */
 enum json_fault json_plan_merge(struct json_plan *plan, struct json_value *targets, size_t count,
                                 struct json_span patch);
 

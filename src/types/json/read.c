@@ -58,8 +58,8 @@ bool json_stored_string_has_zero(const struct json_value *string)
     return may_have && json_text_has_zero(json_value_text(string));
 }
 
-/* A run of a large document is rarely in the CPU's cache. Without prefetching, a scan would wait
- * for each cache line in turn. */
+/* Prefetches a run, one piece of a large JSON document's text. It is rarely in the CPU's cache, so
+ * a scan would otherwise wait for each cache line in turn. */
 static inline __attribute__((always_inline)) void prefetch_run(const struct json_run *run)
 {
     for (size_t at = 0; at < MIN(run->text_size, RUN_SIZE); at += CACHE_LINE)

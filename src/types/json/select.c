@@ -28,7 +28,8 @@ int64_t json_work_allowed(size_t size)
     return WORK_BASE + WORK_PER_BYTE * (int64_t)size;
 }
 
-/* What it costs at most to read a scalar, or to count or find the children of a container. */
+/* Returns the units of work that a JSON path query is charged for one value: an upper bound for
+ * reading a scalar, or for counting or finding a container's children. */
 static int64_t work_for(const struct json_value *value)
 {
     size_t size = json_is_container(value) ? MIN(value->size, BLOCK_SIZE_MAX) : value->size;
@@ -225,7 +226,8 @@ static bool follow(struct path_search *search, struct json_range selectors,
 
 /* ---- Filters ---- */
 
-/* The constants that a filter compares with are the same for all values, so they are read once. */
+/* Reads the constant operands of a JSON path's filters once, instead of again for each value that
+ * is tested. */
 static void find_constants(struct path_search *search, const struct json_value *root)
 {
     size_t count = search->path->tests.size / sizeof(struct json_test);

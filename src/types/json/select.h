@@ -25,8 +25,8 @@ struct json_values {
 enum json_purpose {
     JSON_TO_READ,
     JSON_TO_WRITE, /* the JSON path is evaluated for a write, so no value is matched twice */
-    /* For a write that may add a member: no value is matched twice, and the objects that lack the
-     * member are collected in `parents`. */
+    /* The path is evaluated for a write that may add a member to JSON objects. No value is matched
+     * twice, and the objects that lack the member are collected in `parents`. */
     JSON_TO_ADD,
 };
 
@@ -40,8 +40,8 @@ struct json_selection {
     struct json_values parents;
     /* The name of the missing member in which the path ends; borrowed from the path. */
     struct bytes name;
-    /* After a union such as `[a,b]`, a step of the path has met a value of the wrong type or
-     * length. */
+    /* A step of the JSON path that follows a union such as `[a,b]` did not fit one of the selected
+     * values, because of that value's type or length. */
     bool has_misfit_in_union;
     int64_t work; /* the units of work spent on evaluating the most recent JSON path */
     /* An upper bound on the extra work that Eir 0.4 would need to evaluate the path. It serves to

@@ -200,7 +200,8 @@ static void subtract_run(struct json_tree *tree, uint32_t id)
     json_tree_adjust(tree, id, sums_subtract((struct json_sums){ 0 }, sums_of(&tree->runs[id])));
 }
 
-/* Takes a run that has at most one subtree out of the tree. */
+/* Unlinks a tree node (a run of JSON text) that has at most one child. The child takes its
+ * place. */
 static void detach(struct json_run *runs, uint32_t id)
 {
     const struct json_run *run = &runs[id];

@@ -14,9 +14,9 @@ static inline uint64_t word_load(const char *at)
     return word;
 }
 
-/* string_span: how many of the next SPAN_MAX bytes stand for themselves in a string, before a
- * quote, a backslash or a control byte. With its bit 1 flipped, the quote lies right above the
- * control bytes, so one comparison finds them all. */
+/* string_span counts the bytes before the first quote, backslash or control byte, up to SPAN_MAX.
+ * XOR with 2 turns a quote into 0x20 and keeps control bytes below that, so one comparison finds
+ * both. */
 #ifdef __SSE2__
 #include <emmintrin.h>
 

@@ -80,8 +80,8 @@ class Libraries(proxies.ProxyCase):
                               if (driver.name, error) != ("glide", "TimeoutError: timed out")], [])
 
     def crash(self):
-        """Kills a primary, and checks that only writes and messages from around that moment are
-        missing."""
+        """Kills a primary, and checks that clients lose no writes or Pub/Sub messages except those
+        sent around the time of the crash."""
         primary = self.cluster.primary_of(SLOT)
         replicated = [driver.keys() for driver in self.drivers]
         with primary.client() as client:

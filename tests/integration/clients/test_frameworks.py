@@ -15,7 +15,8 @@ from clients.frameworks import Driver, RoundRobin, wait_for
 from eirtest import wait_until
 
 LIBRARIES = ("celery", "redis-py", "sidekiq", "bullmq", "ioredis", "node-redis")
-# Celery's worker waits for BRPOP without any timeout, so only the end of its connection wakes it.
+# The library that keeps waiting for a frozen primary. Celery's worker waits for the reply to BRPOP
+# without a timeout, so only a closed connection wakes it.
 WAITS_FOR_FROZEN_PRIMARY = "celery"
 
 
@@ -106,7 +107,8 @@ class Frameworks(one_shard.TestCase):
         released = {}
 
         def has_run_all(driver):
-            # Repeat the order to release the held jobs, because it may fail.
+            # Tell the framework every two seconds to run the jobs that it has held back, because a
+            # single request may fail.
             if time.monotonic() > released.get(driver, 0) + 2:
                 released[driver] = time.monotonic()
                 driver.release()

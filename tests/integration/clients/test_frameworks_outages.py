@@ -68,8 +68,8 @@ class Outages(proxies.ProxyCase):
         try:
             frameworks.wait_for(self.drivers, lambda driver: not driver.waiting_live_jobs()
                                 & jobs[driver], "the earlier jobs have run", 5)
-        # Later jobs have run, so the missing ones are lost. Do not raise OutOfTime, for which
-        # tools/test would retry the case.
+        # Jobs that were queued later have run, so the jobs still missing are lost, not slow. Turn
+        # the timeout into a failed assertion, because tools/test would retry a case that timed out.
         except OutOfTime as error:
             raise AssertionError("jobs are lost: %s" % error) from None
         frameworks.check_jobs_run_once(jobs)

@@ -56,7 +56,7 @@ class Libraries(sentinels.TestCase):
         self.expect_no_failure()
         self.restart_slowly(first)
 
-        # The first node is the primary. Requests may fail until it is replaced.
+        # Make the first node the primary, and kill it. Requests may fail until it is replaced.
         voters.promote(self.shard, first)
         first.call("SAVE")
         eirtest.wait_replicated(first, 2)

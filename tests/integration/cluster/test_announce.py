@@ -42,7 +42,8 @@ class Announce(eirtest.TestCase):
         node.start()
         expect("127.0.0.1:3@" + usual.split("@")[1])
 
-        # Started alone, `other` can know the announced address only from its nodes.conf.
+        # Check that a peer's announced address is saved in nodes.conf: restart the node `other`
+        # while all the rest are down, so that it cannot learn the address over the bus.
         other.stop()
         for each in cluster.running():
             each.kill()

@@ -113,8 +113,8 @@ class SoleVoter(voters.VotersCase):
         self.assertEqual(voters.info(primary)["eir_lease_left_ms"], "-1")
         primary.call("SET", voters.KEY, "alone")
 
-        # The replicas cannot know what the primary wrote while it was alone, so they wait for it,
-        # although they are two of three nodes.
+        # Kill the primary and restart both replicas. Although they are a majority of the three
+        # nodes, neither may take over: they lack what the primary wrote while they were down.
         primary.kill()
         for node in first, second:
             node.start()

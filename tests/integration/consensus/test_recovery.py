@@ -160,8 +160,9 @@ class Volumes(NamesCase):
         self.assertEqual(voters.read_everywhere(cluster), {None})
 
     def expect_missed(self, **options):
-        """Checks that a shard whose data files are gone waits for them. A node that has started
-        empty writes files of its own, which must not end that wait."""
+        """Checks that a shard does not serve after its nodes have restarted without their data
+        files. The nodes then write new, empty files, which a second restart must not mistake for
+        the missing data."""
         cluster = self.form_named(1, 3, **options)
         primary = cluster.primary_of(0)
         wait_keys_recorded(primary)

@@ -150,7 +150,9 @@ class Users(SharedCase):
             for number in range(10):
                 self.assertIn(b"(~%d:%d " % (node.port, number), line)
 
-        # Clients send ACL changes to every node, so removing a password again must succeed.
+        # Cluster clients send an ACL change to every node. With shared users, the first node
+        # removes the password everywhere, and the same command must still succeed on the other
+        # nodes.
         cluster.nodes[0].call("ACL", "SETUSER", "app", ">gone")
         for node in cluster.nodes:
             self.assertEqual(node.call("ACL", "SETUSER", "app", "<gone"), "OK")

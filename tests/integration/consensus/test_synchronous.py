@@ -48,7 +48,8 @@ def code_of(reply):
 
 @contextlib.contextmanager
 def not_applying(replica):
-    """The replica stays connected and votes, but acknowledges nothing new."""
+    """Keeps the replica from applying and acknowledging writes during the `with` block. It stays
+    connected, and still votes."""
     replica.call("CLIENT", "PAUSE", 600000, "WRITE")
     try:
         yield

@@ -1,4 +1,5 @@
-"""A primary that imports its first slot is protected and replaced like any other."""
+"""A primary that owns no slot yet, but is importing one, needs a lease to serve and fails over to
+its replica, just like a primary with slots."""
 import eirtest
 import outages
 from eirtest import wait_until

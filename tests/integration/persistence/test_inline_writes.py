@@ -60,7 +60,7 @@ class InlineWrites(eirtest.TestCase):
         self.disk.take(1000)
         self.addCleanup(self.disk.take, 0)
         writer.call("SET", "key", "unsynced")
-        # WAITAOF times out, but has made the server begin a sync.
+        # Make the server begin an fsync of the AOF. WAITAOF does that, even though it times out.
         self.assertEqual(writer.call("WAITAOF", 1, 0, 1), [0, 0])
         self.hang_a_write(writer)
         self.assertEqual(reader.call("GET", "other"), b"value")

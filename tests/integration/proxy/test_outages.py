@@ -219,8 +219,9 @@ class Away(Case):
             self.assertEqual(producer.pipeline([("LLEN", "jobs"), ("DEL", "jobs")]), [5, 1])
 
     def test_a_promoted_replica_passes_on_a_pop_that_has_waited_for_a_ping(self):
-        """The pop must be replicated even though the last thing that the promoted replica got from
-        its former primary was a transaction."""
+        """A promoted replica must replicate a blocking pop that it served only after pinging the
+        client's proxy. That holds even if the last thing it got from its former primary was a
+        transaction."""
         self.form_shards(2, node_timeout_ms=NEVER_MS, repl_ping_replica_period=3600)
         heir, = self.cluster.replicas_of(self.primary)
         producer, worker = connect(heir, PINNED), connect(self.entry, PINNED)
@@ -484,8 +485,9 @@ class Cut(Case):
                 self.assertEqual(self.subscribe().read_until_closed(), b"")
 
     def test_a_subscriber_is_closed_if_its_node_has_started_behind_a_cut(self):
-        """The subscriber's node restarts while it is cut off from another node. So it has never had
-        a report from that node, which may still publish messages that the subscriber misses."""
+        """A subscriber that may miss messages must be closed. Here the subscriber's node restarts
+        while it is cut off from a second node, so it has never had a report from that node.
+        Messages may still be published there."""
         self.form_shards(2, wired=True, proxy_timeout=300)
         other, = self.cluster.replicas_of(self.primary)
         with between(self.entry, other):

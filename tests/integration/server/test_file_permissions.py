@@ -15,7 +15,8 @@ STRANGER = 1234
 # Runs a program as root without capabilities. Its access to other users' files is then as limited
 # as the service user's access to root's files.
 UNPRIVILEGED = "setpriv --inh-caps=-all --bounding-set=-all --groups=%d" % STRANGER
-# The leak checker traces its own process, which the system call filters forbid.
+# Turns the sanitizer's leak checker off, for servers that run under a system call filter. The
+# checker needs ptrace on its own process, which the filters forbid.
 NO_LEAK_CHECK = {"ASAN_OPTIONS": "detect_leaks=0"}
 
 

@@ -254,8 +254,8 @@ class Stalls(RelayCase):
                    (seen[-1] > MIB and seen[-5:] == [seen[-1]] * 5))
         kills = [self.primary.call("CLIENT", "KILL", "ADDR", "%s:%d" % client.socket.getsockname())
                  for client in (killed, stranger)]
-        # Only the first CLIENT KILL must succeed: the primary may already have closed the
-        # unauthenticated client.
+        # Check only the result of the first CLIENT KILL. The second names an unauthenticated
+        # client, which the primary may already have closed.
         self.assertEqual(kills[0], 1)
         stalled = {"draining": draining, "killed": killed, "stranger": stranger, "quit": quitter}
         for name, client in stalled.items():

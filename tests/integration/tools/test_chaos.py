@@ -12,7 +12,8 @@ import eirtest
 from eirtest import wait_until
 
 CHAOS = os.path.join(eirtest.ROOT, "tools", "chaos")
-# Short timeouts, so that faults which outlast them are short too.
+# Short cluster timeouts keep the tests quick, because some faults must last longer than these
+# timeouts.
 QUICK = ["--option", "cluster-node-timeout=2000", "--option", "cluster-silence-timeout=1000",
          "--option", "repl-diskless-sync-delay=0"]
 PATIENT = ["--option", "cluster-node-timeout=15000", "--option", "cluster-silence-timeout=10000",

@@ -58,9 +58,9 @@ def environment_of(name):
 
 
 class RoundRobin(Forwarder):
-    """A load balancer without health checks: a frozen node gets its turn. It skips only a node that
-    refuses the connection, because Celery needs several successful connections in a row, and would
-    otherwise never get them."""
+    """A load balancer without health checks, so it sends connections even to a frozen node. It does
+    skip a node that refuses connections. Otherwise Celery, which needs several successful
+    connections in a row, could never connect."""
 
     def __init__(self, ports):
         self.ports, self.turn = ports, 0
@@ -165,8 +165,8 @@ def wait_for(drivers, condition, what, seconds=30):
 
 
 def wait_working(drivers, when):
-    """Waits until each driver has run a job that it sends from now on. Returns how many jobs each
-    had sent before."""
+    """Waits until each job queue library's test program (driver) has sent a new job and run it.
+    Returns how many jobs each had sent before."""
     began = time.monotonic()
     # Count one job more than each driver has reported, because it may be sending one right now.
     counts = {driver: len(driver.sent) + 1 for driver in drivers}

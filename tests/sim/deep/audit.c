@@ -190,8 +190,8 @@ static void close_period(struct deep *deep)
         write->holders = write->found;
         write->given_up = 0;
         write->is_moved = false;
-        /* A recent unanswered write keeps its state: its reply may still wait for the AOF, and
-         * until then a kill may lose the write. */
+        /* Do not yet treat a recent, unanswered write as permanent, even if the audit found it on a
+         * node. It may not have reached the AOF yet, so killing the node may still lose it. */
         bool is_unwritten = write->state == WRITE_SENT && deep->options.has_aof &&
                             deep->now_ms - write->sent_ms < slow_disk_ms;
         if (write->found != 0 && is_unwritten) continue;

@@ -7,8 +7,8 @@
 #include "sim/outage/outage.h"
 
 struct outage_settings bounds_settings(const struct deep *deep);
-/* Call this before each turn of a node. When a restarted primary has waited as long as it must for
- * absent nodes, this tells the ledger of writes that their data may be lost. */
+/* Call this before each turn of a node. Once a restarted primary need not wait for absent nodes any
+ * longer, this tells the checker of writes that the absent nodes' data may be lost. */
 void bounds_observe(struct deep *deep, unsigned who);
 
 #endif

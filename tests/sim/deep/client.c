@@ -49,7 +49,7 @@ struct client {
     unsigned ask_count;  /* ASK redirects among the request's replies so far */
     unsigned write;      /* the sequence number that the simulator gave the request's first write */
     unsigned replies_due; /* replies still due for the request, not counting that to its WAIT */
-    bool waits;           /* the reply to WAIT follows the command's reply */
+    bool waits; /* the command was sent with a WAIT, whose reply comes after the command's */
     /* The nodes that were in the shard of the request's destination when the request was sent. */
     node_set shard;
     /* The config epoch of the node that the request was sent to, at the time of sending; 0: that

@@ -31,7 +31,7 @@ struct commits {
         struct consensus_value *accepted; /* owned; the proposal that the node has accepted */
     } seen[DEEP_NODES_MAX];               /* each node's consensus state after its last turn */
 
-    /* These fields describe the newest commit. */
+    /* These fields describe the newest committed version of the cluster's metadata. */
     struct commit newest; /* a shallow copy of the newest commit, whose data `all` owns */
     uint64_t highest_epoch;
     unsigned leader;

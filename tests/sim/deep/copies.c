@@ -123,8 +123,8 @@ void copies_observe(struct deep *deep, unsigned who)
     buffer_append(&deep->copies->runs, bytes_of(&run, sizeof(run)));
 }
 
-/* A recovery waits only for the nodes of the in-sync set. Writes that only other nodes hold may be
- * lost. */
+/* Records which nodes a shard's recovery did not have to wait for: those outside its in-sync set.
+ * The checker allows the loss of writes that only those nodes hold. */
 static void note_recovery(struct deep *deep, unsigned group, struct run winner)
 {
     node_set members = 0;

@@ -86,8 +86,8 @@ void fault_move_in_doubt(struct deep *deep, struct episode *episode)
     /* With synchronous writes on, skip the scenario that abandons consensus mode, since they need
      * that mode. */
     if (doubt.script->target == ABANDONS && deep->options.sync_copies > 0) return;
-    /* Forbid a failover of the source, which would decide the slot move that this scenario needs to
-     * stay in doubt. */
+    /* This scenario needs the outcome of a slot move to stay unknown. A failover of the move's
+     * source would settle it, so forbid that. */
     node_set replicas = look_replicas(deep, doubt.source);
     allow_failover(deep, replicas, false);
     deep->watch = watch_target;

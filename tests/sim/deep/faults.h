@@ -36,7 +36,7 @@ enum fault_need {
     NEEDS_TO_BE_ALONE = 16, /* this fault must be the only one in its simulator run */
     NEEDS_TWO_SHARDS = 32,
     NEEDS_CONSENSUS = 64,
-    NEEDS_LONG_LEASE = 128, /* the fault also needs so many voters that two may be cut off */
+    NEEDS_LONG_LEASE = 128, /* the fault needs a long lease, and enough voters to lose two */
     /* The fault needs nodes with a cluster-member-name. Unless the simulator runs with --names, it
      * picks this fault only if no other is allowed. */
     NEEDS_NAMES = 512,

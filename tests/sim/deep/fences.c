@@ -229,8 +229,8 @@ static void return_to_former(struct deep *deep, const struct episode *episode, u
     deep_set_clocks(deep, ALL_NODES, 100);
 }
 
-/* A replica restarts with the writes of a new primary, but before it has saved that the primary has
- * changed. */
+/* Kills a replica after it has received writes from a new primary, but before it has saved the
+ * change of primary. So it restarts with data that are newer than its metadata. */
 void fault_stale_replica(struct deep *deep, struct episode *episode)
 {
     unsigned replica, successor;

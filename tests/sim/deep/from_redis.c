@@ -252,8 +252,9 @@ static void add_nodes(struct move *move)
         deep_add_node(deep, "cluster-enabled no\nrepl-backlog-size 1mb\n");
     deep_run(deep, 1000);
     move->primary_of[REDIS] = DEEP_NOBODY;
-    /* Attach OLDER, the node that acts as an older release, first. It may then skip Redis-only
-     * writes in the stream that the other replicas get only as part of a snapshot. */
+    /* Attach OLDER, the replica that acts as an older release, before the others. It may then
+     * receive Redis-only writes as commands, and skip them, while the other replicas get their
+     * results in a snapshot. */
     follow(move, OLDER, draw(move, 2) == 0 ? REDIS : FIRST + draw(move, OLDER - FIRST));
     if (move->primary_of[OLDER] == REDIS) deep_run(deep, 2000);
     for (unsigned count = draw(move, 5); count > 0; count--) write_some(move);

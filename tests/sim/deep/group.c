@@ -173,9 +173,9 @@ static void lose_disks(struct deep *deep, node_set nodes, bool are_all_wiped)
     }
 }
 
-/* Makes a majority of the voters lose their files, which forces a rescue. Each shard keeps one
- * intact node, so no confirmed write may be lost. A second fault may strike at some step of the
- * rescue. */
+/* Makes a majority of the voters lose their files, so that the remaining nodes must rescue the
+ * consensus group. Each shard keeps one intact node, so no confirmed write may be lost. A second
+ * fault may strike at some step of the rescue. */
 void fault_lost_voters(struct deep *deep, struct episode *episode)
 {
     node_set lost = 0, left = commits_voters(deep);

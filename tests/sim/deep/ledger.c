@@ -140,8 +140,9 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
     struct ledger *ledger = deep->ledger;
     struct author latest = ledger->writers[group].author;
     time_ms since_ms = ledger->writers[group].since_ms;
-    /* Do not take a slot's old owner for its newest writer. Its reply may leave after the slot has
-     * moved, and after it has got a higher config epoch, in which it has never owned the slot. */
+    /* The node that acknowledged a write with the highest config epoch is recorded as the slot's
+     * current writer. A late reply of the slot's old owner is excluded: that node may have got its
+     * higher epoch only after the slot had moved away. */
     bool is_newer = is_write && author.config_epoch > latest.config_epoch;
     bool is_of_old_owner = is_newer && author.config_epoch != sent_epoch &&
                            look_owner(deep, ledger->slots[group]) != author.who;

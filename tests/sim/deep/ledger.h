@@ -46,7 +46,7 @@ struct write {
     /* Nodes that have lost this write in a restart. A reply to WAIT that confirms the write may
      * still arrive after that. */
     node_set lacking;
-    node_set former; /* the nodes that held the write before any slot move */
+    node_set former; /* the nodes that held the write before one of its slot's moves */
     node_set found;  /* scratch: the nodes on which the last search has found the write */
 };
 
@@ -92,7 +92,7 @@ struct ledger {
     } writers[GROUP_COUNT];
     /* Nodes that have failed since the last audit; their unconfirmed writes may be lost. */
     node_set failed;
-    node_set ended; /* nodes of which a process has ended since the last audit */
+    node_set ended; /* nodes whose process has ended at least once since the last audit */
     /* For each group of keys: its keys have at some time been migrated one by one. */
     bool was_split[GROUP_COUNT];
     /* The following fields are reset by each audit, the simulator's check of the nodes' keys. */

@@ -13,7 +13,7 @@ void listeners_create(struct deep *deep);
 /* Frees the simulated listening clients. It is safe to call even if listeners_create was not
  * called. */
 void listeners_destroy(struct deep *deep);
-/* Call listeners_audit only while the cluster is at rest. */
+/* Checks that no client has missed a message or an invalidation. The cluster must be at rest. */
 void listeners_audit(struct deep *deep);
 
 void listener_received(struct deep *deep, unsigned who, const struct deep_event *event);

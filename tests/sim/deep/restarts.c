@@ -16,7 +16,7 @@
 #include <stdlib.h>
 
 #define HEAL_MS   60000
-#define SETTLE_MS 8000 /* time for a sync or an AOF base, on a disk that is sometimes slow */
+#define SETTLE_MS 8000 /* enough for a sync or an AOF rewrite, even if the disk is slow */
 
 /* ---- a rolling restart ---- */
 

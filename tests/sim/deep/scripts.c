@@ -374,8 +374,8 @@ static void second_heir(struct deep *deep, struct episode *episode)
 
 /* ---- in-sync sets ---- */
 
-/* A shard gets no writes until the primary's PING to its replicas has advanced the replication
- * offset. Then all nodes lose power. */
+/* A scenario in which all nodes lose power while a shard is idle. Its last advance of the
+ * replication offset came from the primary's periodic PING, not from a write. */
 static void idle_blackout(struct deep *deep, struct episode *episode)
 {
     pause_clients(deep);
@@ -471,7 +471,7 @@ static void newest_outside_set(struct deep *deep, struct episode *episode)
         deep_run(deep, 20);
     pause_clients(deep);
     deep_heal(deep);
-    /* Cut the primary's bus links, so that the in-sync set stays as it is. */
+    /* Cut the primary's bus links, so that it cannot ask the voters to change its in-sync set. */
     deep_cut(deep, NODE_BIT(primary), ALL_NODES, CUT_BUS);
     cut_between(deep, NODE_BIT(primary), NODE_BIT(member), CUT_DATA);
     await(deep, look_is_attached, outsider);
@@ -542,8 +542,9 @@ static void old_header(struct deep *deep, struct episode *episode)
     operator_introduce(deep, successor);
     if (!operator_heal(deep) || !operator_replicate(deep, successor, target)) return;
     if (!operator_heal(deep)) return;
-    /* Give the slot's owner the highest config epoch. If the importing node had the highest, it
-     * would not raise its epoch. */
+    /* This scenario needs the importing node to raise its config epoch when it claims the slot,
+     * which it does not if its epoch is already the highest. So give the slot's owner the
+     * highest. */
     operator_ask(deep, look_owner(deep, slot), "CLUSTER BUMPEPOCH");
     operator_call(deep, target, "CLUSTER SETSLOT %u IMPORTING %.40s", slot,
                   ID_OF(deep, look_owner(deep, slot)));
@@ -601,7 +602,7 @@ static void late_hand_over(struct deep *deep, struct episode *episode)
     cut_between(deep, NODE_BIT(primary), NODE_BIT(lagging), CUT_DATA);
     operator_ask(deep, lagging, "CONFIG SET cluster-replica-no-failover yes");
     write_at(deep, episode, primary);
-    /* Wait for the next bus headers, which carry the new offsets. */
+    /* Wait until the nodes have learned each other's new replication offsets from bus messages. */
     deep_run(deep, deep->options.node_timeout_ms);
     deep_cut(deep, NODE_BIT(successor), ALL_NODES, CUT_BUS);
     harm_apply(deep, HARM_SHUTDOWN, primary);

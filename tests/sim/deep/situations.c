@@ -1,4 +1,4 @@
-/* Recognizes rare situations from outside the nodes (situations.h). */
+/* Sets coverage marks for rare situations that no single node can recognize (situations.h). */
 #include "situations.h"
 
 #include "base/test_hooks.h"

@@ -34,7 +34,7 @@ enum command_type {
 struct command {
     enum command_type type;
     struct linear_reply reply;
-    unsigned write;       /* the number of the command's first write in the ledger */
+    unsigned write;       /* the number of the command's first write in the test's log of writes */
     unsigned replies_due; /* the number of replies still due; the last is the command's result */
     /* Whether one of the replies that precede the command's result was an error. */
     bool has_failed;

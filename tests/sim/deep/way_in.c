@@ -97,8 +97,8 @@ static void append(struct way_in *way, unsigned who)
     char token[16];
     snprintf(token, sizeof(token), "t%u,", way->token++);
     if (who == DEEP_NOBODY) return;
-    /* Skip the write if the source is paused: it would not answer, and the write's outcome would be
-     * unknown. */
+    /* Skip the write if the server is under CLIENT PAUSE: it would not answer, and the write's
+     * outcome would be unknown. */
     const struct node *node = way->deep->nodes[who].node;
     if (node == NULL || wait_until_ms(node->engine, WAIT_CLIENT_PAUSE) > way->deep->now_ms) return;
     if (!operator_call(way->deep, who, "APPEND log %s", token)) return;

@@ -134,8 +134,9 @@ static void check_leaving(struct sim *sim, const struct metadata *before,
         if (!copies_has_process(before, node) || copies_has_process(after, node)) continue;
         const struct metadata_shard *shard = metadata_find_shard(after, &old->id);
         if (shard == NULL || !in_sync_set_binds(after, shard)) continue;
-        /* The in-sync set may become too small in two cases: a node outside the set has been
-         * promoted, or an operator has removed this node as dead. */
+        /* A node that leaves the in-sync set must leave at least cluster-sync-copies members
+         * behind. There are two exceptions: a node outside the set has been promoted, or an
+         * operator has removed the leaving node as dead. */
         if (shard->primary.version != old->primary.version) continue;
         if (metadata_find_member(after, &node->id) == NULL) continue;
         if (in_sync_set_count(after, shard) <

@@ -61,8 +61,9 @@ static bool has_lost_majority(const struct sim *sim, const struct voter_config *
     return left < voter_config_majority(config);
 }
 
-/* Whether most voters are lost. This is checked for the committed voters, and also for the voters
- * named in each accepted proposal, because a proposal cannot be withdrawn. */
+/* Whether the consensus group has lost so many voters that no majority is left. This checks the
+ * committed list of voters, and also the list in each accepted proposal, because a proposal cannot
+ * be withdrawn. */
 static bool group_has_lost_majority(const struct sim *sim, const struct group_record *record)
 {
     const struct consensus_value *last = group_last_value(record);

@@ -9,8 +9,8 @@
  * and every change of a view, and asks the old writer at the moment in which a new one appears. */
 #include "sim/world.h"
 
-/* Nodes that voted or wrote as Valkey have given no lease grants. So the checker does not rely on
- * leases for this long after a node last ran Valkey. */
+/* Valkey votes and writes without leases, so leases cannot rule out two writers just after an
+ * upgrade. The checker does not rely on them for this long after a node last ran Valkey. */
 #define VALKEY_LASTS_US (15000 * MS)
 
 static bool takes_writes(const struct sim_node *node, unsigned sample)

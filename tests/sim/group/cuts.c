@@ -118,8 +118,8 @@ static bool survives(size_t index, uint64_t seed, bool is_verbose)
         sim_fail(sim, "convergence", "%s", sim_complaint(sim));
     sim_run(sim, 3000 + (time_ms)(seed * 97 % 1000)); /* give the replicas time to get in sync */
     sim->group.service_bound_ms = 3 * SILENCE_MS;
-    /* A replica that lags by this much still counts as fit to take over, because a primary that is
-     * cut off goes on writing until its lease ends. */
+    /* The checker expects a failover even if the replica lags by this much. Such lag is normal,
+     * because a primary that is cut off goes on writing until its lease ends. */
     sim->group.service_lag_ms = SILENCE_MS;
     cut_graph(sim, shape, seed);
     if (is_verbose) print_cuts(sim);

@@ -118,9 +118,9 @@ void fault_say_yes(struct sim *sim, const struct fault *fault)
     sim_set_consensus(sim, fault->a, CONSENSUS_YES);
 }
 
-/* Whether the node was promoted, but its nodes.conf still calls it a replica of a node that by now
- * replicates from it. Valkey never leaves such a cycle, which is one reason why docs/upgrade.md
- * allows no primary to be downgraded. */
+/* Whether the node was promoted, but its nodes.conf still calls it a replica of the old primary. If
+ * it restarted as Valkey, the two nodes would be replicas of each other, and Valkey never breaks
+ * such a cycle. That is one reason why docs/upgrade.md forbids downgrading a primary. */
 static bool has_unsaved_promotion(const struct sim *sim, const struct sim_node *node)
 {
     static const char role[] = "myself,slave";

@@ -278,8 +278,8 @@ static void assign_free_slots(struct sim *sim)
         if (node == NULL || node->state != NODE_RUNNING || node->group.mode != MODE_CLASSIC)
             continue;
         COVERAGE_MARK("operator-adds-dropped-slot", cluster_slot_owners(node->core)[slot] < 0);
-        /* A move's target that was downgraded to Valkey before it had saved the move still names
-         * the source as the slot's owner. */
+        /* The slot may have moved to this node, which was downgraded to Valkey before it saved the
+         * move. It then still lists the old owner, so ADDSLOTS needs a DELSLOTS first. */
         bool names_source = cluster_slot_owners(node->core)[slot] > 0;
         COVERAGE_MARK("operator-completes-move-to-downgraded-node", names_source);
         if (names_source) sim_order_slot(sim, node->index, ORDER_DEL_SLOTS, slot);

@@ -43,7 +43,7 @@ struct group_node {
      * buffer. */
     struct buffer change;
 
-    bool may_have_begun; /* the node may have begun to accept writes in its last steps */
+    bool may_have_begun; /* check_writer is due: the node may just have begun to accept writes */
 
     /* The node's state after the last step of its core. */
     enum cluster_mode mode;

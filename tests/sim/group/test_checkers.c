@@ -60,8 +60,8 @@ START_TEST(a_store_that_has_never_reached_the_disk_counts_as_lost)
                   5000);
     sim_power_off(sim, voter);
     sim_set_disk(sim, voter, false, 0);
-    /* Remove the metadata file, because the save that was under way may have completed by
-     * chance. */
+    /* The test needs a voter whose metadata never reached the disk. Remove the file, because the
+     * save that the power cut interrupted may have completed by chance. */
     buffer_clear(&sim_node(sim, voter)->group.file);
     sim_node(sim, voter)->group.lacks_file = true;
     sim_restart(sim, voter, RESTART_WITH_DATA);

@@ -261,8 +261,8 @@ struct pair {
     unsigned primary, replica;
 };
 
-/* Cuts the link between a primary and a replica. The leader is, by turns, that primary, that
- * replica, or a third node where there is another shard. */
+/* Creates a cluster, and cuts the link between a primary and its replica. Depending on `run`, the
+ * consensus leader is that primary, that replica, or a third node if there is another shard. */
 static struct sim *shape_with_a_broken_link(int run, struct pair *pair)
 {
     struct sim_options options = small_shapes[(size_t)run % COUNT_OF(small_shapes)];

@@ -428,8 +428,8 @@ START_TEST(a_request_that_a_replica_reads_late_does_not_depose_a_primary_that_se
 }
 END_TEST
 
-/* Without no_failover_if_empty, a cluster that accepts data loss would promote the replica although
- * it has no data. */
+/* A cluster that accepts data loss promotes even a replica without data. no_failover_if_empty must
+ * prevent that, but still let a replica with data be promoted. */
 START_TEST(no_failover_if_empty_bars_only_a_replica_without_data)
 {
     struct sim *sim = sim_create(&(struct sim_options){ .primaries = 3,

@@ -340,8 +340,8 @@ START_TEST(a_member_that_has_voted_returns_to_a_group_that_works_after_all)
 }
 END_TEST
 
-/* A sole voter commits the addition of voters just by saving it, so the death of a new voter cannot
- * block that commit. */
+/* A cluster's only voter adds more voters, and one of those dies. The change must still commit,
+ * because a sole voter needs only its own save to disk for that. */
 START_TEST(a_sole_voter_goes_on_if_a_new_voter_dies)
 {
     struct sim *sim = shape_in_consensus(1, 2, _i);

@@ -42,7 +42,7 @@ static time_ms overhead_ms(const struct outage *outage, const struct oracle_shar
     const struct outage_settings *settings = outage->settings;
     time_ms timeout_ms = settings->node_timeout_ms, silence_ms = settings->silence_timeout_ms;
     time_ms sum_ms = 3 * (silence_ms > 0 ? silence_ms : timeout_ms) + 4000 + settings->disk_ms;
-    /* The time until the primary is marked FAIL. */
+    /* Allow time for the other nodes to mark the absent primary as FAIL. */
     if (facts->primary != ORACLE_HEARD) sum_ms += timeout_ms * 3 / 2;
     if (!settings->has_consensus) sum_ms += 2 * timeout_ms; /* allow time for a split vote */
     return sum_ms;
@@ -150,13 +150,14 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
      * recovers. With an eligible replica it counts even without a quorum, because a failure is
      * timed from the primary's last message. */
     bool is_timed = has_quorum || facts.has_eligible || settings->accept_loss == LOSS_YES;
-    /* In classic mode a voter that hangs counts for the quorum until it is suspected. */
+    /* In classic mode, nodes count a hung voter towards the quorum until they suspect it. So the
+     * shard's waiting time keeps running for a node timeout after the quorum is really lost. */
     if (has_quorum) shard->quorum_ms = outage->now_ms;
     is_timed |= !settings->has_consensus && shard->quorum_ms != 0 &&
                 outage->now_ms - shard->quorum_ms <= settings->node_timeout_ms;
     if (is_timed) shard->waited_ms += OUTAGE_POLL_MS;
-    /* The one-minute wait in the recovery table's last row (TABLE_OTHER) runs with or without a
-     * quorum. */
+    /* Count the shard's downtime even while there is no quorum. The fallback rule of recovery
+     * (TABLE_OTHER) waits for one minute, and time without a quorum counts towards that minute. */
     shard->unserved_ms += OUTAGE_POLL_MS;
     time_ms waited_ms =
         answer.row == TABLE_OTHER ? minute_so_far_ms(outage, shard, &facts) : shard->waited_ms;
@@ -220,7 +221,8 @@ static void check_winner(struct outage *outage, struct outage_node *winner)
         data_epoch_compare(&winner->copy.epoch, &shard->served.epoch) < 0)
         outage_fail(outage, "best-copy-serves", "node %u deposes node %u with an older history",
                     winner->who, server->who);
-    /* A shard with an in-sync set is covered by the checks for synchronous writes instead. */
+    /* Check that no node with more data than the new primary was passed over too early. Skip a
+     * shard with an in-sync set, which the checks of synchronous writes cover. */
     if (shard->has_in_sync_set) return;
     NODES_EACH(outage, node)
     {

@@ -167,8 +167,8 @@ void knowledge_note_action(struct outage *outage, struct outage_node *node,
                            enum outage_action action);
 bool knowledge_has_failed(struct outage *outage, const struct outage_shard *shard, bool at_best);
 bool knowledge_is_recent(struct outage *outage, const struct outage_node *node, bool at_best);
-/* Whether the node has crashed while loading its data, so that it counts as absent while it loads
- * again. */
+/* Whether the node has crashed while loading its data. If so, its shard treats it as absent during
+ * its next attempt to load. */
 bool knowledge_has_crashed_load(const struct outage *outage, const struct outage_node *node,
                                 bool at_best);
 

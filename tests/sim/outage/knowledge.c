@@ -111,8 +111,8 @@ static bool is_surely_too_old(const struct outage *outage, time_ms counted_ms)
 
 static void note_crash(struct outage *outage, struct outage_node *node, enum outage_action action)
 {
-    /* A crash just after the load may count as a crash during it, because nodes.conf may still mark
-     * the node as loading. */
+    /* Note whether the node may seem to have crashed while loading its data. That includes a crash
+     * just after the load, because nodes.conf may still mark the node as loading. */
     bool is_loading = !node->core->positions.has_facts;
     node->has_crashed_load |= is_loading || !has_settled(outage, node);
     node->has_marked_load |= is_loading && action == OUTAGE_CRASH &&

@@ -55,7 +55,7 @@ enum outage_action {
     OUTAGE_SERVE_EMPTY,
     OUTAGE_TAKEOVER,
     OUTAGE_FORCE,
-    OUTAGE_RECOVER, /* CLUSTER RECOVER for the node's own shard */
+    OUTAGE_RECOVER, /* send a node CLUSTER RECOVER for its own shard */
     OUTAGE_ACTION_COUNT
 };
 
@@ -81,8 +81,8 @@ struct outage_world {
     uint64_t (*count_writes)(void *context, unsigned who);
     void (*act)(void *context, unsigned who, enum outage_action action);
     void (*forget)(void *context, unsigned who, const struct node_id *id);
-    /* Called when the rules of recovery or the operator have given up the writes that only this
-     * node has. May be NULL. */
+    /* Called when a recovery or the operator has accepted the loss of the writes that only node
+     * `who` has. This callback may be NULL. */
     void (*give_up)(void *context, unsigned who);
     /* Swaps the addresses of two nodes that are down. This callback may be NULL. */
     void (*swap)(void *context, unsigned a, unsigned b);
@@ -97,7 +97,7 @@ struct outage_counts {
 
 struct outage_result {
     struct outage_counts counts;
-    /* A bit for each forgotten node, which must not return. All other nodes have returned. */
+    /* A bit for each node removed by CLUSTER FORGET. These must stay down; all others run again. */
     uint32_t forgotten;
     bool is_alone; /* only one node is left, so the cluster may stay out of consensus mode */
     bool has_only_stops;

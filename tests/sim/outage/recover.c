@@ -117,8 +117,8 @@ static void forget_absent(struct outage *outage)
 static void repeat_until(struct outage *outage, void (*step)(struct outage *outage),
                          bool (*is_done)(struct outage *outage), const char *complaint)
 {
-    /* The time limit allows for the ten seconds between the end of one consensus group and the
-     * founding of the next. */
+    /* Recovery may end the consensus group, and the next one is founded only ten seconds later. The
+     * time limit includes that delay. */
     time_ms limit_ms = 25000 + 4 * outage->settings->node_timeout_ms + outage->settings->disk_ms;
     for (time_ms ms = 0; !outage->has_failed; ms += OUTAGE_POLL_MS) {
         if (ms % REPEAT_MS == 0) step(outage);

@@ -170,9 +170,9 @@ void truth_note_service(struct outage *outage, struct outage_node *server)
     shard->server = server;
     shard->server_id = server->id;
     shard->served = server->copy;
-    /* Sample the primary's position, to judge later whether a replica may count as up to date. The
-     * period includes a node timeout: without heartbeats, voters learn the primary's offset only
-     * from a PING. */
+    /* Sample the primary's replication position, to judge later whether a replica may count as up
+     * to date. The time between samples includes a node timeout, because the voters' knowledge can
+     * be that old: without heartbeats, they learn the primary's offset only from a PING. */
     if (outage->now_ms - shard->earlier_ms > UP_TO_DATE_MS + outage->settings->node_timeout_ms) {
         shard->earlier[1] = shard->earlier[0];
         shard->earlier[0] = shard->served;
@@ -315,8 +315,8 @@ static void add_replica(struct outage *outage, const struct outage_node *node, b
             is_best &= truth_has_more(&node->copy, &other->copy);
     }
     facts->is_best_eligible |= is_best;
-    /* A replica counts as up to date only if the voters know the primary's offset, which a voter
-     * forgets when it restarts. */
+    /* To tell that a replica is up to date, the voters need its primary's replication offset. A
+     * voter forgets that offset when it restarts. */
     bool is_offset_known = !node->was_struck;
     NODES_EACH(outage, other) is_offset_known &= other->shard == shard || !other->was_struck;
     /* The voters do not know the replication offset of a primary that failed right after its
@@ -370,9 +370,9 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
         COVERAGE_MARK("successor-of-set-member-is-absent", hides_loss);
         facts.in_sync.has_unheard |= hides_loss;
         if (node->shard != shard) continue;
-        /* A replica that was just promoted does not count as the primary here. Otherwise the
-         * recovery rules for a returning primary would apply to it, and a wrong promotion would
-         * justify itself. */
+        /* To check whether a promotion was right, treat the promoted node as the replica that it
+         * was. If it counted as the primary, the recovery rules for a returning primary would let
+         * it serve, and a wrong promotion would go unnoticed. */
         bool is_primary =
             node_id_equal(&node->id, &shard->primary) && !(at_best && node->process.was_replica);
         if (is_primary) facts.primary = node->is_heard ? ORACLE_HEARD : ORACLE_UNHEARD;

@@ -263,9 +263,9 @@ void exports_add_facts(const struct sim_node *node, struct cluster_facts *facts)
     facts->imports_slots = node->shape.import.state != IMPORT_NONE;
 }
 
-/* Updates `has_keys`: a node has keys from its first write on, unless all its slots have gone.
- * Simulations without slot exports skip the update, so that their seeds keep producing the same
- * runs. */
+/* Updates `has_keys` after a simulated node has dropped keys. The flag is set by the first write,
+ * and can be cleared only when the node has no slots left. Simulations without slot exports skip
+ * the update, so that their seeds keep producing the same runs. */
 void exports_keys_dropped(const struct sim *sim, struct sim_node *node)
 {
     if (sim->shape.exports == 0 || cluster_peer_slot_count(node->core, 0) > 0) return;

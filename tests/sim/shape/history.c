@@ -59,8 +59,8 @@ static time_ms draw_moment(const struct history *history, struct prng *prng)
     return MAX(at_ms, 0);
 }
 
-/* Removes all faults from the history except the first three, and those that an option of the
- * simulator has asked for. */
+/* Shortens the list of faults for a simulator run. It keeps only the first three faults, and any
+ * that an option of the simulator has asked for. */
 static void thin_out(struct history *history)
 {
     unsigned count = 0;

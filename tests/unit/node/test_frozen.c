@@ -80,8 +80,8 @@ static unsigned freeze(void)
     return open_count - MIN(open_count, count_open());
 }
 
-/* Whether a slot migration has reached its handover. A handover blocks writers, so its timeout
- * counts real time, including pauses. */
+/* Whether a slot migration has reached its handover. Writers are blocked during a handover, so its
+ * timeout keeps running even while the process is frozen. */
 static bool is_handing_over(void)
 {
     LIST_EACH(&world.shells[0].node->migrations->jobs.exports, struct slot_job, job, running_link)

@@ -82,8 +82,9 @@ def two_of_three_lost(case: Case) -> bool:
 
 
 def sole_voter_lost(case: Case) -> bool:
-    """Whether the cluster has lost its sole voter. The primary becomes the sole voter only if one
-    node stops while another is away, and only until a second member is back."""
+    """Whether the cluster had only one voter, and has lost it. A single shard's primary becomes the
+    only voter when one node stops while another is away, and remains so only until a second member
+    is back."""
     if case.shards != 1 or len(case.eir.voters) != 1 or not case.lacks_quorum():
         return False
     failure = case.hit_of(case.eir.voters[0])

@@ -26,7 +26,8 @@ def ticks(seconds: float) -> int:
 
 
 class Role(NamedTuple):
-    """A node's shard and rank, as they were before the round's first fault."""
+    """Identifies a node by its shard and its number in that shard, as they were before the test
+    round injected its first fault."""
     shard: int
     rank: int  # the node's number within its shard; 0 is the primary
 

@@ -12,7 +12,7 @@ static const struct {
     unsigned shards, replicas;
     const char *to;
     enum shape_state state;
-    const char *reason; /* a substring of the plan's expected reason */
+    const char *reason; /* text that the plan's explanation of its state must contain */
     bool is_named;
 } rows[] = {
     /* clang-format off */

@@ -113,8 +113,8 @@ TEST(a_slow_disk_holds_up_the_loop_once)
     ck_assert(writes_inline());
     for (int i = 0; i < 1000; i++) ck_assert(!writes_inline());
     append_ns = 10000;
-    /* After the slow append, the event loop leaves AOF writes to the worker for 2 s. This covers
-     * 1.95 s of that time. */
+    /* After the slow append, the event loop leaves AOF writes to the worker for 2 s. The following
+     * 390 writes take 1.95 s, so all must go to the worker. */
     for (int i = 0; i < 390; i++) ck_assert(!writes_inline());
     shell_pass(&shell, 100);
     (void)writes_inline();

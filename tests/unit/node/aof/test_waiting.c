@@ -426,8 +426,8 @@ TEST(a_full_disk_hands_out_no_job)
         shell_ask(&shell, WRITER, "MULTI\r\nLRANGE jobs 0 -1\r\nDEL jobs\r\nEXEC\r\n");
     ck_assert_ptr_nonnull(strstr(said, "-EXECABORT"));
     ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OPERATOR, "EXEC\r\n"), "-EXECABORT"));
-    /* EXPIRE is refused too: applications that keep renewing expiries would use up the reserved
-     * disk space, and leave none for deletions. */
+    /* On a full disk, the AOF's reserved space is meant for deletions. So EXPIRE is refused:
+     * applications that keep renewing expiries would use that space up. */
     ASK(WRITER, "EXPIRE later 100", MISCONF("No space left on device"));
     ASK(WRITER, "EXISTS jobs later token", ":3\r\n");
     ASK(WRITER, "UNLINK jobs\r\nFLUSHDB", ":1\r\n+OK\r\n");

@@ -7,7 +7,8 @@
 
 #define NODES_MAX 64
 
-/* Each letter is a node and names its host. "0>3" means that node 3 replicates node 0. */
+/* A test case for assigning roles in a new cluster. `nodes` has one letter per node, which names
+ * its host. In `follows`, "0>3" means that node 3 replicates node 0. */
 struct plan {
     const char *nodes;
     size_t replicas;
