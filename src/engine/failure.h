@@ -7,8 +7,8 @@
 
 enum failure {
     FAILURE_HARMLESS, /* the replayed command failed, but no write is lost */
-    /* The replayed command fails because of this node's data: with these data it would also have
-     * failed where it first ran. */
+    /* The replayed command does not fit this node's data. Any server with these data would refuse
+     * the command, so the server that first ran it had other data. */
     FAILURE_OF_DATA,
     /* A replayed JSON command does not fit the document at its path. The server that first ran the
      * command had different data, or interprets the path differently from Eir. */

@@ -279,10 +279,10 @@ static struct recovery_verdict decide_by_table(const struct recovery_case *shard
 
 /* --- with an in-sync set --- */
 
-/* Whether a node's data (`copy`) may have diverged from those of `complete`. In consensus mode
- * every restart of a primary brings a new config epoch. So a later replication history within the
- * same config epoch began in classic mode, after a downgrade, and need not continue the earlier
- * history. */
+/* Whether a node's data (`copy`) may have diverged from `complete`, a copy with every write that it
+ * acknowledged. In consensus mode every restart of a primary brings a new config epoch. So a later
+ * restart within one config epoch happened in classic mode, where a primary can resume from old
+ * files. */
 static bool has_forked(const struct copy *copy, const struct copy *complete)
 {
     if (complete == NULL || copy->is_complete) return false;

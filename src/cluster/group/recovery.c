@@ -298,9 +298,9 @@ static const char *why_primary_serves(const struct recovery_case *shard,
 static void record_loss_as_primary(struct cluster *cluster, const struct recovery_case *shard,
                                    const struct copy *winner)
 {
-    /* Count it as a loss of data if the primary is chosen over a replica whose data cannot be
-     * compared with its own. An AOF that Valkey wrote may be old or truncated, so that replica must
-     * set its data aside. */
+    /* A primary that restarted from an AOF that Valkey wrote cannot compare its data with a
+     * replica's, and that AOF may be old or truncated. So choosing the primary counts as a possible
+     * loss, which makes the replica set its data aside. */
     for (size_t i = 0; i < shard->count; i++)
         cluster->group->recovery.is_loss |= shard->copies[i].is_incomparable && winner->is_primary;
     note_stakes(&cluster->group->recovery, shard, winner);
@@ -341,9 +341,9 @@ void recovery_take_over(struct cluster *cluster)
     group_review_soon(cluster);
 }
 
-/* Notes whether a takeover may lose data, and that the shard goes on without `primary`. The shard's
- * automatic recovery normally notes this, but an operator may order the takeover before that
- * recovery has begun. */
+/* Prepares the report of a loss for a takeover that an operator orders before the shard's automatic
+ * recovery has begun. Records in the recovery's state whether this replica may lack writes, and
+ * that `primary` is given up. */
 static void note_early_takeover(struct cluster *cluster, const struct peer *primary)
 {
     struct recovery *recovery = &cluster->group->recovery;

@@ -150,7 +150,7 @@ void shards_mark(struct census *census)
     if (staying > wanted) shrink(census, staying - wanted);
 }
 
-/* --- the end of a mark --- */
+/* --- finishing a shard that is marked as filling or leaving --- */
 
 static void release(struct census *census, struct census_shard *shard, bool may_end)
 {

@@ -288,8 +288,8 @@ const struct uncommitted_reply *session_first_uncommitted(const struct engine *e
 bool session_depends_on(const struct engine *engine, const struct session *session,
                         enum dependency dependency)
 {
-    /* Callers may not ask whether a TTL ran out while its command's reply was withheld. That is a
-     * fact about one reply, and this function sees only a summary of the session's replies. */
+    /* Callers must not pass DEPENDS_ON_EXPIRED. That dependency is recorded for each withheld
+     * reply, and this function sees only a summary of all replies of the session. */
     ensure(dependency != DEPENDS_ON_EXPIRED);
     const struct uncommitted_replies *replies = session->uncommitted;
     if (replies == NULL) return false;

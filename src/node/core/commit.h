@@ -177,8 +177,9 @@ void commit_wait(struct call *call, const struct commit_goal *goal, time_ms dead
  * like the reply to any write. */
 void commit_confirm(struct node *node, struct session *session, time_ms timeout_ms,
                     bool needs_lease);
-/* Whether a client still waits for its reply after commit_confirm with `needs_lease`. A planned
- * failover waits until no such client is left. */
+/* Whether a client's reply still waits for the replicas to confirm its write, and must be sent
+ * under this primary's lease (see commit_confirm). A planned failover waits until no such client is
+ * left. */
 bool commit_is_confirming(const struct node *node);
 /* Call this in each turn, after propagating writes. It answers the sessions whose commit_confirm
  * wait is over, and appends to the stream the marker that in-sync replicas must acknowledge. */

@@ -157,8 +157,9 @@ void source_run_replicaof(struct call *call)
 
 /* --- CLUSTER CUTOVER --- */
 
-/* Computes the proposal of CLUSTER CUTOVER. `command->words[0]` describes the replication source
- * for which the cut-over was started. */
+/* Computes the metadata change by which CLUSTER CUTOVER ends replication from a server outside the
+ * cluster. `command->words[0]` describes that server as it was configured when the command
+ * arrived. */
 static void compute_cutover(struct node *node, const struct share_command *command,
                             struct proposal *proposal)
 {

@@ -139,7 +139,7 @@ struct part_keys {
 
 struct key_search {
     struct backup_source *source;
-    struct part_keys *parts;       /* owned; the search's state for each part of the backup */
+    struct part_keys *parts;       /* owned; the state of the key scan in each backup part */
     struct duplicates *duplicates; /* owned; the key fingerprints, for finding duplicates */
     struct duplicates_found found;
     uint64_t found_db;

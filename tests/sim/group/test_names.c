@@ -265,8 +265,8 @@ START_TEST(a_node_that_was_given_up_sets_its_data_aside_before_it_syncs)
     uint64_t offset = data->offset;
     expect_within(sim, data->set_aside_count == 1, 20000);
     ck_assert_uint_eq(data->offset, offset);
-    /* The returned node has saved its old data, so from now on the checker allows it to sync from
-     * the primary that restarted empty. */
+    /* The node that was absent has set its old data aside in a file. So the checker no longer
+     * counts it as a loss if that node syncs from the primary that restarted empty. */
     sim_node(sim, other)->data.was_emptied = false;
     expect_within(sim, replicates(sim, absent, 0), 20000);
     ck_assert_uint_eq(data->set_aside_count, 1);

@@ -99,7 +99,8 @@ class Host:
         the files to sizes recorded earlier, so call this in each tick before one."""
         sizes = {}
         for path in glob.glob(glob.escape(self.node.directory) + "/appendonlydir/*.incr.aof"):
-            with contextlib.suppress(FileNotFoundError):  # an AOF rewrite has removed the file
+            # A rewrite may have removed an incremental AOF file since the directory was listed.
+            with contextlib.suppress(FileNotFoundError):
                 sizes[path] = os.path.getsize(path)
         self.aof_sizes.append(sizes)
 
