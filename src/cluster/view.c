@@ -87,6 +87,7 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .is_connected = is_me || peer_is_connected(peer),
         .has_inbound = peer->inbound != NULL,
         .has_answered = is_me || peer->answered_ms != 0,
+        .has_pong = is_me || (peer_is_connected(peer) && peer->outbound->has_pong),
         .is_eir = is_me ? !IS_CLASSIC(cluster) : peer->is_eir,
         .knows_json = is_me || (peer->is_eir && peer->eir_capabilities & EIR_CAN_RECOVERY),
         .lacks_additions =

@@ -93,6 +93,26 @@ class Doubts(sentinels.TestCase):
         primary.call("CONFIG", "SET", "key-load-delay", 0)
         sentinels.wait_all_shown(shard)
 
+    def test_a_restarted_replica_is_not_offered_before_it_has_answered(self):
+        # The timeouts are long, so that no suspicion marks the replica as down.
+        shard = self.start_sentinels(cluster_node_timeout=60000, cluster_silence_timeout=0)
+        primary = shard.primary()
+        replica = shard.replicas_of(primary)[-1]
+        replica_id = replica.id
+
+        def link_state():
+            lines = primary.call("CLUSTER", "NODES").decode().splitlines()
+            return next(line.split()[7] for line in lines if line.startswith(replica_id))
+
+        replica.stop()
+        wait_until(lambda: link_state() == "disconnected")
+        # The kernel accepts connections for a starting process before that process reads them.
+        with socket.create_server(("127.0.0.1", replica.port + eirtest.BUS_OFFSET)):
+            wait_until(lambda: link_state() == "connected")
+            self.assertIn("s_down", dict(flags(primary, "REPLICAS"))[replica.port])
+        replica.start()
+        sentinels.wait_all_shown(shard)
+
     def test_a_loading_node_names_a_successor_that_its_files_do_not_know(self):
         shard = self.start_sentinels()
         for role in "replica", "primary":
