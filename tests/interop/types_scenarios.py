@@ -163,7 +163,7 @@ def errors_of_streams():
                  "XGROUP CREATE s q 0 MKSTREAM FOO", "XGROUP CREATE s q 0 ENTRIESREAD",
                  "XINFO STREAM s FULL COUNT", "XINFO stream s FOO", "XINFO Stream s FULL COUNT 1 2",
                  "XCLAIM s g c 0 1-1 TIME -9223372036854775808 JUSTID",
-                 "XCLAIM s g d 100 1-1 IDLE 9223372036854775807 JUSTID",
+                 "XCLAIM s g d 3600000 1-1 IDLE 9223372036854775807 JUSTID",
                  "XACK str g 1-0", "XACK s nog 1-0"):
         yield from (line, "EXISTS s")
 

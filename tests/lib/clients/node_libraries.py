@@ -28,6 +28,8 @@ def modules(libraries=LIBRARIES):
         done = os.path.join(folder, "installed")
         if os.path.exists(done):
             return folder
+        # An interrupted installation leaves truncated files, which npm would keep.
+        shutil.rmtree(os.path.join(folder, "node_modules"), ignore_errors=True)
         try:
             result = subprocess.run(["npm", "install", "--no-audit", "--no-fund", *libraries],
                                     cwd=folder, capture_output=True, timeout=120, check=False)
