@@ -12,7 +12,7 @@ import os
 import re
 import sys
 
-ROW = re.compile(r'\{ \.name = "([^"]+)".*?CONFIG_FIELD\((\w+)\)(.*?)\},\n', re.S)
+ROW = re.compile(r'\{ \.name = "([^"]+)".*?CONFIG_FIELD\((?:\w+\.)*(\w+)\)(.*?)\},\n', re.S)
 COPIED = re.compile(r"^ +\.(\w+) =\s[^;{\n]*config->", re.M)
 COMMENT = re.compile(r"/\*.*?\*/", re.S)
 # Sentinel obeys the first two, and reads them in INFO.
