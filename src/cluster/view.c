@@ -51,6 +51,16 @@ static bool lacks_data(const struct cluster *cluster, const struct peer *peer)
            heard_ms > primary->offset_zero_ms + FIRST_WRITE_ARRIVES_MS;
 }
 
+/* A restarted peer's kernel accepts a link before the new process answers on it. An answer with
+ * offset 0 does not tell a loading node from a replica that has synced since. In consensus mode the
+ * peer's status message tells them apart, but only once the peer knows that it is a replica. */
+static bool has_reported(const struct cluster *cluster, const struct peer *peer)
+{
+    if (!peer_is_connected(peer) || !peer->outbound->has_pong) return false;
+    if (peer->offset > 0 || cluster->mode->kind != MODE_CONSENSUS) return true;
+    return (peer->group.status.flags & GROUP_IS_REPLICA) != 0;
+}
+
 static struct peer *peer_at(const struct cluster *cluster, size_t index)
 {
     ensure(index < cluster->peer_count);
@@ -87,7 +97,7 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .is_connected = is_me || peer_is_connected(peer),
         .has_inbound = peer->inbound != NULL,
         .has_answered = is_me || peer->answered_ms != 0,
-        .has_pong = is_me || (peer_is_connected(peer) && peer->outbound->has_pong),
+        .has_reported = is_me || has_reported(cluster, peer),
         .is_eir = is_me ? !IS_CLASSIC(cluster) : peer->is_eir,
         .knows_json = is_me || (peer->is_eir && peer->eir_capabilities & EIR_CAN_RECOVERY),
         .lacks_additions =

@@ -20,9 +20,9 @@ struct cluster_peer_view {
     bool is_connected; /* outbound link up (myself: true) */
     bool has_inbound;  /* it has opened a link to this node */
     bool has_answered; /* a PING of this run (myself: true) */
-    /* The peer has answered a PING on the present outbound link (myself: true). Until then, the
-     * other fields may describe a process that has ended. */
-    bool has_pong;
+    /* The peer's present process has said whether it has data (myself: true). Until then,
+     * `is_unsynced` and `lacks_data` may be unset, or describe a process that has ended. */
+    bool has_reported;
     bool is_eir;
     bool knows_json; /* it is of release 0.4 or later */
     bool lacks_additions; /* it has answered, and is of a release before 0.5 */

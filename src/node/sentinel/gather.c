@@ -49,8 +49,7 @@ static bool refuses_reads(const struct node *node, const struct cluster_peer_vie
 {
     if (peer->flags & NODE_MYSELF)
         return node_is_loading(node) || engine_permit(node->engine)->is_stale;
-    /* A replica that has restarted accepts a link before it can say that it is loading. */
-    if (!peer->has_pong) return true;
+    if (!peer->has_reported) return true; /* the replica may have restarted, and be loading */
     if (!peer->standalone.is_present) return true;
     return !node->config->replica_serve_stale_data && primary->doubt != NULL;
 }
