@@ -38,8 +38,26 @@ static struct link *link_of_first(const struct cluster *cluster, const struct pe
     return is_first(cluster, peer, peer->inbound) ? peer->inbound : NULL;
 }
 
-static void contest_end(struct peer *peer)
+/* Returns a link other than `kept` that the second process with a peer's id has opened, or NULL. */
+static struct link *link_of_second(const struct cluster *cluster, const struct contest *contest,
+                                   const struct link *kept)
 {
+    for (uint32_t i = 0; i < cluster->links.capacity; i++) {
+        struct link *link = cluster->links.cells[i].value;
+        if (link == NULL || link == kept || !link->is_inbound || link->peer != NULL) continue;
+        if (link->incarnation != 0 && link->incarnation == contest->incarnation) return link;
+    }
+    return NULL;
+}
+
+/* Stops ignoring the second process with the peer's id. That process would wait a node timeout for
+ * the answers to its ignored PINGs, so its links are closed, and it reconnects. It may have several
+ * links, since it also probes its seeds. `kept` is the link that is being read, or NULL. */
+static void contest_end(struct cluster *cluster, struct peer *peer, const struct link *kept)
+{
+    if (peer->contest == NULL) return;
+    struct link *link;
+    while ((link = link_of_second(cluster, peer->contest, kept)) != NULL) link_close(cluster, link);
     memory_free(peer->contest);
     peer->contest = NULL;
 }
@@ -94,7 +112,7 @@ bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct 
     struct link *first = link_of_first(cluster, sender);
     if (first == NULL) { /* the id's earlier process is gone, so the sender is accepted */
         link->incarnation = incarnation;
-        contest_end(sender);
+        contest_end(cluster, sender, link);
         return false;
     }
     if (sender->contest == NULL || sender->contest->incarnation != incarnation) {
@@ -108,6 +126,7 @@ bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct 
     COVERAGE_MARK("second-process-speaks-on-both-links",
                   !link->is_inbound && !is_first_link && sender->contest->link != link->number);
     if (link->is_inbound || is_first_link) sender->contest->link = link->number;
+    if (link->is_inbound && link->peer == NULL) link->incarnation = incarnation;
     sender->contest->from = address_of_message(link, message);
     if (sender->contest->is_decided) refuse(cluster, sender, link);
     return true;
@@ -125,11 +144,7 @@ void duplicate_id_on_link_lost(struct cluster *cluster, struct peer *peer)
         if (!peer->contest->is_decided) ask_first(cluster, peer->contest, first);
         return;
     }
-    /* Two processes used this node id, and the link to the first is lost, so the second is accepted
-     * now. Close the second's link: it then reconnects, and its messages are no longer ignored. */
-    struct link *link = links_find(cluster, peer->contest->link);
-    contest_end(peer);
-    if (link != NULL && link->peer != peer) link_close(cluster, link);
+    contest_end(cluster, peer, NULL);
     /* The peer's PONG was ignored while two processes used its id, so send it another PING. */
     if (peer_is_connected(peer)) peer_ping_soon(cluster, peer);
 }
