@@ -128,6 +128,15 @@ enum cluster_plant {
      * acknowledgement. */
     PLANT_READ_WITHOUT_BARRIER,
     PLANT_SYNC_FROM_LOWER_EPOCH, /* test bug: a replica syncs from a primary whose data are older */
+
+    /* Planted bugs in a pair of an active and a standby cluster, for the deep simulator. */
+    PLANT_YIELD_TIMES_OUT,        /* test bug: a yielding cluster resumes on a timeout */
+    PLANT_YIELD_IGNORES_REPLICAS, /* test bug: a switch does not wait for the standby's replicas */
+    PLANT_STANDBY_IGNORES_SLOTS,  /* test bug: the standby applies a stream of other slots */
+    PLANT_STANDBY_IGNORES_LOSSES, /* test bug: the standby saves no copy after a recorded loss */
+    PLANT_STANDBY_COUNTS,         /* test bug: the standby counts as a replica */
+    PLANT_FOREIGN_EPOCH,          /* test bug: the standby takes the active cluster's data epochs */
+    PLANT_MINIMUM_STAYS,          /* test bug: a shard's minimum offset outlasts a full sync */
 };
 
 #endif
