@@ -26,6 +26,7 @@
 #include "node/repl/follow.h"
 #include "node/repl/replication.h"
 #include "node/share/share.h"
+#include "node/standby/standby.h"
 #include "repl/replica.h"
 #include <stdio.h>
 
@@ -85,6 +86,7 @@ static void run_flushslot(struct call *call)
     /* A source may hash the keys of a database that is pinned here. The error causes a full sync.
      */
     if (call->session->kind == SESSION_PRIMARY && node->follow->is_from_source &&
+        !node->follow->is_from_active &&
         keyspace_first_with_keys(node->keyspace, keyspace_pinned(node->keyspace)) >= 0) {
         reply_error(call, "ERR The slots of a source do not apply to pinned databases");
         return;
@@ -519,6 +521,8 @@ static const char *const help_lines[] = {
     "    Replicate a server outside the cluster, read-only; or stop and accept writes.",
     "CUTOVER [<milliseconds>]",
     "    Stop the writes of that server, catch up with it, and accept writes in its place.",
+    "STANDBY (STATUS|CHECK|PAIR|YIELD|PROMOTE|END) [<arg> ...]",
+    "    The steps of eir-cli --cluster standby, for a standby cluster at a second site.",
     "SET-CONFIG-EPOCH <epoch>",
     "    Set config epoch of current node.",
     "SETSLOT <slot> (IMPORTING <node-id>|MIGRATING <node-id>|STABLE|NODE <node-id>)",
@@ -762,6 +766,16 @@ static const struct command cluster_commands[] = {
       .summary = "Stops the writes of the cluster's source, and accepts writes in its place.",
       .is_ours = true,
       .more = "Each of its two steps must end within the timeout, 5000 by default." },
+    { .name = "standby", .run = standby_run, .arity = -3,
+      .flags = CMD_ADMIN | CMD_STALE | CMD_LOADING | CMD_NO_SCRIPT | CMD_NO_MULTI,
+      .group = GROUP_CLUSTER,
+      .args = "action(STATUS|CHECK=check{host port:integer}|"
+              "PAIR=pair{id role(ACTIVE|STANDBY) host port:integer}|"
+              "YIELD=yield{id generation:integer}|PROMOTE|END=id)",
+      .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
+      .summary = "Shows or changes the cluster's role as an active or a standby cluster.",
+      .is_ours = true,
+      .more = "These are the steps of `eir-cli --cluster standby`; use that instead." },
     { .name = "abandon", .run = run_abandon, .arity = 2,
       .flags = ORDER_FLAGS | CMD_NO_SCRIPT, .group = GROUP_CLUSTER,
       .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",

@@ -5,6 +5,7 @@
  * its connection itself. */
 #include "admin/cluster_moves.h"
 
+#include "base/error_text.h"
 #include "base/memory.h"
 #include "cluster/view.h"
 #include "node/core/state.h"
@@ -140,6 +141,10 @@ void cluster_migrateslots(struct call *call)
 {
     for (uint32_t at = 2; at < call->argc; at++)
         if (call_arg_is(call, at, "auth")) call_hide_from(call, at + 1);
+    if (node_of(call)->is_standby) {
+        reply_error(call, error_standby_slots);
+        return;
+    }
     if (!may_take_part(call)) return;
     /* Allocate for the most SLOTSRANGE groups possible: a valid group has at least five arguments,
      * and at least one slot that no other group has. */

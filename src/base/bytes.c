@@ -93,3 +93,10 @@ bool bytes_next_part(struct bytes *rest, char separator, struct bytes *part)
     *rest = end < 0 ? bytes_of(NULL, 0) : bytes_from(*rest, (size_t)end + 1);
     return true;
 }
+
+struct bytes bytes_find_line(struct bytes text, struct bytes prefix)
+{
+    for (struct bytes line; text.size > 0 && bytes_next_part(&text, '\n', &line);)
+        if (bytes_starts_with(line, prefix)) return bytes_trim(bytes_from(line, prefix.size));
+    return BYTES_EMPTY;
+}

@@ -64,6 +64,8 @@ bool bytes_starts_with(struct bytes bytes, struct bytes beginning);
 bool bytes_next_part(struct bytes *rest, char separator, struct bytes *part);
 /* Without spaces, tabs, CR and LF at both ends. */
 struct bytes bytes_trim(struct bytes bytes);
+/* Returns the trimmed rest of the first line that begins with `prefix`; empty if there is none. */
+struct bytes bytes_find_line(struct bytes text, struct bytes prefix);
 /* A terminated copy on the heap; the caller frees it with memory_free. */
 char *bytes_copy_text(struct bytes bytes);
 /* Copies into a fixed text field, always terminated; false when it was cut. */

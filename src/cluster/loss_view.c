@@ -20,3 +20,8 @@ const struct loss_record *cluster_loss_at(const struct cluster *cluster, size_t 
         if (losses_is_shown(cluster, &records->items[i]) && index-- == 0) return &records->items[i];
     }
 }
+
+const struct loss_records *cluster_all_losses(const struct cluster *cluster)
+{
+    return &cluster->losses.records;
+}

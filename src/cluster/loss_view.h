@@ -11,5 +11,7 @@ size_t cluster_loss_count(const struct cluster *cluster);
 /* Returns a record of possible data loss; index 0 is the oldest. The record is borrowed until the
  * next step of the cluster core. */
 const struct loss_record *cluster_loss_at(const struct cluster *cluster, size_t index);
+/* Returns all records, even old and acknowledged ones; borrowed likewise. */
+const struct loss_records *cluster_all_losses(const struct cluster *cluster);
 
 #endif

@@ -497,6 +497,7 @@ static void (*const handlers[])(struct cluster *, const struct cluster_order *,
     [ORDER_SET_IN_SYNC] = group_on_in_sync_order,
     [ORDER_ACKNOWLEDGE_LOSS] = order_acknowledge_loss,
     [ORDER_RECOVER] = order_recover,
+    [ORDER_LIFT_MINIMUM] = order_for_planner,
 };
 
 /* A reshard tells every node of every slot, one after the other. Only the two primaries that it

@@ -21,8 +21,10 @@
  *   eir-ages        how long shards have had leases while a replica had no stream
  *   eir-loading     "yes": it loads its files (group/crashed_load.c)
  *   eir-sync        cluster-sync-copies and cluster-sync-default (group/sync_settings.c)
+ *   eir-pair        the cluster's role as an active or a standby cluster (group/pair_record.c)
  *   eir-losses      records of losses of data (gossip/losses.c)
  *   eir-farewells   nodes that were forgotten for good, or asked back (gossip/tombstones.c) */
+#include "cluster/group/pair_record.h"
 #include "cluster/ours.h"
 #include "cluster/group/group.h"
 #include "cluster/state/rules.h"
@@ -84,6 +86,7 @@ static const struct field {
     { "eir-ages", group_write_ages, group_read_ages },
     { "eir-loading", group_write_loading, group_read_loading },
     { "eir-sync", sync_settings_write, sync_settings_read },
+    { "eir-pair", pair_record_write, pair_record_read },
     { "eir-losses", losses_write, losses_read },
     { "eir-farewells", tombstone_write, tombstone_read },
 };

@@ -3,6 +3,7 @@
 #include "cluster/shared_view.h"
 
 #include "cluster/group/internal.h"
+#include "cluster/group/planning.h"
 
 /* Returns the metadata from which to read the cluster-wide settings, or NULL. Unlike
  * group_metadata, it returns them even if they may be outdated, as after a restart: their settings
@@ -50,4 +51,23 @@ bool cluster_may_find_metadata(const struct cluster *cluster)
             return false;
     }
     return true;
+}
+
+bool cluster_has_yielded_writes(const struct cluster *cluster)
+{
+    if (cluster_shared_metadata(cluster) == NULL) return false;
+    const struct metadata *metadata = group_metadata(cluster);
+    for (unsigned slot = 0; slot < SLOT_COUNT && metadata != NULL; slot++) {
+        if (metadata->owners[slot] == NO_SHARD) return false;
+        if (slot > 0 && metadata->owners[slot] == metadata->owners[slot - 1]) continue;
+        const struct metadata_shard *shard = &metadata->shards[metadata->owners[slot]];
+        if (shard->state != SHARD_SERVING) return false;
+        const struct metadata_member *primary =
+            metadata_find_member(metadata, &shard->primary.node);
+        const struct member_state *state =
+            member_reports_find_state(cluster, (size_t)(primary - metadata->members));
+        if (state == NULL || state->revision != shard->revision) return false;
+        if (!(state->flags & REPORT_IS_SYNCED)) return false;
+    }
+    return metadata != NULL;
 }

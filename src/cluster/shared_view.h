@@ -17,5 +17,8 @@ bool cluster_awaits_metadata(const struct cluster *cluster);
 /* Whether this node has no committed metadata, but has seeds that may yet lead it to a cluster in
  * consensus mode. */
 bool cluster_may_find_metadata(const struct cluster *cluster);
+/* On a standby's leader: whether the primary of every slot has reported that its shard has all
+ * writes of the cluster that yields. */
+bool cluster_has_yielded_writes(const struct cluster *cluster);
 
 #endif

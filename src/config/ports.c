@@ -5,7 +5,8 @@
 
 bool config_uses_tls(const struct config *config)
 {
-    return config->tls_port != 0 || config->tls_replication || config->tls_cluster;
+    return config->tls_port != 0 || config->tls_replication || config->tls_cluster ||
+           config->standby.tls;
 }
 
 int64_t config_port(const struct config *config, bool prefers_tls)

@@ -8,8 +8,10 @@
 
 #include "base/log.h"
 #include "config/types.h"
+#include "config/values_defrag.h"
 #include "config/values_http.h"
 #include "config/values_standalone.h"
+#include "config/values_standby.h"
 #include "config/values_synchronous.h"
 #include "config/values_unused.h"
 
@@ -124,13 +126,7 @@ struct config {
     bool lazyfree_lazy_user_flush;
     bool activerehashing;
     bool activedefrag;
-    int64_t active_defrag_ignore_bytes;
-    int64_t active_defrag_threshold_lower;
-    int64_t active_defrag_threshold_upper;
-    int64_t active_defrag_cycle_min;
-    int64_t active_defrag_cycle_max;
-    int64_t active_defrag_cycle_us;
-    int64_t active_defrag_max_scan_fields;
+    struct config_defrag active_defrag;
     bool jemalloc_bg_thread;
     int64_t hash_max_listpack_entries;
     int64_t hash_max_listpack_value_bytes;
@@ -191,6 +187,7 @@ struct config {
     struct config_replicaof replicaof;
     char *primaryuser;
     struct config_secret primaryauth;
+    struct config_standby standby;
     bool replica_serve_stale_data;
     bool replica_read_only;
     int64_t replica_priority;

@@ -73,6 +73,7 @@ struct permit {
     bool is_replica;
     bool is_replica_read_only; /* READONLY to writes of clients */
     bool follows_source;       /* it is the replica of a server outside its cluster */
+    bool is_standby;           /* its cluster copies another: even a primary has `is_replica` */
     bool is_stale;             /* replica without link and replica-serve-stale-data no */
     bool lacks_replicas;       /* NOREPLICAS: fewer good replicas than min-replicas-to-write */
     uint8_t sync;              /* enum sync_verdict */

@@ -579,7 +579,9 @@ static const char *refused_by_state(const struct engine *engine, const struct se
         return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
     if (permit->is_loading && !permit->is_loading_beside && !is_loading_ok)
         return "LOADING Valkey is loading the dataset in memory";
-    if (permit->is_loading && permit->is_loading_beside && flags & CMD_NO_ASYNC_LOADING)
+    /* A standby's full sync may take hours, in which its primary must feed its replicas. */
+    if (permit->is_loading && permit->is_loading_beside && flags & CMD_NO_ASYNC_LOADING &&
+        !(permit->is_standby && flags & CMD_REPLICATES))
         return "LOADING Valkey is loading the dataset in memory";
     if (restore_mark_is_closed(&permit->restore_mark) && session->id != permit->restorer_id &&
         flags & (CMD_READ | CMD_WRITE | CMD_RUNS) && !is_loading_ok)

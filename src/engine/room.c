@@ -85,6 +85,7 @@ void room_check(struct engine *engine)
     }
     /* A full sync that is loaded beside the keys will replace them: no room is made for it. */
     if (engine->permit.is_loading_beside) return;
+    if (engine->permit.is_standby) return;
     if (engine->permit.is_replica && engine->settings.replica_ignores_memory) return;
     engine->room.is_lacking = engine->permit.is_loading; /* what is not here yet cannot be chosen */
     if (engine->permit.is_loading || !may_evict(engine)) return;

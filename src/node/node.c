@@ -71,6 +71,7 @@
 #include "node/sentinel/sentinel.h"
 #include "node/share/share.h"
 #include "node/snapshot/snapshots.h"
+#include "node/standby/standby.h"
 #include "node/stop.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -121,6 +122,7 @@ static const struct service *const services[] = {
     &share_service, /* opens after the bus; writes libraries only before the clients */
     /* Sends the stream, which is complete now, and decides which full syncs start. */
     &replication_service,
+    &standby_service, /* its heartbeats describe the stream that has just been sent */
     &aof_reload_service, /* requests a sync that the AOF starts in the same turn */
     &aof_service,
     /* Snapshots start last, when the data and the replication offset agree. One file is written at

@@ -28,6 +28,7 @@
 #include "node/core/state.h"
 #include "node/load.h"
 #include "node/node.h"
+#include "node/repl/follow.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/replica.h"
 #include <stdio.h>
@@ -183,7 +184,8 @@ static const char *why_not_admitted(const struct node *node, const struct group_
 
 static const char *why_not_in_cluster(struct node *node, const struct replica_view *replica)
 {
-    if (replica->state == REPLICA_TRANSFER) return why_no_data;
+    /* A standby's first sync may take hours, in which the other site must reach it. */
+    if (replica->state == REPLICA_TRANSFER && !node->follow->is_from_active) return why_no_data;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     if (status.needs_operator) return status.why_not;

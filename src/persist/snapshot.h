@@ -83,6 +83,7 @@ struct snapshot_options {
     const uint8_t *slots;          /* a bit for each slot whose keys are written; NULL: all */
     struct bytes imports;          /* of struct snapshot_import */
     struct bytes slot_states;      /* cluster-slot-states; empty: not written */
+    struct bytes standby;          /* eir-standby (repl/pair_heartbeat.h); likewise */
     const struct bytes *libraries; /* function libraries, raw text with their "#!" line */
     size_t library_count;
     /* Called about every 256 KiB, or after every few keys; NULL: nobody looks. */
@@ -201,6 +202,7 @@ struct snapshot_result {
     struct snapshot_losses losses;
     struct buffer imports;     /* of struct snapshot_import */
     struct buffer slot_states; /* cluster-slot-states */
+    struct buffer standby;     /* eir-standby */
     struct bytes *libraries;   /* owned by the reader; terminated texts */
     size_t library_count;
 };

@@ -110,6 +110,7 @@ static void put_header(struct rdb_writer *out, const struct snapshot_options *op
         put_field(out, "eir-restore", bytes_text(restore_mark_print(&options->restore_mark, mark)));
     put_field_integer(out, "aof-base", options->is_append_base);
     if (options->slot_states.size > 0) put_field(out, "cluster-slot-states", options->slot_states);
+    if (options->standby.size > 0) put_field(out, "eir-standby", options->standby);
     for (size_t i = 0; i < options->library_count; i++) {
         rdb_put_byte(out, RDB_FUNCTION);
         rdb_put_string(out, options->libraries[i]);

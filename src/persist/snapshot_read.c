@@ -86,6 +86,7 @@ void snapshot_reader_destroy(struct snapshot_reader *reader)
         memory_free((char *)(uintptr_t)reader->result.libraries[i].data);
     memory_free(reader->result.libraries);
     buffer_fini(&reader->result.slot_states);
+    buffer_fini(&reader->result.standby);
     buffer_fini(&reader->result.imports);
     buffer_fini(&reader->waiting);
     buffer_fini(&reader->key);
@@ -301,6 +302,9 @@ static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor
     } else if (bytes_equal(name, BYTES("cluster-slot-states"))) {
         buffer_clear(&result->slot_states);
         buffer_append(&result->slot_states, value);
+    } else if (bytes_equal(name, BYTES("eir-standby"))) {
+        buffer_clear(&result->standby);
+        buffer_append(&result->standby, value);
     }
     return RDB_OK;
 }

@@ -277,6 +277,11 @@ void backlog_set_epoch(struct backlog *backlog, const struct data_epoch *epoch)
     backlog->lineage.epoch = *epoch;
 }
 
+void backlog_set_heartbeat(struct backlog *backlog, const struct pair_heartbeat *heartbeat)
+{
+    backlog->lineage.heartbeat = *heartbeat;
+}
+
 uint64_t backlog_generation(const struct backlog *backlog)
 {
     return backlog->generation;

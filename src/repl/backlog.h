@@ -19,6 +19,7 @@
 #include "base/bytes.h"
 #include "base/data_epoch.h"
 #include "base/output.h"
+#include "repl/pair_heartbeat.h"
 
 #define REPL_ID_SIZE       40
 #define BACKLOG_SIZE_MIN   (16 * KIB)
@@ -35,6 +36,7 @@ struct lineage {
     struct data_epoch epoch; /* the last one that the stream has named */
     bool is_of_redis;        /* Redis writes this history, as far as this node knows */
     int64_t redis_offset;    /* no write of Redis begins at a higher offset; 0: there was none */
+    struct pair_heartbeat heartbeat; /* at a standby: the last one that describes these data */
 };
 
 /* A cluster's primary names its epoch by `PING eir-epoch:...`. Valkey and earlier releases skip any
@@ -76,6 +78,7 @@ void backlog_adopt_id(struct backlog *backlog, const char *id);
  * cut off: backlog_generation() changes, and replicas of this node must be dropped. */
 void backlog_restart(struct backlog *backlog, const char *id, int64_t offset, int db);
 void backlog_set_epoch(struct backlog *backlog, const struct data_epoch *epoch);
+void backlog_set_heartbeat(struct backlog *backlog, const struct pair_heartbeat *heartbeat);
 uint64_t backlog_generation(const struct backlog *backlog);
 
 /* ---- a history that Redis has written (older_replicas.c says why that matters) ---- */

@@ -37,6 +37,7 @@ struct repl_snapshot {
     bool has_functions;
     bool skips_checksum; /* the receiver said that its link is safe enough */
     bool is_packed;      /* with LZ4, which the receiver asked for */
+    bool is_for_standby; /* its receiver may be very slow, and must not hinder the replicas */
 };
 
 struct repl_effect {

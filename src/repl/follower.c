@@ -54,9 +54,15 @@ bool follower_is_replica(const struct follower *follower)
     return follower->state != FOLLOWER_CLIENT;
 }
 
+static bool is_interleaved(const struct follower *follower)
+{
+    return follower->state == FOLLOWER_SENDING && follower_is_standby(follower);
+}
+
 bool follower_is_fed(const struct follower *follower)
 {
-    return follower->state == FOLLOWER_ONLINE && !follower->is_stream_held;
+    if (follower->state == FOLLOWER_ONLINE) return !follower->is_stream_held;
+    return is_interleaved(follower) && !follower->is_rdb_only;
 }
 
 bool follower_is_older(const struct follower *follower)
@@ -84,6 +90,13 @@ void follower_write_shared(struct follower *follower, struct shared *shared, str
     follower->given += bytes.size;
 }
 
+void follower_write_head(struct follower *follower, enum transfer_part kind, uint64_t size)
+{
+    char head[TRANSFER_HEAD_SIZE];
+    if (is_interleaved(follower) && (size > 0 || kind == PART_END))
+        follower_write(follower, transfer_print_head(kind, size, head));
+}
+
 bool follower_takes_packed(const struct primary *primary, const struct follower *follower)
 {
     return primary->options.packs && (follower->capabilities & CAPABILITY_LZ4);
@@ -91,8 +104,17 @@ bool follower_takes_packed(const struct primary *primary, const struct follower 
 
 static enum err write_packed(struct sink *sink, struct bytes bytes)
 {
-    follower_write(CONTAINER_OF(sink, struct follower, packed), bytes);
+    struct follower *follower = CONTAINER_OF(sink, struct follower, packed);
+    follower_write_head(follower, PART_STREAM, bytes.size);
+    follower_write(follower, bytes);
     return ERR_NONE;
+}
+
+void follower_write_uncounted(struct follower *follower, struct bytes bytes)
+{
+    enum err err = follower->packer != NULL ? follower->packer->write(follower->packer, bytes)
+                                            : write_packed(&follower->packed, bytes);
+    ensure(!err);
 }
 
 void follower_begin_packing(struct follower *follower)
@@ -140,11 +162,14 @@ void follower_hand_out(struct primary *primary, struct follower *follower,
     ensure(follower_is_fed(follower));
     if (follower_is_blocked(primary, follower)) return; /* the next flush drops it */
     uint64_t before = follower->given;
-    if (follower->packer != NULL)
+    if (follower->packer != NULL) {
         hand_out_packed(primary, follower);
-    else
+    } else {
+        int64_t size = backlog_lineage(primary->backlog)->offset - follower->cursor.offset;
+        follower_write_head(follower, PART_STREAM, (uint64_t)size);
         follower->given +=
             backlog_cursor_hand_out(primary->backlog, &follower->cursor, follower->output);
+    }
     if (follower->given > before) repl_effect_link(effects, REPL_SEND, follower->link);
 }
 
@@ -175,6 +200,7 @@ void follower_drop(struct primary *primary, struct follower *follower, bool is_a
     follower_stop_job(follower, effects);
     list_remove(&follower->in_followers);
     primary->follower_count--;
+    primary->standby_count -= follower_is_standby(follower);
     backlog_cursor_clear(primary->backlog, &follower->cursor);
 
     struct repl_effect *close = repl_effect_add(effects, REPL_CLOSE);
@@ -227,6 +253,7 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
         .durable_offset = follower->durable_offset,
         .safe_offset = follower->safe_offset,
         .incarnation = follower->incarnation,
+        .is_standby = follower_is_standby(follower),
         .has_aof = follower->has_aof,
         .lag_ms = follower->acked_ms < 0 ? -1 : now_ms - follower->acked_ms,
         .node_id = follower->node_id,

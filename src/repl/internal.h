@@ -10,6 +10,7 @@
 #include "repl/effects.h"
 #include "repl/primary.h"
 #include "repl/resync.h"
+#include "repl/transfer.h"
 
 /* ---- effects.c ---- */
 
@@ -26,6 +27,7 @@ void repl_emit_event(struct repl_effects *effects, const struct event *event);
 #define CAPABILITY_PROCESS "eir-process:" /* and the replica's incarnation, in decimal */
 #define CAPABILITY_REDIS   "eir-redis"    /* it can run the writes that Redis replicates */
 #define CAPABILITY_NO_SLOTS "eir-no-slots" /* it keeps no slots, and can read pinned databases */
+#define CAPABILITY_STANDBY "eir-standby"  /* it is a primary of the standby cluster */
 #define ACK_FSYNC          "EIR-FSYNC"    /* the last pair of an ACK: only its FACK is safe */
 
 /* ---- the feeding half ---- */
@@ -48,6 +50,8 @@ enum follower_capability {
     CAPABILITY_RDB_CHANNEL = 1 << 8,  /* never used, but only Redis 8 says it */
     CAPABILITY_SLOTLESS = 1 << 9,     /* CAPABILITY_NO_SLOTS */
     CAPABILITY_DOCUMENTS = 1 << 10,   /* CAPABILITY_JSON */
+    CAPABILITY_HEARTBEATS = 1 << 11,  /* PAIR_HEARTBEAT_WORD */
+    CAPABILITY_IS_STANDBY = 1 << 12,  /* CAPABILITY_STANDBY */
 };
 
 /* Followed by the number of databases: the replica has cluster-client-mode standalone. */
@@ -111,6 +115,11 @@ struct follower {
     time_ms soft_since_ms; /* over the soft output limit since; -1: it is not */
 };
 
+static inline bool follower_is_standby(const struct follower *follower)
+{
+    return follower->capabilities & CAPABILITY_IS_STANDBY;
+}
+
 static inline struct event_node event_follower(const struct follower *follower)
 {
     return (struct event_node){ .id = follower->node_id,
@@ -126,6 +135,8 @@ struct primary {
     struct prng prng;
     struct list followers; /* replicas only */
     unsigned follower_count;
+    unsigned standby_count;  /* how many of those followers are primaries of a standby */
+    time_ms standby_wall_ms; /* see struct standby_links */
     uint64_t jobs_so_far;
     int64_t flushed_offset; /* where the stream ended at the last PRIMARY_FLUSH */
     bool wants_acks;
@@ -144,6 +155,10 @@ void follower_move(struct follower *follower, enum follower_state next);
 /* Into its output, and counted. */
 void follower_write(struct follower *follower, struct bytes bytes);
 void follower_write_shared(struct follower *follower, struct shared *shared, struct bytes bytes);
+/* Announces the next bytes to a standby in a full sync; does nothing for other followers. */
+void follower_write_head(struct follower *follower, enum transfer_part kind, uint64_t size);
+/* Into its stream, although the backlog does not have these bytes. */
+void follower_write_uncounted(struct follower *follower, struct bytes bytes);
 /* Both sides allow compression. */
 bool follower_takes_packed(const struct primary *primary, const struct follower *follower);
 /* Its stream will be compressed. */

@@ -66,6 +66,7 @@ void primary_follower_destroy(struct primary *primary, struct follower *follower
         repl_emit(effects, EVENT_REPLICA_LOST, .node = event_follower(follower));
         list_remove(&follower->in_followers);
         primary->follower_count--;
+        primary->standby_count -= follower_is_standby(follower);
         backlog_cursor_clear(primary->backlog, &follower->cursor);
         follower_stop_job(follower, effects);
         followers_changed(primary, now_ms);
@@ -117,7 +118,9 @@ static void follower_enlist(struct primary *primary, struct follower *follower,
     if (follower_takes_packed(primary, follower)) follower_begin_packing(follower);
     list_append(&primary->followers, &follower->in_followers);
     primary->follower_count++;
-    if (!follower->is_rdb_only && !primary->facts.is_replica) primary->owes_epoch = true;
+    primary->standby_count += follower_is_standby(follower);
+    if (!follower->is_rdb_only && !follower_is_standby(follower) && !primary->facts.is_replica)
+        primary->owes_epoch = true;
     if (follower->version < VERSION_9_0_0 && !follower->is_rdb_only)
         primary->knew_old_replica = true;
     follower->since_ms = now_ms;
@@ -264,7 +267,8 @@ static void say_redis_end(struct primary *primary)
 
 static bool may_ping(const struct primary *primary)
 {
-    return !primary->facts.is_replica && !primary->facts.is_paused && primary->follower_count > 0;
+    return !primary->facts.is_replica && !primary->facts.is_paused &&
+           primary->follower_count > primary->standby_count;
 }
 
 static void flush(struct primary *primary, time_ms now_ms, struct repl_effects *effects)
@@ -435,7 +439,7 @@ void primary_ask_acks(struct primary *primary)
 int64_t primary_write_barrier(struct primary *primary)
 {
     const struct lineage *lineage = backlog_lineage(primary->backlog);
-    if (primary->follower_count == 0) return lineage->offset;
+    if (primary->follower_count == primary->standby_count) return lineage->offset;
     struct bytes ping = BYTES("ping");
     backlog_append_control(primary->backlog, 1, &ping);
     int64_t offset = lineage->offset;
@@ -444,12 +448,23 @@ int64_t primary_write_barrier(struct primary *primary)
     return offset;
 }
 
+/* A standby is no replica: nothing waits for it, and it cannot succeed this node. */
+static bool counts(const struct primary *primary, const struct follower *follower)
+{
+    return !follower_is_standby(follower) || TEST_HOOK(primary->options.counts_standby);
+}
+
+static bool is_online(const struct primary *primary, const struct follower *follower)
+{
+    return follower->state == FOLLOWER_ONLINE && counts(primary, follower);
+}
+
 unsigned primary_count_acked(const struct primary *primary, int64_t offset)
 {
     unsigned count = 0;
     LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
     {
-        count += follower->state == FOLLOWER_ONLINE && follower->acked_offset >= offset;
+        count += is_online(primary, follower) && follower->acked_offset >= offset;
     }
     return count;
 }
@@ -459,7 +474,7 @@ unsigned primary_count_durable(const struct primary *primary, int64_t offset)
     unsigned count = 0;
     LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
     {
-        count += follower->state == FOLLOWER_ONLINE && follower->durable_offset >= offset;
+        count += is_online(primary, follower) && follower->durable_offset >= offset;
     }
     return count;
 }
@@ -479,7 +494,7 @@ unsigned primary_count_good(const struct primary *primary, time_ms now_ms)
     unsigned count = 0;
     LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
     {
-        count += follower->state == FOLLOWER_ONLINE &&
+        count += is_online(primary, follower) &&
                  now_ms - follower->acked_ms <= primary->options.lag_max_ms;
     }
     return count;
@@ -498,6 +513,7 @@ void primary_each(const struct primary *primary, time_ms now_ms,
 {
     LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
     {
+        if (!counts(primary, follower)) continue;
         struct follower_view view;
         follower_look(follower, now_ms, &view);
         visit(context, &view);

@@ -19,6 +19,7 @@
 
 #include "base/database_set.h"
 #include "base/pauses.h"
+#include "base/test_hooks.h"
 #include "repl/backlog.h"
 #include "repl/effects.h"
 
@@ -37,6 +38,7 @@ struct primary_options {
     uint64_t output_soft_bytes;
     time_ms output_soft_ms;
     bool is_cluster;
+    bool TEST_FIELD(counts_standby); /* a planted bug */
 };
 
 /* What the rest of the node knows; told whenever it changes (primary_set_facts). */
@@ -159,6 +161,7 @@ struct follower_view {
     /* What counts for a barrier: the durable offset under `appendfsync always`, else `offset`. */
     int64_t safe_offset;
     uint64_t incarnation; /* of its process; 0: not told */
+    bool is_standby;      /* it is a primary of the standby cluster, and so no replica */
     bool has_aof;        /* its last ACK said what it has synced */
     time_ms lag_ms;      /* since the last ACK; -1 before the first */
     size_t pending;      /* bytes held for it beyond its output */
@@ -186,6 +189,20 @@ const char *follower_state_text(enum follower_state state);
 /* Everybody that is a replica, in the order of their coming. */
 void primary_each(const struct primary *primary, time_ms now_ms,
                   void (*visit)(void *context, const struct follower_view *view), void *context);
+
+/* ---- a standby (standby.c), which primary_each and the counts above leave out ---- */
+
+struct standby_links {
+    bool is_syncing, is_streaming;
+    time_ms wall_ms; /* the time in the last heartbeat that a standby acknowledged; 0: none */
+};
+struct standby_links primary_standby_links(const struct primary *primary);
+/* Closes the links of standbys, and forgets what they have acknowledged. */
+void primary_drop_standby(struct primary *primary, struct repl_effects *effects);
+/* Sends a heartbeat to the standbys that have been handed the whole stream, and if asked, to such
+ * replicas. Call it right after PRIMARY_FLUSH. */
+void primary_send_heartbeat(struct primary *primary, const struct pair_heartbeat *heartbeat,
+                            bool is_for_replicas, struct repl_effects *effects);
 
 struct primary_counts {
     uint64_t sync_full;

@@ -110,6 +110,8 @@ static bool conf_capability(struct replconf *conf)
         { CAPABILITY_JSON, CAPABILITY_DOCUMENTS },
         { CAPABILITY_REDIS, CAPABILITY_REDIS_WRITES },
         { CAPABILITY_NO_SLOTS, CAPABILITY_SLOTLESS },
+        { PAIR_HEARTBEAT_WORD, CAPABILITY_HEARTBEATS },
+        { CAPABILITY_STANDBY, CAPABILITY_IS_STANDBY },
         { "rdb-channel-repl", CAPABILITY_RDB_CHANNEL },
     };
     for (size_t i = 0; i < COUNT_OF(known); i++) {
@@ -229,7 +231,7 @@ static bool replconf_option(struct replconf *conf, struct bytes name)
     return answer_error_quoting(conf->follower, "ERR Unrecognized REPLCONF option: ", name);
 }
 
-/* REPLCONF ACK offset [FACK offset] [EIR-FSYNC always]: no answer, ever. */
+/* REPLCONF ACK offset [FACK offset] [EIR-FSYNC always | eir-heartbeat time]: no answer, ever. */
 static void replconf_ack(struct primary *primary, struct follower *follower, size_t argc,
                          const struct bytes *argv, time_ms now_ms, struct repl_effects *effects)
 {
@@ -247,6 +249,10 @@ static void replconf_ack(struct primary *primary, struct follower *follower, siz
         is_news = is_news || durable > follower->durable_offset;
         follower->durable_offset = MAX(durable, follower->durable_offset);
     }
+    int64_t wall_ms;
+    if (follower_is_standby(follower) && bytes_equal(argv[argc - 2], BYTES(PAIR_HEARTBEAT_WORD)) &&
+        number_parse(argv[argc - 1], &wall_ms))
+        primary->standby_wall_ms = MAX(wall_ms, 0);
     bool syncs_always = bytes_equal_nocase(argv[argc - 2], BYTES(ACK_FSYNC));
     follower->safe_offset =
         MAX(follower->safe_offset, syncs_always ? follower->durable_offset : acked);

@@ -10,14 +10,10 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
-#include "base/prng.h"
-#include "repl/attempt_log.h"
 #include "repl/internal.h"
 #include "repl/refusal.h"
+#include "repl/replica_state.h"
 #include "repl/replica_words.h"
-#include "repl/resync.h"
-#include "repl/stream.h"
-#include "repl/transfer.h"
 #include "resp/reply.h"
 
 #include <stdio.h>
@@ -48,66 +44,9 @@ enum handshake_step {
     STEP_COUNT,
 };
 
-/* A replica that is asked to lead in our place (FAILOVER). */
-enum hand_over {
-    HAND_OVER_NONE,
-    HAND_OVER_PLANNED, /* it has not heard of it: everything can be taken back */
-    HAND_OVER_ASKED,   /* on the link at hand */
-    HAND_OVER_UNKNOWN, /* a link broke behind the question: it may lead, or not */
-};
-
 /* An election that is called off may leave nobody to say whom to follow: then, well after any
  * election has looked at what was drained, the former primary is tried again. */
 #define DRAIN_MS 2000
-
-struct replica {
-    struct replica_options options;
-    struct backlog *backlog; /* borrowed */
-    struct prng prng;
-    enum replica_state state;
-    char *host; /* owned; NULL when idle */
-    uint16_t port;
-    bool asks_in_full; /* no history worth continuing */
-    bool has_diverged; /* the data are not what id and offset say */
-    bool doubts_libraries;
-    bool is_version_refused; /* in the last handshake */
-    bool is_draining;
-    bool is_drained;
-    bool has_synced;
-    bool is_unchecked; /* see struct replica_view */
-    enum hand_over hand_over;
-    unsigned quick_tries;
-    bool was_connected; /* by the link at hand */
-    char error[512];    /* why the last try failed; empty once one has succeeded */
-    struct attempt_log attempt_log;
-
-    uint64_t link; /* 0: none */
-    uint64_t links_so_far;
-    struct output *output; /* borrowed while the link is up */
-    struct buffer line;    /* an answer that is not yet whole */
-    unsigned awaited;      /* handshake: bits 1 << enum handshake_step */
-
-    char sync_id[REPL_ID_SIZE]; /* of the full sync under way */
-    int64_t sync_offset;
-    struct transfer transfer;
-    bool is_loading; /* REPL_LOAD_BEGIN was said, and neither END's answer nor ABORT came */
-
-    struct unpacker *unpacker; /* owned while the link is up; the stream passes through it */
-    struct stream stream;
-    struct resync resync; /* after a divergence */
-    struct resync reload; /* after a snapshot that could not be loaded */
-
-    int64_t durable_offset;
-    time_ms due_ms; /* WAITING: next try; afterwards: see whether to give the link up */
-    time_ms silent_since_ms;
-    time_ms drain_until_ms;
-    time_ms beat_ms; /* next ACK, or newline while loading */
-    time_ms settling_until_ms;
-    time_ms last_io_ms;
-    time_ms link_down_ms;
-    time_ms connected_ms;
-    time_ms transfer_last_ms;
-};
 
 static const unsigned replica_may_become[] = {
     [REPLICA_IDLE] = 1u << REPLICA_WAITING,
@@ -145,6 +84,7 @@ void replica_destroy(struct replica *replica)
     unpacker_destroy(replica->unpacker);
     stream_fini(&replica->stream);
     buffer_fini(&replica->line);
+    buffer_fini(&replica->early);
     memory_free(replica->host);
     memory_free(replica);
 }
@@ -177,6 +117,7 @@ static void forget_link(struct replica *replica, time_ms now_ms, struct repl_eff
     replica->unpacker = NULL;
     replica->awaited = 0;
     buffer_clear(&replica->line);
+    buffer_fini(&replica->early);
 }
 
 static void close_link(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
@@ -232,11 +173,23 @@ static void note_error(struct replica *replica, const char *why)
         if (*at < ' ' || *at > '~' || *at == ',' || *at == '=') *at = ' ';
 }
 
+/* Backs off after a full sync has failed, since each attempt costs the primary a snapshot. */
+static void postpone(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
+{
+    replica->reload.done_ms = now_ms; /* only a sync that succeeds resets the delay */
+    time_ms delay_ms = resync_plan(&replica->reload, now_ms);
+    resync_done(&replica->reload, now_ms);
+    replica->due_ms = now_ms + delay_ms;
+    repl_emit(effects, EVENT_SYNC_POSTPONED, .node = event_primary(replica),
+              .count = delay_ms / 1000);
+}
+
 /* The link is lost or given up: try again, unless the stream is only being drained. */
 static void lose_link(struct replica *replica, const char *why, time_ms now_ms,
                       struct repl_effects *effects)
 {
     bool was_connected = replica->state == REPLICA_CONNECTED;
+    bool backs_off = replica->state == REPLICA_TRANSFER && replica->options.is_standby;
     bool has_flowed = was_connected && now_ms - replica->connected_ms >= FLOWED_MS;
     if (has_flowed) replica->quick_tries = QUICK_TRIES;
     bool is_quick = was_connected && replica->quick_tries > 0;
@@ -247,6 +200,7 @@ static void lose_link(struct replica *replica, const char *why, time_ms now_ms,
     replica_move(replica, REPLICA_WAITING);
     if (was_connected) replica->settling_until_ms = now_ms + SETTLING_MS;
     replica->due_ms = is_quick ? now_ms : now_ms + retry_delay(replica, now_ms);
+    if (backs_off) postpone(replica, now_ms, effects);
     if (replica->hand_over == HAND_OVER_PLANNED) refuse_hand_over(replica, why, effects);
     if (replica->hand_over == HAND_OVER_ASKED) replica->hand_over = HAND_OVER_UNKNOWN;
     repl_effect_add(effects, REPL_CHANGED);
@@ -258,7 +212,7 @@ static void reject_link(struct replica *replica, const char *why, time_ms now_ms
                         struct repl_effects *effects)
 {
     lose_link(replica, why, now_ms, effects);
-    replica->due_ms = now_ms + RETRY_MS;
+    replica->due_ms = MAX(replica->due_ms, now_ms + RETRY_MS);
 }
 
 /* ---- a new link ---- */
@@ -361,6 +315,7 @@ static void say_ack(struct replica *replica, struct repl_effects *effects)
 {
     char offset[NUMBER_TEXT_MAX];
     char durable[NUMBER_TEXT_MAX];
+    char heartbeat[NUMBER_TEXT_MAX];
     struct bytes words[7] = { BYTES("REPLCONF"), BYTES("ACK") };
     size_t count = 3;
     const struct lineage *lineage = backlog_lineage(replica->backlog);
@@ -372,7 +327,10 @@ static void say_ack(struct replica *replica, struct repl_effects *effects)
         words[count++] = BYTES("FACK");
         words[count++] = bytes_of(durable, size);
     }
-    if (replica->options.syncs_always) {
+    if (replica->options.is_standby) {
+        words[count++] = BYTES(PAIR_HEARTBEAT_WORD);
+        words[count++] = bytes_of(heartbeat, number_print(lineage->heartbeat.wall_ms, heartbeat));
+    } else if (replica->options.syncs_always) {
         words[count++] = BYTES(ACK_FSYNC);
         words[count++] = BYTES("always");
     }
@@ -407,6 +365,16 @@ static void settle(struct replica *replica, time_ms now_ms, struct repl_effects 
             if (replica->output != NULL) say_ack(replica, effects);
             stream_done(&replica->stream);
             break;
+        case STREAM_HEARTBEAT:
+            stream_done(&replica->stream);
+            if (replica->output != NULL) say_ack(replica, effects);
+            break;
+        case STREAM_OTHER_SLOTS:
+            stream_drop(&replica->stream);
+            replica->asks_in_full |= replica->options.is_standby;
+            if (replica->link == 0) return;
+            reject_link(replica, "slots have moved in the active cluster", now_ms, effects);
+            return;
         case STREAM_BROKEN:
             stream_drop(&replica->stream);
             if (replica->link == 0) return;
@@ -457,6 +425,7 @@ static void go_online(struct replica *replica, int db, time_ms now_ms, struct re
     if (replica->is_unchecked)
         database_set_add_all(&replica->stream.lacked, &replica->options.pinned);
     replica->stream.is_foreign = replica->options.follows_source;
+    replica->stream.slots = replica->options.slots;
     stream_begin(&replica->stream, db);
     replica_move(replica, REPLICA_CONNECTED);
     replica->was_connected = true;
@@ -670,22 +639,25 @@ static void received_line(struct replica *replica, time_ms now_ms, struct repl_e
 static void received_snapshot(struct replica *replica, struct bytes *bytes, time_ms now_ms,
                               struct repl_effects *effects)
 {
-    size_t taken = transfer_feed(&replica->transfer, *bytes, effects);
+    size_t taken = transfer_feed(&replica->transfer, *bytes, &replica->early, effects);
     *bytes = bytes_from(*bytes, taken);
     replica->transfer_last_ms = now_ms;
     if (replica->transfer.frame == TRANSFER_DONE) repl_effect_add(effects, REPL_LOAD_END);
+    if (replica->transfer.frame == TRANSFER_BROKEN)
+        reject_link(replica, "protocol error in the snapshot's transfer", now_ms, effects);
 }
 
 static void received_stream(struct replica *replica, struct bytes bytes, time_ms now_ms,
                             struct repl_effects *effects)
 {
+    if (replica->state != REPLICA_CONNECTED) {
+        buffer_append(&replica->early, bytes);
+        return;
+    }
     struct bytes piece;
     enum err err;
     while (!(err = unpacker_next(replica->unpacker, &bytes, &piece)) && piece.size > 0)
         stream_feed(&replica->stream, piece);
-    /* Right behind a snapshot by length: looked at when that is loaded. A fault shows again with
-     * the next bytes; to end the link now would leave the new data under the old offset. */
-    if (replica->state != REPLICA_CONNECTED) return;
     if (err || bytes.size > 0) {
         stream_drop(&replica->stream);
         reject_link(replica,
@@ -753,7 +725,10 @@ static void loaded(struct replica *replica, const struct replica_event *event,
     backlog_set_epoch(replica->backlog, &event->epoch);
     if (event->is_of_redis) backlog_note_redis_data(replica->backlog);
     go_online(replica, event->db, event->now_ms, effects);
-    settle(replica, event->now_ms, effects);
+    struct buffer early = replica->early;
+    replica->early = (struct buffer){ 0 };
+    if (early.size > 0) received_stream(replica, buffer_bytes(&early), event->now_ms, effects);
+    buffer_fini(&early);
 }
 
 static void load_failed(struct replica *replica, const struct replica_event *event,
@@ -765,12 +740,8 @@ static void load_failed(struct replica *replica, const struct replica_event *eve
     stream_drop(&replica->stream);
     reject_link(replica, event->text == NULL ? "the snapshot cannot be loaded" : event->text,
                 event->now_ms, effects);
-    /* Each attempt costs the primary a whole snapshot, and the next will hardly be different. */
-    time_ms delay_ms = resync_plan(&replica->reload, event->now_ms);
-    resync_done(&replica->reload, event->now_ms);
-    replica->due_ms = event->now_ms + delay_ms;
-    repl_emit(effects, EVENT_SYNC_POSTPONED, .node = event_primary(replica),
-              .count = delay_ms / 1000);
+    /* The next snapshot will hardly be different. */
+    if (!replica->options.is_standby) postpone(replica, event->now_ms, effects);
 }
 
 static void drain_timeout(struct replica *replica, time_ms now_ms, struct repl_effects *effects)
@@ -958,39 +929,4 @@ void replica_drain(struct replica *replica, time_ms now_ms, struct repl_effects 
         replica->due_ms = now_ms;
     }
     consider_drained(replica, effects);
-}
-
-/* ---- what others ask ---- */
-
-bool replica_is_idle(const struct replica *replica)
-{
-    return replica->state == REPLICA_IDLE;
-}
-
-bool replica_follows_redis(const struct replica *replica)
-{
-    return replica->is_version_refused || backlog_lineage(replica->backlog)->is_of_redis;
-}
-
-void replica_look(const struct replica *replica, struct replica_view *view)
-{
-    *view = (struct replica_view){
-        .state = replica->state,
-        .host = replica->host == NULL ? "" : replica->host,
-        .port = replica->port,
-        .error = replica->error,
-        .is_draining = replica->is_draining,
-        .is_drained = replica->is_drained,
-        .has_synced = replica->has_synced,
-        .is_unchecked = replica->is_unchecked,
-        .refuses_snapshot = replica->reload.delay_ms != 0,
-        .last_io_ms = replica->last_io_ms,
-        .link_down_ms = replica->link_down_ms,
-        .offset_received =
-            backlog_lineage(replica->backlog)->offset + (int64_t)stream_pending(&replica->stream),
-    };
-    if (replica->state != REPLICA_TRANSFER) return;
-    view->transfer_size = replica->transfer.size;
-    view->transfer_read = replica->transfer.read;
-    view->transfer_last_ms = replica->transfer_last_ms;
 }

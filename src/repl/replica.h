@@ -41,6 +41,9 @@ struct replica_options {
     int database_count;       /* 0: any number */
     bool hides_cluster;       /* standalone client mode: say that, and `database_count` */
     bool follows_source;      /* the primary is outside this node's cluster */
+    bool takes_heartbeats;    /* this node's cluster is in a pair (repl/pair_heartbeat.h) */
+    bool is_standby;          /* the primary is in the active cluster of that pair */
+    uint64_t slots;           /* see struct stream */
     time_ms timeout_ms;       /* repl-timeout */
     time_ms ack_period_ms;    /* 1000 */
     bool is_link_safe;        /* TLS: checksums of the snapshot may be skipped */
@@ -99,7 +102,7 @@ void replica_drain(struct replica *replica, time_ms now_ms, struct repl_effects 
 enum replica_event_type {
     REPLICA_TIMEOUT,      /* the deadline that replica_deadline named */
     REPLICA_LINK_UP,      /* link, output: where this core writes to, until LINK_DOWN or CLOSE */
-    REPLICA_LINK_REFUSED, /* link: never came up; text: why, or NULL */
+    REPLICA_LINK_REFUSED, /* link: never came up, or the node gave it up; text: why, or NULL */
     REPLICA_LINK_DOWN,    /* link: ended or broken; bytes that came before were RECEIVED before */
     REPLICA_RECEIVED,     /* link, bytes */
     REPLICA_LOADED,       /* the new keyspace is in place; db: repl-stream-db of the snapshot, or

@@ -43,6 +43,8 @@ void replica_write_capabilities(const struct replica_options *options, bool doub
                             options->wants_packed ? "lz4" : NULL,
                             options->node_id[0] != '\0' ? "eir-functions" : NULL,
                             doubts_libraries ? "eir-no-libraries" : NULL,
+                            options->takes_heartbeats ? PAIR_HEARTBEAT_WORD : NULL,
+                            options->is_standby ? CAPABILITY_STANDBY : NULL,
                             options->is_slotless ? CAPABILITY_NO_SLOTS : NULL };
     struct bytes words[1 + 2 * COUNT_OF(names)] = { BYTES("REPLCONF") };
     size_t count = 1;

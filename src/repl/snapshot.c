@@ -50,8 +50,10 @@ time_ms snapshot_due_ms(const struct primary *primary)
     if (!options->is_diskless || !facts->has_keys || facts->is_fresh) return first->since_ms;
     if (options->sync_replicas_max > 0 && count >= options->sync_replicas_max)
         return first->since_ms;
-    if (facts->replicas_assigned > 0 && primary->follower_count >= facts->replicas_assigned)
+    unsigned replica_count = primary->follower_count - primary->standby_count;
+    if (facts->replicas_assigned > 0 && replica_count >= facts->replicas_assigned)
         return first->since_ms;
+    if (count == 1 && follower_is_standby(first)) return first->since_ms; /* it shares none */
     return first->since_ms + options->sync_delay_ms;
 }
 
@@ -73,6 +75,7 @@ static struct repl_snapshot snapshot_for(const struct primary *primary,
     bool avoids_file = is_part || is_redis(primary, follower);
     bool is_streamed =
         (primary->options.is_diskless || avoids_file) && follower->capabilities & CAPABILITY_EOF;
+    is_streamed |= follower_is_standby(follower);
     /* Valkey takes silence for an old version on a stream only; through a file it is always new. */
     bool is_old = follower->version == 0 ? is_streamed : follower->version < VERSION_9_0_0;
     return (struct repl_snapshot){
@@ -82,6 +85,7 @@ static struct repl_snapshot snapshot_for(const struct primary *primary,
         .has_functions = takes_functions(follower),
         .skips_checksum = follower->capabilities & CAPABILITY_SKIP_CHECKSUM,
         .is_packed = follower_takes_packed(primary, follower),
+        .is_for_standby = follower_is_standby(follower),
     };
 }
 
@@ -130,7 +134,8 @@ static void snapshot_started(struct primary *primary, struct follower *follower,
     }
     if (!job->is_sized) {
         int size = snprintf(line, sizeof(line), "$EOF:%.*s\r\n", REPL_ID_SIZE, job->marker);
-        follower_write(follower, bytes_of(line, (size_t)size));
+        follower_write(follower, follower_is_standby(follower) ? BYTES(TRANSFER_INTERLEAVED "\r\n")
+                                                               : bytes_of(line, (size_t)size));
         follower_move(follower, FOLLOWER_SENDING);
     }
     repl_effect_link(effects, REPL_SEND, follower->link);
@@ -181,6 +186,7 @@ static void snapshot_bytes(struct follower *follower, struct bytes bytes,
     *piece = (struct piece){ .shared = { .references = 1, .release = piece_release },
                              .size = bytes.size };
     memcpy(piece->data, bytes.data, piece->size);
+    follower_write_head(follower, PART_SNAPSHOT, piece->size);
     follower_write_shared(follower, &piece->shared, bytes_of(piece->data, piece->size));
     repl_effect_link(effects, REPL_SEND, follower->link);
     shared_leave(&piece->shared, MEMORY_STREAM, piece->size);
@@ -204,7 +210,9 @@ static void snapshot_done(struct primary *primary, struct follower *follower, ti
         return;
     }
     job->number = 0;
-    if (!job->is_sized) follower_write(follower, bytes_of(job->marker, sizeof(job->marker)));
+    bool has_marker = !job->is_sized && !follower_is_standby(follower);
+    if (has_marker) follower_write(follower, bytes_of(job->marker, sizeof(job->marker)));
+    follower_write_head(follower, PART_END, 0);
     repl_effect_link(effects, REPL_SEND, follower->link);
     if (follower->is_rdb_only) {
         follower_drop(primary, follower, true, effects);
@@ -214,7 +222,7 @@ static void snapshot_done(struct primary *primary, struct follower *follower, ti
     repl_emit(effects, EVENT_FULL_SYNC_SUCCEEDED, .node = event_follower(follower));
     follower->acked_ms = now_ms;
     /* Who reads up to a marker may read a little further; so the stream waits for its ACK. */
-    follower->is_stream_held = !job->is_sized;
+    follower->is_stream_held = has_marker;
     if (follower_is_fed(follower)) follower_hand_out(primary, follower, effects);
     repl_effect_add(effects, REPL_CHANGED);
 }

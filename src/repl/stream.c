@@ -126,9 +126,29 @@ static bool changes_no_data(struct bytes name)
            bytes_is_word(name, "publish") || bytes_is_word(name, "spublish");
 }
 
+static bool is_heartbeat(const struct request *request)
+{
+    return request->argc == 3 && bytes_equal(request->argv[0], BYTES("REPLCONF")) &&
+           bytes_equal(request->argv[1], BYTES(PAIR_HEARTBEAT_WORD));
+}
+
+/* Offsets do not count a heartbeat. It does not describe data that have skipped a write. */
+static void pass_heartbeat(struct stream *stream)
+{
+    ensure(stream->start == stream->at);
+    struct pair_heartbeat heartbeat = pair_heartbeat_parse(stream->request.argv[2]);
+    if (!backlog_has_diverged(stream->backlog)) backlog_set_heartbeat(stream->backlog, &heartbeat);
+    stream->start = stream->at += stream->request.consumed;
+    stream->has_item = false;
+}
+
 void stream_done(struct stream *stream)
 {
     ensure(stream->has_item);
+    if (is_heartbeat(&stream->request)) {
+        pass_heartbeat(stream);
+        return;
+    }
     const struct bytes *argv = stream->request.argv;
     bool sets_slot = stream->request.argc > 1 && bytes_is_word(argv[0], "cluster") &&
                      bytes_is_word(argv[1], "setslot");
@@ -199,6 +219,18 @@ static void take_epoch(struct stream *stream, struct bytes word)
     backlog_set_epoch(stream->backlog, &epoch);
 }
 
+static bool names_other_slots(const struct stream *stream)
+{
+    const struct request *request = &stream->request;
+    struct bytes prefix = BYTES(STREAM_SLOTS_PREFIX);
+    uint64_t slots;
+    if (stream->slots == 0) return false;
+    if (is_heartbeat(request)) return pair_heartbeat_parse(request->argv[2]).slots != stream->slots;
+    if (request->argc != 2 || !bytes_starts_with(request->argv[1], prefix)) return false;
+    return !number_parse_unsigned(bytes_from(request->argv[1], prefix.size), &slots) ||
+           slots != stream->slots;
+}
+
 /* What is not for the engine; STREAM_NONE: dealt with, look at the next. */
 static enum stream_item take_own(struct stream *stream, bool *is_own)
 {
@@ -208,6 +240,7 @@ static enum stream_item take_own(struct stream *stream, bool *is_own)
     if (bytes_is_word(name, "ping")) {
         *is_own = !restore_mark_is_record(request->argv, request->argc);
         if (!*is_own) return STREAM_COMMAND;
+        if (names_other_slots(stream)) return STREAM_OTHER_SLOTS;
         if (request->argc == 2) take_epoch(stream, request->argv[1]);
         bool is_end = request->argc == 2 && bytes_equal(request->argv[1], BYTES(STREAM_REDIS_END));
         stream_done(stream);
@@ -229,6 +262,9 @@ static enum stream_item take_own(struct stream *stream, bool *is_own)
     }
     if (bytes_is_word(name, "replconf")) {
         if (request->argc >= 2 && bytes_is_word(request->argv[1], "getack")) return STREAM_GETACK;
+        if (names_other_slots(stream)) return STREAM_OTHER_SLOTS;
+        if (is_heartbeat(request))
+            return stream->is_in_transaction ? STREAM_BROKEN : STREAM_HEARTBEAT;
         stream_done(stream);
         return STREAM_NONE;
     }

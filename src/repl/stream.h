@@ -29,6 +29,8 @@ struct stream {
     bool lacks_db;              /* the primary has selected such a one: its writes are skipped */
     bool is_refused;   /* a command between `start` and `at`, or the one there: stream_refuse */
     bool is_foreign;   /* it comes from outside this node's cluster, so its epochs are not ours */
+    /* On a standby's primary, the digest of its slots: the stream must name no others. Else 0. */
+    uint64_t slots;
     bool is_in_transaction;
     bool has_item;  /* `request` holds the command at `at` */
     size_t scan_at; /* looking for EXEC: behind the last whole command */
@@ -54,6 +56,8 @@ enum stream_item {
     STREAM_NONE,    /* nothing whole */
     STREAM_COMMAND, /* stream->request; say stream_done when it has run */
     STREAM_GETACK,  /* the primary asks for an ACK of what is applied now; then stream_done */
+    STREAM_HEARTBEAT,   /* a pair_heartbeat, which also asks for an ACK; then stream_done */
+    STREAM_OTHER_SLOTS, /* what follows was written under other slots, and must not be applied */
     STREAM_BROKEN,  /* not a stream: stream->request.error says why, or is NULL */
 };
 /* The same item again until stream_done. */

@@ -16,6 +16,10 @@ bool transfer_begin(struct transfer *transfer, struct bytes line)
         transfer->frame = TRANSFER_BY_MARKER;
         return true;
     }
+    if (bytes_equal(line, BYTES(TRANSFER_INTERLEAVED))) {
+        transfer->frame = TRANSFER_BY_PARTS;
+        return true;
+    }
     if (line.size < 2 || line.data[0] != '$') return false;
     if (!number_parse_unsigned(bytes_from(line, 1), &transfer->size)) return false;
     if (transfer->size == 0) return false;
@@ -87,11 +91,50 @@ static size_t feed_by_marker(struct transfer *transfer, struct bytes bytes,
     return bytes.size;
 }
 
-size_t transfer_feed(struct transfer *transfer, struct bytes bytes, struct repl_effects *effects)
+struct bytes transfer_print_head(enum transfer_part kind, uint64_t size,
+                                 char head[TRANSFER_HEAD_SIZE])
+{
+    head[0] = (char)kind;
+    for (int i = TRANSFER_HEAD_SIZE - 1; i > 0; i--, size >>= 8) head[i] = (char)size;
+    return bytes_of(head, TRANSFER_HEAD_SIZE);
+}
+
+static void take_head_byte(struct transfer *transfer, char byte)
+{
+    transfer->held[transfer->held_size++] = byte;
+    if (transfer->held_size < TRANSFER_HEAD_SIZE) return;
+    transfer->held_size = 0;
+    for (int i = 1; i < TRANSFER_HEAD_SIZE; i++)
+        transfer->part_left = transfer->part_left << 8 | (uint8_t)transfer->held[i];
+    if (transfer->held[0] != PART_SNAPSHOT && transfer->held[0] != PART_STREAM)
+        transfer->frame = transfer->held[0] == PART_END ? TRANSFER_DONE : TRANSFER_BROKEN;
+}
+
+static size_t feed_by_parts(struct transfer *transfer, struct bytes bytes, struct buffer *stream,
+                            struct repl_effects *effects)
+{
+    size_t at = 0;
+    while (at < bytes.size && transfer->frame == TRANSFER_BY_PARTS) {
+        struct bytes part = bytes_of(bytes.data + at, MIN(bytes.size - at, transfer->part_left));
+        transfer->part_left -= part.size;
+        at += part.size;
+        if (part.size == 0)
+            take_head_byte(transfer, bytes.data[at++]);
+        else if (transfer->held[0] == PART_SNAPSHOT)
+            emit(transfer, part, effects);
+        else
+            buffer_append(stream, part);
+    }
+    return at;
+}
+
+size_t transfer_feed(struct transfer *transfer, struct bytes bytes, struct buffer *stream,
+                     struct repl_effects *effects)
 {
     switch (transfer->frame) {
     case TRANSFER_BY_LENGTH: return feed_by_length(transfer, bytes, effects);
     case TRANSFER_BY_MARKER: return feed_by_marker(transfer, bytes, effects);
+    case TRANSFER_BY_PARTS: return feed_by_parts(transfer, bytes, stream, effects);
     default: ensure_unreachable();
     }
 }

@@ -112,10 +112,9 @@ static bool wants_tls(struct server *server, const struct connection *connection
                       const struct node_effect *effect)
 {
     const struct config *config = node_config(server->node);
-    if (connection->kind == CONNECTION_PRIMARY || connection->kind == CONNECTION_SOURCE)
-        return config->tls_replication;
-    if (connection_kind_is_hop(connection->kind)) return effect->is_tls;
-    if (connection->kind != CONNECTION_BUS) return config->tls_cluster;
+    if (connection->kind == CONNECTION_SOURCE) return config->tls_replication;
+    if (connection->kind == CONNECTION_TARGET) return config->tls_cluster;
+    if (connection->kind != CONNECTION_BUS) return effect->is_tls;
     return config->tls_cluster || bus_gate_requires_tls(server, connection->peer);
 }
 

@@ -40,7 +40,7 @@ static const char *what_is_missing(const struct config *config)
 {
     if (config->tls_cert_file[0] == 0) return "No tls-cert-file configured!";
     if (config->tls_key_file[0] == 0) return "No tls-key-file configured!";
-    bool verifies = config->tls_cluster || config->tls_replication ||
+    bool verifies = config->tls_cluster || config->tls_replication || config->standby.tls ||
                     config->tls_auth_clients != CONFIG_TLS_AUTH_NO;
     if (!verifies || config->tls_ca_cert_file[0] != 0 || config->tls_ca_cert_dir[0] != 0)
         return NULL;

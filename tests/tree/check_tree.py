@@ -46,7 +46,7 @@ LAYERS: dict[str, list[str]] = {
 # it. "" is the directory itself. Names in one tuple are one layer, and may use each other.
 SUBLAYERS: dict[str, list] = {
     "node": ["core", "snapshot", "backup", "aof", "auth", "repl", "bus", "migrate", "restore",
-             "clients", "relay", "sentinel", "share", "proxy", ""],
+             "clients", "relay", "sentinel", "share", "standby", "proxy", ""],
     "cluster": ["codec", "consensus", "planner", "state", "liveness", "gossip", "election",
                 "group", "placement", ""],
     "admin": ["", "status"],

@@ -15,9 +15,11 @@
  * is no valid number. */
 unsigned shared_sync_copies(const struct shared_items *items);
 bool shared_sync_default(const struct shared_items *items);
+/* A standby keeps no in-sync sets, because its primaries cannot write barriers into the stream. */
 static inline unsigned metadata_sync_copies(const struct metadata *metadata)
 {
-    return shared_sync_copies(&metadata->shared.items);
+    unsigned copies = shared_sync_copies(&metadata->shared.items);
+    return copies > 0 && !shared_is_standby(&metadata->shared.items) ? copies : 0;
 }
 
 void in_sync_set_read(const struct metadata *metadata, const struct metadata_shard *shard,

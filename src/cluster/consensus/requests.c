@@ -122,6 +122,7 @@ static bool apply_raise_epoch(const struct metadata_change *change)
 {
     if (change->shard == NULL) return false;
     metadata_raise_epoch(change->metadata, change->shard, change->context);
+    if (change->request->position.epoch > 0) change->shard->minimum = change->request->position;
     return true;
 }
 
@@ -277,14 +278,18 @@ bool reshape_holds(const struct metadata *metadata, const struct metadata_reques
 }
 
 /* Applies a change of the shared settings. If cluster-sync-copies changes, every shard gets a new
- * revision. That invalidates pending requests, which were based on the option's old value. */
+ * revision. That invalidates pending requests, which were based on the option's old value.
+ * A standby's new generation likewise invalidates what its members have reported of a switch. */
 static bool apply_share(const struct metadata_change *change)
 {
     const struct metadata_request *request = change->request;
     struct metadata *metadata = change->metadata;
     unsigned copies = metadata_sync_copies(metadata);
+    uint64_t pair_revision = shared_pair(&metadata->shared.items).revision;
     if (!shared_apply(&metadata->shared, request->change, request->change_id)) return false;
-    if (metadata_sync_copies(metadata) == copies) return true;
+    struct pair pair = shared_pair(&metadata->shared.items);
+    bool is_new_standby = pair.role == PAIR_STANDBY && pair.revision != pair_revision;
+    if (metadata_sync_copies(metadata) == copies && !is_new_standby) return true;
     if (metadata_sync_copies(metadata) == 0) in_sync_sets_clear(metadata);
     for (size_t i = 0; i < metadata->shard_count; i++)
         metadata->shards[i].revision = change->context->version;

@@ -19,7 +19,7 @@ enum metadata_request_type {
     /* Ends the tenure of the primary of `shard` without promoting another node. A majority of the
      * voters must confirm that the primary's leases have expired. */
     REQUEST_END_TENURE,
-    /* Raises the config epoch of `shard`. */
+    /* Raises the config epoch of `shard`. A nonzero `position` becomes its minimum position. */
     REQUEST_RAISE_EPOCH,
     /* Moves `slots` from `shard` (none: they are unassigned) to `target` (none: they become
      * unassigned). A nonzero `position` becomes the replication position that a node of `target`

@@ -7,6 +7,7 @@
 #define EIR_CLUSTER_CONSENSUS_SHARED_H
 
 #include "base/units.h"
+#include "cluster/consensus/pair.h"
 #include "cluster/consensus/shared_items.h"
 
 /* The size limit for shared options, users and libraries together. Every commit, even that of a

@@ -7,6 +7,7 @@
  * address, until a successor can serve. */
 #include "cluster/gossip/rules.h"
 #include "cluster/group/internal.h"
+#include "cluster/group/pair_record.h"
 #include "cluster/group/sync_settings.h"
 #include "cluster/liveness/rules.h"
 
@@ -289,6 +290,7 @@ void apply_metadata(struct cluster *cluster)
     apply_open_slots(cluster);
     give_up_slots(cluster, &application);
     forget_former_members(cluster, metadata);
+    pair_record_follow(cluster);
     memory_free(application.primaries);
 
     /* The metadata gave this node its slots before it restarted, so the keys of those slots may

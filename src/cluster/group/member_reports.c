@@ -194,7 +194,9 @@ static struct member_state own_state(const struct cluster *cluster)
     struct member_state state = { .revision = shard != NULL ? shard->revision : 0,
                                   .release = hash_text(EIR_VERSION) };
     state.options = group_size_of_options(cluster);
-    if (member_reports_is_synced(cluster)) state.flags |= REPORT_IS_SYNCED;
+    bool has_yield =
+        cluster->facts.yield != 0 && cluster->facts.yield == cluster->group->pair.generation;
+    if (member_reports_is_synced(cluster) || has_yield) state.flags |= REPORT_IS_SYNCED;
     if (member_reports_is_busy(cluster)) state.flags |= REPORT_IS_BUSY;
     if (peer_is_primary(cluster->me) && cluster->me->slot_count == 0 && cluster->facts.has_keys)
         state.flags |= REPORT_HAS_KEYS;
@@ -237,6 +239,7 @@ void member_reports_review(struct cluster *cluster)
     if (metadata == NULL || !cluster->me->is_member) return;
     struct member_state state = own_state(cluster);
     bool is_wanted = metadata->shape.wanted.shards > 0 || cluster->options.rebalances ||
+                     cluster->group->pair.role == PAIR_STANDBY ||
                      (state.options.shards > 0 &&
                       !shape_size_equal(state.options, metadata->shape.spent_options));
     if (!is_wanted && planning->told_ms == 0) return;

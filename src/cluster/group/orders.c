@@ -162,6 +162,19 @@ static enum order_progress bump_epoch(struct cluster *cluster, struct group_orde
     return ORDER_IS_DONE;
 }
 
+/* The data epoch that followed the shard's last import takes the place of the minimum offset. */
+static enum order_progress lift_minimum(struct cluster *cluster, struct group_order *pending)
+{
+    const struct metadata_shard *mine = group_my_shard(cluster);
+    if (!group_is_started(cluster) || mine->minimum.offset == 0 || !cluster->facts.is_in_full_sync)
+        return ORDER_IS_DONE;
+    uint64_t epoch = MAX(cluster->facts.epoch.config_epoch, (uint64_t)1);
+    return request_for_order(cluster, pending,
+                             &(struct metadata_request){ .type = REQUEST_RAISE_EPOCH,
+                                                         .shard = request_name(mine),
+                                                         .position = { .epoch = epoch } });
+}
+
 /* --- slots --- */
 
 static const struct metadata_shard *owner_of(const struct metadata *metadata, unsigned slot)
@@ -312,6 +325,7 @@ static bool needs_commit(const struct cluster_order *order)
         [ORDER_DEL_SLOTS] = true, [ORDER_FLUSH_SLOTS] = true, [ORDER_BUMP_EPOCH] = true,
     };
     if (order->type == ORDER_SHARE || order->type == ORDER_NOTE_FILES) return true;
+    if (order->type == ORDER_LIFT_MINIMUM) return true;
     if (order->type == ORDER_FAILOVER) return order->failover == FAILOVER_TAKEOVER;
     if (order->type == ORDER_SET_SLOT)
         return order->set_slot == SET_SLOT_NODE && !order->is_replicated;
@@ -335,6 +349,14 @@ static bool gives_data_to_witness(const struct cluster *cluster, const struct cl
     return order->set_slot == SET_SLOT_IMPORTING ? is_witness : names_witness;
 }
 
+/* A standby may still close a slot, and take one that has no owner: both are repairs. */
+static bool moves_slots(const struct cluster_order *order)
+{
+    if (order->type == ORDER_SET_SLOT)
+        return !order->is_replicated && order->set_slot != SET_SLOT_STABLE;
+    return order->type == ORDER_DEL_SLOTS || order->type == ORDER_FLUSH_SLOTS;
+}
+
 bool group_refuses_order(const struct cluster *cluster, const struct cluster_order *order,
                          struct cluster_answer *answer)
 {
@@ -344,6 +366,8 @@ bool group_refuses_order(const struct cluster *cluster, const struct cluster_ord
     bool is_active = group_is_active(cluster->group);
     if (gives_data_to_witness(cluster, order))
         order_refuse(answer, "ERR A witness (cluster-voter-only) takes no slots and no replicas");
+    else if (pair_refuses_writes(&cluster->group->pair) && moves_slots(order))
+        order_refuse(answer, error_standby_slots);
     else if (opens_slot && !order->is_replicated && in_sync_copies(cluster) > 0)
         order_refuse(answer, "ERR Keys cannot move one by one while cluster-sync-copies is set. "
                              "Use CLUSTER MIGRATESLOTS");
@@ -371,6 +395,7 @@ static enum order_progress advance(struct cluster *cluster, struct group_order *
     if (type == ORDER_DEL_SLOTS || type == ORDER_FLUSH_SLOTS)
         return delete_slots(cluster, pending, answer);
     if (type == ORDER_BUMP_EPOCH) return bump_epoch(cluster, pending, answer);
+    if (type == ORDER_LIFT_MINIMUM) return lift_minimum(cluster, pending);
     if (type == ORDER_FAILOVER) return take_over(cluster, pending);
     if (cluster->me->is_witness && group_my_shard(cluster) == NULL) return ORDER_IS_DONE;
     if (group_my_shard(cluster) == NULL) return ORDER_WAITS;

@@ -292,5 +292,6 @@ bool group_is_required(const struct cluster *cluster)
 {
     const struct metadata *metadata = cluster->group->committed.metadata;
     return (metadata != NULL && metadata_sync_copies(metadata) > 0) ||
+           cluster->group->pair.role != PAIR_NONE ||
            group_find_saying(cluster, GROUP_SAYS_YES) != NULL;
 }

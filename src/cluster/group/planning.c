@@ -87,7 +87,8 @@ static void follow_options(struct cluster *cluster, struct draft *draft)
     struct shape_size wanted = planner_wanted_size(draft->base), spent = old->spent_options;
     if (wanted.shards == 0) return;
     struct options_survey survey = survey_options(cluster, wanted);
-    bool has_grown = follow_option(&survey, &survey.shards, &wanted.shards, &spent.shards);
+    bool has_grown = !shared_is_standby(&draft->base->shared.items) &&
+                     follow_option(&survey, &survey.shards, &wanted.shards, &spent.shards);
     has_grown |= follow_option(&survey, &survey.replicas, &wanted.replicas, &spent.replicas);
     bool rebalances = old->rebalances;
     if (survey.rebalancing > survey.members / 2) rebalances = true;
@@ -107,6 +108,22 @@ static void follow_options(struct cluster *cluster, struct draft *draft)
     metadata->members_revision = draft->context.version;
     cluster_emit(cluster, EVENT_SHAPE_DECLARED, .count = wanted.shards, .total = wanted.replicas,
                  .cause = cause);
+}
+
+/* A standby wants as many shards as the active cluster has. */
+static void follow_active(struct cluster *cluster, struct draft *draft)
+{
+    struct pair_slots *active = shared_pair_slots_create(&draft->base->shared.items);
+    if (active != NULL && active->shard_count != draft->base->shape.wanted.shards) {
+        struct shape_size wanted = { active->shard_count,
+                                     planner_wanted_size(draft_edit(draft)).replicas };
+        draft_edit(draft)->shape.wanted = wanted;
+        draft_edit(draft)->members_revision = draft->context.version;
+        draft->has_changed = true;
+        cluster_emit(cluster, EVENT_SHAPE_DECLARED, .count = wanted.shards,
+                     .total = wanted.replicas, .cause = "the active cluster has as many shards");
+    }
+    memory_free(active);
 }
 
 static void end_periods(struct cluster *cluster, struct draft *draft)
@@ -257,6 +274,7 @@ void planning_review(struct cluster *cluster, struct draft *draft)
     if (!has_anything_to_do(cluster, draft->base) || !is_plan_due(cluster)) return;
     end_periods(cluster, draft);
     follow_options(cluster, draft);
+    follow_active(cluster, draft);
     if (draft->has_changed || draft->base->shape.wanted.shards == 0) return;
     /* Do not plan without a quorum: a leader that is cut off sees all other nodes as failed. */
     if (!group_has_quorum(cluster)) return;

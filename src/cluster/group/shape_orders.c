@@ -3,6 +3,7 @@
  *
  * The request is sent even if this node's metadata already show the wanted state. They may lack the
  * commit of an earlier, opposite command, and the later command must win. */
+#include "base/error_text.h"
 #include "cluster/group/leader.h"
 #include "cluster/group/planning.h"
 
@@ -69,6 +70,9 @@ enum order_progress shape_order_step(struct cluster *cluster, struct group_order
     bool declares = order->type == ORDER_SCALE || order->type == ORDER_DRAIN;
     if (declares && MAX(request.reshape.size.shards, 1u) > count_assigned(metadata))
         return REFUSE(answer, "ERR The cluster has fewer assigned slots than shards");
+    if (order->type == ORDER_SCALE && shared_is_standby(&metadata->shared.items) &&
+        order->shards != planner_wanted_size(metadata).shards)
+        return REFUSE(answer, error_standby_slots);
     unsigned copies = metadata_sync_copies(metadata);
     if (order->type == ORDER_SCALE && order->replicas >= 0 &&
         (unsigned)order->replicas + 1 < copies)

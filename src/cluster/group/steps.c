@@ -61,7 +61,8 @@ static void fail_over(struct cluster *cluster, const struct step_message *step)
 static void move_slots(struct cluster *cluster, const struct step_message *step)
 {
     const struct slot_set *pinned = &group_metadata(cluster)->shape.pinned, none = { { 0 } };
-    if (IS_PLANTED(cluster, PLANT_PINS_IGNORED)) pinned = &none;
+    if (cluster->group->pair.role == PAIR_STANDBY || IS_PLANTED(cluster, PLANT_PINS_IGNORED))
+        pinned = &none;
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
         if (!slot_set_has(&step->slots, slot)) continue;
         if (slot_owner(cluster, slot) != cluster->me || slot_set_has(pinned, slot)) return;

@@ -41,7 +41,7 @@ void sync_settings_follow(struct cluster *cluster)
 {
     const struct metadata *metadata = group_metadata(cluster);
     struct sync_record *record = &cluster->group->sync_record, old = *record;
-    struct sync_settings now = { metadata_sync_copies(metadata),
+    struct sync_settings now = { shared_sync_copies(&metadata->shared.items),
                                  shared_sync_default(&metadata->shared.items) };
     bool is_same_group = old.group_number == metadata->group.number;
     if (!is_same_group && exceeds(&old, now)) return;

@@ -115,7 +115,7 @@ static void count_slots(struct census *census)
         if (owners[first] == NO_SHARD) continue;
         struct census_shard *shard = &census->shards[owners[first]];
         shard->slots += end - first;
-        shard->pinned += pinned;
+        if (census->active == NULL) shard->pinned += pinned;
         shard->bytes += bytes;
         if (census->reference == NULL) census->reference = shard->primary;
     }
@@ -195,6 +195,7 @@ void census_init(struct census *census, const struct planner_input *input, struc
                                .shard_count = metadata->shard_count,
                                .size = MAX(plan->wanted.replicas + 1u, copies),
                                .work_left = WORK_MAX };
+    census->active = shared_pair_slots_create(&metadata->shared.items);
     census->least = MAX(MIN(census->size, 2u), copies);
     census->members = memory_alloc_zero((census->member_count + 1) * sizeof(*census->members));
     census->shards = memory_alloc_zero((census->shard_count + 1) * sizeof(*census->shards));
@@ -219,6 +220,8 @@ void census_init(struct census *census, const struct planner_input *input, struc
 
 void census_fini(struct census *census)
 {
+    memory_free(census->matches);
+    memory_free(census->active);
     memory_free(census->spares);
     memory_free(census->shards);
     memory_free(census->members);

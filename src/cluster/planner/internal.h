@@ -5,6 +5,7 @@
  *   balance.c    evening out memory;  spread.c: zones, hosts and names
  *   shards.c     adding and removing shards;  slots.c: their slots
  *   replicas.c   adding and removing replicas; draining
+ *   standby.c    which shard of a standby copies which shard of the active cluster
  *   steps.c      writing the plan
  *   census.c     what the input says of each shard and member */
 #ifndef EIR_CLUSTER_PLANNER_INTERNAL_H
@@ -48,6 +49,7 @@ struct census_shard {
     /* A step of this plan touches the shard, or the shard is reserved for a step that will soon be
      * possible. */
     bool is_taken;
+    bool is_matched; /* at a standby: the shard has a counterpart in the active cluster */
 };
 
 struct census {
@@ -61,6 +63,10 @@ struct census {
     size_t spare_count;
     /* A primary with slots, whose cluster-pinned-databases a new shard must have; or NULL. */
     const struct census_member *reference;
+    /* Both owned, and NULL except at a standby: the active cluster's slot map, and for each of its
+     * shards the one here that is to have the same slots, or NULL. */
+    struct pair_slots *active;
+    struct census_shard **matches;
     unsigned size;  /* the wanted number of nodes in each shard */
     unsigned least; /* the fewest nodes per shard that allow a failover and synchronous writes */
     bool has_marks;
@@ -153,6 +159,9 @@ void plan_await_loads(struct census *census);
 void plan_await_pinned_databases(struct census *census, const struct census_member *member,
                                  const struct census_member *other);
 
+/* --- standby.c --- */
+void standby_match_shards(struct census *census);
+
 /* --- replicas.c --- */
 /* Whether the member has the memory and pinned databases for the shard's data; false if unknown. */
 bool replica_fits(struct census *census, const struct census_member *member,
@@ -176,6 +185,7 @@ uint64_t shard_room(const struct census_shard *shard);
 bool slot_is_movable(const struct census *census, const struct census_shard *shard, unsigned slot);
 enum slots_progress { SLOTS_MOVE, SLOTS_ARE_BLOCKED, SLOTS_ARE_DONE };
 enum slots_progress slots_move(struct census *census);
+enum slots_progress slots_follow_active(struct census *census);
 
 /* The size limit for a move of several slots. Small moves repeat little work after a failure, and
  * let a pause of the planner take effect soon. */

@@ -12,6 +12,8 @@
 #define LOAD_BYTES_MAX ((uint64_t)1 << 48)
 
 enum report_flag {
+    /* A replica follows its primary's stream. A standby's primary has all that the other cluster
+     * wrote before it yielded. */
     REPORT_IS_SYNCED = 1 << 0,
     REPORT_IS_BUSY = 1 << 1,
     REPORT_HAS_KEYS = 1 << 2,   /* the member has keys although its shard has no slots */

@@ -44,6 +44,7 @@ const char *step_reason_text(const struct plan_step *step)
         [REASON_SPREAD] = "the shard is being spread over zones and hosts",
         [REASON_BALANCE] = "the source holds more than its share of the memory",
         [REASON_PRIMARIES] = "the primaries are being spread over the hosts",
+        [REASON_STANDBY] = "the active cluster has these slots in another shard",
     };
     ensure(step->reason < STEP_REASON_COUNT);
     if (step->reason == REASON_REPLICAS && step->action != STEP_ADD_REPLICA)

@@ -50,6 +50,7 @@ enum step_reason {
     REASON_SPREAD,
     REASON_BALANCE,
     REASON_PRIMARIES, /* the primaries are to be spread over the hosts */
+    REASON_STANDBY,
     STEP_REASON_COUNT
 };
 

@@ -39,12 +39,16 @@ static void apply_rules(struct census *census)
     if (plan->missing_nodes > 0)
         plan_wait(census, "needs %u more node%s", plan->missing_nodes,
                   plan->missing_nodes == 1 ? "" : "s");
+    if (census->active != NULL) standby_match_shards(census);
     shards_mark(census);
     census->has_marks |= plan->step_count > 0;
     replicas_add(census);
     replicas_remove(census);
     spread_shards(census);
-    if (census->has_marks) shards_finish(census, slots_move(census));
+    if (census->active != NULL)
+        shards_finish(census, slots_follow_active(census));
+    else if (census->has_marks)
+        shards_finish(census, slots_move(census));
 }
 
 static void explain_unwanted(struct census *census, const struct census_member *member)
@@ -204,7 +208,8 @@ struct plan *planner_plan(const struct planner_input *input)
     }
     list_draining(&census);
     balance_find_hot_slots(&census);
-    if (plan->step_count == 0 && !census.is_changing && !census.has_marks) balance_shards(&census);
+    bool is_at_rest = plan->step_count == 0 && !census.is_changing && !census.has_marks;
+    if (is_at_rest && !shared_is_standby(&input->metadata->shared.items)) balance_shards(&census);
     primaries_spread(&census);
     conclude(&census);
     census_fini(&census);

@@ -107,7 +107,7 @@ static void shrink(struct census *census, unsigned surplus)
         bool is_any_taken = false;
         SHARDS_EACH(census, shard)
         {
-            if (!shard_stays(shard) || shard->pinned > 0) continue;
+            if (!shard_stays(shard) || shard->pinned > 0 || shard->is_matched) continue;
             is_any_taken |= shard->is_taken;
             uint64_t rank = shard->is_taken ? 0 : rank_for_leaving(shard) + 1;
             if (TEST_HOOK(census->input->leaving_changes) && rank > 0) rank = shard->slots;
@@ -201,7 +201,8 @@ static bool pass_mark_on(struct census *census)
  * shards. */
 void shards_finish(struct census *census, enum slots_progress progress)
 {
-    bool may_end = (progress != SLOTS_MOVE || pass_mark_on(census)) && !census->is_any_busy;
+    bool needs_mark = progress == SLOTS_MOVE && census->active == NULL;
+    bool may_end = (!needs_mark || pass_mark_on(census)) && !census->is_any_busy;
     SHARDS_EACH(census, shard)
     {
         if (shard->entry->mark == MARK_NONE || shard->is_taken || shard->is_busy) continue;

@@ -74,6 +74,15 @@ static bool can_take(const struct census *census, const struct census_shard *sha
            (shard->copies >= census->least || source->entry->mark == MARK_LEAVING);
 }
 
+/* A standby's slots go where the active cluster has them, even if they are pinned here. */
+static bool may_go(const struct census *census, const struct census_shard *source,
+                   const struct census_shard *target, unsigned slot)
+{
+    if (census->active == NULL) return slot_is_movable(census, source, slot);
+    return census->input->metadata->owners[slot] == source - census->shards &&
+           census->matches[census->active->shards[slot]] == target;
+}
+
 /* Plans a move of up to `count` slots. They are chosen from the highest down, so that ranges stay
  * whole. Returns false if no slot fits in the target.
  *
@@ -89,7 +98,7 @@ static bool move(struct census *census, struct census_shard *source, struct cens
     census->work_left -= SLOT_COUNT / 8;
     if (source->slots > 1) count = MIN(count, source->slots - 1);
     for (unsigned slot = SLOT_COUNT; room > 0 && chosen < count && slot-- > 0;) {
-        if (!slot_is_movable(census, source, slot)) continue;
+        if (!may_go(census, source, target, slot)) continue;
         uint64_t size = census_slot_bytes(census, slot);
         if (bytes + size > room) continue;
         if (chosen > 0 && bytes + size > MOVE_BYTES_MAX) break;
@@ -99,6 +108,7 @@ static bool move(struct census *census, struct census_shard *source, struct cens
     }
     if (chosen == 0) return false;
     enum step_reason reason = source->entry->mark == MARK_LEAVING ? REASON_SHRINK : REASON_GROW;
+    if (census->active != NULL) reason = REASON_STANDBY;
     struct plan_step *step =
         step_add(census, STEP_MOVE_SLOTS, reason, source->primary, target->primary);
     ensure(step != NULL);
@@ -294,4 +304,28 @@ enum slots_progress slots_move(struct census *census)
     if (!goes_on && !has_leaving && are_nearly_full(census)) return SLOTS_ARE_DONE;
     explain(census, &round);
     return goes_on ? SLOTS_MOVE : SLOTS_ARE_BLOCKED;
+}
+
+enum slots_progress slots_follow_active(struct census *census)
+{
+    struct round round = { 0 };
+    const uint16_t *owners = census->input->metadata->owners, *wanted = census->active->shards;
+    census->work_left = MAX(census->work_left, PLAN_STEPS_MAX * SLOT_COUNT / 8);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (owners[slot] == NO_SHARD) continue;
+        struct census_shard *source = &census->shards[owners[slot]];
+        struct census_shard *target = census->matches[wanted[slot]];
+        if (source == target) continue;
+        census->plan->slots_to_move++;
+        if (slot > 0 && owners[slot - 1] == owners[slot] && wanted[slot - 1] == wanted[slot])
+            continue;
+        if (target == NULL || steps_are_full(census) || census->work_left <= 0) continue;
+        /* A shard ends with its last slot, so one that stays must first get others. */
+        if (source->slots == 1 && shard_stays(source)) continue;
+        if (is_ready(census, &round, source, source) && is_ready(census, &round, target, source) &&
+            !move(census, source, target, SLOT_COUNT))
+            round.full = target;
+    }
+    explain(census, &round);
+    return census->plan->slots_to_move == 0 ? SLOTS_ARE_DONE : SLOTS_MOVE;
 }

@@ -168,6 +168,9 @@ struct cluster_facts {
     /* The value of the option maxmemory. A change also affects the memory limit that this node
      * reports to the planner. */
     uint64_t maxmemory_bytes;
+    /* On a standby's primary: the generation in which the active cluster has yielded, once the
+     * shard has all its writes safely; otherwise 0. */
+    uint64_t yield;
 };
 
 /* How full and how busy this node is. The planner asks for it. */

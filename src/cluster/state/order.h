@@ -45,6 +45,9 @@ enum cluster_order_type {
     /* Makes this node serve the slots of the primary `id`, without waiting any longer for absent
      * nodes. */
     ORDER_RECOVER,
+    /* A standby's primary is about to load a snapshot, whose offset may be below its shard's
+     * minimum position. Only for consensus mode. */
+    ORDER_LIFT_MINIMUM,
     ORDER_TYPE_COUNT
 };
 

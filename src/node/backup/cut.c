@@ -51,6 +51,7 @@ static bool is_handing_over(const struct node *node)
 static const char *why_not_sole_writer(const struct node *node, const struct cluster_status *status)
 {
     const struct permit *permit = engine_permit(node->engine);
+    if (node->is_standby) return "This cluster is a standby: back up the active one";
     if (!status->is_primary || node_is_replica(node)) return "This node is not a primary";
     if (restore_mark_is_closed(&permit->restore_mark)) return "A backup is being restored";
     if (status->import_or_migration_open) return "A slot is open";

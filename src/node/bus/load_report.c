@@ -13,6 +13,7 @@
 #include "node/bus/bus.h"
 #include "node/core/data.h"
 #include "node/core/state.h"
+#include "node/repl/follow.h"
 
 /* The share of the machine's memory that counts as available for data. The rest is for buffers and
  * fragmentation. */
@@ -80,9 +81,14 @@ static uint64_t owned_key_count(const struct node *node, unsigned slot)
 
 /* ---- measuring ---- */
 
+static bool follows_member(const struct node *node)
+{
+    return node_is_replica(node) && !node->follow->is_from_active;
+}
+
 static bool has_measurable_data(const struct node *node)
 {
-    return node->has_begun && !node_is_replica(node) && !node_is_loading(node);
+    return node->has_begun && !follows_member(node) && !node_is_loading(node);
 }
 
 static void begin_pass(const struct node *node, struct load_report *report)
@@ -208,7 +214,7 @@ static time_ms load_report_deadline(const struct node *node)
 static void load_report_role_changed(struct node *node)
 {
     struct load_report *report = node->load_report;
-    if (node_is_replica(node)) report->is_known = report->is_measuring = false;
+    if (follows_member(node)) report->is_known = report->is_measuring = false;
 }
 
 static void load_report_destroy(struct node *node)

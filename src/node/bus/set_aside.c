@@ -58,6 +58,12 @@ static void emit_outcome(struct node *node, bool is_required, struct bytes name,
         node_emit(node, EVENT_GIVEN_UP_DATA_DROPPED, .cause = err_text(err));
 }
 
+void set_aside_name(const struct node *node, char name[SET_ASIDE_NAME_SIZE])
+{
+    (void)snprintf(name, SET_ASIDE_NAME_SIZE, "removed-%llu.rdb",
+                   (unsigned long long)node->clock.wall_ms);
+}
+
 static bool save(struct node *node, struct set_aside *aside)
 {
     const char *id = backlog_lineage(node->backlog)->id;
@@ -65,8 +71,8 @@ static bool save(struct node *node, struct set_aside *aside)
     if (offset > 0 && offset == aside->saved_offset &&
         memcmp(id, aside->saved_id, REPL_ID_SIZE) == 0)
         return true;
-    char name[sizeof("removed-18446744073709551615.rdb")];
-    (void)snprintf(name, sizeof(name), "removed-%llu.rdb", (unsigned long long)node->clock.wall_ms);
+    char name[SET_ASIDE_NAME_SIZE];
+    set_aside_name(node, name);
     enum err err = snapshots_save_as(node, name);
     emit_outcome(node, aside->is_required, bytes_text(name), err);
     if (err) return false;

@@ -5,6 +5,10 @@
 
 #include "node/core/service.h"
 
+#define SET_ASIDE_NAME_SIZE sizeof("removed-18446744073709551615.rdb")
+/* Names the file for data that are set aside now. */
+void set_aside_name(const struct node *node, char name[SET_ASIDE_NAME_SIZE]);
+
 extern const struct service set_aside_service;
 
 #endif

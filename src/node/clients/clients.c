@@ -180,7 +180,6 @@ static bool take_first_bytes(struct node *node, struct link *link, struct bytes 
     ensure(link->deferred_for == 0);
     client_forget(node, link);
     if (node->traffic.connections_received > 0) node->traffic.connections_received--;
-    buffer_fini(&link->input);
     node_link_change_kind(node, link, CONNECTION_RELAYED);
     node->services.connections[CONNECTION_RELAYED]->received(node, link, bytes);
     return false;

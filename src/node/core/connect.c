@@ -3,14 +3,14 @@
 #include "node/core/links.h"
 
 struct link *node_link_connect(struct node *node, enum connection_kind kind, const char *host,
-                               uint16_t port, bool is_tls_hop)
+                               uint16_t port, bool is_tls)
 {
     struct link *link = node_link_create(node, kind);
     struct node_effect *effect = node_add_effect(node, NODE_CONNECT);
     effect->connection = link->number;
     effect->kind = kind;
     effect->port = port;
-    effect->is_tls = is_tls_hop;
+    effect->is_tls = is_tls;
     bytes_to_text(bytes_text(host), effect->host, sizeof(effect->host));
     return link;
 }

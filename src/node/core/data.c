@@ -189,7 +189,7 @@ static bool expires_by_itself(const struct node *node)
 {
     return (!node_is_replica(node) || engine_has_own_keys(node->engine)) &&
            !node_is_loading(node) && !node->debug->skips_expire_cycle &&
-           !node->debug->pauses_cron && !node->config->import_mode;
+           !node->debug->pauses_cron && !node->config->import_mode && !node->is_standby;
 }
 
 static void expire_own(struct node *node, struct engine_clock clock)

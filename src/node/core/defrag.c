@@ -58,13 +58,13 @@ static size_t unused_bytes(const struct memory_stats *stats)
 static unsigned effort_for(const struct config *config, const struct memory_stats *stats)
 {
     size_t unused = unused_bytes(stats);
-    if (unused < (size_t)config->active_defrag_ignore_bytes || stats->allocated == 0) return 0;
+    if (unused < (size_t)config->active_defrag.ignore_bytes || stats->allocated == 0) return 0;
     int64_t percent = (int64_t)(100 * (double)unused / (double)stats->allocated);
-    int64_t lower = config->active_defrag_threshold_lower;
-    int64_t upper = MAX(config->active_defrag_threshold_upper, lower + 1);
+    int64_t lower = config->active_defrag.threshold_lower;
+    int64_t upper = MAX(config->active_defrag.threshold_upper, lower + 1);
     if (percent < lower) return 0;
-    int64_t least = config->active_defrag_cycle_min;
-    int64_t most = MAX((int64_t)config->active_defrag_cycle_max, least);
+    int64_t least = config->active_defrag.cycle_min;
+    int64_t most = MAX((int64_t)config->active_defrag.cycle_max, least);
     return (unsigned)(least + (most - least) * (MIN(percent, upper) - lower) / (upper - lower));
 }
 
@@ -115,7 +115,7 @@ static void look(struct node *node)
     defrag_measure(&stats);
     unsigned effort = effort_for(node->config, &stats);
     if (defrag->effort > 0)
-        defrag->effort = MAX(effort, (unsigned)node->config->active_defrag_cycle_min);
+        defrag->effort = MAX(effort, (unsigned)node->config->active_defrag.cycle_min);
     else if (effort > 0 && !rests(node, &stats))
         begin(node, effort, &stats);
 }
@@ -148,7 +148,7 @@ static void defrag_turn(struct node *node)
     if (defrag->effort == 0 || node->clock.now_ms < defrag->next_ms) return;
 
     uint64_t start = node->options.ticks(), taken = 0;
-    uint64_t budget = (uint64_t)node->config->active_defrag_cycle_us * 1000;
+    uint64_t budget = (uint64_t)node->config->active_defrag.cycle_us * 1000;
     bool goes_on = true;
     while (goes_on && taken <= budget) {
         goes_on = step(node);

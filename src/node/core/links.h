@@ -176,11 +176,10 @@ static inline bool connection_kind_is_relay(enum connection_kind kind)
 void node_links_init(struct node *node);
 void node_links_fini(struct node *node);
 struct link *node_link_create(struct node *node, enum connection_kind kind);
-/* Creates a link and issues NODE_CONNECT. `is_tls_hop` selects TLS only for a hop, a connection
- * that forwards a client's requests to another node. For other connections the shell follows the
- * configuration. */
+/* Creates a link and issues NODE_CONNECT. For the bus, a source's cut-over and a migration, the
+ * shell ignores `is_tls` and follows the configuration. */
 struct link *node_link_connect(struct node *node, enum connection_kind kind, const char *host,
-                               uint16_t port, bool is_tls_hop);
+                               uint16_t port, bool is_tls);
 struct link *node_link_find(const struct node *node, connection_number number);
 /* Returns this node's outbound bus link to a peer that has announced its capabilities, or NULL. */
 struct link *node_link_to_peer(const struct node *node, const struct node_id *peer);

@@ -151,6 +151,8 @@ void options_primary(const struct node *node, struct primary_options *options)
         .output_soft_ms = limit->soft_seconds * 1000,
         .is_cluster = config->cluster_enabled,
     };
+    options->TEST_FIELD(counts_standby) =
+        TEST_HOOK(node->options.cluster_plant == PLANT_STANDBY_COUNTS);
 }
 
 static void copy_text(char *to, size_t capacity, const char *from)

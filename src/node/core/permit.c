@@ -145,12 +145,12 @@ static void set_not_serving(struct permit *permit, const char *why_not)
 }
 
 /* Standalone client mode checks no key's slot, so a node must have all of them or serve nothing. */
-static const char *why_no_whole_shard(const struct permit *permit)
+static const char *why_no_whole_shard(const struct node *node, const struct permit *permit)
 {
     uint8_t verdict = permit->verdicts[0];
     if (memcmp(permit->verdicts, permit->verdicts + 1, SLOT_COUNT - 1) != 0)
         return why_not_one_shard;
-    if (verdict == SLOT_SERVED || permit->is_replica) return NULL;
+    if (verdict == SLOT_SERVED || node_is_replica(node)) return NULL;
     return why_no_role;
 }
 
@@ -161,7 +161,7 @@ static void cluster_refresh(struct node *node, struct permit *permit)
     permit->shard_pubsub_while_down = node->config->cluster_allow_pubsubshard_when_down;
     slots_refresh(node, permit);
     services_slots_changed(node, permit);
-    if (permit->hides_cluster) permit->lacks_slots = why_no_whole_shard(permit);
+    if (permit->hides_cluster) permit->lacks_slots = why_no_whole_shard(node, permit);
     engine_slots_changed(node->engine);
 }
 
@@ -295,15 +295,19 @@ void permit_refresh(struct node *node)
 
     permit->hides_cluster = node->cluster != NULL && config_hides_cluster(config);
     permit->is_cluster = node->cluster != NULL && !permit->hides_cluster;
-    permit->is_replica = view.state != REPLICA_IDLE;
+    permit->is_replica = view.state != REPLICA_IDLE || node->is_standby;
+    permit->is_standby = node->is_standby;
     permit->redirect[0] = '\0';
-    if (permit->is_replica && !permit->is_cluster)
+    /* Clients are not sent to the other site, which they may be unable to reach. */
+    bool leads_standby = node->is_standby && cluster_peer_primary(node->cluster, 0) < 0;
+    if (permit->is_replica && !permit->is_cluster && !leads_standby)
         snprintf(permit->redirect, sizeof(permit->redirect), "REDIRECT %s:%u", view.host,
                  (unsigned)view.port);
     /* A member of an in-sync set vouches for its primary's data. */
     bool is_copy = node->cluster != NULL && config->synchronous.copies > 0;
-    permit->is_replica_read_only = config->replica_read_only || follows_source(node) || is_copy;
-    permit->follows_source = follows_source(node);
+    permit->is_replica_read_only =
+        config->replica_read_only || follows_source(node) || is_copy || node->is_standby;
+    permit->follows_source = follows_source(node) && !node->is_standby;
     if (node->cluster != NULL) {
         cluster_refresh(node, permit);
         permit_refresh_cluster(node);

@@ -30,6 +30,7 @@ enum connection_kind {
     /* A connection to the outside server that the cluster replicates, made when the cluster takes
      * over from that server (CLUSTER CUTOVER). */
     CONNECTION_SOURCE,
+    CONNECTION_SITE,   /* made to ask the other cluster of a pair for its role: node/standby/ */
     CONNECTION_TARGET, /* a connection to the client port of a server that keys migrate to */
     /* A client to be relayed to the primary (node/relay/). This node does not serve it, or not
      * yet. */

@@ -99,6 +99,7 @@ struct node {
     struct sentinel_port *sentinel; /* the state of sentinel-port: sentinel/sentinel.c */
     struct share *share;
     struct snapshots *snapshots;
+    struct standby *standby;
     struct syncs *syncs; /* the state of full syncs (full_sync.h) */
     struct events *events;
 
@@ -117,6 +118,9 @@ struct node {
     bool has_data_files;    /* a snapshot or a nodes.conf existed at startup */
     bool has_had_libraries; /* this node has had a function library at some time (repl/compat.c) */
     bool permit_is_stale;
+    /* The cluster is a standby, or yields to one: not even a primary changes keys by itself. */
+    bool is_standby;
+    service_step before_records; /* runs before writes enter the stream; NULL outside a pair */
     struct lease_history lease;
     bool feed_is_due;
     /* The effects of the primary and replica cores that have yet to be performed. */

@@ -31,6 +31,7 @@ void propagate_to_backlog(struct node *node, bool spares_replicas, record_append
 void propagate_writes(struct node *node)
 {
     if (engine_propagation_count(node->engine) > 0) {
+        if (node->before_records != NULL) node->before_records(node);
         const struct service *appender = node->services.appender;
         if (appender == NULL || !appender->append_records(node))
             propagate_to_backlog(node, false, NULL);

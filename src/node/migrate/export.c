@@ -13,7 +13,8 @@
  * The source sends CAPA eir to an Eir target. That target's ACKs then carry the number of bytes
  * applied, so that the pause begins when no data are buffered on the way, and it reports why it
  * fails a job. By REQUEST-FAILOVER 1 it announces that it will ask the voters before it claims the
- * slots. CAPA planned says that the planner has ordered the move. */
+ * slots. CAPA planned says that the planner has ordered the move. In a standby, CAPA eir-heartbeat
+ * TEXT describes the keys (repl/pair_heartbeat.h). */
 #include "node/migrate/export.h"
 
 #include "base/memory.h"
@@ -30,6 +31,7 @@
 #include "node/migrate/outbound.h"
 #include "node/migrate/stream.h"
 #include "node/migrate/throttle.h"
+#include "repl/backlog.h"
 
 /* Snapshot bytes encoded per turn, and queued at the connection: half a millisecond of work. */
 #define SLICE_BYTES (256 * KIB)
@@ -180,12 +182,19 @@ static void take_refusal(struct slot_job *job, struct bytes line)
 
 /* Tells the migration's target this node's capabilities. A target ignores those that it does not
  * know. */
-static void send_capabilities(struct slot_job *job)
+static void send_capabilities(const struct node *node, struct slot_job *job)
 {
-    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("SYNCSLOTS"), BYTES("CAPA"), BYTES("eir"),
-                            BYTES("planned") };
+    char text[PAIR_HEARTBEAT_TEXT_MAX];
+    struct bytes argv[] = { BYTES("CLUSTER"),
+                            BYTES("SYNCSLOTS"),
+                            BYTES("CAPA"),
+                            BYTES("eir"),
+                            BYTES("planned"),
+                            BYTES(PAIR_HEARTBEAT_WORD),
+                            pair_heartbeat_print(&backlog_lineage(node->backlog)->heartbeat,
+                                                 text) };
     struct buffer command = { 0 };
-    resp_write_command(&command, COUNT_OF(argv) - !job->is_planned, argv);
+    resp_write_command(&command, node->is_standby ? COUNT_OF(argv) : 4u + job->is_planned, argv);
     slot_stream_add_message(&job->export->stream, buffer_bytes(&command));
     buffer_fini(&command);
 }
@@ -206,7 +215,7 @@ static void take_line(struct node *node, struct slot_job *job, struct link *link
             slot_job_decide(job, END_REFUSED, "The target has no password, and this node has one");
             return;
         }
-        if (job->export->is_eir) send_capabilities(job);
+        if (job->export->is_eir) send_capabilities(node, job);
         slot_job_move(node, job, EXPORT_QUEUED);
     }
 }

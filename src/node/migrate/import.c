@@ -163,6 +163,16 @@ static bool copies_are_ready(struct node *node, struct slot_job *job)
 
 /* ---- messages from the source ---- */
 
+/* A standby's shard is as old as its oldest keys, and must be saved if any of them must be. */
+static void take_heartbeat(struct node *node, struct bytes text)
+{
+    struct pair_heartbeat other = pair_heartbeat_parse(text);
+    bool has_slots = cluster_peer_slot_count(node->cluster, 0) > 0;
+    struct pair_heartbeat merged = pair_heartbeat_merge(
+        has_slots ? &backlog_lineage(node->backlog)->heartbeat : &other, &other);
+    backlog_set_heartbeat(node->backlog, &merged);
+}
+
 static void take_syncslots(struct node *node, struct slot_job *job, const struct request *request)
 {
     struct slot_import *import = job->import;
@@ -173,6 +183,8 @@ static void take_syncslots(struct node *node, struct slot_job *job, const struct
         for (uint32_t i = 3; i < request->argc; i++) {
             import->is_eir |= bytes_is_word(request->argv[i], "eir");
             job->is_planned |= bytes_is_word(request->argv[i], "planned");
+            if (bytes_is_word(request->argv[i - 1], PAIR_HEARTBEAT_WORD))
+                take_heartbeat(node, request->argv[i]);
         }
     } else if (bytes_is_word(subcommand, "snapshot-eof") && job->state == IMPORT_COPYING) {
         request_copies(node, import);

@@ -96,7 +96,7 @@ static bool may_work(const struct node *node)
 static void watch_for_start(struct node *node)
 {
     const struct permit *permit = engine_permit(node->engine);
-    bool is_started = !permit->is_replica && permit->not_serving == NULL;
+    bool is_started = !node_is_replica(node) && permit->not_serving == NULL;
     if (is_started == node->migrations->is_started || node->permit_is_stale) return;
     node->migrations->is_started = is_started;
     if (!is_started || bus_group_number(node) == 0 || !node_has_keys(node)) return;
@@ -109,7 +109,7 @@ static void drop_orphans(struct node *node)
 {
     struct migrations *migrations = node->migrations;
     const struct permit *permit = engine_permit(node->engine);
-    if (permit->is_replica || node->permit_is_stale || permit->not_serving != NULL) return;
+    if (node_is_replica(node) || node->permit_is_stale || permit->not_serving != NULL) return;
     if (engine_is_paused(node->engine) || node->conf_writing->is_running) return;
     /* Keep the keys of slots that have moved away while nodes.conf cannot be saved. After a restart
      * with the old file, this node would claim those slots again, but without their keys. */

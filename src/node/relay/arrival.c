@@ -5,6 +5,7 @@
 #include "node/relay/internal.h"
 
 #include "base/log.h"
+#include "cluster/group/pair_record.h"
 #include "engine/acl/acl.h"
 #include "node/auth/login.h"
 
@@ -17,6 +18,23 @@ static void refuse(struct node *node, struct relayed *relayed, const char *code,
     relayed_refuse(node, relayed, code, bytes_text(why));
 }
 
+/* Makes a standby's link wait for its primary. Returns false if the connection is no such link. */
+static bool take_standby(struct node *node, struct relayed *relayed)
+{
+    enum relay_read result = standby_hello_read(buffer_bytes(&relayed->early), &relayed->slot);
+    if (result != RELAY_READ_DONE) return result == RELAY_READ_MORE;
+    if (cluster_pair(node->cluster)->role == PAIR_NONE) {
+        relayed_refuse(node, relayed, "ERR ", BYTES("This cluster has no standby"));
+        return true;
+    }
+    /* The link's input holds the names in its certificate. */
+    relayed->user_field = node->config->tls_auth_clients_user;
+    buffer_append(&relayed->users, buffer_bytes(&relayed->client->input));
+    buffer_fini(&relayed->client->input);
+    relayed_move(node, relayed, RELAYED_WAITING);
+    return true;
+}
+
 /* Answers a relay's greeting with a challenge, which the relay signs together with its client's
  * details. The challenge is the connection's number, which is unique in this process, and the
  * signing key of the bus link does not outlive the process. So an overheard signature cannot be
@@ -25,7 +43,13 @@ static void take_hello(struct node *node, struct relayed *relayed)
 {
     struct link *link = relayed->client;
     struct bytes input = buffer_bytes(&relayed->early);
-    struct bytes hello = config_hides_cluster(node->config) ? RELAY_HELLO : PROXY_HELLO;
+    if (take_standby(node, relayed)) return;
+    buffer_fini(&link->input);
+    /* In cluster client mode, only the links of a standby are relayed. */
+    bool is_of_standby =
+        cluster_pair(node->cluster)->role != PAIR_NONE && bytes_starts_with(RELAY_HELLO, input);
+    relayed->is_of_proxy = !config_hides_cluster(node->config) && !is_of_standby;
+    struct bytes hello = relayed->is_of_proxy ? PROXY_HELLO : RELAY_HELLO;
     if (!bytes_starts_with(hello, input)) {
         refuse(node, relayed, "ERR ", "Protocol error: invalid greeting of a relay");
         return;

@@ -85,6 +85,9 @@ struct relayed {
      * knows. */
     enum hop_trust trust;
 
+    bool is_of_proxy; /* the connection comes from another node's proxy, not from its relay */
+    unsigned slot;    /* for a standby's link: the slot whose primary it wants */
+
     struct buffer early; /* bytes that the client sent before the relay had a primary for it */
     struct buffer users; /* the user names in the client's certificate, each NUL-terminated */
     /* The field of the client's TLS certificate from which the names in `users` were taken. */

@@ -151,3 +151,23 @@ enum handshake_step relay_handshake_read(struct bytes input, bool is_introduced,
     bool is_challenge = text->size == RELAY_CHALLENGE_SIZE && answer.size == input.size;
     return !is_introduced && is_challenge ? HANDSHAKE_CHALLENGED : HANDSHAKE_UNEXPECTED;
 }
+
+struct bytes standby_hello_print(unsigned slot, char text[STANDBY_HELLO_SIZE + 1])
+{
+    ensure(slot < SLOT_COUNT);
+    (void)snprintf(text, STANDBY_HELLO_SIZE + 1, "%s%05u\r\n", STANDBY_HELLO.data, slot);
+    return bytes_of(text, STANDBY_HELLO_SIZE);
+}
+
+enum relay_read standby_hello_read(struct bytes input, unsigned *slot)
+{
+    if (bytes_starts_with(STANDBY_HELLO, input)) return RELAY_READ_MORE;
+    if (!bytes_starts_with(input, STANDBY_HELLO)) return RELAY_READ_MALFORMED;
+    if (input.size < STANDBY_HELLO_SIZE) return RELAY_READ_MORE;
+    *slot = 0;
+    for (size_t i = STANDBY_HELLO.size; i < STANDBY_HELLO_SIZE - 2; i++) {
+        if (input.data[i] < '0' || input.data[i] > '9') return RELAY_READ_MALFORMED;
+        *slot = *slot * 10 + (unsigned)(input.data[i] - '0');
+    }
+    return *slot < SLOT_COUNT ? RELAY_READ_DONE : RELAY_READ_MALFORMED;
+}

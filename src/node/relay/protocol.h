@@ -33,6 +33,12 @@
 #define PROXY_HELLO                                                                                \
     BYTES("\xfe"                                                                                   \
           "EIR-PROXY-1\r\n")
+/* A standby's primary begins with this, five digits and a line end. Any node then relays the
+ * connection to the primary of that slot, as it does a client of primary-port. */
+#define STANDBY_HELLO                                                                              \
+    BYTES("\xfe"                                                                                   \
+          "EIR-STANDBY-1 ")
+#define STANDBY_HELLO_SIZE     22
 #define RELAY_ACCEPTED         BYTES("+OK\r\n")
 #define RELAY_CHALLENGE_SIZE   16
 #define RELAY_USERS_MAX        4096
@@ -73,6 +79,10 @@ enum relay_read introduction_read(struct bytes input, struct relay_introduction 
  * for the relay's connection. */
 void relay_challenge_print(connection_number number, char text[RELAY_CHALLENGE_SIZE + 1]);
 enum relay_read relay_question_read(struct bytes input, connection_number *number);
+
+struct bytes standby_hello_print(unsigned slot, char text[STANDBY_HELLO_SIZE + 1]);
+/* Reads the start of `input`. Any other greeting is RELAY_READ_MALFORMED. */
+enum relay_read standby_hello_read(struct bytes input, unsigned *slot);
 
 struct relay_answer {
     bool is_error;

@@ -102,7 +102,7 @@ static void serve_here(struct node *node, struct relayed *relayed)
 {
     struct link *link = relayed->client;
     bool is_relayed = relayed->state == RELAYED_ADMITTED;
-    bool is_greeted = is_relayed && config_hides_cluster(node->config);
+    bool is_greeted = is_relayed && !relayed->is_of_proxy;
     relayed_move(node, relayed, RELAYED_SERVED);
     silence_end(node->relay);
     if (is_greeted) node_add_effect(node, NODE_WATCH_PATH)->connection = link->number;
@@ -130,7 +130,7 @@ struct session *relay_take_hop(struct node *node, enum hop_trust *trust)
         struct link *link = relayed->client;
         /* Skip this connection until the event loop reports that its pending output, the
          * handshake's challenge, has been sent. */
-        if (link->output.size > 0) continue;
+        if (link->output.size > 0 || !relayed->is_of_proxy) continue;
         *trust = relayed->trust;
         serve_here(node, relayed);
         return link->session;
@@ -300,6 +300,42 @@ static void follow_primary(struct node *node, const struct shard_primary *primar
     if (has_changed || is_lost || node->is_stopping) drain_open(node);
 }
 
+/* ---- a standby's links, in cluster client mode --------------------------------------------- */
+
+static void place_by_slot(struct node *node, struct relayed *relayed)
+{
+    ptrdiff_t index = cluster_slot_owners(node->cluster)[relayed->slot];
+    struct cluster_peer_view owner;
+    cluster_peer_view(node->cluster, (size_t)MAX(index, 0), &owner);
+    const char *why = relayed->why[0] != '\0' ? relayed->why : "the primary does not answer";
+    if (index == 0)
+        serve_here(node, relayed);
+    else if (has_waited(node, relayed, RELAY_WAIT_MS))
+        relayed_refuse(node, relayed, RELAY_AGAIN, bytes_text(why));
+    else if (index > 0 && node->clock.now_ms >= relayed->retry_ms &&
+             login_find_key(node, &owner.id, &node->relay->asked_ms) != NULL)
+        hop_open(node, relayed, &owner);
+}
+
+/* A standby checks whom it has reached, and resumes wherever a link ends. So these connections need
+ * none of the care that a client's requests do. */
+static void place_standby_links(struct node *node)
+{
+    EACH_IN(RELAYED_WAITING) place_by_slot(node, relayed);
+    EACH_IN(RELAYED_ADMITTED)
+    if (!relayed->is_of_proxy && relayed->client->output.size == 0) serve_here(node, relayed);
+    for (int state = RELAYED_CONNECTING; state <= RELAYED_OPEN; state++) {
+        EACH_IN(state)
+        {
+            ptrdiff_t index = cluster_peer_find(node->cluster, &relayed->primary);
+            bool is_late = state != RELAYED_OPEN && has_waited(node, relayed, RELAY_WAIT_MS);
+            if (is_late || node->is_stopping ||
+                index != cluster_slot_owners(node->cluster)[relayed->slot])
+                relayed_abort(node, relayed);
+        }
+    }
+}
+
 /* ---- the service --------------------------------------------------------------------------- */
 
 /* Whether any relayed client needs polling: one in RELAYED_WAITING or RELAYED_ADMITTED. The other
@@ -317,7 +353,10 @@ static void relay_turn(struct node *node)
     if (!is_due && !has_unplaced(relay)) return;
     relay->is_due = false;
     if (is_due) arrival_close_orphans(node);
-    if (!config_hides_cluster(node->config)) return;
+    if (!config_hides_cluster(node->config)) {
+        place_standby_links(node);
+        return;
+    }
     struct shard_primary primary;
     shard_primary_find(node, &primary);
     follow_primary(node, &primary);
@@ -331,8 +370,10 @@ static void relay_turn(struct node *node)
 
 static void relay_note_change(struct node *node)
 {
-    node->relay->is_due =
-        config_hides_cluster(node->config) || node->relay->counts[RELAYED_WATCHED] > 0;
+    struct relay_view view = relay_look(node);
+    node->relay->is_due = config_hides_cluster(node->config) ||
+                          node->relay->counts[RELAYED_WATCHED] > 0 ||
+                          view.relayed_count + view.waiting_count > 0;
 }
 
 static void close_overdue(struct node *node, enum relayed_state state, time_ms timeout_ms)

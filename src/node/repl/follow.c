@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "cluster/group/pair_record.h"
 #include "cluster/in_sync_view.h"
 #include "cluster/view.h"
 #include "keyspace/pinned.h"
@@ -63,8 +64,15 @@ void follow_options(const struct node *node, struct replica_options *options)
         .timeout_ms = config->repl_timeout_s * 1000,
         .ack_period_ms = 1000,
         .wants_packed = config->repl_compression != CONFIG_COMPRESSION_NO,
+        .takes_heartbeats = node->cluster != NULL && cluster_pair(node->cluster)->role != PAIR_NONE,
     };
     pinned_describe(node, options);
+    if (!node->follow->is_from_active) return;
+    options->is_standby = true;
+    options->password = BYTES_EMPTY; /* the link has logged in before the replica core gets it */
+    options->follows_source = !TEST_HOOK(node->options.cluster_plant == PLANT_FOREIGN_EPOCH);
+    if (!TEST_HOOK(node->options.cluster_plant == PLANT_STANDBY_IGNORES_SLOTS))
+        options->slots = node->follow->copied_slots;
 }
 
 /* Data without a shard id come from Valkey or an earlier release. They are taken for this shard's,
@@ -100,7 +108,7 @@ void follow_take_lineage(struct node *node, const struct snapshot_lineage *linea
 
 bool follow_starts_as_replica(const struct node *node)
 {
-    return node->cluster != NULL ? cluster_peer_primary(node->cluster, 0) >= 0
+    return node->cluster != NULL ? cluster_peer_primary(node->cluster, 0) >= 0 || node->is_standby
                                  : node->config->replicaof.host[0] != 0;
 }
 
@@ -123,6 +131,7 @@ void follow_node(struct node *node, const struct node_id *id, const struct addre
         replica_leave_primary(node->replica, node->clock.now_ms, node->repl_effects);
     node->follow->primary_id = *id;
     node->follow->is_from_source = node->follow->keeps_own_data = false;
+    node->follow->is_from_active = false;
     follow_start(node, address->ip, address_port(address, node->config->tls_replication));
 }
 
@@ -145,8 +154,10 @@ void follow_retry_refused(struct node *node)
 
 void follow_connect(struct node *node, const struct repl_effect *effect)
 {
+    bool is_tls =
+        node->follow->is_from_active ? node->config->standby.tls : node->config->tls_replication;
     struct link *link =
-        node_link_connect(node, CONNECTION_PRIMARY, effect->host, effect->port, false);
+        node_link_connect(node, CONNECTION_PRIMARY, effect->host, effect->port, is_tls);
     link->repl_link = effect->link;
     node->follow->primary_link = link->number;
     node->follow->is_unchecked = false;
@@ -172,7 +183,7 @@ static void show_stream(struct node *node, const struct link *link)
     session_attach(node->engine, node->follow->stream_session, &options, node->clock.now_ms);
 }
 
-static void begin_handshake(struct node *node, struct link *link)
+void follow_begin_handshake(struct node *node, struct link *link)
 {
     node->follow->is_unchecked = false;
     show_stream(node, link);
@@ -191,7 +202,7 @@ void follow_connected(struct node *node, struct link *link)
     if (node->cluster != NULL)
         node->follow->is_unchecked = true; /* cluster/election/primary_check.c */
     else
-        begin_handshake(node, link);
+        follow_begin_handshake(node, link);
 }
 
 uint64_t follow_unchecked_connection(const struct node *node)
@@ -219,6 +230,10 @@ static void begin_handshake_with_source(struct node *node)
     struct follow *follow = node->follow;
     struct link *link = node_link_find(node, follow->primary_link);
     if (!follow->is_unchecked || link == NULL) return;
+    if (follow->is_from_active) {
+        follow->standby->open(node, link);
+        return;
+    }
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     if (!status.serves || !lease_allows_writes(status.lease_until_ms, node->clock.now_ms)) return;
@@ -227,7 +242,7 @@ static void begin_handshake_with_source(struct node *node)
         node_emit(node, EVENT_SOURCE_NOT_LOADED,
                   .node = { .host = follow->source.host, .port = follow->source.port });
     follow->keeps_own_data = has_own_data;
-    if (!has_own_data) begin_handshake(node, link);
+    if (!has_own_data) follow_begin_handshake(node, link);
 }
 
 static void begin_handshake_if_checked(struct node *node)
@@ -239,18 +254,22 @@ static void begin_handshake_if_checked(struct node *node)
         return;
     struct link *link = node_link_find(node, connection);
     ensure(link != NULL);
-    begin_handshake(node, link);
+    follow_begin_handshake(node, link);
 }
 
 void follow_received(struct node *node, struct link *link, struct bytes bytes)
 {
+    if (node->follow->is_unchecked && node->follow->is_from_active) {
+        node->follow->standby->received(node, link, bytes);
+        return;
+    }
     /* A server speaks first only to refuse, and the refusal is for the log. */
     if (node->follow->is_unchecked) {
         if (bytes.data[0] != '-' || node->follow->is_from_source) {
             follow_cut(node, link);
             return;
         }
-        begin_handshake(node, link);
+        follow_begin_handshake(node, link);
     }
     node->traffic.net_repl_in += bytes.size;
     node->follow->stream_session->bytes_in += bytes.size;
@@ -261,11 +280,11 @@ void follow_received(struct node *node, struct link *link, struct bytes bytes)
     follow_step(node, &event);
 }
 
-void follow_closed(struct node *node, struct link *link, enum close_cause cause)
+static void end_link(struct node *node, struct link *link, enum replica_event_type type,
+                     const char *why)
 {
-    struct replica_event event =
-        follow_event(node, link->is_up ? REPLICA_LINK_DOWN : REPLICA_LINK_REFUSED);
-    event.text = cause == CLOSE_REFUSED ? "Connection refused" : "no connection";
+    struct replica_event event = follow_event(node, type);
+    event.text = why;
     event.link = link->repl_link;
     /* The core lets go of the output before the link goes. */
     node->follow->primary_link = 0;
@@ -274,16 +293,51 @@ void follow_closed(struct node *node, struct link *link, enum close_cause cause)
     node_link_release(node, link);
 }
 
+void follow_closed(struct node *node, struct link *link, enum close_cause cause)
+{
+    end_link(node, link, link->is_up ? REPLICA_LINK_DOWN : REPLICA_LINK_REFUSED,
+             cause == CLOSE_REFUSED ? "Connection refused" : "no connection");
+}
+
+void follow_give_up(struct node *node, struct link *link, const char *why)
+{
+    node_add_effect(node, NODE_CLOSE)->connection = link->number;
+    end_link(node, link, REPLICA_LINK_REFUSED, why);
+}
+
 void follow_cut(struct node *node, struct link *link)
 {
     node_add_effect(node, NODE_CLOSE)->connection = link->number;
     follow_closed(node, link, CLOSE_LOCAL);
 }
 
+static void load_failed(struct node *node, const char *reason)
+{
+    node_emit(node, EVENT_FULL_SYNC_LOAD_FAILED, .cause = reason);
+    struct replica_event event = follow_event(node, REPLICA_LOAD_FAILED);
+    event.text = reason;
+    follow_load_drop(node);
+    replica_step(node->replica, &event, node->repl_effects);
+}
+
+/* Whether a full sync may go on, and with `result`, replace the data now. If it may not, it has
+ * failed, or waits. */
+static bool standby_may_load(struct node *node, const struct snapshot_result *result)
+{
+    struct follow *follow = node->follow;
+    if (!follow->is_from_active || follow->incoming_failed) return true;
+    const char *why = follow->standby->prepare_load(node, result, &follow->incoming_waits);
+    if (why != NULL) load_failed(node, why);
+    return why == NULL && !follow->incoming_waits;
+}
+
 void follow_timer(struct node *node)
 {
     begin_handshake_if_checked(node);
-    if (node->follow->incoming_waits) follow_load_end(node);
+    if (node->follow->incoming != NULL) {
+        (void)standby_may_load(node, NULL);
+        if (node->follow->incoming_waits) follow_load_end(node);
+    }
     if (node->follow->has_pending_aux) return; /* they are older than the stream */
     if (replica_deadline(node->replica) > node->clock.now_ms) return;
     struct replica_event event = follow_event(node, REPLICA_TIMEOUT);
@@ -425,15 +479,6 @@ void follow_load_bytes(struct node *node, struct bytes bytes)
     test_delay_received(node, snapshot_reader_result(node->follow->incoming_reader)->keys_loaded);
 }
 
-static void load_failed(struct node *node, const char *reason)
-{
-    node_emit(node, EVENT_FULL_SYNC_LOAD_FAILED, .cause = reason);
-    struct replica_event event = follow_event(node, REPLICA_LOAD_FAILED);
-    event.text = reason;
-    follow_load_drop(node);
-    replica_step(node->replica, &event, node->repl_effects);
-}
-
 /* A primary that knows pinned databases has checked that before it sent the snapshot. */
 static bool fits_pinned_databases(struct node *node, const struct snapshot_result *result)
 {
@@ -448,11 +493,27 @@ static bool fits_pinned_databases(struct node *node, const struct snapshot_resul
     return false;
 }
 
+/* The epoch of data from outside the cluster. A standby begins a new history as a restarted primary
+ * does, so that elections rank it first although its offsets may be lower. */
+static struct data_epoch epoch_of_copy(const struct node *node)
+{
+    struct cluster_peer_view myself;
+    cluster_peer_view(node->cluster, 0, &myself);
+    struct data_epoch epoch = { .config_epoch = myself.config_epoch,
+                                .restart_ms = node->follow->source.mark_ms };
+    if (node->follow->is_from_active)
+        epoch.restart_ms = MAX((uint64_t)node->clock.wall_ms,
+                               backlog_lineage(node->backlog)->epoch.restart_ms + 1);
+    memcpy(epoch.shard_id, myself.shard_id.hex, NODE_ID_SIZE);
+    return epoch;
+}
+
 void follow_load_end(struct node *node)
 {
     node->follow->incoming_waits = long_script_is_suspended(node) || is_paused(node);
     if (node->follow->incoming_waits) return;
     struct snapshot_reader *reader = node->follow->incoming_reader;
+    if (!standby_may_load(node, snapshot_reader_result(reader))) return;
     enum err err = node->follow->incoming_failed ? ERR_MALFORMED : snapshot_reader_end(reader);
     char reason[SNAPSHOT_REASON_SIZE];
     if (err) {
@@ -473,13 +534,7 @@ void follow_load_end(struct node *node)
     event.db = result->lineage.is_known ? (int)result->lineage.db : BACKLOG_DB_UNKNOWN;
     event.epoch = result->lineage.epoch;
     event.is_of_redis = result->lineage.is_of_redis;
-    if (node->follow->is_from_source) {
-        struct cluster_peer_view myself;
-        cluster_peer_view(node->cluster, 0, &myself);
-        event.epoch = (struct data_epoch){ .config_epoch = myself.config_epoch,
-                                           .restart_ms = node->follow->source.mark_ms };
-        memcpy(event.epoch.shard_id, myself.shard_id.hex, NODE_ID_SIZE);
-    }
+    if (node->follow->is_from_source) event.epoch = epoch_of_copy(node);
     node_emit(node, EVENT_FULL_SYNC_LOADED, .count = (int64_t)result->keys_loaded);
     node->follow->last_sync_ms = MAX(node->clock.now_ms - node->follow->incoming_since_ms, 1);
     data_note_load(node, result);

@@ -12,6 +12,27 @@ struct link;
 struct repl_effect;
 struct replica_options;
 struct snapshot_lineage;
+struct snapshot_result;
+
+#define STANDBY_QUESTION "eir-standby" /* the option of REPLCONF that node/standby/site.h answers  \
+                                        */
+
+/* What replication asks of node/standby/, which stands above it. */
+struct follow_standby {
+    /* Takes the place of source_review, unless it returns false. */
+    bool (*review)(struct node *node);
+    /* These have a new link to the active cluster, until they call follow_begin_handshake or
+     * follow_give_up. `open` is called in each turn. */
+    void (*open)(struct node *node, struct link *link);
+    void (*received)(struct node *node, struct link *link, struct bytes bytes);
+    /* Returns why a full sync from the active cluster must be abandoned, or NULL. `result` is NULL
+     * until the snapshot is complete. Then `must_wait` may postpone its use to a later turn. */
+    const char *(*prepare_load)(struct node *node, const struct snapshot_result *result,
+                                bool *must_wait);
+    void (*answer)(struct call *call); /* replies to STANDBY_QUESTION */
+    /* Returns the error for a standby's PSYNC, or NULL. */
+    const char *(*why_not_fed)(const struct node *node);
+};
 
 struct follow {
     struct session *stream_session; /* runs the commands of our primary */
@@ -69,6 +90,11 @@ struct follow {
     /* Handles REPLICAOF while this node replicates a server outside the cluster (is_from_source).
      * It is implemented in node/share/. */
     void (*change_source)(struct call *call);
+
+    const struct follow_standby *standby; /* static */
+    bool is_from_active;   /* with is_from_source: the source is the active cluster of a pair */
+    uint64_t copied_slots; /* the digest of the slots for which the link to that one was made */
+    uint64_t yield;        /* see struct cluster_facts */
 };
 
 void follow_options(const struct node *node, struct replica_options *options);
@@ -92,6 +118,10 @@ void follow_received(struct node *node, struct link *link, struct bytes bytes);
 void follow_closed(struct node *node, struct link *link, enum close_cause cause);
 /* Closes the link to this node's primary, for CLIENT KILL. */
 void follow_cut(struct node *node, struct link *link);
+/* Closes the link to the primary, with a reason for the log and for INFO. */
+void follow_give_up(struct node *node, struct link *link, const char *why);
+/* Hands a link that has been checked to the replica core. */
+void follow_begin_handshake(struct node *node, struct link *link);
 void follow_timer(struct node *node);
 bool follow_is_busy(const struct node *node);
 /* Applies the received part of the primary's stream, up to the limit of one turn. */

@@ -144,7 +144,8 @@ static bool is_same(const struct repl_snapshot *a, const struct repl_snapshot *b
 {
     return a->rdb_version == b->rdb_version && a->is_sized == b->is_sized &&
            a->has_keys == b->has_keys && a->has_functions == b->has_functions &&
-           a->skips_checksum == b->skips_checksum && a->is_packed == b->is_packed;
+           a->skips_checksum == b->skips_checksum && a->is_packed == b->is_packed &&
+           a->is_for_standby == b->is_for_standby;
 }
 
 static void stream_begin(struct node *node, struct repl_snapshot wanted)
@@ -166,7 +167,7 @@ static void stream_begin(struct node *node, struct repl_snapshot wanted)
     options.codec = wanted.is_packed ? CODEC_LZ4 : CODEC_NONE;
     options.has_checksum = options.has_checksum && !wanted.skips_checksum;
     if (!wanted.has_functions) options.library_count = 0;
-    sync_stream_begin(node, &options, jobs, count);
+    sync_stream_begin(node, &options, jobs, count, wanted.is_for_standby);
 }
 
 /* ---- the turn ---- */

@@ -29,7 +29,7 @@ void sync_step_primary(struct node *node, struct primary_event event);
 /* Starts the diskless full syncs whose job numbers are in `jobs`. They share one point-in-time
  * snapshot of the current data. */
 void sync_stream_begin(struct node *node, const struct snapshot_options *options,
-                       const uint64_t *jobs, size_t count);
+                       const uint64_t *jobs, size_t count, bool is_for_standby);
 /* Stops the diskless full sync with this job number, if there is one. */
 void sync_stream_stop(struct node *node, uint64_t job);
 

@@ -173,6 +173,7 @@ static void repl_add_facts(const struct node *node, struct cluster_facts *facts,
     facts->has_diverged = backlog_has_diverged(node->backlog);
     if (config_hides_cluster(node->config))
         facts->brings_data = facts->has_data_files = follow_has_data(node);
+    facts->yield = node->follow->yield;
     facts->is_drained = view.is_drained;
     facts->replicas_online = primary_count_online(node->primary);
     memcpy(facts->replication_id, lineage->id, sizeof(facts->replication_id));

@@ -27,6 +27,10 @@ static void run_replconf(struct call *call)
     struct node *node = node_of(call);
     if (call->session->connection == 0) return; /* it went during a script of its transaction */
     struct follower *follower = feed_follower(node, call->session);
+    if (call->argc == 2 && call_arg_is(call, 1, STANDBY_QUESTION)) {
+        node->follow->standby->answer(call);
+        return;
+    }
     primary_replconf(node->primary, follower, call->argc, call->argv, call->now_ms,
                      node->repl_effects);
     repl_perform(node);
@@ -58,6 +62,39 @@ static bool has_expiring_fields(const struct node *node)
     return false;
 }
 
+static bool admit_replica(struct call *call, struct follower *follower)
+{
+    struct node *node = node_of(call);
+    if (feed_is_forgotten(node, follower)) {
+        reply_error(call, "NOMASTERLINK Can't SYNC: the replica was removed from the cluster by "
+                          "CLUSTER FORGET. Stop it, or add it again with CLUSTER MEET");
+        return false;
+    }
+    if (!feed_may_serve(node, follower)) {
+        reply_error(call,
+                    "NOMASTERLINK Can't SYNC: this node is not the primary of your shard");
+        return false;
+    }
+    const char *error = client_mode_check_replica(node, follower);
+    if (error != NULL) {
+        reply_error(call, error);
+        return false;
+    }
+    if (!pinned_admit_replica(call, follower)) return false;
+    compat_offer_libraries(node, follower);
+    if (!json_admit_replica(call, follower)) return false;
+    follower_offer_field_expiry(follower, has_expiring_fields(node));
+    return true;
+}
+
+/* A standby has compared the databases itself, so that a difference changes nothing here. */
+static bool admit_standby(struct call *call)
+{
+    const char *error = node_of(call)->follow->standby->why_not_fed(node_of(call));
+    if (error != NULL) reply_error(call, error);
+    return error == NULL;
+}
+
 static void run_psync(struct call *call)
 {
     struct node *node = node_of(call);
@@ -66,25 +103,9 @@ static void run_psync(struct call *call)
     if (!call_integer(call, 2, &offset)) return;
     if (!may_serve_psync(node, call)) return;
     struct follower *follower = feed_follower(node, call->session);
-    if (feed_is_forgotten(node, follower)) {
-        reply_error(call, "NOMASTERLINK Can't SYNC: the replica was removed from the cluster by "
-                          "CLUSTER FORGET. Stop it, or add it again with CLUSTER MEET");
-        return;
-    }
-    if (!feed_may_serve(node, follower)) {
-        reply_error(call,
-                    "NOMASTERLINK Can't SYNC: this node is not the primary of your shard");
-        return;
-    }
-    const char *error = client_mode_check_replica(node, follower);
-    if (error != NULL) {
-        reply_error(call, error);
-        return;
-    }
-    if (!pinned_admit_replica(call, follower)) return;
-    compat_offer_libraries(node, follower);
-    if (!json_admit_replica(call, follower)) return;
-    follower_offer_field_expiry(follower, has_expiring_fields(node));
+    struct follower_view view;
+    follower_look(follower, call->now_ms, &view);
+    if (!(view.is_standby ? admit_standby(call) : admit_replica(call, follower))) return;
     uint32_t argc = call->argc;
     enum psync_result result =
         primary_psync(node->primary, follower, argc, call->argv, call->now_ms, node->repl_effects);
@@ -141,7 +162,7 @@ static void promote(struct node *node, struct call *call)
 static void run_replicaof(struct call *call)
 {
     struct node *node = node_of(call);
-    if (node->follow->is_from_source) {
+    if (node->follow->is_from_source && !node->follow->is_from_active) {
         node->follow->change_source(call);
         return;
     }

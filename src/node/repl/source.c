@@ -33,7 +33,7 @@ static struct source find_source(const struct node *node)
     return source;
 }
 
-static void follow_source(struct node *node)
+void source_follow(struct node *node, const char *host, uint16_t port)
 {
     struct follow *follow = node->follow;
     long_script_undo(node, error_script_role);
@@ -42,23 +42,22 @@ static void follow_source(struct node *node)
     follow->primary_id = (struct node_id){ { 0 } };
     follow->is_from_source = true;
     follow->keeps_own_data = false;
-    node_emit(node, EVENT_SOURCE_FOLLOWED,
-              .node = { .host = follow->source.host, .port = follow->source.port });
-    follow_start(node, follow->source.host, follow->source.port);
+    follow_start(node, host, port);
+    node->permit_is_stale = true;
 }
 
-static void leave_source(struct node *node)
+void source_leave(struct node *node)
 {
     node->follow->is_from_source = node->follow->keeps_own_data = false;
     long_script_undo(node, error_script_role);
-    node_emit(node, EVENT_SOURCE_LEFT, .offset = backlog_lineage(node->backlog)->offset);
     replica_promote(node->replica, node->clock.now_ms, node->repl_effects);
+    node->permit_is_stale = true;
 }
 
 void source_review(struct node *node)
 {
     struct follow *follow = node->follow;
-    if (!config_hides_cluster(node->config)) return;
+    if (follow->standby->review(node) || !config_hides_cluster(node->config)) return;
     struct source source = find_source(node);
     bool has_changed = !source_equal(&source, &follow->source);
     /* When the cluster stops replicating from an outside server, new writes need a later data epoch
@@ -69,11 +68,12 @@ void source_review(struct node *node)
 
     if (!node->has_begun || cluster_peer_primary(node->cluster, 0) >= 0) return;
     bool is_owner = cluster_peer_slot_count(node->cluster, 0) > 0;
-    if (source.port == 0 && follow->is_from_source)
-        leave_source(node);
-    else if (source.port != 0 && (follow->is_from_source ? has_changed : is_owner))
-        follow_source(node);
-    else
-        return;
-    node->permit_is_stale = true;
+    if (source.port == 0 && follow->is_from_source) {
+        node_emit(node, EVENT_SOURCE_LEFT, .offset = backlog_lineage(node->backlog)->offset);
+        source_leave(node);
+    } else if (source.port != 0 && (follow->is_from_source ? has_changed : is_owner)) {
+        node_emit(node, EVENT_SOURCE_FOLLOWED,
+                  .node = { .host = source.host, .port = source.port });
+        source_follow(node, source.host, source.port);
+    }
 }

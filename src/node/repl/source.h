@@ -10,11 +10,17 @@
 #ifndef EIR_NODE_REPL_SOURCE_H
 #define EIR_NODE_REPL_SOURCE_H
 
+#include <stdint.h>
+
 struct node;
 
 /* Starts or stops replicating from the cluster's source, a server outside the cluster. Call it
  * after each step of the cluster core, so that no write can come between a promotion and this
  * call. */
 void source_review(struct node *node);
+/* These make this primary replicate a server outside the cluster, and write its own stream again.
+ */
+void source_follow(struct node *node, const char *host, uint16_t port);
+void source_leave(struct node *node);
 
 #endif

@@ -6,22 +6,16 @@
 #include "repl/backlog.h"
 #include "resp/read.h"
 
-static struct bytes info_field(struct bytes info, struct bytes prefix)
-{
-    for (struct bytes line; info.size > 0 && bytes_next_part(&info, '\n', &line);)
-        if (bytes_starts_with(line, prefix)) return bytes_trim(bytes_from(line, prefix.size));
-    return BYTES_EMPTY;
-}
-
 static struct source_reply read_info(struct bytes info, size_t size)
 {
     struct source_reply reply = {
         .type = SOURCE_REPLY_INFO,
         .size = size,
-        .text = info_field(info, BYTES("master_replid:")),
-        .is_primary = bytes_equal(info_field(info, BYTES("role:")), BYTES("master")),
+        .text = bytes_find_line(info, BYTES("master_replid:")),
+        .is_primary = bytes_equal(bytes_find_line(info, BYTES("role:")), BYTES("master")),
     };
-    bool has_offset = number_parse(info_field(info, BYTES("master_repl_offset:")), &reply.offset);
+    bool has_offset =
+        number_parse(bytes_find_line(info, BYTES("master_repl_offset:")), &reply.offset);
     if (reply.text.size == REPL_ID_SIZE && has_offset && reply.offset >= 0) return reply;
     return (struct source_reply){ .type = SOURCE_REPLY_INVALID };
 }

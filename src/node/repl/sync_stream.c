@@ -45,6 +45,7 @@ struct sync_stream {
     uint64_t spilled; /* the bytes that the spool has written to disk, as last seen */
     int64_t offset;   /* the replication offset at which the snapshot started */
     bool cannot_spill;
+    bool is_for_standby; /* it gets the stream meanwhile, so no writes queue up for it */
     size_t memory_reported;
     size_t count;
     struct receiver receivers[];
@@ -125,6 +126,7 @@ static void stream_returned(struct node *node, struct snapshot_job *snapshot)
  * budget than the fraction of keys that is done. */
 static bool stream_is_urgent(const struct node *node, const struct snapshot_job *snapshot)
 {
+    if (STREAM_OF(snapshot)->is_for_standby) return false;
     const struct config_output_limit *limit =
         &node->config->client_output_buffer_limit.of[CONFIG_CLIENT_REPLICA];
     int64_t room = PENDING_USUAL;
@@ -263,7 +265,7 @@ static const struct snapshot_job_target stream_target = {
 };
 
 void sync_stream_begin(struct node *node, const struct snapshot_options *options,
-                       const uint64_t *jobs, size_t count)
+                       const uint64_t *jobs, size_t count, bool is_for_standby)
 {
     struct sync_stream *stream =
         memory_alloc_zero(sizeof(*stream) + count * sizeof(struct receiver));
@@ -271,6 +273,10 @@ void sync_stream_begin(struct node *node, const struct snapshot_options *options
                                    .memory_usual = SPOOL_USUAL,
                                    .file_max = (uint64_t)node->config->repl_spill_limit_bytes,
                                    .memory_max = SPOOL_MAX };
+    /* A standby's slow link must not fill the disk, which the AOF needs. */
+    if (is_for_standby)
+        spool.file_max = MIN(spool.file_max, disk_room(node->options.disk, ".").free / 2);
+    stream->is_for_standby = is_for_standby;
     /* All diskless syncs share one thread, so the spill file's name is never in use twice. */
     (void)snprintf(spool.name, sizeof(spool.name), "temp-%ld.spill", node->options.process_id);
     spool_init(&stream->spool, &spool);

@@ -492,6 +492,8 @@ static void run_loadbackup(struct call *call)
         reply_syntax_error(call);
     else if (node_is_loading(node))
         reply_error(call, "LOADING Valkey is loading the dataset in memory");
+    else if (node->is_standby)
+        reply_error(call, "ERR This cluster is a standby: restore to the active one");
     else if (node_is_replica(node) || call->session->kind != SESSION_CLIENT)
         reply_error(call, "ERR Only a client of a primary can restore a backup");
     else

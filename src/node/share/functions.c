@@ -34,7 +34,8 @@ static void put_library(void *items, struct bytes name, struct bytes code)
 static bool may_write(struct node *node)
 {
     if (!node->has_begun || node->is_stopping || node_is_replica(node)) return false;
-    if (node_is_loading(node) || !node_keyspace_is_consistent(node)) return false;
+    if (node->is_standby || node_is_loading(node) || !node_keyspace_is_consistent(node))
+        return false;
     if (node->permit_is_stale) permit_refresh(node);
     const struct permit *permit = engine_permit(node->engine);
     if (permit->not_serving != NULL || permit->misconf != NULL) return false;
@@ -177,7 +178,7 @@ static void compute(struct node *node, const struct share_command *command,
 {
     bool is_started = has_started(proposal->base);
     bool is_flush = command->action == LIBRARIES_FLUSH;
-    if (node_is_replica(node) && !command->is_of_proxy_port) {
+    if (node->is_standby || (node_is_replica(node) && !command->is_of_proxy_port)) {
         buffer_append_text(&proposal->reply,
                            "-READONLY You can't write against a read only replica.");
         return;

@@ -5,7 +5,7 @@
  *   sync_options.c   cluster-sync-copies and cluster-sync-default, which change as a pair
  *   options.c    CONFIG SET, and the list itself
  *   users.c      ACL SETUSER, DELUSER and LOAD;  functions.c: the FUNCTION command
- *   source_commands.c   CLUSTER SOURCE and CLUSTER CUTOVER
+ *   source_commands.c   CLUSTER SOURCE and CLUSTER CUTOVER;  pair_commands.c: CLUSTER STANDBY
  *   queue.c      which commands concern the cluster, and those that wait
  */
 #ifndef EIR_NODE_SHARE_INTERNAL_H
@@ -115,6 +115,8 @@ enum share_route {
 };
 enum share_route share_route(const struct node *node, const char *setting);
 bool share_is_guarantee(struct bytes setting);
+/* Whether the item is stored like an option, although no node has an option of that name. */
+bool share_is_record(struct bytes name);
 bool share_is_always(const char *setting);
 bool share_is_in(const struct shared_items *items, const char *setting);
 /* Returns true if this node's cluster-share option lists settings to share, but the cluster's
@@ -135,6 +137,8 @@ bool share_bus_is_protected(const struct config *config);
  * copies the arguments in `model->words`, and takes ownership of `model->users` unless it returns
  * false. */
 bool share_take(struct call *call, struct share_command *model);
+/* Queues a copy of a command without checks. If it has no ticket, no client gets a reply. */
+void share_queue(struct node *node, const struct share_command *model);
 /* Ends a command that changes shared settings: sends `line` to its client as the reply, and frees
  * `command`. */
 void share_finish(struct node *node, struct share_command *command, const char *line);

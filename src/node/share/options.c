@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "cluster/consensus/in_sync_set.h"
+#include "cluster/group/pair_record.h"
 #include "node/aof/aof.h"
 #include "node/core/events.h"
 #include "node/share/internal.h"
@@ -37,9 +38,11 @@ const char *share_check_config(const struct node *node, const struct config *bef
     if (refusal != NULL || node->cluster == NULL) return refusal;
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);
     *blamed = "cluster-consensus";
-    if (config->cluster_consensus == CONFIG_CONSENSUS_NO &&
-        before->cluster_consensus != CONFIG_CONSENSUS_NO && metadata != NULL &&
-        metadata_sync_copies(metadata) > 0)
+    bool ends_consensus = config->cluster_consensus == CONFIG_CONSENSUS_NO &&
+                          before->cluster_consensus != CONFIG_CONSENSUS_NO;
+    if (ends_consensus && cluster_pair(node->cluster)->role != PAIR_NONE)
+        return "a pair of clusters needs consensus mode: run eir-cli --cluster standby end first";
+    if (ends_consensus && metadata != NULL && metadata_sync_copies(metadata) > 0)
         return "synchronous commands need consensus mode: set cluster-sync-copies to 0 first";
     *blamed = config->tls_cluster != before->tls_cluster ? "tls-cluster" : SHARED_LIST;
     if (config->cluster_secret_required != before->cluster_secret_required)
@@ -102,7 +105,7 @@ bool shared_options_apply(struct node *node, const struct shared_items *items)
     bool is_protected = share_bus_is_protected(node->config);
     SHARED_EACH(items, SHARED_OPTION, item)
     {
-        if (bytes_equal(item->name, BYTES(SHARED_SOURCE))) continue;
+        if (share_is_record(item->name)) continue;
         if (is_protected || share_is_guarantee(item->name))
             set_here(node, item->name, item->value, share_is_in(items, SHARED_USERS));
     }

@@ -17,10 +17,16 @@ bool share_is_guarantee(struct bytes setting)
     return shared_guarantee_find(setting) != NULL;
 }
 
+bool share_is_record(struct bytes name)
+{
+    return bytes_equal(name, BYTES(SHARED_SOURCE)) || bytes_equal(name, BYTES(SHARED_PAIR)) ||
+           bytes_equal(name, BYTES(SHARED_PAIR_SLOTS));
+}
+
 bool share_is_always(const char *setting)
 {
     return strcmp(setting, SHARED_LIST) == 0 || share_is_guarantee(bytes_text(setting)) ||
-           strcmp(setting, SHARED_SOURCE) == 0;
+           share_is_record(bytes_text(setting));
 }
 
 /* Whether the setting is shared under this cluster-share list. Sharing the users includes
@@ -144,6 +150,16 @@ static bool refuses(struct call *call, const struct share_command *model)
     return true;
 }
 
+void share_queue(struct node *node, const struct share_command *model)
+{
+    struct share *share = share_of(node);
+    struct share_command *command = copy_command(model);
+    command->until_ms = node->clock.now_ms + ORDER_TIMEOUT_MS + model->extra_ms;
+    list_append(&share->commands, &command->link);
+    share->command_bytes += command->size;
+    share->is_due = true;
+}
+
 bool share_take(struct call *call, struct share_command *model)
 {
     struct node *node = node_of(call);
@@ -158,15 +174,10 @@ bool share_take(struct call *call, struct share_command *model)
         shared_items_fini(&model->users);
         return true;
     }
-    struct share *share = share_of(node);
-    struct share_command *command = copy_command(model);
-    command->session_id = call->session->id;
-    command->ticket = pending_order_ticket(node);
-    command->until_ms = node->clock.now_ms + ORDER_TIMEOUT_MS + model->extra_ms;
-    list_append(&share->commands, &command->link);
-    share->command_bytes += command->size;
-    share->is_due = true;
-    call_defer_part(call, command->ticket);
+    model->session_id = call->session->id;
+    model->ticket = pending_order_ticket(node);
+    share_queue(node, model);
+    call_defer_part(call, model->ticket);
     return true;
 }
 
@@ -180,7 +191,8 @@ void share_command_destroy(struct share_command *command)
 void share_finish(struct node *node, struct share_command *command, const char *line)
 {
     struct session *session = engine_session_find(node->engine, command->session_id);
-    if (session != NULL) engine_answer_part(node->engine, session, command->ticket, line);
+    if (session != NULL && command->ticket != 0)
+        engine_answer_part(node->engine, session, command->ticket, line);
     share_of(node)->command_bytes -= command->size;
     if (command->finished != NULL) command->finished(node);
     share_command_destroy(command);

@@ -6,7 +6,7 @@
 #ifndef EIR_NODE_SHARE_SHARE_H
 #define EIR_NODE_SHARE_SHARE_H
 
-#include <stdbool.h>
+#include "cluster/consensus/pair.h"
 
 struct call;
 struct config;
@@ -29,6 +29,14 @@ bool share_takes_acl_load(struct call *call);
  * then takes its place (node/repl/source.h). */
 void share_run_source(struct call *call);
 void share_run_cutover(struct call *call);
+
+/* Runs the forms of CLUSTER STANDBY that change the cluster's role (cluster/consensus/pair.h). */
+void share_run_pair(struct call *call);
+/* Returns why the cluster cannot begin a pair, as a clause without a subject; or NULL. */
+const char *share_why_no_pair(const struct node *node);
+/* Commits the record if the metadata have an older one, or the slot map if they have that same one.
+ * Nothing tells of a failure, so the caller repeats this until it sees the change. */
+void share_propose_pair(struct node *node, const struct pair *pair, struct bytes slot_map);
 
 /* Checks a local CONFIG SET after it has run. Returns NULL, or why it must be undone; `*blamed`
  * then names the option at fault. */

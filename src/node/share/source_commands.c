@@ -3,6 +3,7 @@
  * not changed meanwhile. */
 #include "base/error_text.h"
 #include "base/number.h"
+#include "cluster/group/pair_record.h"
 #include "cluster/view.h"
 #include "node/repl/cutover.h"
 #include "node/repl/follow.h"
@@ -35,6 +36,8 @@ static const char *why_not_here(const struct node *node)
     if (!config_hides_cluster(node->config))
         return "ERR A source needs cluster-client-mode standalone";
     if (cluster_shared_metadata(node->cluster) == NULL) return "ERR A source needs consensus mode";
+    if (cluster_pair(node->cluster)->role != PAIR_NONE)
+        return "ERR A cluster that has or is a standby cannot have a source";
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     if (!status.is_owner) return "ERR This node is not the cluster's primary";

@@ -1,4 +1,5 @@
-/* A standby cluster at a second site (docs/internals/standby.md): what the rest of the node sees. */
+/* A standby cluster at a second site (docs/internals/standby.md): what the rest of the node sees.
+ */
 #ifndef EIR_NODE_STANDBY_STANDBY_H
 #define EIR_NODE_STANDBY_STANDBY_H
 

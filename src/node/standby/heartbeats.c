@@ -1,0 +1,134 @@
+/* What a primary in a pair tells of its data: heartbeats (repl/pair_heartbeat.h), the record of its
+ * slots in the stream, and at the standby, that it has all writes of a cluster that yields. */
+#include "base/number.h"
+#include "cluster/loss_view.h"
+#include "node/aof/aof.h"
+#include "node/bus/bus.h"
+#include "node/core/commit.h"
+#include "node/standby/internal.h"
+#include "persist/snapshot.h"
+#include "repl/primary.h"
+
+#define HEARTBEAT_MS 500
+
+static bool is_copied(const struct node *node)
+{
+    return pair_is_copied(&node->standby->pair) && cluster_peer_slot_count(node->cluster, 0) > 0;
+}
+
+const char *heartbeats_why_not_fed(const struct node *node)
+{
+    if (node->cluster != NULL && is_copied(node) && own_shard_is_served(node)) return NULL;
+    return "NOMASTERLINK Can't SYNC: this node is no serving primary of an active cluster";
+}
+
+/* A primary that has left the role of a writer appends nothing to its stream. Its successors start
+ * by later commits, so they know of the yield too. */
+static uint64_t own_yield(const struct node *node)
+{
+    const struct pair *pair = &node->standby->pair;
+    return pair->role == PAIR_YIELDING && node_is_replica(node) ? pair->generation : 0;
+}
+
+static struct pair_heartbeat own_heartbeat(const struct node *node)
+{
+    struct pair_heartbeat heartbeat = { .mark = node->standby->pair.mark,
+                                        .slots = own_slots_at_rest(node),
+                                        .yield = own_yield(node),
+                                        .wall_ms = node->clock.wall_ms };
+    const struct slot_set *slots = cluster_peer_slots(node->cluster, 0);
+    const struct loss_records *losses = cluster_all_losses(node->cluster);
+    for (uint32_t i = 0; i < losses->count; i++) {
+        const struct loss_record *loss = &losses->items[i];
+        heartbeat.losses += crc64((uint64_t)loss->wall_ms, bytes_of(&loss->shard_id, NODE_ID_SIZE));
+        for (size_t at = 0; at < sizeof(slots->bits) && !heartbeat.has_loss; at++)
+            heartbeat.has_loss = slots->bits[at] & loss->slots.bits[at];
+    }
+    return heartbeat;
+}
+
+/* Each history gets the record before its first write. The predecessor may have lost slots just
+ * before it failed, and left their keys to be deleted here. */
+void heartbeats_write_slots(struct node *node)
+{
+    if (node_is_replica(node)) return;
+    uint64_t slots = own_slots_at_rest(node);
+    const char *history = backlog_lineage(node->backlog)->id;
+    if (slots == node->standby->heartbeats.slots &&
+        memcmp(history, node->standby->heartbeats.history, REPL_ID_SIZE) == 0)
+        return;
+    node->standby->heartbeats.slots = slots;
+    memcpy(node->standby->heartbeats.history, history, REPL_ID_SIZE);
+    char word[sizeof(STREAM_SLOTS_PREFIX) + NUMBER_TEXT_MAX] = STREAM_SLOTS_PREFIX;
+    size_t size = strlen(word);
+    size += number_print_unsigned(slots, word + size);
+    struct bytes words[] = { BYTES("PING"), bytes_of(word, size) };
+    backlog_append_control(node->backlog, COUNT_OF(words), words);
+}
+
+static void send_if_due(struct node *node)
+{
+    struct standby *standby = node->standby;
+    struct pair_heartbeat heartbeat = backlog_lineage(node->backlog)->heartbeat;
+    bool is_own = pair_is_copied(&standby->pair);
+    uint64_t yield = is_own ? own_yield(node) : heartbeat.yield;
+    if (yield == standby->heartbeats.sent_yield &&
+        node->clock.now_ms - standby->heartbeats.sent_ms < HEARTBEAT_MS)
+        return;
+    standby->heartbeats.sent_ms = node->clock.now_ms;
+    standby->heartbeats.sent_yield = yield;
+    if (is_own ? !own_shard_is_served(node) : cluster_peer_primary(node->cluster, 0) >= 0) return;
+    if (is_own) heartbeat = own_heartbeat(node);
+    if (node->is_standby) backlog_set_heartbeat(node->backlog, &heartbeat);
+    primary_send_heartbeat(node->primary, &heartbeat, node->is_standby, node->repl_effects);
+}
+
+/* Whether this shard has all writes of the cluster that yields, and a failover would lose none. */
+static bool has_yielded_writes(struct node *node)
+{
+    const struct pair *pair = &node->standby->pair;
+    const struct lineage *lineage = backlog_lineage(node->backlog);
+    if (pair->role != PAIR_STANDBY || lineage->heartbeat.yield != pair->generation) return false;
+    if (!node->follow->is_from_active || lineage->heartbeat.mark != pair->mark) return false;
+    if (lineage->heartbeat.slots != own_slots(node) || !own_shard_is_served(node)) return false;
+    if (node->aof->state == AOF_NEEDS_BASE) return false;
+    if (!commit_is_synced_by_policy(node, lineage->offset)) {
+        commit_request_sync(node);
+        return false;
+    }
+    return commit_find_lagging_successor(node, lineage->offset) == NULL ||
+           STANDBY_PLANTS(node, PLANT_YIELD_IGNORES_REPLICAS);
+}
+
+void heartbeats_turn(struct node *node)
+{
+    send_if_due(node);
+    uint64_t yield = has_yielded_writes(node) ? node->standby->pair.generation : 0;
+    if (yield == node->follow->yield) return;
+    node->follow->yield = yield;
+    bus_tell_facts(node);
+}
+
+void heartbeats_drop_links(struct node *node)
+{
+    if (!is_copied(node)) primary_drop_standby(node->primary, node->repl_effects);
+}
+
+/* ---- snapshots ---- */
+
+void heartbeats_write_aux(const struct node *node, struct snapshot_options *options,
+                          bool is_streamed)
+{
+    struct pair_heartbeat heartbeat = backlog_lineage(node->backlog)->heartbeat;
+    if (is_streamed && is_copied(node))
+        heartbeat = own_heartbeat(node);
+    else if (!node->is_standby)
+        return;
+    options->standby = pair_heartbeat_print(&heartbeat, node->standby->heartbeats.aux);
+}
+
+void heartbeats_read_aux(struct node *node, const struct snapshot_result *result, bool is_full_sync)
+{
+    struct pair_heartbeat heartbeat = pair_heartbeat_parse(buffer_bytes(&result->standby));
+    backlog_set_heartbeat(node->backlog, &heartbeat);
+}

@@ -1,0 +1,139 @@
+/* What the files of node/standby/ share. Each calls only those below it:
+ *
+ *   standby.c     the service, its view, and CLUSTER STANDBY
+ *   leader.c      the consensus leader fetches the other cluster's role and slot map; CHECK
+ *   role.c        a primary begins and ends to copy the active cluster
+ *   heartbeats.c  what a primary tells of its data: heartbeats, the record of its slots, a yield
+ *   link.c        a standby's primary checks whom it has reached, before it asks for a sync
+ *   replace.c     what must happen before a full sync replaces a standby's data
+ *   own_site.c    what this node says to the other site
+ *   site.c        the text of that (pure)
+ *
+ * node/share/pair_commands.c commits the changes of the role. The functions without a comment are
+ * those of struct follow_standby (node/repl/follow.h) and of the service. */
+#ifndef EIR_NODE_STANDBY_INTERNAL_H
+#define EIR_NODE_STANDBY_INTERNAL_H
+
+#include "cluster/group/pair_record.h"
+#include "cluster/view.h"
+#include "node/core/events.h"
+#include "node/core/state.h"
+#include "node/repl/follow.h"
+#include "node/standby/site.h"
+#include "repl/replica.h"
+
+#define STANDBY_PLANTS(node, bug) TEST_HOOK((node)->options.cluster_plant == (bug))
+#define QUESTIONS_MAX             9 /* the leader's, and those of CLUSTER STANDBY CHECK */
+
+/* A connection on which this node asks the other site about itself. */
+struct question {
+    connection_number connection; /* 0: none */
+    time_ms asked_ms;
+    bool is_open;                /* the answer has not come yet */
+    uint64_t session_id, ticket; /* the client that waits for the answer */
+};
+
+struct standby {
+    struct pair pair; /* the record on which this node has acted */
+    bool owes_new_id; /* the node started with the replication id of its files */
+
+    /* This node's slots and their digest, as last seen. */
+    struct slot_set slots;
+    uint64_t slots_digest;
+    /* Whether the active cluster has no shard with those slots, as of this revision of the shared
+     * items. The revision is 0 while that is unknown. */
+    bool is_misshapen;
+    uint64_t shape_revision;
+
+    struct {
+        time_ms sent_ms;
+        uint64_t sent_yield;
+        uint64_t slots;             /* the digest that this node has last written to the stream */
+        char history[REPL_ID_SIZE]; /* the replication id of that stream */
+        char aux[PAIR_HEARTBEAT_TEXT_MAX];
+    } heartbeats;
+
+    struct {
+        connection_number asked;   /* the last connection on which this primary has asked */
+        connection_number watched; /* the connection whose silence is timed, and since when */
+        time_ms watched_ms;
+        time_ms asked_wall_ms;
+        time_ms skew_ms;     /* how far this node's clock is ahead of the active primary's */
+        uint64_t used_bytes; /* the memory that the active primary uses */
+    } link;
+
+    struct {
+        bool is_saving;
+        enum err err;
+        struct lineage saved; /* the position of the data that were last saved */
+        bool wants_lift;      /* the snapshot waits for ORDER_LIFT_MINIMUM, which has this answer */
+        struct cluster_answer answer;
+    } replace;
+
+    struct {
+        struct question questions[QUESTIONS_MAX];
+        struct pair other;
+        time_ms other_ms;           /* when `other` last changed */
+        time_ms unyielding_ms;      /* only for PLANT_YIELD_TIMES_OUT */
+        uint64_t address, slot_map; /* digests of where the leader asks, and of the last map */
+        time_ms slot_map_ms;        /* when `slot_map` last changed */
+        char error[SITE_REASON_SIZE];
+    } leader;
+};
+
+static inline struct event_node event_other_site(const struct pair *pair)
+{
+    return (struct event_node){ .host = pair->host, .port = pair->port };
+}
+
+/* ---- own_site.c ---- */
+
+/* Returns the digest of the slots that this node owns. own_slots_at_rest returns PAIR_SLOTS_MOVING
+ * instead while a slot is open or being imported. */
+uint64_t own_slots(const struct node *node);
+uint64_t own_slots_at_rest(const struct node *node);
+/* Whether this node is a primary with slots, and knows that it has not been replaced. */
+bool own_shard_is_served(const struct node *node);
+/* Describes this node without the slot map. The texts are kept in `texts`. */
+void own_site_describe(const struct node *node, struct site *site, struct buffer *texts);
+void own_site_answer(struct call *call);
+/* Asks the other site about itself, on a new connection after logging in. */
+void own_site_ask(struct node *node, struct link *link, bool is_new);
+
+/* ---- replace.c ---- */
+
+const char *replace_prepare(struct node *node, const struct snapshot_result *result,
+                            bool *must_wait);
+void replace_cron(struct node *node);
+
+/* ---- link.c ---- */
+
+/* Returns why this primary of a standby asks for no sync now, or NULL. */
+const char *link_why_unwanted(const struct node *node);
+void link_open(struct node *node, struct link *link);
+void link_received(struct node *node, struct link *link, struct bytes bytes);
+void link_cron(struct node *node);
+
+/* ---- heartbeats.c ---- */
+
+const char *heartbeats_why_not_fed(const struct node *node);
+void heartbeats_write_slots(struct node *node);
+void heartbeats_turn(struct node *node);
+/* Closes a standby's links if this node is not the one to be copied any more. */
+void heartbeats_drop_links(struct node *node);
+void heartbeats_write_aux(const struct node *node, struct snapshot_options *options,
+                          bool is_streamed);
+void heartbeats_read_aux(struct node *node, const struct snapshot_result *result,
+                         bool is_full_sync);
+
+/* ---- role.c ---- */
+
+bool standby_role_review(struct node *node);
+
+/* ---- leader.c ---- */
+
+void standby_leader_review(struct node *node);
+void standby_run_check(struct call *call);
+extern const struct connection_handler site_connections;
+
+#endif

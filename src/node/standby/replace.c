@@ -1,0 +1,113 @@
+/* What must happen before a full sync replaces the data of a standby's primary.
+ *
+ * The snapshot has arrived by then, in a second keyspace. The old data are saved in the background,
+ * because the voters would replace a primary that stood still for so long. */
+#include "base/memory.h"
+#include "cluster/shared_view.h"
+#include "node/bus/bus.h"
+#include "node/bus/pending_orders.h"
+#include "node/bus/set_aside.h"
+#include "node/snapshot/snapshots.h"
+#include "node/standby/internal.h"
+
+/* The name is fixed, so the next attempt overwrites what a crash has left. */
+#define UNFINISHED_FILE "temp-removed.rdb"
+
+static void save_ended(struct node *node, struct snapshot_job *snapshot, enum err err)
+{
+    char name[SET_ASIDE_NAME_SIZE];
+    set_aside_name(node, name);
+    if (!err) err = disk_rename(node->options.disk, UNFINISHED_FILE, name);
+    node->standby->replace.is_saving = false;
+    node->standby->replace.err = err;
+    if (!err) {
+        node_emit(node, EVENT_STANDBY_DATA_SAVED, .name = bytes_text(name));
+        return;
+    }
+    node_emit(node, EVENT_STANDBY_SAVE_FAILED, .cause = err_text(err));
+    err = disk_remove(node->options.disk, UNFINISHED_FILE);
+    if (err && err != ERR_NOT_FOUND) log_warning("Cannot remove " UNFINISHED_FILE);
+}
+
+static void save_begin(struct node *node)
+{
+    struct snapshot_options options;
+    struct snapshot_file file;
+    snapshots_describe(node, &options);
+    snapshot_file_init_in_place(&file, node->options.disk, UNFINISHED_FILE);
+    node->standby->replace.is_saving = true;
+    node->standby->replace.saved = *backlog_lineage(node->backlog);
+    (void)snapshot_job_to_file(node, &file, &options, save_ended);
+}
+
+/* Returns false if the data cannot be saved, and must therefore be kept. */
+static bool save_once(struct node *node, bool *must_wait)
+{
+    const struct lineage *present = backlog_lineage(node->backlog);
+    struct lineage *saved = &node->standby->replace.saved;
+    bool is_same =
+        saved->offset == present->offset && memcmp(saved->id, present->id, REPL_ID_SIZE) == 0;
+    if (!is_same && !node->standby->replace.is_saving) save_begin(node);
+    *must_wait = node->standby->replace.is_saving;
+    if (*must_wait || !node->standby->replace.err) return true;
+    const struct metadata *metadata = cluster_shared_metadata(node->cluster);
+    if (metadata != NULL && metadata_accepts_loss(metadata)) return true;
+    saved->id[0] = '\0'; /* the next full sync tries again */
+    return false;
+}
+
+/* The shard's minimum position may have a higher offset than the active cluster's history, and
+ * would then bar every failover. Returns true while it has an offset. */
+static bool lift_minimum(struct node *node)
+{
+    const struct metadata *metadata = cluster_shared_metadata(node->cluster);
+    const struct metadata_shard *shard =
+        metadata != NULL ? metadata_shard_of(metadata, cluster_peer_id(node->cluster, 0)) : NULL;
+    if (shard == NULL || shard->minimum.offset == 0 || STANDBY_PLANTS(node, PLANT_MINIMUM_STAYS))
+        return false;
+    node->standby->replace.wants_lift = true;
+    return true;
+}
+
+static const char *why_no_room(const struct node *node)
+{
+    /* A cache is always at its limit, so a quarter more is allowed, as in a slot import. */
+    uint64_t limit = (uint64_t)node->config->maxmemory_bytes;
+    size_t machine = node->options.memory_total;
+    if (limit > 0 && node->standby->link.used_bytes > limit + limit / 4)
+        return "the active primary has more data than fit in maxmemory here";
+    if (machine > 0 && memory_used() > machine / 10 * 9)
+        return "this node lacks the memory to load a snapshot beside its data";
+    return NULL;
+}
+
+const char *replace_prepare(struct node *node, const struct snapshot_result *result,
+                            bool *must_wait)
+{
+    if (result == NULL || why_no_room(node) != NULL) return why_no_room(node);
+    struct pair_heartbeat snapshot = pair_heartbeat_parse(buffer_bytes(&result->standby));
+    if (snapshot.mark != node->standby->pair.mark) return "the other cluster's role has changed";
+    if (snapshot.slots != own_slots(node)) return "slots have moved in the active cluster";
+    if (STANDBY_PLANTS(node, PLANT_STANDBY_IGNORES_LOSSES)) snapshot.has_loss = false;
+    /* Data that hold a part of a script's writes cannot be saved. */
+    if (pair_heartbeat_needs_save(&backlog_lineage(node->backlog)->heartbeat, &snapshot) &&
+        follow_has_data(node) && node_keyspace_is_consistent(node) && !save_once(node, must_wait))
+        return "the data that the full sync would replace cannot be saved";
+    *must_wait = *must_wait || lift_minimum(node);
+    return NULL;
+}
+
+void replace_cron(struct node *node)
+{
+    struct cluster_answer *awaited = &node->standby->replace.answer;
+    bool is_wanted = node->standby->replace.wants_lift;
+    node->standby->replace.wants_lift = false;
+    if (!is_wanted || awaited->is_pending) return;
+    struct cluster_order order = { .type = ORDER_LIFT_MINIMUM,
+                                   .now_ms = node->clock.now_ms,
+                                   .wall_ms = node->clock.wall_ms,
+                                   .ticket = pending_order_await(node, awaited) };
+    struct cluster_answer answer;
+    bus_order(node, &order, &answer);
+    if (!answer.is_pending) pending_order_answer(node, order.ticket, &answer);
+}

@@ -1,0 +1,114 @@
+/* Prints, parses and compares what the nodes of two sites tell each other. */
+#include "node/standby/site.h"
+
+#include "base/number.h"
+#include "repl/pair_heartbeat.h"
+#include "resp/read.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+#define NO_EIR "the other address does not lead to a cluster of Eir 0.5 or later"
+
+static void print_text(const char *name, struct bytes text, struct buffer *into)
+{
+    if (text.size > 0) buffer_printf(into, "%s:%.*s\n", name, (int)text.size, text.data);
+}
+
+void site_print(const struct site *site, struct buffer *into)
+{
+    buffer_printf(into, "node:%.40s\npair:", site->node.hex);
+    pair_print(&site->pair, into);
+    buffer_printf(into, "\ntime:%" PRId64 "\nslots:%" PRIu64 "\nmemory:%" PRIu64 "\n",
+                  site->wall_ms, site->slots, site->used_bytes);
+    print_text("databases", site->databases, into);
+    print_text("unfit", site->unfit, into);
+    print_text("map", site->slot_map, into);
+}
+
+static bool parse(struct bytes text, struct site *site)
+{
+    for (size_t i = 0; i < text.size; i++)
+        if (text.data[i] != '\n' && (text.data[i] < ' ' || text.data[i] > '~')) return false;
+    *site = (struct site){ .databases = bytes_find_line(text, BYTES("databases:")),
+                           .unfit = bytes_find_line(text, BYTES("unfit:")),
+                           .slot_map = bytes_find_line(text, BYTES("map:")) };
+    struct bytes pair = bytes_find_line(text, BYTES("pair:"));
+    return node_id_parse(bytes_find_line(text, BYTES("node:")), &site->node) &&
+           (pair.size == 0 || pair_parse(pair, &site->pair)) &&
+           number_parse(bytes_find_line(text, BYTES("time:")), &site->wall_ms) &&
+           site->wall_ms >= 0 && site->wall_ms <= PAIR_TIME_MAX &&
+           number_parse_unsigned(bytes_find_line(text, BYTES("slots:")), &site->slots) &&
+           number_parse_unsigned(bytes_find_line(text, BYTES("memory:")), &site->used_bytes);
+}
+
+static enum site_read refuse(struct bytes error, char why[SITE_REASON_SIZE])
+{
+    static const char login[] = "the other site refuses the login: check standby-user and "
+                                "standby-auth";
+    /* The error for an unknown command is not quoted, since it may repeat the password. */
+    static const struct {
+        const char *start, *reason;
+    } known[] = {
+        { "NOAUTH", login },
+        { "WRONGPASS", login },
+        { "ERR AUTH", login },
+        { "NOPERM", "standby-user needs +ping +replconf +psync at the other site" },
+        { "ERR syntax error", NO_EIR },
+        { "ERR unknown command", NO_EIR },
+    };
+    const char *reason = error.size == 0 ? NO_EIR : NULL;
+    for (size_t i = 0; i < COUNT_OF(known); i++)
+        if (bytes_starts_with(error, bytes_text(known[i].start))) reason = known[i].reason;
+    if (reason != NULL)
+        (void)snprintf(why, SITE_REASON_SIZE, "%s", reason);
+    else
+        (void)snprintf(why, SITE_REASON_SIZE, "the other site answered: %.*s",
+                       (int)MIN(error.size, (size_t)200), error.data);
+    for (char *at = why; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~') *at = ' ';
+    return SITE_REFUSED;
+}
+
+enum site_read site_read(struct bytes input, bool is_greeted, struct site *site,
+                         char why[SITE_REASON_SIZE])
+{
+    for (int count = 0; count < 3 && input.size <= SITE_REPLY_MAX; count++) {
+        struct resp_head head;
+        enum resp_result result = resp_head_read(input, &head);
+        if (result == RESP_MORE) return SITE_INCOMPLETE;
+        if (result == RESP_BROKEN) break;
+        input = bytes_from(input, head.consumed);
+        if (head.type == RESP_SIMPLE) continue;
+        if (head.type == RESP_ERROR) {
+            /* The greeting reaches the primary too, for which it is no command. */
+            bool is_expected = bytes_starts_with(head.text, BYTES("NOAUTH")) ||
+                               bytes_starts_with(head.text, BYTES("ERR unknown command"));
+            if (is_greeted && count == 0 && is_expected) continue;
+            return refuse(head.text, why);
+        }
+        if (head.type != RESP_BULK || head.number < 0) break;
+        size_t size = (size_t)head.number;
+        if (input.size < size + 2) return SITE_INCOMPLETE;
+        if (input.size == size + 2 && parse(bytes_of(input.data, size), site)) return SITE_READ;
+        break;
+    }
+    return refuse(BYTES(""), why);
+}
+
+const char *site_why_no_partner(const struct pair *own, const struct pair *other)
+{
+    if (node_id_equal(&own->id, &other->id)) return NULL;
+    return "the cluster at the other address is not in this pair: it may have been formed anew";
+}
+
+const char *site_why_not_copied(const struct site *own, const struct site *other)
+{
+    const char *why = site_why_no_partner(&own->pair, &other->pair);
+    if (why != NULL) return why;
+    if (!pair_is_copied(&other->pair)) return "the other cluster is not active";
+    if (other->pair.generation != own->pair.generation || other->pair.mark != own->pair.mark)
+        return "the clusters are at different generations";
+    if (!bytes_equal(own->databases, other->databases)) return SITE_OTHER_DATABASES;
+    if (other->slots == PAIR_SLOTS_MOVING) return "slots are moving in the active cluster";
+    return other->slots != own->slots ? "the active cluster divides the slots differently" : NULL;
+}

@@ -1,0 +1,176 @@
+/* The service for a pair of an active and a standby cluster, and what operators see of it. */
+#include "node/standby/standby.h"
+
+#include "cluster/shared_view.h"
+#include "node/share/share.h"
+#include "node/standby/internal.h"
+#include "repl/primary.h"
+
+/* ---- the view ---- */
+
+const char *standby_state_text(enum standby_state state)
+{
+    static const char *const texts[] = { "none", "down", "reshaping", "syncing", "streaming" };
+    ensure(state < COUNT_OF(texts));
+    return texts[state];
+}
+
+static time_ms age_of(time_ms wall_ms, time_ms now_wall_ms)
+{
+    return wall_ms > 0 ? MAX(now_wall_ms - wall_ms, 0) : STANDBY_AGE_UNKNOWN;
+}
+
+static void look_at_active(const struct node *node, struct standby_view *view)
+{
+    struct standby_links links = primary_standby_links(node->primary);
+    view->age_ms = age_of(links.wall_ms, node->clock.wall_ms);
+    view->state = links.is_syncing     ? STANDBY_SYNCING
+                  : links.is_streaming ? STANDBY_STREAMING
+                                       : STANDBY_DOWN;
+    if (view->state == STANDBY_DOWN) view->obstacle = "the standby is not connected";
+}
+
+static void look_at_standby(const struct node *node, struct standby_view *view)
+{
+    const struct pair *pair = &node->standby->pair;
+    const struct pair_heartbeat *heartbeat = &backlog_lineage(node->backlog)->heartbeat;
+    bool has_yielded = heartbeat->yield != 0 && heartbeat->yield + 1 == pair->generation;
+    if (heartbeat->mark == pair->mark || has_yielded)
+        view->age_ms =
+            age_of(heartbeat->wall_ms, node->clock.wall_ms - node->standby->link.skew_ms);
+    struct replica_view replica;
+    replica_look(node->replica, &replica);
+    if (!node->follow->is_from_active) {
+        view->state = STANDBY_RESHAPING;
+        view->obstacle = "slots must move to match the active cluster: see CLUSTER PLAN";
+    } else if (replica.state >= REPLICA_TRANSFER) {
+        view->state = replica.state == REPLICA_CONNECTED ? STANDBY_STREAMING : STANDBY_SYNCING;
+    } else {
+        const char *why = link_why_unwanted(node);
+        view->state = STANDBY_DOWN;
+        view->obstacle = why != NULL ? why : replica.error[0] ? replica.error : "it is connecting";
+    }
+}
+
+void standby_look(const struct node *node, struct standby_view *view)
+{
+    const struct pair *pair = &node->standby->pair;
+    *view = (struct standby_view){ .is_paired = pair->role != PAIR_NONE,
+                                   .role = pair_role_text(pair->role),
+                                   .generation = pair->generation,
+                                   .host = pair->host,
+                                   .port = pair->port,
+                                   .age_ms = STANDBY_AGE_UNKNOWN,
+                                   .obstacle = "",
+                                   .contact_error = node->standby->leader.error };
+    if (!view->is_paired || cluster_peer_slot_count(node->cluster, 0) == 0) return;
+    (pair_is_copied(pair) ? look_at_active : look_at_standby)(node, view);
+    if (view->state == STANDBY_SYNCING) view->obstacle = "a full sync is under way";
+}
+
+/* ---- CLUSTER STANDBY ---- */
+
+static void run_status(struct call *call)
+{
+    const struct node *node = node_of(call);
+    struct standby_view view;
+    standby_look(node, &view);
+    struct buffer text = { 0 };
+    buffer_printf(&text, "role:%s\r\n", view.role);
+    if (view.is_paired)
+        buffer_printf(&text,
+                      "pair:%.40s\r\ngeneration:%llu\r\nhost:%s\r\nport:%u\r\nstate:%s\r\n"
+                      "age_ms:%lld\r\nobstacle:%s\r\ncontact_error:%s\r\n",
+                      node->standby->pair.id.hex, (unsigned long long)view.generation, view.host,
+                      view.port, standby_state_text(view.state), (long long)view.age_ms,
+                      view.obstacle, view.contact_error);
+    reply_bytes(call, buffer_bytes(&text));
+    buffer_fini(&text);
+}
+
+void standby_run(struct call *call)
+{
+    if (call->session->kind != SESSION_CLIENT)
+        reply_error(call, "ERR Only a client can run CLUSTER STANDBY");
+    else if (call->argc == 3 && call_arg_is(call, 2, "status"))
+        run_status(call);
+    else if (call->argc == 5 && call_arg_is(call, 2, "check"))
+        standby_run_check(call);
+    else
+        share_run_pair(call);
+}
+
+/* ---- the service ---- */
+
+static void standby_create(struct node *node)
+{
+    static const struct follow_standby hooks = {
+        .review = standby_role_review,
+        .open = link_open,
+        .received = link_received,
+        .prepare_load = replace_prepare,
+        .answer = own_site_answer,
+        .why_not_fed = heartbeats_why_not_fed,
+    };
+    node->follow->standby = &hooks;
+}
+
+static enum err standby_open(struct node *node, char *why)
+{
+    if (node->cluster == NULL) return ERR_NONE;
+    node->standby->pair = *cluster_pair(node->cluster);
+    node->is_standby = node->standby->owes_new_id = pair_refuses_writes(&node->standby->pair);
+    if (node->standby->pair.role != PAIR_NONE) node->before_records = heartbeats_write_slots;
+    return ERR_NONE;
+}
+
+/* A changed option may be what a failed full sync has lacked, such as memory. */
+static void standby_configure(struct node *node, enum config_stage stage, uint32_t areas)
+{
+    if (stage == CONFIG_STAGE_FINAL && node->follow->is_from_active) follow_retry_refused(node);
+}
+
+/* Metadata that were lost, or rescued from an older copy, get the record of nodes.conf back. */
+static void restore_record(struct node *node)
+{
+    const struct pair *kept = cluster_pair(node->cluster);
+    const struct metadata *metadata = cluster_shared_metadata(node->cluster);
+    if (kept->revision == 0 || metadata == NULL) return;
+    if (shared_pair(&metadata->shared.items).revision < kept->revision)
+        share_propose_pair(node, kept, BYTES(""));
+}
+
+static void standby_cron(struct node *node)
+{
+    if (node->cluster == NULL) return;
+    restore_record(node);
+    standby_leader_review(node);
+    if (!standby_role_review(node) || !node->follow->is_from_active) return;
+    link_cron(node);
+    replace_cron(node);
+}
+
+static void standby_turn(struct node *node)
+{
+    if (node->standby->pair.role == PAIR_NONE || !node->has_begun) return;
+    heartbeats_turn(node);
+}
+
+static bool standby_is_saving(const struct node *node)
+{
+    return node->standby->replace.is_saving;
+}
+
+const struct service standby_service = {
+    .name = "standby",
+    SERVICE_FIELD(standby),
+    .create = standby_create,
+    .open = standby_open,
+    .configure = standby_configure,
+    .turn[PHASE_CRON] = standby_cron,
+    .turn[PHASE_AFTER_CLIENTS] = standby_turn,
+    .connections = &site_connections,
+    .write_aux = heartbeats_write_aux,
+    .read_aux = heartbeats_read_aux,
+    .awaits_snapshot_file = standby_is_saving,
+};
