@@ -767,7 +767,7 @@ static const struct command cluster_commands[] = {
       .is_ours = true,
       .more = "Each of its two steps must end within the timeout, 5000 by default." },
     { .name = "standby", .run = standby_run, .arity = -3,
-      .flags = CMD_ADMIN | CMD_STALE | CMD_LOADING | CMD_NO_SCRIPT | CMD_NO_MULTI,
+      .flags = CMD_ADMIN | CMD_STALE | CMD_LOADING | CMD_NO_SCRIPT | CMD_NO_MULTI | CMD_LAST,
       .group = GROUP_CLUSTER,
       .args = "action(STATUS|CHECK=check{host port:integer}|"
               "PAIR=pair{id role(ACTIVE|STANDBY) host port:integer}|"

@@ -40,6 +40,7 @@ fuzz_harnesses = [
   ['sentinel', node_dep, '5000'],
   ['snapshot', persist_dep],
   ['source', node_dep],
+  ['standby', node_dep],
   ['stats', cluster_dep],
   ['struct', interpreter_dep],
   ['tool_input', tool_input_dep],

@@ -16,7 +16,7 @@ const char *pair_role_text(enum pair_role role)
 
 /* ---- the record ---- */
 
-void pair_print(const struct pair *pair, struct buffer *into)
+void pair_print(const struct pair_record *pair, struct buffer *into)
 {
     if (pair->revision == 0) return;
     buffer_printf(into, "%s:%" PRIu64 ":%.40s:%" PRIu64 ":%" PRIu64 ":%u:%s",
@@ -38,7 +38,7 @@ static bool take_up_to(struct bytes *text, char separator, uint64_t max, uint64_
 
 /* The host appears in nodes.conf, INFO and errors, so it has only the characters of names and
  * addresses. */
-bool pair_parse_address(struct bytes host, struct bytes port, struct pair *pair)
+bool pair_parse_address(struct bytes host, struct bytes port, struct pair_record *pair)
 {
     uint64_t number;
     if (!number_parse_unsigned(port, &number) || number == 0 || number > UINT16_MAX) return false;
@@ -46,16 +46,16 @@ bool pair_parse_address(struct bytes host, struct bytes port, struct pair *pair)
     for (size_t i = 0; i < host.size; i++) {
         char lower = (char)(host.data[i] | 0x20);
         if ((lower < 'a' || lower > 'z') &&
-            bytes_index_of(BYTES("0123456789.-_:%"), host.data[i]) < 0)
+            bytes_index_of(BYTES("0123456789.-_:"), host.data[i]) < 0)
             return false;
     }
     pair->port = (uint16_t)number;
     return bytes_to_text(host, pair->host, sizeof(pair->host));
 }
 
-bool pair_parse(struct bytes text, struct pair *pair)
+bool pair_parse(struct bytes text, struct pair_record *pair)
 {
-    struct pair read = { .role = PAIR_NONE };
+    struct pair_record read = { .role = PAIR_NONE };
     struct bytes role = take_field(&text, ':');
     while (read.role < PAIR_ROLE_COUNT && !bytes_equal(role, bytes_text(pair_role_text(read.role))))
         read.role++;
@@ -70,10 +70,10 @@ bool pair_parse(struct bytes text, struct pair *pair)
     return true;
 }
 
-struct pair shared_pair(const struct shared_items *items)
+struct pair_record shared_pair(const struct shared_items *items)
 {
     const struct shared_item *item = shared_items_find(items, SHARED_OPTION, BYTES(SHARED_PAIR));
-    struct pair pair = { .role = PAIR_NONE };
+    struct pair_record pair = { .role = PAIR_NONE };
     if (item != NULL) (void)pair_parse(item->value, &pair);
     return pair;
 }
@@ -87,7 +87,7 @@ bool shared_is_standby(const struct shared_items *items)
 /* ---- the role ---- */
 
 /* If both clusters were promoted to the same generation, their marks break the tie. */
-static bool is_later(const struct pair *other, const struct pair *own)
+static bool is_later(const struct pair_record *other, const struct pair_record *own)
 {
     if (other->generation != own->generation) return other->generation > own->generation;
     return pair_is_copied(own) && other->mark > own->mark;
@@ -95,9 +95,9 @@ static bool is_later(const struct pair *other, const struct pair *own)
 
 /* Only the standby decides how a switch ends, by one conditional commit. The yielding cluster has
  * no timeout, because the standby may have taken over without its knowledge. */
-static enum pair_verdict find_verdict(const struct pair *own, const struct pair_facts *facts)
+static enum pair_verdict find_verdict(const struct pair_record *own, const struct pair_facts *facts)
 {
-    const struct pair *other = &facts->other;
+    const struct pair_record *other = &facts->other;
     bool is_known = node_id_equal(&own->id, &other->id);
     if (own->role == PAIR_NONE) return PAIR_STAYS;
     if (is_known && other->role == PAIR_NONE) return PAIR_ENDS;
@@ -110,8 +110,8 @@ static enum pair_verdict find_verdict(const struct pair *own, const struct pair_
     return is_switching && facts->yielding_ms >= PAIR_SWITCH_MS ? PAIR_CANCELS : PAIR_STAYS;
 }
 
-enum pair_verdict pair_decide(const struct pair *own, const struct pair_facts *facts,
-                              struct pair *next)
+enum pair_verdict pair_decide(const struct pair_record *own, const struct pair_facts *facts,
+                              struct pair_record *next)
 {
     enum pair_verdict verdict = find_verdict(own, facts);
     *next = *own;

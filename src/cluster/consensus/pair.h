@@ -18,7 +18,7 @@ enum pair_role { PAIR_NONE, PAIR_ACTIVE, PAIR_YIELDING, PAIR_STANDBY, PAIR_ROLE_
 
 /* All zero: the cluster was never in a pair. A pair that has ended leaves its record with the role
  * PAIR_NONE, from which the other cluster learns of the end. */
-struct pair {
+struct pair_record {
     enum pair_role role;
     uint64_t revision; /* counts the changes of this cluster's record */
     /* Only a client that has logged in learns the id, so it also identifies the other cluster. */
@@ -31,31 +31,32 @@ struct pair {
     char host[256];
 };
 
-static inline bool pair_refuses_writes(const struct pair *pair)
+static inline bool pair_refuses_writes(const struct pair_record *pair)
 {
     return pair->role == PAIR_YIELDING || pair->role == PAIR_STANDBY;
 }
 
 /* Whether the cluster's data are the ones that the other cluster copies. */
-static inline bool pair_is_copied(const struct pair *pair)
+static inline bool pair_is_copied(const struct pair_record *pair)
 {
     return pair->role == PAIR_ACTIVE || pair->role == PAIR_YIELDING;
 }
 
 const char *pair_role_text(enum pair_role role);
 /* The text is ROLE:REVISION:ID:GENERATION:MARK:PORT:HOST, and empty for a record of all zero. */
-void pair_print(const struct pair *pair, struct buffer *into);
+void pair_print(const struct pair_record *pair, struct buffer *into);
 /* These two return false, and leave `pair` unchanged, if the text is not valid. */
-bool pair_parse(struct bytes text, struct pair *pair);
-bool pair_parse_address(struct bytes host, struct bytes port, struct pair *pair);
-struct pair shared_pair(const struct shared_items *items);
+bool pair_parse(struct bytes text, struct pair_record *pair);
+bool pair_parse_address(struct bytes host, struct bytes port, struct pair_record *pair);
+struct pair_record shared_pair(const struct shared_items *items);
 bool shared_is_standby(const struct shared_items *items);
 
 /* ---- the role ---- */
 
 /* What a cluster's leader knows. */
 struct pair_facts {
-    struct pair other;    /* the other cluster's record, which may be old; all zero: not fetched */
+    struct pair_record
+        other;            /* the other cluster's record, which may be old; all zero: not fetched */
     bool has_all_writes;  /* all shards have all that the other cluster wrote before it yielded */
     time_ms yielding_ms;  /* how long ago the leader first saw that the other cluster yields */
     uint64_t unused_mark; /* the mark to take if this cluster becomes active */
@@ -71,8 +72,8 @@ enum pair_verdict {
 };
 
 /* Decides which record the leader commits in place of `own`. */
-enum pair_verdict pair_decide(const struct pair *own, const struct pair_facts *facts,
-                              struct pair *next);
+enum pair_verdict pair_decide(const struct pair_record *own, const struct pair_facts *facts,
+                              struct pair_record *next);
 
 /* ---- the slot map ---- */
 

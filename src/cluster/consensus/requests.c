@@ -287,7 +287,7 @@ static bool apply_share(const struct metadata_change *change)
     unsigned copies = metadata_sync_copies(metadata);
     uint64_t pair_revision = shared_pair(&metadata->shared.items).revision;
     if (!shared_apply(&metadata->shared, request->change, request->change_id)) return false;
-    struct pair pair = shared_pair(&metadata->shared.items);
+    struct pair_record pair = shared_pair(&metadata->shared.items);
     bool is_new_standby = pair.role == PAIR_STANDBY && pair.revision != pair_revision;
     if (metadata_sync_copies(metadata) == copies && !is_new_standby) return true;
     if (metadata_sync_copies(metadata) == 0) in_sync_sets_clear(metadata);

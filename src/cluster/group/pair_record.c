@@ -3,15 +3,21 @@
 
 #include "cluster/group/internal.h"
 
-const struct pair *cluster_pair(const struct cluster *cluster)
+const struct pair_record *cluster_pair(const struct cluster *cluster)
 {
     return &cluster->group->pair;
 }
 
+void cluster_set_pair(struct cluster *cluster, const struct pair_record *pair)
+{
+    ensure(cluster->peer_count == 1);
+    cluster->group->pair = *pair;
+}
+
 void pair_record_follow(struct cluster *cluster)
 {
-    struct pair *kept = &cluster->group->pair;
-    struct pair now = shared_pair(&group_metadata(cluster)->shared.items);
+    struct pair_record *kept = &cluster->group->pair;
+    struct pair_record now = shared_pair(&group_metadata(cluster)->shared.items);
     /* A node without slots may have brought its record from another cluster. */
     bool is_trusted = peer_has_slots(peer_shard_primary(cluster->me));
     if (is_trusted && kept->revision > now.revision) return;

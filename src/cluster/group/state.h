@@ -256,7 +256,7 @@ struct group {
     uint64_t paused_tenure;
     struct in_sync_state in_sync;
     struct sync_record sync_record;
-    struct pair pair; /* see cluster/group/pair_record.h */
+    struct pair_record pair; /* see cluster/group/pair_record.h */
     struct durability durability;
     struct recovery recovery;
     struct node_id place; /* the primary of which this node has asked to become a replica */

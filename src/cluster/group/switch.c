@@ -181,7 +181,7 @@ void group_reset(struct cluster *cluster)
     struct group *group = cluster->group;
     group->is_self_formed = group->is_applicant = false;
     group->sync_record = (struct sync_record){ 0 };
-    group->pair = (struct pair){ .role = PAIR_NONE };
+    group->pair = (struct pair_record){ .role = PAIR_NONE };
     group->awaited_until_ms = group->resetting_until_ms = 0;
     if (group->standing == STANDING_NONE) return;
     moves_end(cluster, true);

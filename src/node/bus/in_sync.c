@@ -91,6 +91,7 @@ unsigned in_sync_present_copies(const struct node *node)
 
 static enum sync_verdict find_verdict(const struct node *node, const struct in_sync_view *view)
 {
+    if (node->is_standby) return SYNC_REPLICA;
     if (view->copies == 0) {
         struct group_view group;
         cluster_group_view(node->cluster, &group);

@@ -184,6 +184,9 @@ static void take_refusal(struct slot_job *job, struct bytes line)
  * know. */
 static void send_capabilities(const struct node *node, struct slot_job *job)
 {
+    struct pair_heartbeat heartbeat = backlog_lineage(node->backlog)->heartbeat;
+    /* Keys from the middle of a restore were never current. */
+    if (restore_mark_is_closed(&engine_permit(node->engine)->restore_mark)) heartbeat.wall_ms = 0;
     char text[PAIR_HEARTBEAT_TEXT_MAX];
     struct bytes argv[] = { BYTES("CLUSTER"),
                             BYTES("SYNCSLOTS"),
@@ -191,8 +194,7 @@ static void send_capabilities(const struct node *node, struct slot_job *job)
                             BYTES("eir"),
                             BYTES("planned"),
                             BYTES(PAIR_HEARTBEAT_WORD),
-                            pair_heartbeat_print(&backlog_lineage(node->backlog)->heartbeat,
-                                                 text) };
+                            pair_heartbeat_print(&heartbeat, text) };
     struct buffer command = { 0 };
     resp_write_command(&command, node->is_standby ? COUNT_OF(argv) : 4u + job->is_planned, argv);
     slot_stream_add_message(&job->export->stream, buffer_bytes(&command));

@@ -88,7 +88,9 @@ const char *slot_jobs_refusal(const struct node *node)
 {
     if (config_hides_cluster(node->config))
         return "ERR cluster-client-mode standalone allows one shard: slots cannot be moved";
-    if (restore_mark_is_closed(&engine_permit(node->engine)->restore_mark)) return error_restoring;
+    /* A standby gets the end of a restore only once it has the active cluster's slots. */
+    if (restore_mark_is_closed(&engine_permit(node->engine)->restore_mark) && !node->is_standby)
+        return error_restoring;
     return slot_jobs_why_unsettled(node);
 }
 

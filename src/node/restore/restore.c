@@ -601,7 +601,8 @@ static void restore_slot_lost(struct node *node, unsigned slot)
 static void restore_add_facts(const struct node *node, struct cluster_facts *facts,
                               const struct cluster_facts *told)
 {
-    facts->exports_slots |= restore_mark_is_closed(mark_of(node)) && !node_is_replica(node);
+    facts->exports_slots |=
+        restore_mark_is_closed(mark_of(node)) && !node_is_replica(node) && !node->is_standby;
 }
 
 static void restore_write_aux(const struct node *node, struct snapshot_options *options,

@@ -5,14 +5,18 @@
 #include "base/number.h"
 #include "cluster/group/pair_record.h"
 #include "cluster/view.h"
+#include "node/bus/nodes_conf.h"
+#include "node/core/permit.h"
 #include "node/repl/follow.h"
+#include "node/repl/source.h"
 #include "node/share/internal.h"
 
 #define NO_PAIR "ERR The cluster is not in that pair"
 
 const char *share_why_no_pair(const struct node *node)
 {
-    if (cluster_shared_metadata(node->cluster) == NULL) return "is not in consensus mode";
+    if (cluster_shared_metadata(node->cluster) == NULL)
+        return "is not in consensus mode: see the option cluster-consensus";
     if (node->follow->source.port != 0) return "replicates a source: see CLUSTER CUTOVER";
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
         struct cluster_peer_view peer;
@@ -22,7 +26,7 @@ const char *share_why_no_pair(const struct node *node)
     return NULL;
 }
 
-static void put_pair(struct proposal *proposal, const struct pair *pair)
+static void put_pair(struct proposal *proposal, const struct pair_record *pair)
 {
     struct buffer text = { 0 };
     pair_print(pair, &text);
@@ -37,14 +41,14 @@ static void put_pair(struct proposal *proposal, const struct pair *pair)
 
 /* ---- CLUSTER STANDBY: each function edits the record, or returns an error ---- */
 
-static bool is_named(const struct pair *pair, struct bytes id)
+static bool is_named(const struct pair_record *pair, struct bytes id)
 {
     return bytes_equal(id, bytes_of(pair->id.hex, NODE_ID_SIZE));
 }
 
-static const char *edit_pair(struct node *node, const struct bytes *words, struct pair *pair)
+static const char *edit_pair(struct node *node, const struct bytes *words, struct pair_record *pair)
 {
-    struct pair old = *pair;
+    struct pair_record old = *pair;
     bool is_active = bytes_is_word(words[1], "active");
     if (!is_active && !bytes_is_word(words[1], "standby")) return "ERR syntax error";
     if (!node_id_parse(words[0], &pair->id)) return "ERR The id must have 40 hex digits";
@@ -63,7 +67,8 @@ static const char *edit_pair(struct node *node, const struct bytes *words, struc
     return NULL;
 }
 
-static const char *edit_yield(struct node *node, const struct bytes *words, struct pair *pair)
+static const char *edit_yield(struct node *node, const struct bytes *words,
+                              struct pair_record *pair)
 {
     uint64_t generation;
     if (!is_named(pair, words[0])) return NO_PAIR;
@@ -76,7 +81,8 @@ static const char *edit_yield(struct node *node, const struct bytes *words, stru
 
 /* The other cluster may have reached the next generation by a switch. Of two promotions the later
  * one wins, as far as the clocks tell. */
-static const char *edit_promote(struct node *node, const struct bytes *words, struct pair *pair)
+static const char *edit_promote(struct node *node, const struct bytes *words,
+                                struct pair_record *pair)
 {
     if (pair->role == PAIR_NONE) return "ERR The cluster is in no pair";
     pair->role = PAIR_ACTIVE;
@@ -85,7 +91,7 @@ static const char *edit_promote(struct node *node, const struct bytes *words, st
     return NULL;
 }
 
-static const char *edit_end(struct node *node, const struct bytes *words, struct pair *pair)
+static const char *edit_end(struct node *node, const struct bytes *words, struct pair_record *pair)
 {
     if (pair->revision == 0 || !is_named(pair, words[0])) return NO_PAIR;
     pair->role = PAIR_NONE;
@@ -95,12 +101,13 @@ static const char *edit_end(struct node *node, const struct bytes *words, struct
 static const struct edit {
     const char *name;
     size_t word_count;
-    const char *(*run)(struct node *node, const struct bytes *words, struct pair *pair);
+    const char *(*run)(struct node *node, const struct bytes *words, struct pair_record *pair);
+    bool allows_writes;
 } edits[] = {
-    { "pair", 5, edit_pair },
-    { "yield", 3, edit_yield },
-    { "promote", 1, edit_promote },
-    { "end", 2, edit_end },
+    { "pair", 5, edit_pair, false },
+    { "yield", 3, edit_yield, false },
+    { "promote", 1, edit_promote, true },
+    { "end", 2, edit_end, true },
 };
 
 static const struct edit *find_edit(const struct share_command *command)
@@ -113,20 +120,21 @@ static const struct edit *find_edit(const struct share_command *command)
 }
 
 /* The node applies a commit a moment after it has learnt of it. */
-static struct pair newest_pair(const struct node *node, const struct proposal *proposal)
+static struct pair_record newest_pair(const struct node *node, const struct proposal *proposal)
 {
-    struct pair committed = shared_pair(proposal->base);
-    const struct pair *kept = cluster_pair(node->cluster);
+    struct pair_record committed = shared_pair(proposal->base);
+    const struct pair_record *kept = cluster_pair(node->cluster);
     return kept->revision > committed.revision ? *kept : committed;
 }
 
 static void compute_edit(struct node *node, const struct share_command *command,
                          struct proposal *proposal)
 {
-    struct pair pair = newest_pair(node, proposal);
+    struct pair_record pair = newest_pair(node, proposal);
     const struct edit *edit = find_edit(command);
     ensure(edit != NULL);
-    const char *unfit = edit->run == edit_pair ? share_why_no_pair(node) : NULL;
+    /* A member of an earlier release would accept writes in any role. */
+    const char *unfit = edit->allows_writes ? NULL : share_why_no_pair(node);
     const char *error = edit->run(node, command->words + 1, &pair);
     pair.revision++;
     if (error != NULL)
@@ -137,14 +145,37 @@ static void compute_edit(struct node *node, const struct share_command *command,
         put_pair(proposal, &pair);
 }
 
+/* A recovery may leave a single node, which never enters consensus mode. It must still be able to
+ * accept writes again, and needs nobody's agreement for that. */
+static void edit_alone(struct call *call, const struct edit *edit)
+{
+    struct node *node = node_of(call);
+    struct pair_record old = *cluster_pair(node->cluster), pair = old;
+    const char *error = edit->run(node, call->argv + 3, &pair);
+    pair.revision++;
+    cluster_set_pair(node->cluster, &pair);
+    if (error == NULL && !nodes_conf_save(node)) error = "ERR nodes.conf cannot be saved";
+    if (error != NULL) {
+        cluster_set_pair(node->cluster, &old);
+        reply_error(call, error);
+        return;
+    }
+    source_review(node);
+    permit_refresh(node);
+    reply_ok(call);
+}
+
 void share_run_pair(struct call *call)
 {
     struct share_command model = { .compute = compute_edit,
                                    .setting = SHARED_PAIR,
                                    .words = call->argv + 2,
                                    .word_count = call->argc - 2 };
-    if (find_edit(&model) == NULL)
+    const struct edit *edit = find_edit(&model);
+    if (edit == NULL)
         reply_syntax_error(call);
+    else if (share_route(node_of(call), SHARED_PAIR) == ROUTE_LOCAL && edit->allows_writes)
+        edit_alone(call, edit);
     else if (!share_is_shared(node_of(call), SHARED_PAIR) || !share_take(call, &model))
         reply_error(call, "ERR A pair of clusters needs consensus mode");
 }
@@ -162,7 +193,7 @@ static bool is_slot_map(struct bytes text)
 static void compute_own(struct node *node, const struct share_command *command,
                         struct proposal *proposal)
 {
-    struct pair pair = { .revision = 0 };
+    struct pair_record pair = { .revision = 0 };
     (void)pair_parse(command->words[0], &pair);
     uint64_t committed = shared_pair(proposal->base).revision;
     struct bytes slot_map = command->words[1];
@@ -174,7 +205,7 @@ static void compute_own(struct node *node, const struct share_command *command,
         buffer_append_text(&proposal->reply, "-ERR Another change came first");
 }
 
-void share_propose_pair(struct node *node, const struct pair *pair, struct bytes slot_map)
+void share_propose_pair(struct node *node, const struct pair_record *pair, struct bytes slot_map)
 {
     LIST_EACH(&share_of(node)->commands, struct share_command, command, link)
     if (command->compute == compute_own) return;

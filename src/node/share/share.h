@@ -36,7 +36,7 @@ void share_run_pair(struct call *call);
 const char *share_why_no_pair(const struct node *node);
 /* Commits the record if the metadata have an older one, or the slot map if they have that same one.
  * Nothing tells of a failure, so the caller repeats this until it sees the change. */
-void share_propose_pair(struct node *node, const struct pair *pair, struct bytes slot_map);
+void share_propose_pair(struct node *node, const struct pair_record *pair, struct bytes slot_map);
 
 /* Checks a local CONFIG SET after it has run. Returns NULL, or why it must be undone; `*blamed`
  * then names the option at fault. */

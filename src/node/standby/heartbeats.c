@@ -26,7 +26,7 @@ const char *heartbeats_why_not_fed(const struct node *node)
  * by later commits, so they know of the yield too. */
 static uint64_t own_yield(const struct node *node)
 {
-    const struct pair *pair = &node->standby->pair;
+    const struct pair_record *pair = &node->standby->pair;
     return pair->role == PAIR_YIELDING && node_is_replica(node) ? pair->generation : 0;
 }
 
@@ -86,7 +86,7 @@ static void send_if_due(struct node *node)
 /* Whether this shard has all writes of the cluster that yields, and a failover would lose none. */
 static bool has_yielded_writes(struct node *node)
 {
-    const struct pair *pair = &node->standby->pair;
+    const struct pair_record *pair = &node->standby->pair;
     const struct lineage *lineage = backlog_lineage(node->backlog);
     if (pair->role != PAIR_STANDBY || lineage->heartbeat.yield != pair->generation) return false;
     if (!node->follow->is_from_active || lineage->heartbeat.mark != pair->mark) return false;

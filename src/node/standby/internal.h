@@ -26,7 +26,7 @@
 #define QUESTIONS_MAX             9 /* the leader's, and those of CLUSTER STANDBY CHECK */
 
 /* A connection on which this node asks the other site about itself. */
-struct question {
+struct site_question {
     connection_number connection; /* 0: none */
     time_ms asked_ms;
     bool is_open;                /* the answer has not come yet */
@@ -34,8 +34,8 @@ struct question {
 };
 
 struct standby {
-    struct pair pair; /* the record on which this node has acted */
-    bool owes_new_id; /* the node started with the replication id of its files */
+    struct pair_record pair; /* the record on which this node has acted */
+    bool owes_new_id;        /* the node started with the replication id of its files */
 
     /* This node's slots and their digest, as last seen. */
     struct slot_set slots;
@@ -71,8 +71,8 @@ struct standby {
     } replace;
 
     struct {
-        struct question questions[QUESTIONS_MAX];
-        struct pair other;
+        struct site_question questions[QUESTIONS_MAX];
+        struct pair_record other;
         time_ms other_ms;           /* when `other` last changed */
         time_ms unyielding_ms;      /* only for PLANT_YIELD_TIMES_OUT */
         uint64_t address, slot_map; /* digests of where the leader asks, and of the last map */
@@ -81,7 +81,7 @@ struct standby {
     } leader;
 };
 
-static inline struct event_node event_other_site(const struct pair *pair)
+static inline struct event_node event_other_site(const struct pair_record *pair)
 {
     return (struct event_node){ .host = pair->host, .port = pair->port };
 }

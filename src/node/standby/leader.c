@@ -16,11 +16,11 @@
 
 /* ---- answers ---- */
 
-static void hang_up(struct node *node, struct question *question)
+static void hang_up(struct node *node, struct site_question *question)
 {
     struct link *link = node_link_find(node, question->connection);
     if (link != NULL) node_link_close(node, link);
-    *question = (struct question){ .asked_ms = question->asked_ms };
+    *question = (struct site_question){ .asked_ms = question->asked_ms };
 }
 
 static void print_check(const struct node *node, const struct site *other, struct buffer *line)
@@ -42,7 +42,7 @@ static void print_check(const struct node *node, const struct site *other, struc
     buffer_fini(&texts);
 }
 
-static void answer_check(struct node *node, const struct question *question,
+static void answer_check(struct node *node, const struct site_question *question,
                          const struct site *other, const char *why)
 {
     struct session *session = engine_session_find(node->engine, question->session_id);
@@ -86,7 +86,7 @@ static void take_slot_map(struct node *node, struct bytes map)
 static void decide(struct node *node)
 {
     struct standby *standby = node->standby;
-    const struct pair *own = cluster_pair(node->cluster);
+    const struct pair_record *own = cluster_pair(node->cluster);
     struct pair_facts facts = {
         .other = standby->leader.other,
         .has_all_writes = own->role == PAIR_STANDBY && cluster_has_yielded_writes(node->cluster),
@@ -96,15 +96,15 @@ static void decide(struct node *node)
     if (own->role != PAIR_YIELDING) standby->leader.unyielding_ms = node->clock.now_ms;
     if (STANDBY_PLANTS(node, PLANT_YIELD_TIMES_OUT) &&
         node->clock.now_ms - standby->leader.unyielding_ms >= PAIR_SWITCH_MS)
-        facts.other = (struct pair){ PAIR_STANDBY, 1, own->id, own->generation + 1 };
-    struct pair next;
+        facts.other = (struct pair_record){ PAIR_STANDBY, 1, own->id, own->generation + 1 };
+    struct pair_record next;
     if (pair_decide(own, &facts, &next) != PAIR_STAYS) share_propose_pair(node, &next, BYTES(""));
 }
 
 static void take_site(struct node *node, const struct site *site)
 {
     struct standby *standby = node->standby;
-    const struct pair *own = cluster_pair(node->cluster), *other = &site->pair;
+    const struct pair_record *own = cluster_pair(node->cluster), *other = &site->pair;
     if (other->revision != standby->leader.other.revision)
         standby->leader.other_ms = node->clock.now_ms;
     standby->leader.other = *other;
@@ -115,7 +115,7 @@ static void take_site(struct node *node, const struct site *site)
 }
 
 /* Ends a question, with either the other site's answer or the reason why there is none. */
-static void conclude(struct node *node, struct question *question, const struct site *site,
+static void conclude(struct node *node, struct site_question *question, const struct site *site,
                      const char *why)
 {
     question->is_open = false;
@@ -135,15 +135,16 @@ static void conclude(struct node *node, struct question *question, const struct 
 
 /* ---- connections ---- */
 
-static struct question *find_question(const struct node *node, const struct link *link)
+static struct site_question *find_question(const struct node *node, const struct link *link)
 {
-    struct question *questions = node->standby->leader.questions;
+    struct site_question *questions = node->standby->leader.questions;
     for (size_t i = 0; i < QUESTIONS_MAX; i++)
         if (questions[i].connection == link->number) return &questions[i];
     ensure_unreachable();
 }
 
-static void ask(struct node *node, struct question *question, const struct pair *address)
+static void ask(struct node *node, struct site_question *question,
+                const struct pair_record *address)
 {
     struct link *link = node_link_find(node, question->connection);
     question->is_open = true;
@@ -176,7 +177,7 @@ static void site_received(struct node *node, struct link *link, struct bytes byt
 
 static void site_closed(struct node *node, struct link *link, enum close_cause cause)
 {
-    struct question *question = find_question(node, link);
+    struct site_question *question = find_question(node, link);
     const char *why = cause == CLOSE_REFUSED
                           ? "the other address refuses the connection"
                           : "the connection failed: check the address, the network and standby-tls";
@@ -197,13 +198,13 @@ const struct connection_handler site_connections = {
 void standby_run_check(struct call *call)
 {
     struct node *node = node_of(call);
-    struct pair address;
+    struct pair_record address;
     if (!pair_parse_address(call_arg(call, 3), call_arg(call, 4), &address)) {
         reply_error(call, "ERR Invalid host or port");
         return;
     }
     for (size_t i = 1; i < QUESTIONS_MAX; i++) {
-        struct question *question = &node->standby->leader.questions[i];
+        struct site_question *question = &node->standby->leader.questions[i];
         if (question->is_open) continue;
         question->session_id = call->session->id;
         question->ticket = pending_order_ticket(node);
@@ -225,8 +226,8 @@ static bool is_leader_of_pair(const struct node *node)
 void standby_leader_review(struct node *node)
 {
     struct standby *standby = node->standby;
-    const struct pair *own = cluster_pair(node->cluster);
-    struct question *questions = standby->leader.questions, *fetch = &questions[0];
+    const struct pair_record *own = cluster_pair(node->cluster);
+    struct site_question *questions = standby->leader.questions, *fetch = &questions[0];
     for (size_t i = 0; i < QUESTIONS_MAX; i++)
         if (questions[i].is_open && node_waited_ms(node, questions[i].asked_ms) >= ANSWER_MS)
             conclude(node, &questions[i], NULL, "the other site does not answer");

@@ -11,7 +11,7 @@
 
 const char *link_why_unwanted(const struct node *node)
 {
-    const struct pair *pair = &node->standby->pair;
+    const struct pair_record *pair = &node->standby->pair;
     /* The leader may rely on this shard's having all writes, which a full sync could undo. */
     if (pair->role != PAIR_STANDBY ||
         backlog_lineage(node->backlog)->heartbeat.yield == pair->generation)

@@ -33,7 +33,7 @@ static bool must_reshape(const struct node *node)
  * successor, and would need a full sync. */
 static bool is_link_outdated(const struct node *node)
 {
-    const struct pair *pair = &node->standby->pair;
+    const struct pair_record *pair = &node->standby->pair;
     struct replica_view view;
     replica_look(node->replica, &view);
     if (view.port != pair->port || strcmp(view.host, pair->host) != 0) return true;
@@ -44,7 +44,7 @@ static bool is_link_outdated(const struct node *node)
 
 static void follow_active(struct node *node)
 {
-    const struct pair *pair = &node->standby->pair;
+    const struct pair_record *pair = &node->standby->pair;
     if (node->follow->is_from_active) {
         if (!is_link_outdated(node)) return;
         replica_stop(node->replica, node->clock.now_ms, node->repl_effects);
@@ -66,9 +66,9 @@ static bool leave_active(struct node *node)
     return true;
 }
 
-static void take_record(struct node *node, const struct pair *pair)
+static void take_record(struct node *node, const struct pair_record *pair)
 {
-    struct pair *old = &node->standby->pair;
+    struct pair_record *old = &node->standby->pair;
     if (old->revision == pair->revision && old->role == pair->role) return;
     if (old->role != pair->role || old->generation != pair->generation)
         node_emit(node, EVENT_STANDBY_ROLE_CHANGED, .name = bytes_text(pair_role_text(pair->role)),
@@ -82,7 +82,7 @@ static void take_record(struct node *node, const struct pair *pair)
 bool standby_role_review(struct node *node)
 {
     struct standby *standby = node->standby;
-    const struct pair *pair = cluster_pair(node->cluster);
+    const struct pair_record *pair = cluster_pair(node->cluster);
     if (pair->role == PAIR_NONE && standby->pair.role == PAIR_NONE) return false;
     if (!node->has_begun) return true;
     /* A script that is writing must finish first. A switch waits for this shard meanwhile. */

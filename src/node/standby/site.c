@@ -95,7 +95,7 @@ enum site_read site_read(struct bytes input, bool is_greeted, struct site *site,
     return refuse(BYTES(""), why);
 }
 
-const char *site_why_no_partner(const struct pair *own, const struct pair *other)
+const char *site_why_no_partner(const struct pair_record *own, const struct pair_record *other)
 {
     if (node_id_equal(&own->id, &other->id)) return NULL;
     return "the cluster at the other address is not in this pair: it may have been formed anew";

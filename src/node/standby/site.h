@@ -13,7 +13,7 @@
 /* The texts are borrowed. */
 struct site {
     struct node_id node;
-    struct pair pair;
+    struct pair_record pair;
     time_ms wall_ms;
     struct bytes
         databases;      /* the client mode and the databases, which must be alike at both sites */
@@ -34,7 +34,7 @@ enum site_read site_read(struct bytes input, bool is_greeted, struct site *site,
 #define SITE_OTHER_DATABASES "the clusters differ in their databases or in cluster-client-mode"
 /* Return why the other cluster is not the partner of this one, and why this primary must not copy
  * the other node; or NULL. */
-const char *site_why_no_partner(const struct pair *own, const struct pair *other);
+const char *site_why_no_partner(const struct pair_record *own, const struct pair_record *other);
 const char *site_why_not_copied(const struct site *own, const struct site *other);
 
 #endif

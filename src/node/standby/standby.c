@@ -32,7 +32,7 @@ static void look_at_active(const struct node *node, struct standby_view *view)
 
 static void look_at_standby(const struct node *node, struct standby_view *view)
 {
-    const struct pair *pair = &node->standby->pair;
+    const struct pair_record *pair = &node->standby->pair;
     const struct pair_heartbeat *heartbeat = &backlog_lineage(node->backlog)->heartbeat;
     bool has_yielded = heartbeat->yield != 0 && heartbeat->yield + 1 == pair->generation;
     if (heartbeat->mark == pair->mark || has_yielded)
@@ -54,7 +54,7 @@ static void look_at_standby(const struct node *node, struct standby_view *view)
 
 void standby_look(const struct node *node, struct standby_view *view)
 {
-    const struct pair *pair = &node->standby->pair;
+    const struct pair_record *pair = &node->standby->pair;
     *view = (struct standby_view){ .is_paired = pair->role != PAIR_NONE,
                                    .role = pair_role_text(pair->role),
                                    .generation = pair->generation,
@@ -133,7 +133,7 @@ static void standby_configure(struct node *node, enum config_stage stage, uint32
 /* Metadata that were lost, or rescued from an older copy, get the record of nodes.conf back. */
 static void restore_record(struct node *node)
 {
-    const struct pair *kept = cluster_pair(node->cluster);
+    const struct pair_record *kept = cluster_pair(node->cluster);
     const struct metadata *metadata = cluster_shared_metadata(node->cluster);
     if (kept->revision == 0 || metadata == NULL) return;
     if (shared_pair(&metadata->shared.items).revision < kept->revision)

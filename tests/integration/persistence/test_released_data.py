@@ -141,6 +141,30 @@ class Samples(eirtest.TestCase):
         self.assertRegex(info["eir_source"], r"^127\.0\.0\.1:\d+$")
         self.assertEqual(info["slave_priority"], "0")
 
+    def check_standby(self, has_metadata):
+        cluster = eirtest.Cluster(shards=1, replicas=1)
+        self._servers += cluster.nodes
+        for index, node in enumerate(cluster.nodes):
+            self.copy_into(node, os.path.join(SAMPLES, "standby", f"node-{index}"))
+            if not has_metadata:
+                os.remove(os.path.join(node.folder, voters.METADATA_FILE))
+        voters.wait_voters(cluster.start(), 1)
+        primary = cluster.primary_of(0)
+        metadata = pathlib.Path(primary.folder, voters.METADATA_FILE)
+        eirtest.wait_until(lambda: b"cluster-pair" in metadata.read_bytes())
+        self.assertRegex(primary.call("CLUSTER", "STANDBY", "STATUS").decode(),
+                         r"(?s)role:standby\r\npair:5{40}\r\ngeneration:1\r.*age_ms:\d")
+        with self.assertRaisesRegex(eirtest.ReplyError, "READONLY"):
+            primary.call("SET", "k", "own")
+        primary.call("CLUSTER", "STANDBY", "PROMOTE")
+        self.assertEqual(primary.call("GETDEL", "k"), b"copied")
+
+    def test_a_standby_comes_back_with_its_role_and_age(self):
+        self.check_standby(has_metadata=True)
+
+    def test_a_standby_that_has_lost_all_metadata_takes_its_role_from_nodes_conf(self):
+        self.check_standby(has_metadata=False)
+
     def test_a_cluster_comes_back_on_other_ports_with_every_key(self):
         for folder, expected in self.each_release():
             with self.subTest(release=os.path.basename(folder)):

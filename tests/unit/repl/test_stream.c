@@ -274,7 +274,7 @@ static void expect_frame(struct bytes line, struct bytes input, size_t step, str
         size_t size = MIN(step, input.size - at);
         char *piece = memory_alloc(size);
         memcpy(piece, input.data + at, size);
-        at += transfer_feed(&transfer, bytes_of(piece, size), &effects);
+        at += transfer_feed(&transfer, bytes_of(piece, size), NULL, &effects);
         take_loads(&effects, &got);
         memory_free(piece);
     }
