@@ -10,7 +10,7 @@ const struct pair_record *cluster_pair(const struct cluster *cluster)
 
 void cluster_set_pair(struct cluster *cluster, const struct pair_record *pair)
 {
-    ensure(cluster->peer_count == 1);
+    ensure(!group_is_active(cluster->group) && cluster->me->slot_count == SLOT_COUNT);
     cluster->group->pair = *pair;
 }
 

@@ -11,7 +11,7 @@ struct cluster;
 /* Returns the newest record that this node has seen, which lives as long as the cluster core. If
  * the metadata have an older one, the node must propose this one. */
 const struct pair_record *cluster_pair(const struct cluster *cluster);
-/* Replaces the record on a node that is a cluster by itself. The caller saves nodes.conf. */
+/* Replaces the record in classic mode, on the owner of all slots. The caller saves nodes.conf. */
 void cluster_set_pair(struct cluster *cluster, const struct pair_record *pair);
 
 /* ---- for the core ---- */

@@ -26,6 +26,24 @@ const char *share_why_no_pair(const struct node *node)
     return NULL;
 }
 
+bool share_decides_pair_alone(const struct node *node)
+{
+    return cluster_shared_metadata(node->cluster) == NULL &&
+           !cluster_awaits_metadata(node->cluster) &&
+           cluster_peer_slot_count(node->cluster, 0) == SLOT_COUNT;
+}
+
+static bool save_alone(struct node *node, const struct pair_record *pair)
+{
+    struct pair_record old = *cluster_pair(node->cluster);
+    cluster_set_pair(node->cluster, pair);
+    bool is_saved = nodes_conf_save(node);
+    if (!is_saved) cluster_set_pair(node->cluster, &old);
+    source_review(node);
+    permit_refresh(node);
+    return is_saved;
+}
+
 static void put_pair(struct proposal *proposal, const struct pair_record *pair)
 {
     struct buffer text = { 0 };
@@ -145,24 +163,17 @@ static void compute_edit(struct node *node, const struct share_command *command,
         put_pair(proposal, &pair);
 }
 
-/* A recovery may leave a single node, which never enters consensus mode. It must still be able to
- * accept writes again, and needs nobody's agreement for that. */
 static void edit_alone(struct call *call, const struct edit *edit)
 {
     struct node *node = node_of(call);
-    struct pair_record old = *cluster_pair(node->cluster), pair = old;
+    struct pair_record pair = *cluster_pair(node->cluster);
     const char *error = edit->run(node, call->argv + 3, &pair);
     pair.revision++;
-    cluster_set_pair(node->cluster, &pair);
-    if (error == NULL && !nodes_conf_save(node)) error = "ERR nodes.conf cannot be saved";
-    if (error != NULL) {
-        cluster_set_pair(node->cluster, &old);
+    if (error == NULL && !save_alone(node, &pair)) error = "ERR nodes.conf cannot be saved";
+    if (error != NULL)
         reply_error(call, error);
-        return;
-    }
-    source_review(node);
-    permit_refresh(node);
-    reply_ok(call);
+    else
+        reply_ok(call);
 }
 
 void share_run_pair(struct call *call)
@@ -174,7 +185,7 @@ void share_run_pair(struct call *call)
     const struct edit *edit = find_edit(&model);
     if (edit == NULL)
         reply_syntax_error(call);
-    else if (share_route(node_of(call), SHARED_PAIR) == ROUTE_LOCAL && edit->allows_writes)
+    else if (share_decides_pair_alone(node_of(call)) && edit->allows_writes)
         edit_alone(call, edit);
     else if (!share_is_shared(node_of(call), SHARED_PAIR) || !share_take(call, &model))
         reply_error(call, "ERR A pair of clusters needs consensus mode");
@@ -207,6 +218,10 @@ static void compute_own(struct node *node, const struct share_command *command,
 
 void share_propose_pair(struct node *node, const struct pair_record *pair, struct bytes slot_map)
 {
+    if (share_decides_pair_alone(node)) {
+        (void)save_alone(node, pair);
+        return;
+    }
     LIST_EACH(&share_of(node)->commands, struct share_command, command, link)
     if (command->compute == compute_own) return;
     struct buffer text = { 0 };

@@ -34,6 +34,9 @@ void share_run_cutover(struct call *call);
 void share_run_pair(struct call *call);
 /* Returns why the cluster cannot begin a pair, as a clause without a subject; or NULL. */
 const char *share_why_no_pair(const struct node *node);
+/* Whether this node changes the role by itself, as the owner of all slots in classic mode. A
+ * recovery that leaves one node ends consensus mode, and that node must still be promoted. */
+bool share_decides_pair_alone(const struct node *node);
 /* Commits the record if the metadata have an older one, or the slot map if they have that same one.
  * Nothing tells of a failure, so the caller repeats this until it sees the change. */
 void share_propose_pair(struct node *node, const struct pair_record *pair, struct bytes slot_map);

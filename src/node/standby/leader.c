@@ -218,6 +218,7 @@ void standby_run_check(struct call *call)
 static bool is_leader_of_pair(const struct node *node)
 {
     if (cluster_pair(node->cluster)->role == PAIR_NONE) return false;
+    if (share_decides_pair_alone(node)) return true;
     struct group_view group;
     cluster_group_view(node->cluster, &group);
     return group.has_quorum && node_id_equal(&group.leader, cluster_peer_id(node->cluster, 0));
