@@ -5,6 +5,7 @@
 #include "node/repl/failover.h"
 #include "node/repl/follow.h"
 #include "node/repl/lag.h"
+#include "node/standby/standby.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
 #include <stdio.h>
@@ -188,6 +189,45 @@ static void print_stream(struct node *node, struct info_sink *sink)
     info_add(sink, rows, COUNT_OF(rows));
 }
 
+static void print_standby(const struct node *node, struct info_sink *sink)
+{
+    struct standby_view view;
+    standby_look(node, &view);
+    if (!view.is_paired) return;
+    struct buffer peer = { 0 };
+    buffer_printf(&peer, strchr(view.host, ':') ? "[%s]:%u" : "%s:%u", view.host, view.port);
+    buffer_append_byte(&peer, 0);
+    const struct info_row rows[] = {
+        { "eir_standby_role", TEXT(view.role), INT(1), .label = { "role", view.role },
+          GAUGE("eir_standby_role", "In a pair: the role, active, yielding or standby") },
+        { "eir_standby_generation", INT(view.generation),
+          ABOUT("In a pair: a number that grows with each switch or promotion") },
+        { "eir_standby_peer", TEXT(peer.data), ABOUT("In a pair: the address of the other site") },
+        { "eir_standby_state", TEXT(standby_state_text(view.state)),
+          ABOUT("In a pair: this shard's link to the other site: down, reshaping, syncing or "
+                "streaming; none unless the node is a primary with slots") },
+        { "eir_standby_age_ms", INT(view.age_ms),
+          ABOUT("In a pair: the age of the standby's copy of this primary's shard; -1: unknown") },
+        { "eir_standby_obstacle", TEXT(view.obstacle),
+          ABOUT("In a pair: why this primary's shard is not streaming") },
+        { "eir_standby_contact_error", TEXT(view.contact_error), INT(view.contact_error[0] != 0),
+          GAUGE("eir_standby_contact_error",
+                "In a pair: set on the leader while it cannot fetch the other site's role") },
+    };
+    info_add(sink, rows, COUNT_OF(rows));
+    buffer_fini(&peer);
+    /* Only primaries have these metrics, so that an alert need not know the nodes' roles. */
+    const struct info_row shard[] = {
+        { NULL, INT(view.state == STANDBY_STREAMING),
+          GAUGE("eir_standby_streaming",
+                "On a primary in a pair: whether its shard's writes stream to the standby") },
+        { NULL, INT(view.age_ms == STANDBY_AGE_UNKNOWN ? -1000 : view.age_ms), MILLISECONDS,
+          GAUGE("eir_standby_age_seconds",
+                "On a primary in a pair: the age of its shard at the standby; -1: unknown") },
+    };
+    if (view.state != STANDBY_NO_LINK) info_add(sink, shard, COUNT_OF(shard));
+}
+
 void info_replication(struct node *node, struct info_sink *sink)
 {
     struct replica_view view;
@@ -201,6 +241,7 @@ void info_replication(struct node *node, struct info_sink *sink)
     if (is_replica) print_following(node, &view, sink);
     print_replicas(node, sink);
     print_stream(node, sink);
+    print_standby(node, sink);
     const struct source *source = &node->follow->source;
     char address[sizeof(source->host) + 8];
     snprintf(address, sizeof(address), "%s:%u", source->host, source->port);

@@ -205,6 +205,22 @@ static void take_cluster_events(struct peer_events *into, const struct peer_even
         into->items[i].record = event_record_copy(merged->items[i].record);
 }
 
+static void take_pair(struct status *status, const struct node *node)
+{
+    struct standby_view view;
+    standby_look(node, &view);
+    if (!view.is_paired) return;
+    struct status_pair *pair = &status->pair;
+    pair->role = keep(status, view.role);
+    pair->generation = view.generation;
+    pair->is_standby = strcmp(view.role, "standby") == 0;
+    pair->is_yielding = strcmp(view.role, "yielding") == 0;
+    pair->peer = (status_text)status->texts.size;
+    buffer_printf(&status->texts, strchr(view.host, ':') != NULL ? "[%s]:%u" : "%s:%u", view.host,
+                  view.port);
+    buffer_append_byte(&status->texts, 0);
+}
+
 static void take_cluster(struct status *status, struct node *node)
 {
     struct group_view group;
@@ -227,6 +243,7 @@ static void take_cluster(struct status *status, struct node *node)
     memcpy(cluster->owners, cluster_slot_owners(node->cluster), sizeof(cluster->owners));
     voters_judge_survival(node, &cluster->survival);
     take_plan(status, node, &group);
+    take_pair(status, node);
     take_cluster_events(&cluster->events, peer_stats_events(node));
 }
 

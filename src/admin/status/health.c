@@ -11,6 +11,8 @@
  * five. */
 #define ACK_AGE_MAX_MS 5000
 #define FULL_PERCENT   90
+/* The limit of the alert EirStandbyBehind. */
+#define STANDBY_AGE_MAX_MS 30000
 
 void status_print_address(const struct status *status, const struct status_node *node,
                           struct buffer *into)
@@ -79,6 +81,23 @@ static bool syncs(const struct status_node *node)
     return node->stats.stream == STREAM_SYNCING;
 }
 
+static bool has_no_standby_link(const struct status_node *node)
+{
+    return node->stats.standby.state == STANDBY_DOWN;
+}
+
+static bool has_old_standby(const struct status_node *node)
+{
+    const struct standby_stats *standby = &node->stats.standby;
+    return standby->state != STANDBY_NO_LINK && standby->age_ms > STANDBY_AGE_MAX_MS;
+}
+
+static bool syncs_standby(const struct status_node *node)
+{
+    const struct standby_stats *standby = &node->stats.standby;
+    return standby->state == STANDBY_RESHAPING || standby->state == STANDBY_SYNCING;
+}
+
 /* ---- findings about the whole: each says its sentence, or returns false ---- */
 
 static bool say_loading(const struct status *status, struct buffer *summary)
@@ -132,6 +151,24 @@ static bool say_refusal(const struct status *status, struct buffer *summary)
     return true;
 }
 
+static bool say_yielding(const struct status *status, struct buffer *summary)
+{
+    if (!status->pair.is_yielding) return false;
+    buffer_append_text(summary, "This cluster is handing the active role to the other site");
+    return true;
+}
+
+static bool say_no_contact(const struct status *status, struct buffer *summary)
+{
+    for (size_t i = 0; i < status->node_count; i++) {
+        const char *error = status->nodes[i].stats.standby.contact_error;
+        if (error[0] == 0) continue;
+        buffer_printf(summary, "There is no contact with the other site: %s", error);
+        return true;
+    }
+    return false;
+}
+
 static bool say_shape_missed(const struct status *status, struct buffer *summary)
 {
     const struct status_cluster *cluster = status->cluster;
@@ -178,6 +215,8 @@ static bool say_unreported(const struct status *status, struct buffer *summary)
 
 static const char start_node[] = "Start what has stopped, or repair the network";
 static const char check_disk[] = "Check the disk and the directory; the log has the error";
+static const char check_site[] = "Check the other site, the network to it, and standby-auth";
+static const char ask_standby[] = "Run eir-cli --cluster standby status for the reason";
 static const char make_room[] = "Raise maxmemory, or delete keys";
 
 /* The status page's advice for a node that refuses requests. A row applies if its `text` occurs in
@@ -223,6 +262,8 @@ static const struct finding {
     { LEVEL_CRITICAL, NULL, .say = say_refusal },
     { LEVEL_CRITICAL, start_node, NULL, is_missing_owner, "has slots and does not answer",
       "have slots and do not answer" },
+    { LEVEL_CRITICAL, "If that lasts, restore the contact between the sites, or promote one",
+      .say = say_yielding },
     { LEVEL_WARNING, NULL, .say = say_risk },
     { LEVEL_WARNING, start_node, NULL, is_missing, "does not answer", "do not answer" },
     { LEVEL_WARNING, check_disk, NULL, cannot_save,
@@ -233,13 +274,21 @@ static const struct finding {
       "is not connected to its primary", "are not connected to their primaries" },
     { LEVEL_WARNING, "Check the network, and the load on the replica's host", NULL, lags,
       "lags behind its primary", "lag behind their primaries" },
+    { LEVEL_WARNING, check_site, .say = say_no_contact },
+    { LEVEL_WARNING, ask_standby, NULL, has_old_standby,
+      "has a shard whose standby copy is behind", "have shards whose standby copies are behind" },
     { LEVEL_CHANGING, "", NULL, is_loading, "is loading its data", "are loading their data" },
     { LEVEL_CHANGING, "", .say = say_moves },
+    /* This comes after the moves, because each of them breaks the links of two shards. */
+    { LEVEL_WARNING, ask_standby, NULL, has_no_standby_link,
+      "has no link to the other site", "have no link to the other site" },
     { LEVEL_CHANGING, "", NULL, syncs, "is in a full sync", "are in a full sync" },
     /* Report a full sync in preference to missing shards or replicas, because the sync may be
      * adding what is missing. */
     { LEVEL_WARNING, "Add what is missing, or change the shape with eir-cli --cluster scale",
       .say = say_shape_missed },
+    { LEVEL_CHANGING, "", NULL, syncs_standby, "is syncing with the other site",
+      "are syncing with the other site" },
     { LEVEL_CHANGING, "", .say = say_shape_changing },
     { LEVEL_OK, "", .say = say_unreported },
     /* clang-format on */

@@ -76,7 +76,12 @@ static enum impact say_of_primaries(const struct status *status, struct buffer *
         slot_counts[impact_of(&status->nodes[i])] += status->nodes[i].slot_count;
     enum impact worst = IMPACT_REFUSED;
     while (worst > IMPACT_NONE && slot_counts[worst] == 0) worst--;
-    say(worst, slot_counts[worst], into);
+    if (worst <= IMPACT_NO_WRITES && status->pair.is_yielding)
+        say(IMPACT_NO_WRITES, SLOT_COUNT, into);
+    else if (worst == IMPACT_NONE && status->pair.is_standby)
+        buffer_append_text(into, "This standby serves reads only");
+    else
+        say(worst, slot_counts[worst], into);
     return worst;
 }
 

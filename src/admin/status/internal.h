@@ -10,6 +10,7 @@
 #include "cluster/planner/plan.h"
 #include "node/bus/peer_events.h"
 #include "node/bus/survival.h"
+#include "node/standby/standby.h"
 
 #define STATUS_EVENTS_MAX 30
 
@@ -62,6 +63,14 @@ struct status_verdict {
     time_ms since_wall_ms, until_wall_ms;
 };
 
+/* This cluster's place in a pair of an active cluster and its standby. */
+struct status_pair {
+    status_text role; /* empty: the cluster is in no pair */
+    status_text peer;
+    uint64_t generation;
+    bool is_standby, is_yielding;
+};
+
 struct status_cluster {
     const char *mode; /* the name of the cluster's mode; a static string */
     bool hides_cluster, reads_when_down;
@@ -98,6 +107,7 @@ struct status {
     bool shows_hot_keys;
     struct status_hot_key hot_keys[STATUS_HOT_KEYS_MAX];
     size_t hot_key_count;
+    struct status_pair pair;
 };
 
 static inline const char *status_text_at(const struct status *status, status_text text)

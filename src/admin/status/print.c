@@ -125,6 +125,25 @@ static void print_details(struct json *json, const struct node_stats *stats)
     json_close(json, '}');
 }
 
+static void print_standby_link(struct json *json, const struct node_stats *stats)
+{
+    const struct standby_stats *standby = &stats->standby;
+    if (!stats->has_standby) {
+        json_null(json, "standby");
+        return;
+    }
+    json_open(json, "standby", '{');
+    print_optional(json, "state",
+                   standby->state == STANDBY_NO_LINK ? "" : standby_state_text(standby->state));
+    if (standby->has_age)
+        json_integer(json, "age_ms", (int64_t)standby->age_ms);
+    else
+        json_null(json, "age_ms");
+    print_optional(json, "obstacle", standby->obstacle);
+    print_optional(json, "contact_error", standby->contact_error);
+    json_close(json, '}');
+}
+
 static void print_stats(struct json *json, const struct status_node *node)
 {
     const struct node_stats *stats = &node->stats;
@@ -145,6 +164,7 @@ static void print_stats(struct json *json, const struct status_node *node)
     json_integer(json, "synced_keys", (int64_t)stats->synced_key_count);
     print_optional(json, "problem", stats->problem);
     print_details(json, stats);
+    print_standby_link(json, stats);
     json_open(json, "moves", '[');
     for (unsigned i = 0; i < stats->move_count; i++) print_move(json, &stats->moves[i]);
     json_close(json, ']');
@@ -266,6 +286,19 @@ static void print_plan(struct json *json, const struct status *status)
     json_close(json, '}');
 }
 
+static void print_pair(struct json *json, const struct status *status)
+{
+    if (status->pair.role == 0) {
+        json_null(json, "standby");
+        return;
+    }
+    json_open(json, "standby", '{');
+    json_text(json, "role", status_text_at(status, status->pair.role));
+    json_integer(json, "generation", (int64_t)status->pair.generation);
+    json_text(json, "peer", status_text_at(status, status->pair.peer));
+    json_close(json, '}');
+}
+
 static void print_cluster(struct json *json, const struct status *status)
 {
     const struct status_cluster *cluster = status->cluster;
@@ -284,6 +317,7 @@ static void print_cluster(struct json *json, const struct status *status)
     json_integer(json, "survives_losses", cluster->survival.losses);
     print_verdict(json, status);
     print_plan(json, status);
+    print_pair(json, status);
     print_slots(json, cluster->owners);
     json_open(json, "events", '[');
     for (size_t i = 0; i < cluster->events.count; i++)

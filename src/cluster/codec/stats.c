@@ -7,7 +7,9 @@
  *           | loading 1 | stream 1 | synced keys 8 | n 4 | problem | n 4 | n x replica |
  *           | n 4 | n x move | details, or nothing |
  *   details | n 4 | version | errors 8 | command ns 8 | backup 8 | AOF 1 | save points 1 |
- *           | n 4 | events, as in node/core/events_codec.h | page port 2, unless it is 0 |
+ *           | n 4 | events, as in node/core/events_codec.h | page port 2, unless 0 and last |
+ *           | standby, or nothing |
+ *   standby | state 1 | has age 1 | age 8 | n 4 | obstacle | n 4 | contact error |
  *   replica | id 40 | lag 8 | age 4 |
  *   move    | target 40 | phase 1 | copied 8 | total 8 | slots 2 | n 4 | n x (first 2, last 2) | */
 #include "cluster/codec/stats.h"
@@ -81,6 +83,15 @@ static void put_details(struct buffer *into, const struct node_details *details)
     put_number(into, details->has_save_points, 1);
 }
 
+static void put_standby(struct buffer *into, const struct standby_stats *standby)
+{
+    put_number(into, standby->state, 1);
+    put_number(into, standby->has_age, 1);
+    put_amount(into, standby->age_ms);
+    put_text(into, bytes_text(standby->obstacle));
+    put_text(into, bytes_text(standby->contact_error));
+}
+
 void stats_write_answer(const struct node_stats *stats, struct bytes events, struct buffer *into)
 {
     struct buffer body = { 0 };
@@ -106,7 +117,9 @@ void stats_write_answer(const struct node_stats *stats, struct bytes events, str
     if (stats->has_details) {
         put_details(&body, &stats->details);
         put_text(&body, events);
-        if (stats->details.page_port != 0) put_number(&body, stats->details.page_port, 2);
+        if (stats->details.page_port != 0 || stats->has_standby)
+            put_number(&body, stats->details.page_port, 2);
+        if (stats->has_standby) put_standby(&body, &stats->standby);
     }
     put_header(into, body.size);
     buffer_append(into, buffer_bytes(&body));
@@ -181,6 +194,15 @@ static void take_details(struct cursor *cursor, struct node_details *details)
     details->has_save_points = take_bool(cursor);
 }
 
+static void take_standby(struct cursor *cursor, struct standby_stats *standby)
+{
+    standby->state = (uint8_t)take_up_to(cursor, 1, STATS_STANDBY_STATES - 1);
+    standby->has_age = take_bool(cursor);
+    standby->age_ms = take_amount(cursor);
+    take_text(cursor, standby->obstacle, sizeof(standby->obstacle));
+    take_text(cursor, standby->contact_error, sizeof(standby->contact_error));
+}
+
 enum err stats_read_answer(struct bytes message, struct node_stats *stats, struct bytes *events)
 {
     struct cursor cursor = { .left = message };
@@ -215,7 +237,9 @@ enum err stats_read_answer(struct bytes message, struct node_stats *stats, struc
     }
     if (cursor.left.size > 0) {
         stats->details.page_port = (uint16_t)take_number(&cursor, 2);
-        if (stats->details.page_port == 0) return ERR_MALFORMED;
+        if (stats->details.page_port == 0 && cursor.left.size == 0) return ERR_MALFORMED;
     }
+    stats->has_standby = cursor.left.size > 0;
+    if (stats->has_standby) take_standby(&cursor, &stats->standby);
     return cursor_end(&cursor);
 }

@@ -65,6 +65,16 @@ struct node_details {
     uint16_t page_port;
 };
 
+#define STATS_STANDBY_STATES 5
+
+/* What a node of a paired cluster knows of the other site; see node/standby/standby.h. */
+struct standby_stats {
+    uint8_t state; /* an enum standby_state */
+    bool has_age;
+    uint64_t age_ms;
+    char obstacle[STATS_TEXT_MAX], contact_error[STATS_TEXT_MAX];
+};
+
 struct stats_question {
     bool wants_details;
     /* With `wants_details`: the id of the newest event that the asking node already has. */
@@ -88,6 +98,8 @@ struct node_stats {
     struct move_stats moves[STATS_MOVES_MAX];
     bool has_details;
     struct node_details details;
+    bool has_standby; /* sent only with the details; release 0.4 would discard the message */
+    struct standby_stats standby;
 };
 
 void move_stats_add_slots(struct move_stats *move, unsigned first, unsigned last);

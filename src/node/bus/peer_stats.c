@@ -204,7 +204,10 @@ static void answer(struct node *node, struct link *link, const struct stats_ques
     struct node_stats stats;
     own_stats_gather(node, &stats);
     stats.has_details = question->wants_details;
-    if (!link->takes_additions) stats.details.page_port = 0;
+    if (!link->takes_additions) {
+        stats.details.page_port = 0;
+        stats.has_standby = false;
+    }
     struct buffer events = { 0 }, message = { 0 };
     if (question->wants_details) peer_events_write(node->events, question->known_event_id, &events);
     stats_write_answer(&stats, buffer_bytes(&events), &message);

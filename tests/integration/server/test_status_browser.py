@@ -266,6 +266,19 @@ class Page(PagesCase, planner.PlannerCase):
         self.addCleanup(proxy.shutdown)
         return proxy.server_address[1]
 
+    def test_a_standby_shows_each_shard(self):
+        server = self.start_with_pages(cluster_enabled="yes")
+        made = hundred_nodes(status(server))
+        made["cluster"]["standby"] = {"role": "standby", "generation": 1, "peer": "a" * 60 + ":1"}
+        made["nodes"][0]["stats"]["standby"] = {"state": "streaming", "age_ms": 0}
+        made["nodes"][3]["stats"]["standby"] = {"state": "down", "age_ms": None, "obstacle": MARKUP}
+        self.open(self.serve_instead(server, made))
+        self.browser.wait_text("#standby-note", "is the standby of aaa")
+        self.assertEqual(self.browser.texts("#standby li > span")[:9], [
+            "Shard 1", "Streaming", "0 ms old", "Shard 2: " + MARKUP, "Link down", "age unknown",
+            "Shard 3", "Unknown", "age unknown"])
+        self.scene("standby")
+
     def test_a_hundred_nodes_can_be_narrowed_down_by_keyboard(self):
         server = self.start_with_pages(cluster_enabled="yes")
         self.open(self.serve_instead(server, hundred_nodes(status(server))))

@@ -18,9 +18,10 @@ const GRAPH_GAP_MS = 5000; // the line breaks where nothing was collected for so
 const GRAPH_WIDTH = 300;
 const GRAPH_HEIGHT = 40;
 const REPEAT_MS = 5000; // nodes that say the same within this time get one entry
-// The next two limits equal those in health.c.
+// The next three limits equal those in health.c.
 const ACK_AGE_MAX_MS = 5000;
 const FULL_SHARE = 0.9;
+const STANDBY_AGE_MAX_MS = 30000;
 const LEVELS = ["ok", "unknown", "changing", "warning", "critical"];
 
 const view = { status: null, failure: null, isPaused: false, showsAllEvents: false,
@@ -409,6 +410,31 @@ function showSlots({ cluster, nodes, groups, moves }) {
   byId("slots").setAttribute("aria-label", `Slot map: ${note}. The table lists the ranges.`);
 }
 
+// ---- the standby ----
+
+const PAIR_ROLES = { active: "this cluster is active, and its standby is",
+                     yielding: "this cluster is yielding to",
+                     standby: "this cluster is the standby of" };
+const STANDBY_STATES = { down: ["warning", "Link down"], reshaping: ["changing", "Reshaping"],
+                         syncing: ["changing", "Syncing"], streaming: ["ok", "Streaming"] };
+
+function standbyRow({ number, head }) {
+  const { state, age_ms: ageMs, obstacle } = head.stats?.standby ?? {};
+  const [level, word] = STANDBY_STATES[state] ?? ["unknown", "Unknown"];
+  return h("li", {},
+    h("span", {}, h("b", {}, `Shard ${number}`), obstacle && `: ${obstacle}`),
+    h("span", {}, mark(ageMs > STANDBY_AGE_MAX_MS ? "warning" : level), word),
+    h("span", {}, ageMs == null ? "age unknown" : `${milliseconds(ageMs)} old`));
+}
+
+function showStandby({ cluster, shards }) {
+  const pair = cluster?.standby;
+  byId("standby-section").hidden = !pair;
+  if (!pair) return;
+  patch(byId("standby-note"), `${PAIR_ROLES[pair.role]} ${pair.peer}`);
+  patch(byId("standby"), shards.filter(shard => shard.head.slot_count > 0).map(standbyRow));
+}
+
 // ---- moves and syncs ----
 
 const named = node => h("b", {}, h("bdi", {}, node ? nameOf(node) : "another node"));
@@ -687,8 +713,8 @@ function show() {
   if (model || view.failure) showHealth(model);
   if (!model) return;
   byId("content").hidden = false;
-  for (const part of [showFrame, showTotals, showGraphs, showSlots, showWork, showNodes,
-                      showHotKeys, showEvents])
+  for (const part of [showFrame, showTotals, showGraphs, showSlots, showStandby, showWork,
+                      showNodes, showHotKeys, showEvents])
     part(model);
 }
 

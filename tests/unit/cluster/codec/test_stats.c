@@ -1,0 +1,51 @@
+/* The optional fields at the end of a node's statistics. */
+#include "cluster/codec/stats.h"
+
+#include <check.h>
+#include <stdlib.h>
+
+START_TEST(the_page_port_and_the_standby_are_independent)
+{
+    struct node_stats read, sent = { .has_details = true, .has_standby = _i & 1 };
+    sent.details.page_port = _i & 2 ? 9121 : 0;
+    if (sent.has_standby) sent.standby = (struct standby_stats){ 4, true, 500, "full", "refused" };
+    struct buffer message = { 0 };
+    struct bytes events;
+    stats_write_answer(&sent, BYTES(""), &message);
+    /* With neither, the message is that of release 0.4, which accepts nothing after its end. */
+    if (_i == 0) ck_assert_uint_eq(message.size, 113);
+    ck_assert_int_eq(stats_read_answer(buffer_bytes(&message), &read, &events), ERR_NONE);
+    ck_assert_uint_eq(read.details.page_port, sent.details.page_port);
+    ck_assert_int_eq(read.has_standby, sent.has_standby);
+    ck_assert_uint_eq(read.standby.age_ms, sent.standby.age_ms);
+    ck_assert_str_eq(read.standby.obstacle, sent.standby.obstacle);
+    ck_assert_str_eq(read.standby.contact_error, sent.standby.contact_error);
+    buffer_fini(&message);
+}
+END_TEST
+
+START_TEST(an_unknown_standby_state_is_refused)
+{
+    struct node_stats stats = { .has_details = true, .has_standby = true };
+    stats.standby.state = STATS_STANDBY_STATES;
+    struct buffer message = { 0 };
+    struct bytes events;
+    stats_write_answer(&stats, BYTES(""), &message);
+    ck_assert_int_eq(stats_read_answer(buffer_bytes(&message), &stats, &events), ERR_MALFORMED);
+    buffer_fini(&message);
+}
+END_TEST
+
+int main(void)
+{
+    TCase *tcase = tcase_create("stats");
+    tcase_add_loop_test(tcase, the_page_port_and_the_standby_are_independent, 0, 4);
+    tcase_add_test(tcase, an_unknown_standby_state_is_refused);
+    Suite *suite = suite_create("stats");
+    suite_add_tcase(suite, tcase);
+    SRunner *runner = srunner_create(suite);
+    srunner_run_all(runner, CK_ENV);
+    int failed = srunner_ntests_failed(runner);
+    srunner_free(runner);
+    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
