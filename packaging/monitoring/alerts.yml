@@ -148,8 +148,11 @@ groups:
           summary: "{{ $labels.job }} needs {{ $value }} more node(s) for its shards and replicas"
           runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#nodes-are-missing
 
+      # A standby's primaries raise EirStandbyBehind instead.
       - alert: EirReplicaNotSyncing
-        expr: redis_master_link_up == 0 and on (cluster, namespace, job, instance) eir_replica_diverged
+        expr: |
+          redis_master_link_up == 0 and on (cluster, namespace, job, instance) eir_replica_diverged
+          unless on (cluster, namespace, job, instance) eir_standby_streaming
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -186,6 +189,40 @@ groups:
         annotations:
           summary: "Replica {{ $labels.slave_ip }}:{{ $labels.slave_port }} is more than a minute behind"
           runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#a-replica-lags
+
+  # Both sites of a pair have these metrics, so either notices the loss of the other.
+  - name: eir-standby
+    rules:
+      # The delay leaves time for the full sync that follows a slot move.
+      - alert: EirStandbyBehind
+        expr: eir_standby_age_seconds > 30 or eir_standby_age_seconds < 0 or eir_standby_streaming == 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby has no current copy of the shard of {{ $labels.instance }}"
+          runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#the-standby-is-behind
+
+      # Only the leader reports the error, and the leader may change.
+      - alert: EirStandbyNoContact
+        expr: max by (cluster, namespace, job) (eir_standby_contact_error) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has no contact with its other site"
+          runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#the-sites-have-no-contact
+
+      # A node that is cut off from its cluster keeps an old role, but does not serve.
+      - alert: EirStandbySwitchStuck
+        expr: |
+          group by (cluster, namespace, job) (
+            eir_standby_role{role="yielding"}
+            unless on (cluster, namespace, job, instance) redis_cluster_state == 0
+          )
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} refuses writes, because a switch to its standby does not finish"
+          runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#the-sites-have-no-contact
 
   - name: eir-memory
     rules:
@@ -252,9 +289,11 @@ groups:
           summary: "Node {{ $labels.instance }} cannot save nodes.conf or its metadata file"
           runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#the-aof-or-a-snapshot-cannot-be-written
 
-      # For daily backups. A cluster that has never had one is taken to need none.
+      # For daily backups. A cluster that has never had one is taken to need none. A standby takes none.
       - alert: EirBackupTooOld
-        expr: time() - max by (cluster, namespace, job) (eir_last_backup_timestamp_seconds != 0) > 26 * 3600
+        expr: |
+          time() - max by (cluster, namespace, job) (eir_last_backup_timestamp_seconds != 0) > 26 * 3600
+          unless on (cluster, namespace, job) eir_standby_role{role="standby"}
         for: 15m
         labels: {severity: warning}
         annotations:

@@ -7,7 +7,8 @@
 {{- /* EirBackupTooOld is silent until there has been a backup, so it would miss uploads that have never worked. */}}
 {{- if and .Values.backup.schedule (.Values.backup.remote).upload }}
 {{- $rule := dict "alert" "EirBackupMissing" "for" "26h" "labels" (dict "severity" "warning")
-  "expr" "max by (cluster, namespace, job) (eir_last_backup_timestamp_seconds) == 0"
+  "expr" (print "max by (cluster, namespace, job) (eir_last_backup_timestamp_seconds) == 0\n"
+    `unless on (cluster, namespace, job) eir_standby_role{role="standby"}`)
   "annotations" (dict "summary" "No backup of {{ $labels.job }} has reached the remote storage"
     "runbook_url" "file:///usr/share/doc/eir/docs/kubernetes.md#back-up-to-remote-storage") }}
 {{- $_ := set $spec "groups" (append $spec.groups (dict "name" "eir-remote-backups" "rules" (list $rule))) }}

@@ -378,3 +378,46 @@ tests:
           - {labels: '{alertname="EirCertificateExpiring", job="a", instance="expired", cert="server"}', value: 1}
           - {labels: '{alertname="EirCertificateAboutToExpire", job="a", instance="expired", cert="server"}', value: 1}
           - {labels: '{alertname="EirCertificateRefused", job="a", instance="expired"}', value: 1}
+
+  - name: a standby is behind, but not one that has synced again, and it needs no backup
+    input_series:
+      - {series: 'eir_standby_age_seconds{job="a", instance="well"}', values: 0.5x20}
+      - {series: 'eir_standby_streaming{job="a", instance="well"}', values: 1x20}
+      - {series: 'eir_standby_age_seconds{job="a", instance="slow"}', values: 40x20}
+      - {series: 'eir_standby_streaming{job="a", instance="slow"}', values: 1x20}
+      - {series: 'eir_standby_age_seconds{job="a", instance="unknown"}', values: -1x20}
+      - {series: 'eir_standby_streaming{job="a", instance="unknown"}', values: 1x20}
+      - {series: 'eir_standby_age_seconds{job="a", instance="down"}', values: 0+60x20}
+      - {series: 'eir_standby_streaming{job="a", instance="down"}', values: 0x20}
+      - {series: 'eir_standby_age_seconds{job="a", instance="synced"}', values: 0+60x7 0x12}
+      - {series: 'eir_standby_streaming{job="a", instance="synced"}', values: 0x7 1x12}
+      - {series: 'redis_master_link_up{job="a", instance="down"}', values: 0x20}
+      - {series: 'eir_replica_diverged{job="a", instance="down"}', values: 0x20}
+      - {series: 'eir_standby_role{job="a", instance="well", role="standby"}', values: 1x20}
+      - {series: 'eir_last_backup_timestamp_seconds{job="a", instance="well"}', values: -100000x20}
+    promql_expr_test:
+      - eval_time: 9m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 20m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="EirStandbyBehind", job="a", instance="slow"}', value: 1}
+          - {labels: '{alertname="EirStandbyBehind", job="a", instance="unknown"}', value: 1}
+          - {labels: '{alertname="EirStandbyBehind", job="a", instance="down"}', value: 1}
+
+  - name: the sites have no contact under two leaders, and a switch does not finish
+    input_series:
+      - {series: 'eir_standby_contact_error{job="a", instance="1"}', values: 1x3 0x6}
+      - {series: 'eir_standby_contact_error{job="a", instance="2"}', values: 0x3 1x6}
+      - {series: 'eir_standby_role{job="a", instance="1", role="yielding"}', values: 1x10}
+      - {series: 'eir_standby_contact_error{job="brief", instance="1"}', values: 0x3 1x6}
+      - {series: 'eir_standby_role{job="brief", instance="1", role="yielding"}', values: _x6 1 stale}
+      - {series: 'eir_standby_role{job="b", instance="cut-off", role="yielding"}', values: 1x10}
+      - {series: 'redis_cluster_state{job="b", instance="cut-off"}', values: 0x10}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="EirStandbyNoContact", job="a"}', value: 1}
+          - {labels: '{alertname="EirStandbySwitchStuck", job="a"}', value: 1}

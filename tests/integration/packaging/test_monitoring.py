@@ -63,9 +63,9 @@ class Files(unittest.TestCase):
 
 @unittest.skipUnless(PROMETHEUS, "prometheus is not installed")
 class RealNodes(PagesCase):
-    """Tests monitoring with a real Prometheus that scrapes three deployments. The clusters `store`
-    and `cache` share a `job` label, as two Helm releases with the same name do. `single` is a
-    standalone server without a `namespace` label."""
+    """Tests monitoring with a real Prometheus that scrapes four deployments. The clusters `store`
+    and `cache` share a `job` label, as two Helm releases with the same name do. `copy` is the
+    standby of `store`. `single` is a standalone server without a `namespace` label."""
 
     def start_nodes(self, count, **options):
         ports = [eirtest.free_port() for _ in range(count)]
@@ -89,6 +89,14 @@ class RealNodes(PagesCase):
         self.primary, self.replica = sorted(data, key=lambda node: node.call("ROLE")[0])
         return [*data, self.witness, self.spare]
 
+    def start_standby(self):
+        nodes = self.start_nodes(3, cluster_shards=1, cluster_replicas_per_shard=2)
+        for node, role, other in ((self.primary, "ACTIVE", nodes[0]),
+                                  (nodes[0], "STANDBY", self.primary)):
+            wait_until(lambda: node.call("CLUSTER", "STANDBY", "PAIR", "5a" * 20, role, "127.0.0.1",
+                                         other.port), 60)
+        return nodes
+
     def start_all(self):
         self.cache = self.start_nodes(3, cluster_shards=3, cluster_replicas_per_shard=0,
                                       maxmemory="64mb", maxmemory_policy="allkeys-lru")
@@ -100,9 +108,10 @@ class RealNodes(PagesCase):
             return {"targets": ["127.0.0.1:%d" % node.pages for node in nodes], "labels": labels}
         self.prometheus = Prometheus(self, [
             {"job_name": "eir", "static_configs": [targets(self.start_store(), namespace="store"),
+                                                   targets(self.start_standby(), namespace="copy"),
                                                    targets(self.cache, namespace="cache")]},
             {"job_name": "single", "static_configs": [targets([self.single])]}], (str(ALERTS),))
-        self.expect("count(redis_cluster_state == 1) == 7 and count(eir_spares == 1) == 4")
+        self.expect("count(redis_cluster_state == 1) == 10 and count(eir_spares == 1) == 4")
 
     def expect(self, query):
         wait_until(lambda: self.prometheus.query(query), 60, query)
@@ -145,7 +154,7 @@ class RealNodes(PagesCase):
         for title, namespace, values in (
                 ("Slots served", "store", ["1"]), ("Nodes down", "store", ["0"]),
                 ("Losses survived", "store", ["1"]), ("Successors", "store", ["1"]),
-                ("Slots", "store", ["16384"]), ("Keys", "store", ["1"]),
+                ("Slots", "store", ["16384"]), ("Keys", "store", ["1"]), ("Keys", "copy", ["1"]),
                 ("Keys", "cache", ["0"] * 3), ("Shards without a successor", "cache", ["3"])):
             wait_until(lambda: values == [row["value"][1] for row in
                                           self.ask_panel(queries[title], "eir", namespace)],
@@ -154,7 +163,7 @@ class RealNodes(PagesCase):
     def check_variables(self):
         """Checks the dashboard's variables, by sending Prometheus the request that Grafana makes
         for label_values(SELECTOR, LABEL)."""
-        wanted = {"job": ["eir", "single"], "namespace": ["cache", "store"], "cluster": []}
+        wanted = {"job": ["eir", "single"], "namespace": ["cache", "copy", "store"], "cluster": []}
         for variable in DASHBOARD["templating"]["list"][1:]:
             query = variable["query"].replace("$job", "eir").replace("$namespace", "store")
             selector, label = re.fullmatch(r"label_values\((.*), (\w+)\)", query).groups()
@@ -186,6 +195,8 @@ class RealNodes(PagesCase):
         self.expect('ALERTS{alertname="EirSlotsNotServed", namespace="store"}')
         self.expect('count(ALERTS{alertname="EirNodeDown", namespace="store"}) == 3')
         self.expect('ALERTS{alertname="EirAllNodesDown", job="single"}')
+        self.primary.kill()
+        self.expect('count(ALERTS{alertname=~"EirStandby.*", namespace="copy"}) == 2')
         self.expect('absent(ALERTS{namespace="cache"})')
 
     def check_evaluation(self):
