@@ -111,6 +111,21 @@ service:
   labels: {}
   annotations: {}
 
+# The link between an active cluster and its standby at another site. Both sites need it. See docs/standby.md.
+standby:
+  # The login at the other site. Empty: the user `default`.
+  user: ""
+  # A Secret with the key `password`; or else the password itself.
+  secret: ""
+  password: ""
+  # Whether the other site expects TLS: true, false, or auto for "if this one does". It needs tls.secret.
+  tls: auto
+  # This site's address for the other one. It takes the same values as `service`.
+  service:
+    enabled: false
+    type: LoadBalancer
+    port: 6379
+
 serviceAccount:
   create: false
   # Empty: the StatefulSet's name if the account is created, and otherwise the namespace's default.
@@ -154,6 +169,8 @@ networkPolicy:
   # Who may reach the client ports, and the port of the metrics, as NetworkPolicy peers. Empty: anybody.
   clients: []
   metrics: []
+  # The other site of a pair, which is admitted beside `clients`.
+  standby: []
 
 serviceMonitor:
   enabled: false

@@ -3,6 +3,7 @@
 
 for pod in $PODS; do
     if info "$pod.$DOMAIN" | grep -q '^cluster_state:ok'; then
+        if is_standby "$pod.$DOMAIN"; then echo "A standby takes no backups" && exit 0; fi
         cli --cluster backup "$pod.$DOMAIN:6379" "$DIRECTORY" --cluster-keep "$KEEP"
         exit
     fi

@@ -33,6 +33,12 @@ field() {
     printf '%s\n' "$state" | sed -n "s/^$1://p"
 }
 
+# is_standby HOST: whether its cluster is the standby of another.
+is_standby() (
+    limit=5
+    cli -t 3 -h "$1" INFO replication 2>&1 | grep -q '^eir_standby_role:standby'
+)
+
 wants_replicas() {
     field eir_replicas_wanted | grep -q '^[1-9]'
 }

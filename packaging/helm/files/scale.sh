@@ -61,6 +61,13 @@ readmit
 members=$(departing) || fail "$host does not list the members."
 members=$(printf '%s\n' "$members" | awk '$3 != "failed"')
 
+# A standby has the active cluster's shards, so SHARDS only decides how many pods it has for them.
+if is_standby "$host"; then
+    [ "$SHARDS" -ge "$old_shards" ] || [ -z "$members" ] ||
+        fail "This standby needs its pods for $old_shards shards. Scale the active cluster in first."
+    SHARDS=$old_shards
+fi
+
 # An upgrade that keeps the shape may be the repair of a cluster that is down, so it needs no quorum.
 if [ "$old_shards $old_replicas" = "$SHARDS $REPLICAS" ] && [ -z "$members" ]; then
     echo "The shape stays at $SHARDS shards with $REPLICAS replicas each"

@@ -25,6 +25,12 @@ done
     if [ -d /secrets/users ]; then cat /secrets/users/users.acl; fi
 } > /run/eir/users.acl
 
+# The password goes into a file, because every process of the host can read a command line.
+if [ -d /secrets/standby ]; then
+    grep -m 1 . /secrets/standby/password | sed 's/["\\]/\\&/g; s/.*/standby-auth "&"/' > /run/eir/standby.conf
+    set -- "$@" --include /run/eir/standby.conf
+fi
+
 # A scale-in has emptied and reset this node, which would therefore stay out of the cluster. The pod is
 # wanted again, so it starts as a new node.
 if grep -qs '^vars .* eir-membership removed' /data/node/nodes.conf; then

@@ -27,6 +27,12 @@ tls-ca-cert-file /secrets/tls/ca.crt
 tls-auth-clients {{ ternary "yes" "no" .Values.tls.authClients }}
 tls-replication yes
 tls-cluster yes
+{{- with .Values.standby }}
+{{- /* auto waits for a login, because an image before 0.5 does not know the option. */}}
+{{- if or (eq (toString .tls) "true") (and (include "eir.isOn" .tls) (or .user .secret .password)) }}
+standby-tls yes
+{{- end }}
+{{- end }}
 # A certificate cannot name the pods' changing addresses.
 cluster-preferred-endpoint-type hostname
 {{- else }}
@@ -71,6 +77,9 @@ proxy-announce {{ . }}
 {{- end }}
 {{- end }}
 {{- include "eir.databases" (list "cluster-pinned-databases" .Values.pinnedDatabases) }}
+{{- with (.Values.standby).user }}
+standby-user {{ quote . }}
+{{- end }}
 {{ range $name, $value := .Values.config }}
 {{- if not (include "eir.isSecretOption" $name) }}
 {{- include "eir.option" (list $name $value) }}
@@ -83,8 +92,11 @@ proxy-announce {{ . }}
 {{- if not (has (toString (last .)) (list "" "<nil>")) }}{{ include "eir.option" . }}{{ end }}
 {{- end }}
 
-{{/* The options of `config` that belong in a Secret. Empty if there are none. */}}
+{{/* The options that belong in a Secret. Empty if there are none. */}}
 {{- define "eir.secretConfig" -}}
+{{- with (.Values.standby).password }}
+standby-auth {{ quote . }}
+{{- end }}
 {{- range $name, $value := .Values.config }}
 {{- if include "eir.isSecretOption" $name }}
 {{- /* Each is one word. A value that brings its own quotes keeps them. */}}

@@ -105,6 +105,9 @@ spec:
         {{- if $secretConfig }}
         - {name: options, mountPath: /secrets/options, readOnly: true}
         {{- end }}
+        {{- if (.Values.standby).secret }}
+        - {name: standby, mountPath: /secrets/standby, readOnly: true}
+        {{- end }}
         {{- with .Values.extraVolumeMounts }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -122,6 +125,9 @@ spec:
     {{- end }}
     {{- if $secretConfig }}
     {{- include "eir.secretVolume" (list "options" (printf "%s-secret-options" $name) "secret.conf") | nindent 4 }}
+    {{- end }}
+    {{- with (.Values.standby).secret }}
+    {{- include "eir.secretVolume" (list "standby" . "password") | nindent 4 }}
     {{- end }}
     {{- if not .Values.persistence.enabled }}
     # Voters need a disk, even in a cache.

@@ -21,6 +21,10 @@ spec:
             matchLabels: {{- include "eir.releaseSelector" $ | nindent 14 }}
         {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- with .Values.networkPolicy.standby }}
+    - ports: [{port: 6379}]
+      from: {{- toYaml . | nindent 8 }}
+    {{- end }}
     - ports: [{port: 9121}]
       {{- with .Values.networkPolicy.metrics }}
       from: {{- toYaml . | nindent 8 }}

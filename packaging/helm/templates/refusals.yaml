@@ -61,7 +61,7 @@
 {{- $remoteSecrets = append $remoteSecrets (.secret).secretName }}
 {{- range (.projected).sources }}{{ $remoteSecrets = append $remoteSecrets (.secret).name }}{{ end }}
 {{- end }}
-{{- range compact (list .Values.auth.secret .Values.auth.usersSecret .Values.tls.secret) }}
+{{- range compact (list .Values.auth.secret .Values.auth.usersSecret .Values.tls.secret (.Values.standby).secret) }}
 {{- if has . $remoteSecrets }}
 {{- fail (printf "backup.remote must not use %s, which has the cluster's credentials: give it a Secret of its own" .) }}
 {{- end }}
@@ -76,6 +76,16 @@
 {{- end }}
 {{- if and .Values.tls.authClients (not .Values.tls.secret) }}
 {{- fail "tls.authClients needs tls.secret" }}
+{{- end }}
+{{- with .Values.standby }}
+{{- if and .secret .password }}{{ fail "set only one of standby.secret and standby.password" }}{{ end }}
+{{- if and (eq (toString .tls) "true") (not $.Values.tls.secret) }}{{ fail "standby.tls needs tls.secret" }}{{ end }}
+{{- if and (.service).enabled (eq (include "eir.dataPods" $) "1") }}
+{{- fail "standby.service needs more than one pod: a single one cannot be in a pair" }}
+{{- end }}
+{{- if and (.service).nodePort (eq (toString (.service).type) "ClusterIP") }}
+{{- fail "standby.service.nodePort needs the type NodePort or LoadBalancer" }}
+{{- end }}
 {{- end }}
 {{- if kindIs "float64" .Values.image.tag }}
 {{- fail "put image.tag in quotes: YAML does not keep the digits of a number" }}
@@ -101,7 +111,7 @@
   "cluster-announce-port" "cluster-announce-tls-port" "cluster-announce-bus-port" "bind" "http-bind" "include"
   "replicaof" "slaveof" "rename-command" "appendonly" "tls-cluster" "tls-replication" "tls-auth-clients"
   "tls-cert-file" "tls-key-file" "tls-ca-cert-file" "proxy-port" "proxy-split-databases" "proxy-announce"
-  "cluster-pinned-databases" }}
+  "cluster-pinned-databases" "standby-user" "standby-auth" "standby-tls" }}
 {{- if hasKey $.Values.config . }}
 {{- fail (printf "config.%s cannot be set: the chart depends on its own value" .) }}
 {{- end }}

@@ -15,32 +15,8 @@ spec:
     - {name: metrics, port: 9121, targetPort: metrics}
 ---
 # For clients. In standalone mode every pod relays to the primary, so the Service need not know the roles.
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ include "eir.name" . | quote }}
-  {{- $service := .Values.service | default dict }}
-  labels: {{- include "eir.labelsWith" (list . $service.labels) | nindent 4 }}
-  {{- with $service.annotations }}
-  annotations: {{- toYaml . | nindent 4 }}
-  {{- end }}
-spec:
-  {{- range $key := list "type" "clusterIP" "externalTrafficPolicy" "loadBalancerClass" "loadBalancerIP"
-    "loadBalancerSourceRanges" "sessionAffinity" }}
-  {{- with get $service $key }}
-  {{ $key }}: {{ toJson . }}
-  {{- end }}
-  {{- end }}
-  selector:
-    {{- include "eir.nodeSelector" . | nindent 4 }}
-    eir/role: data
-  ports:
-    - name: client
-      port: {{ $service.port | default 6379 }}
-      targetPort: {{ ternary "primary" "client" (eq .Values.mode "standalone") }}
-      {{- with $service.nodePort }}
-      nodePort: {{ . }}
-      {{- end }}
+{{ include "eir.service" (dict "root" . "name" (include "eir.name" .) "values" .Values.service
+  "target" (ternary "primary" "client" (eq .Values.mode "standalone"))) }}
     {{- with include "eir.proxyPort" . }}
     # By name, so that a rollout that turns it on sends clients only to the pods that have the port.
     - name: proxy
@@ -50,3 +26,9 @@ spec:
       nodePort: {{ . }}
       {{- end }}
     {{- end }}
+{{- if ((.Values.standby).service).enabled }}
+---
+# For the other site of a pair. Every pod passes a link on to the primary of its shard.
+{{ include "eir.service" (dict "root" . "name" (printf "%s-site" (include "eir.name" .)) "target" "client"
+  "values" (merge dict .Values.standby.service (dict "type" "LoadBalancer"))) }}
+{{- end }}

@@ -16,6 +16,10 @@ for pod in $PODS; do
     fi
 done
 [ -n "$host" ] || fail "No node serves. ${PODS%% *} says: $(info "${PODS%% *}.$DOMAIN" | head -n 1)"
+if is_standby "$host"; then
+    echo "A standby takes no backups" | tee /transfer/skipped
+    exit 0
+fi
 
 # The id tells apart two clusters of one name whose Jobs start in the same second.
 id=$(od -A n -N 4 -t x1 /dev/urandom | tr -d ' \n')

@@ -3,6 +3,7 @@
 # A node that misses it keeps an older time, and the alert takes the newest.
 # shellcheck disable=SC2034 # cli.sh reads limit
 
+[ ! -e /transfer/skipped ] || exit 0
 limit=5
 for pod in $PODS; do
     cli -e -t 3 -h "$pod.$DOMAIN" CLUSTER BACKUP-DONE > /dev/null || echo "$pod has not noted the time" >&2

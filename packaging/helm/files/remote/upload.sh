@@ -1,6 +1,7 @@
 #!/bin/sh
 # Runs the user's COMMAND, in the user's image, on the file that backup.sh has left.
 set -e
+[ ! -e /transfer/skipped ] || exit 0
 
 # A pipe has the status of its last program, unless the shell has pipefail. Debian's sh may lack it.
 upload() {
