@@ -177,7 +177,6 @@ node_lib = static_library('eir_node',
     'standby/role.c',
     'standby/site.c',
     'standby/standby.c',
-    'standby/stats.c',
     'stop.c',
   ),
   include_directories: src_inc, dependencies: [commands_dep, script_dep, engine_dep, persist_dep, keyspace_dep, repl_dep, cluster_dep, config_dep, types_dep, resp_dep, base_dep])

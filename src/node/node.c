@@ -72,7 +72,6 @@
 #include "node/share/share.h"
 #include "node/snapshot/snapshots.h"
 #include "node/standby/standby.h"
-#include "node/standby/stats.h"
 #include "node/stop.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -124,7 +123,6 @@ static const struct service *const services[] = {
     /* Sends the stream, which is complete now, and decides which full syncs start. */
     &replication_service,
     &standby_service, /* its heartbeats describe the stream that has just been sent */
-    &standby_stats_service,
     &aof_reload_service, /* requests a sync that the AOF starts in the same turn */
     &aof_service,
     /* Snapshots start last, when the data and the replication offset agree. One file is written at

@@ -1,10 +1,12 @@
 /* The service for a pair of an active and a standby cluster, and what operators see of it. */
 #include "node/standby/standby.h"
 
+#include "cluster/codec/stats.h"
 #include "cluster/shared_view.h"
 #include "node/share/share.h"
 #include "node/standby/internal.h"
 #include "repl/primary.h"
+#include <stdio.h>
 
 /* ---- the view ---- */
 
@@ -66,6 +68,24 @@ void standby_look(const struct node *node, struct standby_view *view)
     if (!view->is_paired || cluster_peer_slot_count(node->cluster, 0) == 0) return;
     (pair_is_copied(pair) ? look_at_active : look_at_standby)(node, view);
     if (view->state == STANDBY_SYNCING) view->obstacle = "a full sync is under way";
+}
+
+_Static_assert(STANDBY_STATE_COUNT == STATS_STANDBY_STATES, "the states are sent on the bus");
+
+static void standby_add_stats(const struct node *node, struct node_stats *stats)
+{
+    struct standby_view view;
+    standby_look(node, &view);
+    if (!view.is_paired) return;
+    stats->has_standby = true;
+    struct standby_stats *own = &stats->standby;
+    own->state = (uint8_t)view.state;
+    own->has_age = view.age_ms != STANDBY_AGE_UNKNOWN;
+    own->age_ms = (uint64_t)MAX(view.age_ms, 0);
+    (void)snprintf(own->obstacle, sizeof(own->obstacle), "%s", view.obstacle);
+    (void)snprintf(own->contact_error, sizeof(own->contact_error), "%s", view.contact_error);
+    /* A standby's primary runs the replica core, but the page must not show it as a replica. */
+    if (view.state != STANDBY_NO_LINK) stats->stream = STREAM_NONE;
 }
 
 /* ---- CLUSTER STANDBY ---- */
@@ -170,6 +190,7 @@ const struct service standby_service = {
     .turn[PHASE_CRON] = standby_cron,
     .turn[PHASE_AFTER_CLIENTS] = standby_turn,
     .connections = &site_connections,
+    .add_stats = standby_add_stats,
     .write_aux = heartbeats_write_aux,
     .read_aux = heartbeats_read_aux,
     .awaits_snapshot_file = standby_is_saving,

@@ -1,10 +1,8 @@
 /* The optional fields at the end of a node's statistics. */
 #include "cluster/codec/stats.h"
+#include "lib/unit.h"
 
-#include <check.h>
-#include <stdlib.h>
-
-START_TEST(the_page_port_and_the_standby_are_independent)
+TEST_LOOP(the_page_port_and_the_standby_are_independent, 0, 4)
 {
     struct node_stats read, sent = { .has_details = true, .has_standby = _i & 1 };
     sent.details.page_port = _i & 2 ? 9121 : 0;
@@ -22,9 +20,8 @@ START_TEST(the_page_port_and_the_standby_are_independent)
     ck_assert_str_eq(read.standby.contact_error, sent.standby.contact_error);
     buffer_fini(&message);
 }
-END_TEST
 
-START_TEST(an_unknown_standby_state_is_refused)
+TEST(an_unknown_standby_state_is_refused)
 {
     struct node_stats stats = { .has_details = true, .has_standby = true };
     stats.standby.state = STATS_STANDBY_STATES;
@@ -33,19 +30,4 @@ START_TEST(an_unknown_standby_state_is_refused)
     stats_write_answer(&stats, BYTES(""), &message);
     ck_assert_int_eq(stats_read_answer(buffer_bytes(&message), &stats, &events), ERR_MALFORMED);
     buffer_fini(&message);
-}
-END_TEST
-
-int main(void)
-{
-    TCase *tcase = tcase_create("stats");
-    tcase_add_loop_test(tcase, the_page_port_and_the_standby_are_independent, 0, 4);
-    tcase_add_test(tcase, an_unknown_standby_state_is_refused);
-    Suite *suite = suite_create("stats");
-    suite_add_tcase(suite, tcase);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
