@@ -57,8 +57,9 @@ struct standby {
         connection_number asked;   /* the last connection on which this primary has asked */
         connection_number watched; /* the connection whose silence is timed, and since when */
         time_ms watched_ms;
-        time_ms asked_wall_ms;
-        time_ms skew_ms;     /* how far this node's clock is ahead of the active primary's */
+        /* How far this node's clock is ahead of the active primary's: the least difference in any
+         * message on this link. `old_wall_ms` is the time in the heartbeat from before the link. */
+        time_ms skew_ms, old_wall_ms;
         uint64_t used_bytes; /* the memory that the active primary uses */
     } link;
 

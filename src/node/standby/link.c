@@ -32,7 +32,6 @@ void link_open(struct node *node, struct link *link)
     output_append(&link->output, standby_hello_print(first, greeting));
     own_site_ask(node, link, true);
     standby->link.asked = link->number;
-    standby->link.asked_wall_ms = node->clock.wall_ms;
 }
 
 static const char *take_site(struct node *node, const struct site *other)
@@ -44,10 +43,8 @@ static const char *take_site(struct node *node, const struct site *other)
     const char *why = site_why_not_copied(&own, other);
     buffer_fini(&texts);
     if (why != NULL) return why;
-    /* The other node read its clock between the question and the answer. Only a difference that
-     * this cannot explain is taken for one between the clocks. */
-    time_ms read_ms = MIN(MAX(other->wall_ms, standby->link.asked_wall_ms), node->clock.wall_ms);
-    standby->link.skew_ms = read_ms - other->wall_ms;
+    standby->link.skew_ms = node->clock.wall_ms - other->wall_ms;
+    standby->link.old_wall_ms = backlog_lineage(node->backlog)->heartbeat.wall_ms;
     standby->link.used_bytes = other->used_bytes;
     node->follow->copied_slots = own.slots;
     return link_why_unwanted(node);
@@ -73,6 +70,9 @@ void link_cron(struct node *node)
     struct standby *standby = node->standby;
     struct link *link = node_link_find(node, node->follow->primary_link);
     if (link == NULL) return;
+    time_ms wall_ms = backlog_lineage(node->backlog)->heartbeat.wall_ms;
+    if (wall_ms != standby->link.old_wall_ms)
+        standby->link.skew_ms = MIN(standby->link.skew_ms, node->clock.wall_ms - wall_ms);
     struct replica_view view;
     replica_look(node->replica, &view);
     /* A full sync is too costly to give up early. */
