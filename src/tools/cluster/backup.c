@@ -10,6 +10,7 @@
 #include "tools/cluster/check.h"
 #include "tools/cluster/json.h"
 #include "tools/cluster/run.h"
+#include "tools/cluster/standby_report.h"
 #include "tools/cluster/verify.h"
 #include "tools/common/plural.h"
 
@@ -391,7 +392,8 @@ static bool load_view_at(struct view *view, struct bytes address)
     char host[MEMBER_HOST_MAX];
     uint16_t port;
     clear_view(view);
-    return address_read(bytes_trim(address), host, &port) && view_load(view, host, port);
+    return address_read(bytes_trim(address), host, &port) && view_load(view, host, port) &&
+           !standby_refuses(view);
 }
 
 /* Loads the cluster's topology from the first of `addresses` through which all slots are reached,

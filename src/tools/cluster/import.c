@@ -8,6 +8,7 @@
 #include "base/number.h"
 #include "os/socket.h"
 #include "os/terminal.h"
+#include "tools/cluster/standby_report.h"
 #include "tools/common/info_reply.h"
 #include <stdio.h>
 
@@ -355,8 +356,8 @@ int subcommand_import(struct cluster_run *run)
     }
     console_print(view->console, CONSOLE_TITLE, ">>> Importing data from %s to cluster %s\n",
                   run->options->from, run->options->words[0]);
-    if (!view_load(view, run->host, run->port) || !cluster_is_healthy(view, true, &findings))
-        return 1;
+    if (!view_load(view, run->host, run->port) || standby_refuses(view)) return 1;
+    if (!cluster_is_healthy(view, true, &findings)) return 1;
     struct import import = { .run = run };
     snprintf(import.database, sizeof(import.database), "%d", view->database);
     bool is_good = import_from(&import, host, port);

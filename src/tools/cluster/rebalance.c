@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "base/number.h"
+#include "tools/cluster/standby_report.h"
 
 struct balance {
     struct remote_node **servers; /* owned; the primaries among which slots are rebalanced */
@@ -180,7 +181,7 @@ static bool rebalance(struct mover *mover, struct balance *balance)
 int subcommand_rebalance(struct cluster_run *run)
 {
     struct view *view = &run->view;
-    if (!view_load(view, run->host, run->port)) return 1;
+    if (!view_load(view, run->host, run->port) || standby_refuses(view)) return 1;
     struct balance balance = { 0 };
     struct findings findings;
     struct mover mover = { .view = view, .options = run->options, .is_brief = true };

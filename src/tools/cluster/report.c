@@ -5,6 +5,7 @@
 #include "tools/cluster/replicas.h"
 #include "tools/cluster/run.h"
 #include "tools/cluster/shape.h"
+#include "tools/cluster/standby_report.h"
 
 struct report_totals {
     int64_t keys;
@@ -118,6 +119,7 @@ int subcommand_check(struct cluster_run *run)
      * output, because scripts read the check's result from there. */
     report_survival(view, &json);
     shape_report(view->servers[0], &json);
+    (void)standby_report(view, &json);
     if (!check_copies(view, &json)) is_good = false;
     bool serves = check_service(view, &json);
     is_good = cluster_is_healthy(view, true, &findings) && is_good;

@@ -7,6 +7,7 @@
 
 #include "base/memory.h"
 #include "base/number.h"
+#include "tools/cluster/standby_report.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -222,7 +223,7 @@ int subcommand_reshard(struct cluster_run *run)
 {
     struct view *view = &run->view;
     struct findings findings;
-    if (!view_load(view, run->host, run->port)) return 1;
+    if (!view_load(view, run->host, run->port) || standby_refuses(view)) return 1;
     if (!cluster_is_healthy(view, true, &findings)) {
         console_fail(run->view.console, "*** Please fix your cluster problems before resharding\n");
         return 1;

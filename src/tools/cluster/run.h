@@ -35,5 +35,6 @@ int subcommand_import(struct cluster_run *run);
 int subcommand_backup(struct cluster_run *run);
 int subcommand_verify(struct cluster_run *run);
 int subcommand_restore(struct cluster_run *run);
+int subcommand_standby(struct cluster_run *run);
 
 #endif

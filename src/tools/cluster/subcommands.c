@@ -88,6 +88,14 @@ static const struct subcommand_row rows[] = {
       "--cluster-flush <id of the cluster whose keys are to be deleted>\n"
       "--cluster-abort\n"
       "--cluster-timeout <milliseconds to wait for replicas and AOFs>\n" },
+    { "standby", subcommand_standby, 1, ANY, false,
+      "follow|status|switch|promote|end standby_host:port [active_host:port]",
+      "--cluster-flush <id of the standby, whose keys follow is to delete>\n"
+      "--cluster-yes\n"
+      "--cluster-from-user <name at the other site>\n"
+      "--cluster-from-pass <password at the other site>\n"
+      "--cluster-from-askpass\n"
+      "--cluster-timeout <milliseconds to wait for a change of role>\n" },
     /* The subcommand "local" is listed only for the help text. The code in tools/local runs it. */
     { "local", NULL, 0, ANY, false, "up|status|kill|start|pause|logs|down|help ...", "" },
     { "help", NULL, 0, ANY, false, "", "" },
@@ -110,7 +118,7 @@ static void print_help(const struct subcommand_row *only)
     printf("\nWhere a subcommand takes one address, it may be any node of the cluster.\n"
            "-h and -p stand in for that address, and -p (6379) for a port that is left out.\n"
            "--cluster-yes answers yes to confirmation prompts. --json makes check, info, call,\n"
-           "events, scale, drain, backup, verify, restore, recover and rebalance\n"
+           "events, scale, drain, backup, verify, restore, recover, standby and rebalance\n"
            "--cluster-simulate print one JSON document.\n");
 }
 
@@ -138,6 +146,7 @@ static bool read_node(struct cluster_run *run, const struct subcommand_row *row)
     const struct cluster_options *options = run->options;
     int64_t port;
     if (row->run == subcommand_create || row->run == subcommand_verify) return true;
+    if (row->run == subcommand_standby) return true; /* its first argument is a verb */
     if (row->run == subcommand_backup && is_address_list(options->words[0])) return true;
     if (row->run != subcommand_backup &&
         address_read(bytes_text(options->words[0]), run->host, &run->port) &&
@@ -180,7 +189,8 @@ static int check_and_run(const struct subcommand_row *row, struct cluster_run *r
 static struct address_rules address_rules_of(const struct subcommand_row *row)
 {
     int (*run)(struct cluster_run *) = row->run;
-    if (run == subcommand_verify || run == subcommand_create || run == subcommand_add_node)
+    if (run == subcommand_verify || run == subcommand_create || run == subcommand_add_node ||
+        run == subcommand_standby)
         return (struct address_rules){ .kind = ADDRESSES_NONE };
     return (struct address_rules){
         .kind = row->takes_port ? ADDRESSES_ONLY_ONE : ADDRESSES_FIRST,

@@ -6,6 +6,7 @@
 #include "base/number.h"
 #include "os/clock.h"
 #include "os/terminal.h"
+#include "tools/cluster/standby_report.h"
 #include "tools/common/info_reply.h"
 #include <stdio.h>
 
@@ -154,7 +155,8 @@ bool restore_targets_load(struct restore_targets *targets, struct cluster_run *r
         return add_server(targets, entry);
     }
     server_destroy(entry);
-    if (!view_load(view, run->host, run->port) || !read_name(targets)) return false;
+    if (!view_load(view, run->host, run->port) || standby_refuses(view) || !read_name(targets))
+        return false;
     for (size_t i = 0; i < view->count; i++)
         if (!add_server(targets, view->servers[i])) return false;
     return covers_slots_once(targets);

@@ -71,7 +71,8 @@ static void add_absent(struct view *view, struct member *member)
 static bool add_member(struct view *view, const struct member *member)
 {
     struct cli_options options = view->options;
-    if (member->is_failed && options.timeout_ms == 0) options.timeout_ms = FAILED_MS;
+    if ((member->is_failed || view->is_urgent) && options.timeout_ms == 0)
+        options.timeout_ms = FAILED_MS;
     size_t refused_count = view->console->refused_login_count;
     struct reachability reach = { &view->route, &options, view->console };
     struct remote_node *server = reach_member(reach, member, NULL, NULL);
@@ -92,7 +93,7 @@ bool view_load(struct view *view, const char *host, uint16_t port)
     view->route = reach_route(entry, &members, &view->options);
     for (size_t i = 0; i < members.count; ++i) {
         struct member *member = &members.items[i];
-        if (member->is_myself) continue;
+        if (member->is_myself || (view->is_urgent && member->slots.count == 0)) continue;
         if (!member->is_reachable || !add_member(view, member)) add_absent(view, member);
     }
     members_fini(&members);

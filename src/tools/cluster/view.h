@@ -15,6 +15,7 @@ struct view {
     struct members absent;        /* owned: unreachable nodes, as the entry node lists them */
     size_t unreachable_primaries; /* how many slot-owning primaries the tool cannot reach */
     struct slot_bitmap unchecked; /* the slots of nodes that run, but refuse the login */
+    bool is_urgent; /* view_load tries only the owners of slots, each with a short timeout */
 };
 
 void view_init(struct view *view, const struct cli_options *options, struct console *console);

@@ -1,0 +1,272 @@
+/* `eir-cli --cluster standby` and its verbs. The clusters decide their roles themselves; the tool
+ * checks, gives one order, and watches. So it may be interrupted at any time.
+ *
+ * The tool connects to all nodes of the cluster that is named first, but to only one address of the
+ * other, whose nodes may be hidden in another network. */
+#include "base/memory.h"
+#include "base/number.h"
+#include "os/terminal.h"
+#include "tools/cluster/run.h"
+#include "tools/cluster/standby_follow.h"
+#include "tools/cluster/standby_report.h"
+#include <stdio.h>
+
+/* Writes are refused until the standby has caught up, so a switch starts only from a small lag. */
+#define SWITCH_AGE_MAX_MS 2000
+/* How long `promote` waits for a site that is believed lost, unless -t sets another time. */
+#define PROMOTE_PROBE_MS 500
+
+struct standby_run {
+    struct view *view;
+    struct console *console;
+    struct site named, other;
+    char other_host[MEMBER_HOST_MAX]; /* the second address on the command line, or empty */
+    uint16_t other_port;
+    char *asked_password; /* owned */
+};
+
+static bool refuse(const struct site *site, const char *why)
+{
+    console_print(site->console, CONSOLE_BAD, "[ERR] %s %s.\n", site->server->address, why);
+    return false;
+}
+
+static bool succeed(const struct site *site, const char *what)
+{
+    console_print(site->console, CONSOLE_GOOD, "[OK] %s %s.\n", site->server->address, what);
+    return true;
+}
+
+static struct node_address peer_of(const struct site *site)
+{
+    return (struct node_address){ site->status.host, site->status.port };
+}
+
+static bool open_other(struct standby_run *run)
+{
+    struct cli_options *options = &run->other.options;
+    const struct cluster_options *given = &options->cluster;
+    struct buffer secret = { 0 };
+    if (given->asks_from_password &&
+        terminal_read_secret("Please input the other site's password: ", &secret) == ERR_NONE)
+        run->asked_password = bytes_copy_text(buffer_bytes(&secret));
+    buffer_fini(&secret);
+    /* Casting const away is safe, because the login is only read. */
+    if (given->from_user != NULL) options->user = (char *)given->from_user;
+    if (given->from_password != NULL) options->password = (char *)given->from_password;
+    if (run->asked_password != NULL) options->password = run->asked_password;
+    if (options->user != NULL && options->password == NULL) options->password = (char *)"";
+
+    struct node_address address = peer_of(&run->named);
+    if (run->other_port != 0) address = (struct node_address){ run->other_host, run->other_port };
+    size_t refused_count = run->console->refused_login_count;
+    if (site_open(&run->other, address.host, address.port)) return true;
+    if (run->console->refused_login_count > refused_count)
+        console_error("--cluster-from-user and --cluster-from-pass give the login there.\n");
+    return false;
+}
+
+static bool is_one_pair(const struct standby_run *run)
+{
+    return strcmp(run->named.status.pair, run->other.status.pair) == 0;
+}
+
+static bool run_follow(struct standby_run *run)
+{
+    return open_other(run) && standby_follow(run->view, &run->named, &run->other);
+}
+
+static bool run_status(struct standby_run *run)
+{
+    if (!standby_report(run->view, &run->console->result).is_streaming)
+        return refuse(&run->named, "has shards that are not streaming");
+    console_print(run->console, CONSOLE_GOOD, "[OK] Every shard is streaming.\n");
+    return true;
+}
+
+/* ---- switch ---- */
+
+static bool may_switch(struct standby_run *run)
+{
+    struct site *standby = &run->named, *active = &run->other;
+    if (active->status.role != SITE_ACTIVE ||
+        active->status.generation != standby->status.generation)
+        return refuse(active, "and its standby do not agree about their roles yet");
+    if (!site_is_reached(standby, peer_of(active), active->server)) return false;
+    struct standby_summary summary = standby_report(run->view, &run->console->result);
+    if (!summary.is_streaming || summary.has_unknown_age)
+        return refuse(standby, "has shards that are not streaming, so it cannot take over yet");
+    if (summary.age_ms > SWITCH_AGE_MAX_MS)
+        return refuse(standby, "lags by more than 2 s, so it cannot take over yet");
+    return true;
+}
+
+static bool explain_unfinished(struct standby_run *run, enum site_role named, enum site_role other)
+{
+    console_print(run->console, CONSOLE_BAD,
+                  "[ERR] The switch has not ended: the role of %s is %s, and that of %s is %s.\n",
+                  run->named.server->address, site_role_text(named), run->other.server->address,
+                  site_role_text(other));
+    if (named == SITE_ACTIVE)
+        return refuse(&run->named, "accepts writes. The other site follows when contact returns");
+    if (other == SITE_ACTIVE) return refuse(&run->other, "still accepts writes");
+    console_print(run->console, CONSOLE_BAD,
+                  "Contact may be lost, and then neither site accepts writes until it returns. "
+                  "Run 'standby status' at both; if neither is active, promote one.\n");
+    return false;
+}
+
+/* The yielding site changes its role only after the standby has decided, so its role tells the
+ * outcome even if the tool has lost the standby. */
+static bool watch_switch(struct standby_run *run)
+{
+    struct site_wait wait = site_wait_begin(&run->named);
+    struct site_status seen;
+    while ((seen = site_poll(&run->other)).generation <= run->other.status.generation) {
+        const char *why = seen.role == SITE_UNKNOWN ? "no answer" : "the switch has not ended";
+        if (!site_wait_more(&wait, run->other.server->address, why))
+            return explain_unfinished(run, site_poll(&run->named).role, seen.role);
+    }
+    if (seen.role != SITE_STANDBY)
+        return refuse(&run->other, "is active again: the switch was cancelled, because the standby "
+                                   "did not confirm all writes in time. Nothing was lost");
+    site_await_role(&run->named, run->view, SITE_ACTIVE);
+    return succeed(&run->named, "is active, and the other site is its standby");
+}
+
+static bool run_switch(struct standby_run *run)
+{
+    struct site *active = &run->other;
+    if (run->named.status.role != SITE_STANDBY)
+        return refuse(&run->named, "is not the standby. Name the cluster that is to take over");
+    if (!open_other(run))
+        return refuse(&run->named, "stays the standby: a switch needs both sites");
+    if (!is_one_pair(run)) return refuse(active, "is not in this pair");
+    if (active->status.role == SITE_YIELDING) return watch_switch(run);
+    if (!may_switch(run)) return false;
+
+    char generation[NUMBER_TEXT_MAX];
+    snprintf(generation, sizeof(generation), "%lld", (long long)active->status.generation);
+    console_print(run->console, CONSOLE_TITLE, ">>> Stopping writes at %s\n",
+                  active->server->address);
+    return site_change(active, "YIELD", active->status.pair, generation, NULL) != SITE_REFUSED &&
+           watch_switch(run);
+}
+
+/* ---- promote and end ---- */
+
+static bool is_other_active(struct site *site)
+{
+    time_ms timeout_ms = site->options.timeout_ms;
+    server_set_timeout(site->server, timeout_ms > 0 ? timeout_ms : PROMOTE_PROBE_MS);
+    struct site_probe probe = site_probe(site->server, peer_of(site), 0);
+    server_set_timeout(site->server, timeout_ms);
+    if (probe.role == SITE_UNKNOWN)
+        console_print(
+            site->console, CONSOLE_WARNING,
+            "[WARNING] The other site's role is unknown (%s). Keep clients away from it.\n",
+            probe.error);
+    return probe.role == SITE_ACTIVE;
+}
+
+static bool run_promote(struct standby_run *run)
+{
+    struct site *site = &run->named;
+    if (site->status.role == SITE_ACTIVE) return succeed(site, "is already active");
+    bool is_standby = site->status.role == SITE_STANDBY, is_forced = run->console->says_yes;
+    struct standby_summary summary = standby_report(run->view, &run->console->result);
+    if (!is_forced && is_standby && summary.has_unknown_age)
+        return refuse(site, "has a shard that never synced. To promote it without that shard's "
+                            "data, add --cluster-yes");
+    if (!is_forced && is_other_active(site))
+        return refuse(site, "still reaches the active cluster. 'standby switch' loses no write; "
+                            "to promote anyway, add --cluster-yes");
+    if (site_change(site, "PROMOTE", NULL) != SITE_CHANGED) return false;
+    site_await_role(site, run->view, SITE_ACTIVE);
+    return succeed(site,
+                   is_standby
+                       ? "is active. Each shard's age above is the span of writes that it may lack"
+                       : "is active");
+}
+
+/* The other site may end by itself at any moment, so its refusal is no failure. */
+static bool end_other(struct standby_run *run)
+{
+    struct site *other = &run->other;
+    other->muted.is_muted = true;
+    other->console = &other->muted;
+    if (!open_other(run)) return false;
+    if (is_one_pair(run) && site_change(other, "END", other->status.pair, NULL) == SITE_CHANGED)
+        return true;
+    return site_poll(other).role == SITE_NONE;
+}
+
+static bool run_end(struct standby_run *run)
+{
+    struct site *site = &run->named;
+    if (site->status.role == SITE_NONE) return succeed(site, "is in no pair");
+    if (site_change(site, "END", site->status.pair, NULL) != SITE_CHANGED) return false;
+    site_await_role(site, run->view, SITE_NONE);
+    console_print(run->console, CONSOLE_TITLE, ">>> Ending the pair at the other site\n");
+    bool has_ended = end_other(run);
+    json_boolean(&run->console->result, "other_ended", has_ended);
+    if (has_ended) return succeed(site, "and the other site are independent, and accept writes");
+    console_print(run->console, CONSOLE_WARNING,
+                  "[WARNING] %s:%u could not be told. It leaves the pair when it next reaches this "
+                  "cluster, or by 'standby end' there.\n",
+                  site->status.host, site->status.port);
+    return succeed(site, "is independent, and accepts writes");
+}
+
+/* ---- the command line ---- */
+
+struct standby_verb {
+    const char *name;
+    bool (*run)(struct standby_run *run);
+    size_t least, most; /* the number of addresses */
+    bool needs_pair;
+    const char *words;
+};
+
+static const struct standby_verb verbs[] = {
+    { "follow", run_follow, 2, 2, false, "standby_host:port active_host:port" },
+    { "status", run_status, 1, 1, true, "host:port" },
+    { "switch", run_switch, 1, 2, true, "standby_host:port [active_host:port]" },
+    { "promote", run_promote, 1, 1, true, "standby_host:port" },
+    { "end", run_end, 1, 2, false, "host:port [other_host:port]" },
+};
+
+static const struct standby_verb *read_words(struct cluster_run *cluster, struct standby_run *run)
+{
+    char **words = cluster->options->words;
+    size_t count = cluster->options->word_count - 1;
+    for (const struct standby_verb *verb = verbs; verb < verbs + COUNT_OF(verbs); verb++)
+        if (strcmp(verb->name, words[0]) == 0 && count >= verb->least && count <= verb->most &&
+            address_read(bytes_text(words[1]), cluster->host, &cluster->port) &&
+            (count == 1 || address_read(bytes_text(words[2]), run->other_host, &run->other_port)))
+            return verb;
+    console_fail(run->console, "[ERR] Invalid arguments for --cluster standby\n");
+    for (size_t i = 0; i < COUNT_OF(verbs); i++)
+        console_error("%-6s eir-cli --cluster standby %s %s\n", i == 0 ? "Usage:" : "",
+                      verbs[i].name, verbs[i].words);
+    return NULL;
+}
+
+int subcommand_standby(struct cluster_run *cluster)
+{
+    struct view *view = &cluster->view;
+    struct standby_run run = { .view = view, .console = view->console };
+    run.named = run.other = (struct site){ .console = view->console, .options = view->options };
+    const struct standby_verb *verb = read_words(cluster, &run);
+    if (verb == NULL) return 1;
+    view->is_urgent = verb->run == run_promote;
+    bool is_good = site_open(&run.named, cluster->host, cluster->port);
+    if (is_good && verb->needs_pair && run.named.status.role == SITE_NONE)
+        is_good = refuse(&run.named, "is in no pair. 'standby follow' makes one");
+    is_good = is_good && view_load(view, cluster->host, cluster->port) && verb->run(&run);
+    console_print_result(view->console, is_good);
+    site_close(&run.named);
+    site_close(&run.other);
+    memory_free(run.asked_password);
+    return is_good ? 0 : 1;
+}

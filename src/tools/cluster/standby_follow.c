@@ -1,0 +1,170 @@
+/* Pairing two clusters. All checks precede the first change, so a refusal changes nothing.
+ *
+ * The active cluster is paired first: that is harmless if the tool dies, and its refusal comes
+ * before the standby's keys are deleted. */
+#include "tools/cluster/standby_follow.h"
+
+#include "base/digest.h"
+#include "base/number.h"
+#include "os/clock.h"
+#include "tools/common/info_reply.h"
+#include <stdio.h>
+
+static struct node_address address_of(const struct site *site)
+{
+    return (struct node_address){ site->server->link.host, site->server->link.port };
+}
+
+static bool refuse(struct console *console, const struct remote_node *server, const char *why)
+{
+    console_print(console, CONSOLE_BAD, "[ERR] %s %s.\n", server->address, why);
+    return false;
+}
+
+static bool roles_fit(const struct site *standby, const struct site *active)
+{
+    struct console *console = standby->console;
+    const struct site_status *ours = &standby->status, *theirs = &active->status;
+    bool is_pair = ours->role != SITE_NONE && strcmp(ours->pair, theirs->pair) == 0;
+    if (ours->role != SITE_NONE && !is_pair)
+        return refuse(console, standby->server,
+                      "is in another pair. Run 'standby end' there first");
+    if (ours->role == SITE_YIELDING || theirs->role == SITE_YIELDING)
+        return refuse(console, active->server, "is in the middle of a switch");
+    if (ours->role == SITE_ACTIVE)
+        return refuse(console, standby->server,
+                      "is the active cluster of this pair. Name the standby first, or swap the "
+                      "roles with 'standby switch'");
+    if (theirs->role == SITE_STANDBY) return refuse(console, active->server, "is a standby itself");
+    if (is_pair || theirs->role == SITE_NONE) return true;
+    /* The same address means that an earlier run was interrupted, or the standby formed anew. */
+    struct node_address address = address_of(standby);
+    if (strcmp(theirs->host, address.host) == 0 && theirs->port == address.port) return true;
+    console_print(console, CONSOLE_BAD,
+                  "[ERR] %s already has a standby, %s:%u. Run 'standby end' first.\n",
+                  active->server->address, theirs->host, theirs->port);
+    return false;
+}
+
+/* Any node of the standby may become a primary or the leader, and will then need the link. */
+static bool links_work(struct view *view, const struct site *standby, const struct site *active)
+{
+    console_print(view->console, CONSOLE_TITLE, ">>> Checking the link in both directions\n");
+    for (size_t i = 0; i < view->count; i++)
+        if (!site_is_reached(active, address_of(active), view->servers[i])) return false;
+    return site_is_reached(standby, address_of(standby), active->server);
+}
+
+static bool is_settled(struct view *view)
+{
+    if (view_reports_any_missed(view, NEEDS_HEARD)) return false;
+    for (size_t i = 0; i < view->count; i++) {
+        struct remote_node *server = view->servers[i];
+        if (server->self.open_count > 0)
+            return refuse(view->console, server, "has an open slot. Run '--cluster fix' first");
+        if (site_status_of(server).role != SITE_NONE)
+            return refuse(view->console, server, "disagrees about the cluster's role. Try again");
+    }
+    return true;
+}
+
+/* Sets `has_data` if the node has keys or functions. Returns false if it does not tell. */
+static bool find_data(struct remote_node *server, bool *has_data)
+{
+    struct resp_value *info = server_ask(server, "INFO", NULL);
+    if (info == NULL) return false;
+    *has_data |= (info->text.size > 0 && strstr(info->text.data, ":keys=") != NULL) ||
+                 info_reply_unsigned(info, "number_of_libraries") > 0;
+    resp_value_destroy(info);
+    return true;
+}
+
+/* Each command has an invalid argument, so it does nothing but reveal a missing permission. */
+static bool may_flush(struct remote_node *server)
+{
+    struct bytes requests[][3] = { { BYTES("FLUSHALL"), BYTES("-"), BYTES("-") },
+                                   { BYTES("FUNCTION"), BYTES("FLUSH"), BYTES("-") } };
+    bool may = true;
+    for (size_t i = 0; may && i < COUNT_OF(requests); i++) {
+        struct resp_value *reply = server_try(server, COUNT_OF(requests[i]), requests[i]);
+        may = reply != NULL && !bytes_starts_with(reply->text, BYTES("NOPERM"));
+        if (reply != NULL && !may) server_print_error(server, reply);
+        resp_value_destroy(reply);
+    }
+    return may;
+}
+
+/* As for a restore, --cluster-flush names the cluster. So swapped arguments delete nothing. */
+static bool may_replace_data(struct view *view)
+{
+    struct remote_node *entry = view->servers[0];
+    struct resp_value *info = server_ask(entry, "CLUSTER", "INFO", NULL);
+    char id[MEMBER_ID_SIZE + 1] = "";
+    bytes_to_text(info_reply_find(info, "eir_cluster_id"), id, sizeof(id));
+    bool serves = info_reply_equals(info, "cluster_state", "ok");
+    resp_value_destroy(info);
+    if (!serves) return refuse(view->console, entry, "is not serving. See '--cluster check'");
+
+    const char *flush = view->options.cluster.flush;
+    if (flush != NULL && strcmp(flush, id) != 0)
+        return refuse(view->console, entry,
+                      "is not the cluster that --cluster-flush names. Name the standby first");
+    bool has_data = false;
+    for (size_t i = 0; i < view->count; i++) {
+        struct remote_node *server = view->servers[i];
+        if (server->self.slots.count == 0) continue;
+        if (!(flush != NULL ? may_flush(server) : find_data(server, &has_data))) return false;
+    }
+    if (has_data)
+        console_print(
+            view->console, CONSOLE_BAD,
+            "[ERR] The cluster of %s has keys or functions. Are the arguments swapped? "
+            "The standby comes first.\nTo delete all data of %s, add --cluster-flush %s\n",
+            entry->address, entry->address, id);
+    return !has_data;
+}
+
+static bool flush_all(struct view *view)
+{
+    if (view->options.cluster.flush == NULL) return true;
+    for (size_t i = 0; i < view->count; i++) {
+        struct remote_node *server = view->servers[i];
+        if (server->self.slots.count == 0) continue;
+        console_print(view->console, CONSOLE_TITLE, ">>> Deleting the keys and functions of %s\n",
+                      server->address);
+        if (!server_command(server, "FLUSHALL", "ASYNC", NULL) ||
+            !server_command(server, "FUNCTION", "FLUSH", NULL))
+            return false;
+    }
+    return true;
+}
+
+static bool pair(struct site *site, const char *id, const char *role, struct node_address other)
+{
+    char port[NUMBER_TEXT_MAX];
+    snprintf(port, sizeof(port), "%u", other.port);
+    return site_change(site, "PAIR", id, role, other.host, port, NULL) == SITE_CHANGED;
+}
+
+bool standby_follow(struct view *view, struct site *standby, struct site *active)
+{
+    bool is_new = standby->status.role == SITE_NONE;
+    if (!roles_fit(standby, active) || !links_work(view, standby, active)) return false;
+    if (is_new && (!is_settled(view) || !may_replace_data(view))) return false;
+
+    char *id = standby->status.pair;
+    if (is_new) {
+        uint64_t random[] = { clock_entropy(), clock_entropy(), clock_entropy() };
+        digest_hex((const uint8_t *)random, SITE_PAIR_SIZE / 2, id);
+    }
+    if (!pair(active, id, "ACTIVE", address_of(standby))) return false;
+    if ((is_new && !flush_all(view)) || !pair(standby, id, "STANDBY", address_of(active)))
+        return refuse(view->console, active->server,
+                      "has recorded its standby. Repeat this command to finish, or run "
+                      "'standby end' there");
+    site_await_role(standby, view, SITE_STANDBY);
+    console_print(view->console, CONSOLE_GOOD,
+                  "[OK] %s follows %s. 'standby status' shows the progress.\n",
+                  standby->server->address, active->server->address);
+    return true;
+}

@@ -1,0 +1,139 @@
+/* Reports the state of a pair from either site. Only a shard's primary knows the state of its link,
+ * so each is asked. The source is INFO, which Valkey and earlier releases answer too. */
+#include "tools/cluster/standby_report.h"
+
+#include "tools/cluster/json.h"
+#include "tools/common/info_reply.h"
+
+static struct resp_value *ask_info(struct remote_node *server)
+{
+    struct bytes argv[] = { BYTES("INFO"), BYTES("replication") };
+    return server_try(server, COUNT_OF(argv), argv);
+}
+
+struct shard_link {
+    const struct member *primary;
+    const char *address;
+    struct bytes state, obstacle;
+    time_ms age_ms; /* negative: unknown */
+    bool is_at_standby;
+};
+
+static void report_shard(struct console *console, const struct shard_link *link, struct json *json)
+{
+    bool is_streaming = bytes_is_word(link->state, "streaming");
+    struct buffer line = { 0 };
+    slot_set_print(&link->primary->slots, &line);
+    buffer_printf(&line, " at %s: %.*s, ", link->address, (int)link->state.size, link->state.data);
+    if (link->age_ms >= 0)
+        buffer_printf(&line, "age %.1f s", (double)link->age_ms / 1000);
+    else
+        buffer_append_text(&line, link->is_at_standby ? "never synced" : "age unknown");
+    if (link->obstacle.size > 0) buffer_append_text(&line, "; ");
+    buffer_append(&line, link->obstacle);
+    console_print(console, is_streaming ? CONSOLE_PLAIN : CONSOLE_WARNING, "%sSlots %.*s\n",
+                  is_streaming ? "" : "[WARNING] ", (int)line.size, line.data);
+    buffer_fini(&line);
+
+    json_open(json, NULL, '{');
+    json_text(json, "primary", link->address);
+    json_slots(json, "slots", &link->primary->slots);
+    json_bytes(json, "state", link->state);
+    if (link->age_ms >= 0)
+        json_integer(json, "age_ms", link->age_ms);
+    else
+        json_null(json, "age_ms");
+    json_bytes(json, "obstacle", link->obstacle);
+    json_close(json, '}');
+}
+
+static void report_absent(struct view *view, struct json *json)
+{
+    for (size_t i = 0; i < view->absent.count; i++) {
+        const struct member *member = &view->absent.items[i];
+        if (member->slots.count == 0) continue;
+        char address[ADDRESS_TEXT_MAX] = "an unknown address";
+        if (member->is_reachable) reach_print_address(&view->route, member, address);
+        struct shard_link link = { member, address, BYTES("unreachable"), .age_ms = -1 };
+        report_shard(view->console, &link, json);
+    }
+}
+
+/* Nodes without slots are asked too, because only the consensus leader has a contact error. */
+static struct standby_summary report_reached(struct view *view, struct json *json,
+                                             struct buffer *contact_error)
+{
+    struct standby_summary summary = { 0 };
+    size_t streaming_slots = 0;
+    for (size_t i = 0; i < view->count; i++) {
+        struct remote_node *server = view->servers[i];
+        struct resp_value *info = ask_info(server);
+        if (contact_error->size == 0)
+            buffer_append(contact_error, info_reply_find(info, "eir_standby_contact_error"));
+        struct shard_link link = {
+            .primary = &server->self,
+            .address = server->address,
+            .state = info_reply_find(info, "eir_standby_state"),
+            .obstacle = info_reply_find(info, "eir_standby_obstacle"),
+            .age_ms = info_reply_integer(info, "eir_standby_age_ms", -1),
+            .is_at_standby = info_reply_equals(info, "eir_standby_role", "standby"),
+        };
+        if (link.state.size == 0) link.state = bytes_text(info == NULL ? "unreachable" : "none");
+        if (server->self.slots.count > 0) {
+            report_shard(view->console, &link, json);
+            if (bytes_is_word(link.state, "streaming")) streaming_slots += server->self.slots.count;
+            summary.has_unknown_age |= info != NULL && link.age_ms < 0;
+            summary.age_ms = MAX(summary.age_ms, link.age_ms);
+        }
+        resp_value_destroy(info);
+    }
+    summary.is_streaming = streaming_slots == SLOT_COUNT;
+    return summary;
+}
+
+struct standby_summary standby_report(struct view *view, struct json *json)
+{
+    struct resp_value *info = ask_info(view->servers[0]);
+    struct bytes role = info_reply_find(info, "eir_standby_role");
+    struct bytes peer = info_reply_find(info, "eir_standby_peer");
+    if (role.size == 0) {
+        resp_value_destroy(info);
+        return (struct standby_summary){ 0 };
+    }
+    console_print(view->console, CONSOLE_PLAIN, "Role: %.*s. The other site is %.*s.\n",
+                  (int)role.size, role.data, (int)peer.size, peer.data);
+    json_open(json, "standby", '{');
+    json_bytes(json, "role", role);
+    json_integer(json, "generation", info_reply_integer(info, "eir_standby_generation", 0));
+    json_bytes(json, "peer", peer);
+    resp_value_destroy(info);
+
+    struct buffer error = { 0 };
+    json_open(json, "shards", '[');
+    struct standby_summary summary = report_reached(view, json, &error);
+    report_absent(view, json);
+    json_close(json, ']');
+    json_bytes(json, "contact_error", buffer_bytes(&error));
+    json_close(json, '}');
+    if (error.size > 0)
+        console_print(view->console, CONSOLE_WARNING,
+                      "[WARNING] No contact with the other site: %.*s\n", (int)error.size,
+                      error.data);
+    buffer_fini(&error);
+    return summary;
+}
+
+bool standby_refuses(struct view *view)
+{
+    struct resp_value *info = ask_info(view->servers[0]);
+    struct bytes role = info_reply_find(info, "eir_standby_role");
+    struct bytes peer = info_reply_find(info, "eir_standby_peer");
+    bool refuses = role.size > 0 && !bytes_is_word(role, "active");
+    if (refuses)
+        console_print(view->console, CONSOLE_BAD,
+                      "[ERR] This cluster's role is %.*s. Run %s at the active cluster, %.*s.\n",
+                      (int)role.size, role.data, view->options.cluster.subcommand, (int)peer.size,
+                      peer.data);
+    resp_value_destroy(info);
+    return refuses;
+}

@@ -1,0 +1,20 @@
+/* A cluster's role in a pair of sites, and the age of the standby's copy of each shard. */
+#ifndef EIR_TOOLS_CLUSTER_STANDBY_REPORT_H
+#define EIR_TOOLS_CLUSTER_STANDBY_REPORT_H
+
+#include "tools/cluster/view.h"
+
+struct standby_summary {
+    bool is_streaming;    /* every slot has an owner that answers and streams */
+    bool has_unknown_age; /* at a standby: a shard that answers has never synced */
+    time_ms age_ms;       /* the highest known age */
+};
+
+/* Prints the role and a line for each shard, and writes the same as the JSON object "standby".
+ * Prints and writes nothing if the cluster is in no pair. */
+struct standby_summary standby_report(struct view *view, struct json *json);
+
+/* For subcommands that need an active cluster: prints an error and returns true at any other. */
+bool standby_refuses(struct view *view);
+
+#endif
