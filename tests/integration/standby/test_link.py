@@ -1,0 +1,82 @@
+"""What the link to a standby cluster carries, and that it never holds the active cluster back."""
+import os
+
+import eirtest
+import one_shard
+import sites
+from eirtest import Client, wait_until
+from sites import counter, status_of
+
+
+class Link(sites.TestCase):
+    def test_standalone_clients_switch_sites_through_primary_port(self):
+        a, b = self.start_sites(*(self.new_site(name, one_shard.Shard(
+            replicas=1, each=lambda _: {"primary_port": eirtest.free_port()})) for name in "ab"))
+
+        def ask(site, *request):
+            with Client(site.link.port) as client:
+                client.call("SELECT", 5)
+                return client.ask(*request)
+        ask(a, "MSET", "one", 1, "two", 2)
+        self.assertIn("has keys", self.standby("follow", a, b, status=1))
+        self.standby("follow", b, a)
+        for value, active, standby in (2, b, a), (3, a, b):
+            self.assertEqual(ask(active, "INCR", "one").code, "READONLY")
+            self.switch_to(active)
+            self.assertEqual(ask(active, "INCR", "one"), value)
+            wait_until(lambda: ask(standby, "MGET", "one", "two") == [b"%d" % value, b"2"])
+        self.wait_equal(a, b)
+        self.standby("end", b)
+        self.assertEqual(ask(b, "INCR", "one"), 4)
+
+    def test_wait_and_shutdown_ignore_the_standby(self):
+        # A shutdown that waited for the standby would outlast the test.
+        a, b = self.start_pair(shutdown_timeout=3600)
+        with a.nodes[0].client() as client:
+            client.call("SET", "key", 1)
+            self.wait_equal(a, b)
+            self.assertEqual(client.call("WAIT", 1, 200), 0)
+            self.assertEqual(client.info("replication")["connected_slaves"], "0")
+            a.link.is_stalled = True
+            client.call("SET", "key", 2)
+        self.assertEqual(a.nodes[0].stop(), 0)
+
+    def test_a_recorded_loss_leaves_a_file_at_the_standby(self):
+        a, b = self.start_sites(self.new_site("a", shards=3), self.new_site("b", shards=3))
+        self.standby("follow", b, a)
+        key, victim = eirtest.key_in_slot(0), a.primary_of(0)
+        victim.call("SET", key, "lost")
+        self.wait_equal(a, b)
+        self.wait_streaming(b)
+        victim.kill()
+        victim.start()
+        wait_until(lambda: victim.call("SET", key, "new"))
+        self.wait_equal(a, b)
+        self.assertEqual(self.saved_values(b, key), [b"lost"])
+
+    def test_a_slow_first_sync_outlasts_the_output_limit_of_replicas(self):
+        limit = 1 << 20
+        a, b = self.start_two(client_output_buffer_limit=("replica", limit, 0, 0),
+                              repl_backlog_size=limit // 4)
+        a.link.delay, a.link.rate = 0.025, 8_000_000
+        with a.nodes[0].client() as client:
+            client.pipeline([("SET", number, os.urandom(10_000)) for number in range(2400)])
+            self.standby("follow", b, a)
+            wait_until(lambda: counter(a.nodes[0], "sync_full"))
+            # The writes take a fifth of what the link carries, however busy the machine is.
+            written = 0
+
+            def write_until_synced():
+                nonlocal written
+                while written < a.link.carried / 5:
+                    client.call("SET", written // 10_000, os.urandom(10_000))
+                    written += 10_000
+                return status_of(b.nodes[0])["state"] == "streaming"
+            wait_until(write_until_synced)
+        self.assertGreater(written, 4 * limit)
+        self.wait_equal(a, b)
+        self.assertEqual(counter(a.nodes[0], "sync_full"), 1)
+
+
+if __name__ == "__main__":
+    eirtest.main()

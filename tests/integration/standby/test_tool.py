@@ -1,0 +1,203 @@
+"""eir-cli --cluster standby: what each verb refuses, and how other subcommands treat a standby."""
+import json
+import os
+import re
+
+import cluster_cli
+import eirtest
+import sites
+from eirtest import wait_until
+from sites import roles_of, status_of
+
+LIBRARY = "#!lua name=one\nredis.register_function('one', function() return 1 end)"
+
+
+class Case(sites.TestCase):
+    def refused(self, reason, *words):
+        """Expects a refusal that changes no role, address or key, and returns its text."""
+        def state():
+            return [(node.call("DEBUG", "DIGEST"), node.call("FUNCTION", "LIST"),
+                     *map(status_of(node).get, ("role", "pair", "generation", "port")))
+                    for node in self._servers if node.is_running()]
+        before = state()
+        text = self.standby(*words, status=1)
+        self.assertRegex(text, reason)
+        self.assertEqual(state(), before)
+        return text
+
+
+class Follow(Case):
+    def test_wrong_arguments_show_the_usage(self):
+        address = "127.0.0.1:%d" % eirtest.free_port()
+        for words in ([], ["status"], ["folow", address], ["follow", address],
+                      ["promote", address, address], ["end", "7000"]):
+            self.refused("Usage: eir-cli --cluster standby", *words)
+
+    def test_wrong_addresses_and_a_third_cluster_are_refused(self):
+        a, b, c = self.start_sites(*map(self.new_site, "abc"))
+        self.refused("Could not connect", "follow", b, "127.0.0.1:%d" % eirtest.free_port())
+        self.refused("cannot link", "follow", b, b)
+        # The tool finds one cluster at this address, and the standby finds the other.
+        both = self.new_link([a.nodes[0].port, c.nodes[0].port])
+        self.refused("a third cluster", "follow", b, both.address)
+        for verb in "status", "switch", "promote":
+            self.refused("is in no pair", verb, b)
+
+        self.standby("follow", b, a)
+        self.refused("Name the standby first", "follow", a, b)
+        self.refused("already has a standby", "follow", c, a)
+        self.refused("is a standby itself", "follow", c, b)
+        self.refused("is in another pair", "follow", b, c)
+        self.refused("is not the standby", "switch", a)
+        self.refused("is not in this pair", "switch", b, c)
+        self.assertIn("not configured as a cluster node",
+                      self.standby("follow", c, self.start_server().address, status=1))
+
+    def test_both_directions_need_their_login(self):
+        a, b = self.start_two(standby_user="link", standby_auth="right")
+        nodes = a.nodes[0].require("admin-a"), b.nodes[0].require("admin-b")
+        for node in nodes:
+            node.call("ACL", "SETUSER", "link", "on", ">right", "+ping", "+replconf", "+psync")
+        nodes[0].call("SET", "key", "secret")
+        self.tool_options = ("-a", "admin-b")
+        self.refused("--cluster-from-pass", "follow", b, a)
+        self.tool_options += ("--cluster-from-pass", "admin-a")
+        for node, other in zip(nodes, (b, a)):
+            node.call("CONFIG", "SET", "standby-auth", "wrong")
+            self.refused("cannot link to " + other.link.address, "follow", b, a)
+            node.call("CONFIG", "SET", "standby-auth", "right")
+
+        # A pair that is made without the tool's checks gets no key either.
+        nodes[1].call("CONFIG", "SET", "standby-user", "", "standby-auth", "")
+        for node, role, other in zip(nodes, ("ACTIVE", "STANDBY"), (b, a)):
+            node.call("CLUSTER", "STANDBY", "PAIR", "1" * 40, role, "127.0.0.1", other.link.port)
+        wait_until(lambda: re.search("login|NOAUTH", self.report(b)["standby"]["contact_error"]))
+        self.assertEqual((nodes[1].call("DBSIZE"), sites.counter(nodes[0], "sync_full")), (0, 0))
+        self.refused("never synced.*--cluster-yes", "promote", b)
+        self.refused("not streaming", "switch", b)
+
+        nodes[1].call("CONFIG", "SET", "standby-user", "link", "standby-auth", "right")
+        self.wait_equal(a, b)
+        nodes[0].call("CONFIG", "SET", "standby-auth", "wrong")
+        self.refused("cannot link to " + b.link.address, "switch", b)
+
+    def test_data_are_deleted_only_in_the_cluster_that_is_named(self):
+        a, b = self.start_two(shards=2, cluster_databases=2)
+        a.primary_of(0).call("SET", eirtest.key_in_slot(0), "kept")
+        first, last = b.primary_of(0), b.primary_of(16383)
+        first.call("CLUSTER", "SETSLOT", 0, "MIGRATING", last.id)
+        self.refused("open slot", "follow", b, a)
+        first.call("CLUSTER", "SETSLOT", 0, "STABLE")
+        last.call("FUNCTION", "LOAD", LIBRARY)
+        self.refused("has keys or functions", "follow", b, a)
+        last.call("FUNCTION", "FLUSH")
+        with last.client() as client:
+            client.call("SELECT", 1)
+            client.call("SET", eirtest.key_in_slot(16383), "old")
+        flush = self.refused("has keys or functions", "follow", b, a).split()[-2:]
+        self.refused("not the cluster that --cluster-flush names", "follow", a, b, *flush)
+        last.call("ACL", "SETUSER", "default", "-flushall")
+        self.refused("NOPERM", "follow", b, a, *flush)
+        last.call("ACL", "SETUSER", "default", "+flushall")
+
+        self.assertIn("Deleting", self.standby("follow", b, a, *flush))
+        self.wait_equal(a, b)
+        self.assertNotIn("Deleting", self.standby("follow", b, a, *flush))
+        self.assertEqual(first.call("GET", eirtest.key_in_slot(0)), b"kept")
+        self.assertEqual(sites.saved_files(b), [])
+
+    def test_repeating_it_finishes_the_pair_and_changes_addresses(self):
+        a, b = self.start_two()
+        a.nodes[0].call("CLUSTER", "STANDBY", "PAIR", "1" * 40, "ACTIVE", "127.0.0.1", b.link.port)
+        self.standby("follow", b, a)
+        self.wait_streaming(b)
+        for site in a, b:
+            site.link.is_stalled = True
+            site.link = self.new_link(site.link.targets)
+        self.standby("follow", b, a)
+        a.nodes[0].call("SET", "key", "value")
+        self.wait_equal(a, b)
+        self.switch_to(b)
+        self.wait_streaming(a)
+        self.assertEqual(sites.counter(a.nodes[0], "sync_full"), 1)
+
+
+class Pair(Case):
+    def test_other_subcommands_report_a_standby_or_name_the_active_cluster(self):
+        a, b = self.start_pair(replicas=1, cluster_sync_copies=2)
+        self.wait_streaming(a)
+        b.wait_ok()
+        secret = status_of(b.nodes[0])["pair"]
+        for site, role in (a, "active"), (b, "standby"):
+            text = cluster_cli.eir("check", site.link.address)
+            self.assertRegex(text, r"Role: %s.*\nSlots \[0-16383\] at \S+ streaming, age" % role)
+            done = cluster_cli.run(eirtest.eir_cli(), "check", site.link.address, "--json")
+            self.assertEqual(json.loads(done.out)["standby"]["role"], role)
+            self.assertNotIn(secret, text + done.out + cluster_cli.eir("events", site.link.address))
+        for verb in "info", "recover", "fix":
+            cluster_cli.eir(verb, b.link.address)
+        backup = self.folder + "/backup"
+        cluster_cli.eir("backup", b.link.address + "," + a.link.address, backup)
+        for verb, *words in (["backup", backup + "2"], ["restore", backup], ["reshard"],
+                             ["rebalance"], ["import", "--cluster-from", a.link.address]):
+            self.assertIn("Run %s at the active cluster, %s" % (verb, a.link.address),
+                          cluster_cli.eir(verb, b.link.address, *words, status=1))
+        self.assertIn("standby", cluster_cli.eir("scale", b.link.address, 2, "--cluster-timeout",
+                                                 2000, status=1))
+
+    def test_promote_needs_consent_only_while_the_active_cluster_answers(self):
+        a, b = self.start_sites(self.new_site("a"), self.new_site("b", replicas=2))
+        self.standby("follow", b, a)
+        self.wait_streaming(b)
+        self.refused("still reaches the active cluster", "promote", b, "-t", 30)
+        a.link.is_stalled = True
+        primary = b.primary_of(0)
+        wait_until(lambda: int(status_of(primary)["age_ms"]) > 2000)
+        self.refused("cannot take over yet", "switch", b, a.nodes[0].address)
+        b.replicas_of(primary)[0].kill()
+        self.assertRegex(self.standby("promote", b), r"(?s)age \d.*role is unknown.* is active")
+        wait_until(lambda: primary.call("SET", "key", "value"))
+        self.assertIn("already active", self.standby("promote", b))
+        a.link.is_stalled = False
+        self.wait_equal(b, a)
+        self.wait_streaming(a)
+        self.standby("promote", a, "--cluster-yes")
+        wait_until(lambda: roles_of(b) == {"standby"})
+
+    def test_end_frees_both_sites_even_if_the_tool_reaches_only_one(self):
+        a, b = self.start_pair()
+        self.assertEqual(json.loads(self.standby("end", a, "--json")),
+                         {"ok": True, "other_ended": True})
+        self.assertEqual(roles_of(a) | roles_of(b), {"none"})
+        self.standby("end", a)
+        self.standby("follow", b, a)
+        a.nodes[0].call("SET", "key", 1)
+        self.wait_equal(a, b)
+        self.assertIn("could not be told",
+                      self.standby("end", b, "127.0.0.1:%d" % eirtest.free_port()))
+        self.assertEqual(b.nodes[0].call("INCR", "key"), 2)
+        wait_until(lambda: roles_of(a) == {"none"})
+
+    @eirtest.long
+    def test_a_switch_tells_of_lost_contact_and_of_its_cancellation(self):
+        a, b = self.start_pair()
+        direct = b.nodes[0].address, a.nodes[0].address
+        a.link.is_stalled = True
+        self.assertIn("neither site accepts writes",
+                      self.standby("switch", *direct, "--cluster-timeout", 300, status=1))
+        self.assertEqual((roles_of(a), roles_of(b)), ({"yielding"}, {"standby"}))
+        a.link.is_stalled = False
+        wait_until(lambda: roles_of(a) == {"standby"})
+
+        # This write needs 20 s on the link, so the yield behind it does not arrive in time.
+        self.wait_streaming(a)
+        b.link.rate = 100_000
+        b.nodes[0].call("SET", "key", os.urandom(2_000_000))
+        self.assertIn("was cancelled", self.standby("switch", *reversed(direct), status=1))
+        self.assertEqual(b.nodes[0].call("SET", "other", "value"), "OK")
+        b.link.rate = float("inf")
+        self.wait_equal(b, a)
+
+
+if __name__ == "__main__":
+    eirtest.main()
