@@ -13,6 +13,7 @@
     checker   finds anomalies in a history; pure
     linearizability  the same for the operations of synchronous clients on one key
     report    prints the result
+    standby   a run with two sites, which has its own faults and checks
     beside/   the comparison with Valkey
 """
 import os
