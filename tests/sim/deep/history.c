@@ -17,6 +17,7 @@
 #include "scans.h"
 #include "sharing.h"
 #include "sync_client.h"
+#include "standby.h"
 #include "trace.h"
 #include "way_in.h"
 #include <stdio.h>
@@ -327,6 +328,10 @@ static size_t take_script(const struct history_plan *plan, struct deep_options *
 
 void history_run(const struct history_plan *plan, struct history_result *result)
 {
+    if (plan->has_standby) {
+        standby_history_run(plan, result);
+        return;
+    }
     if (plan->moves_in || plan->is_from_redis) {
         (plan->moves_in ? way_in_run : from_redis_run)(plan, result);
         return;

@@ -39,6 +39,10 @@ struct history_plan {
     /* If set, the run simulates a migration from Redis (from_redis.c), and ignores all other fields
      * of this struct except `seed` and the trace setting. */
     bool is_from_redis;
+    /* The run has an active cluster and its standby (standby.c). Of the other fields, only the
+     * seed, the trace, `cluster_plant` and `story` apply. */
+    bool has_standby;
+    const char *story; /* the names of its episodes, with commas; NULL: the seed draws them */
     bool shares;
     bool snapshot_iterators_miss;
     bool keeps_id;

@@ -152,6 +152,7 @@ struct deep {
     void (*edit_bytes)(unsigned from, unsigned to, struct buffer *bytes);
     uint8_t cut[DEEP_NODES_MAX][DEEP_NODES_MAX]; /* enum deep_cut */
     time_ms lag_ms; /* between nodes, beyond the usual: up to so much */
+    struct sites *sites; /* borrowed; NULL unless the world has two sites (sites.h) */
     uint64_t digest;
     char violation[512];
     struct buffer answer;

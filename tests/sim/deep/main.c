@@ -5,6 +5,7 @@
 
 #include "hooks/marks.h"
 #include "os/clock.h"
+#include "standby.h"
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -36,6 +37,8 @@ static const char usage[] =
     "  --restore         backups are restored during the faults, in place of the clients\n"
     "  --way-in          a standalone server's data move into one shard, with faults of its own\n"
     "  --from-redis      a replica of Redis takes over, with faults of its own\n"
+    "  --standby         an active cluster and its standby, with faults of their own\n"
+    "  --story NAME,...  with --standby: these episodes of standby.c, without further faults\n"
     "  --standalone      one shard in consensus mode, with cluster-client-mode standalone\n"
     "  --pinned          half of the keys are in pinned databases\n"
     "  --proxy           in consensus mode, with clients of proxy-port; --pinned unless --sync\n"
@@ -91,6 +94,15 @@ static const struct plant {
     { "keeps-cache", NULL, "stale cache", .proxy_plant = PROXY_PLANT_KEEPS_CACHE },
     { "invalidates-early", NULL, "stale cache", .proxy_plant = PROXY_PLANT_INVALIDATES_EARLY },
     { "keeps-subscribers", NULL, "silent gap", .proxy_plant = PROXY_PLANT_KEEPS_SUBSCRIBERS },
+    { "yield-times-out", NULL, "two writers", .cluster_plant = PLANT_YIELD_TIMES_OUT },
+    { "yield-ignores-replicas", NULL, "write lost", .cluster_plant = PLANT_YIELD_IGNORES_REPLICAS },
+    { "standby-ignores-slots", NULL, "no past state",
+      .cluster_plant = PLANT_STANDBY_IGNORES_SLOTS },
+    { "standby-ignores-losses", NULL, "not in a file",
+      .cluster_plant = PLANT_STANDBY_IGNORES_LOSSES },
+    { "standby-counts", NULL, "standby counts", .cluster_plant = PLANT_STANDBY_COUNTS },
+    { "foreign-epoch", NULL, "no catch-up", .cluster_plant = PLANT_FOREIGN_EPOCH },
+    { "minimum-stays", NULL, "no failover", .cluster_plant = PLANT_MINIMUM_STAYS },
 };
 
 struct run {
@@ -191,6 +203,11 @@ static bool parse_valued(struct run *run, const char *name, const char *value)
     if (strcmp(name, "--script") == 0) {
         run->plan.script = script_find(value);
         return run->plan.script != NULL;
+    }
+    if (strcmp(name, "--story") == 0) {
+        snprintf(run->selection, sizeof(run->selection), " %s %s", name, value);
+        run->plan.story = value;
+        return standby_story_is_valid(value);
     }
     if (strcmp(name, "--reach") == 0) {
         run->mark = value;
@@ -311,6 +328,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.moves_in = true;
         else if (strcmp(words[i], "--from-redis") == 0)
             run->plan.is_from_redis = true;
+        else if (strcmp(words[i], "--standby") == 0)
+            run->plan.has_standby = true;
         else if (strcmp(words[i], "--standalone") == 0)
             run->plan.hides_cluster = true;
         else if (strcmp(words[i], "--pinned") == 0)
@@ -328,6 +347,7 @@ static bool parse(int count, char **words, struct run *run)
         else
             return false;
     }
+    if (run->plan.story != NULL && !run->plan.has_standby) return false;
     return run->plan.script != NULL ? settle_script(run) : settle_plan(run);
 }
 
@@ -376,6 +396,8 @@ static void print_current(const struct run *run)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --restore");
     if (run->plan.moves_in)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --way-in");
+    if (run->plan.has_standby)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --standby");
     if (run->plan.is_from_redis)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --from-redis");
     if (run->plan.mode != HISTORY_ANY_MODE)

@@ -4,8 +4,8 @@ deep_program = executable('deep', sim_outage,
     'faults.c', 'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'ledger.c',
     'linear.c', 'listeners.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
     'outages.c', 'proxy_client.c', 'reshape.c', 'restarts.c', 'restoring.c', 'runs.c', 'scans.c',
-    'scripts.c', 'sharing.c', 'situations.c', 'storm.c', 'sync_client.c', 'syncs.c', 'trace.c',
-    'trap.c', 'way_in.c', 'wire.c', 'world.c'),
+    'scripts.c', 'sharing.c', 'sites.c', 'sites_data.c', 'situations.c', 'standby.c', 'storm.c',
+    'sync_client.c', 'syncs.c', 'trace.c', 'trap.c', 'way_in.c', 'wire.c', 'world.c'),
   include_directories: [src_inc, tests_inc], c_args: test_c_args, link_args: test_link_args,
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
     admin_dep, os_dep, test_lib_dep, base_dep])
@@ -36,6 +36,7 @@ deep_runs = {
   'shared settings': ['--shared', '--histories', '9'],
   'the way in': ['--way-in', '--histories', '20'],
   'from Redis': ['--from-redis', '--histories', '40'],
+  'a standby cluster': ['--standby', '--histories', '4'],
   'standalone client mode': ['--standalone', '--backup', '--histories', '12'],
   'pinned databases': ['--pinned', '--backup', '--histories', '12'],
   'pinned databases while the shape changes': ['--pinned', '--shape', '--histories', '4'],
@@ -160,6 +161,19 @@ foreach name, arguments : deep_runs
     test('deep ' + name + ', short', deep_program, args: arguments + ['--histories', '2'],
       timeout: 600, suite: ['sim', 'short'])
   endif
+endforeach
+# The plants of a standby cluster, each with a story that finds it at once.
+foreach plant, story : {
+    'yield-times-out': 'switch-unheard',
+    'yield-ignores-replicas': 'switch-unreplicated',
+    'standby-ignores-slots': 'move',
+    'standby-ignores-losses': 'active-loss',
+    'standby-counts': 'standby-ahead',
+    'foreign-epoch': 'link,standby-failover',
+    'minimum-stays': 'move,active-loss,standby-failover',
+  }
+  test('deep finds ' + plant, deep_program, timeout: 600, suite: ['sim', 'plants'],
+    args: ['--standby', '--story', story, '--plant', plant, '--histories', '10'])
 endforeach
 
 hooks_env = process_env

@@ -15,6 +15,7 @@
 #include "node/proxy/internal.h"
 #include "runs.h"
 #include "sharing.h"
+#include "sites.h"
 #include "situations.h"
 #include "trace.h"
 #include <stdio.h>
@@ -219,6 +220,7 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     copies_observe(deep, shell->number);
     commits_observe(deep, shell->number);
     situations_observe(deep, shell->number);
+    if (deep->sites != NULL) sites_observe(deep->sites, shell->number);
     for (size_t i = 0; i < shell->effects.count; i++)
         perform(deep, shell, &shell->effects.items[i]);
     if (count > 0 && inputs[0].type == NODE_CONNECTED)

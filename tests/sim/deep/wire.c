@@ -8,11 +8,13 @@
 #include "client.h"
 #include "look.h"
 #include "listeners.h"
+#include "sites.h"
 #include "sync_client.h"
 #include <stdio.h>
 #include <string.h>
 
 #define CONNECT_TIMEOUT_MS 2000
+#define PACKET_SIZE        150 /* less than some transactions */
 
 static time_ms draw_delay(struct deep *deep)
 {
@@ -84,6 +86,13 @@ bool wire_is_cut(const struct deep *deep, const struct wire *wire, int to_side)
            deep->cut[wire->ends[0].who][wire->ends[1].who] & CUT_DIALS;
 }
 
+static bool joins_sites(const struct deep *deep, const struct wire *wire)
+{
+    return deep->sites != NULL && end_is_node(&wire->ends[0]) && end_is_node(&wire->ends[1]) &&
+           sites_which(deep->sites, wire->ends[0].who) !=
+               sites_which(deep->sites, wire->ends[1].who);
+}
+
 /* An end hears of something: its event, never before what is already on its way there. */
 static struct deep_event *schedule_at_end(struct deep *deep, struct wire *wire, int side,
                                           enum deep_event_type type)
@@ -95,6 +104,7 @@ static struct deep_event *schedule_at_end(struct deep *deep, struct wire *wire, 
         time_ms lag_ms = prng_between(&deep->prng, 0, deep->lag_ms);
         at_ms = MAX(at_ms, deep->now_ms + lag_ms);
     }
+    if (joins_sites(deep, wire)) at_ms = MAX(at_ms, deep->now_ms + deep->sites->latency_ms);
     end->last_ms = at_ms;
     struct deep_event *event = deep_schedule(deep, at_ms - deep->now_ms, type);
     event->wire = wire->number;
@@ -124,7 +134,7 @@ struct wire *wire_open(struct deep *deep, unsigned who, connection_number connec
     wire->ends[0] = (struct wire_end){
         .who = who, .incarnation = incarnation, .connection = connection, .is_open = true
     };
-    unsigned target = node_by_ip(deep, ip);
+    unsigned target = deep->sites != NULL ? sites_route(deep->sites, ip) : node_by_ip(deep, ip);
     wire->ends[1].who = target;
     if (target == UINT32_MAX) {
         wire_fail(deep, wire, CLOSE_UNREACHABLE, CONNECT_TIMEOUT_MS);
@@ -143,6 +153,18 @@ struct wire *wire_open(struct deep *deep, unsigned who, connection_number connec
     return wire;
 }
 
+/* The link between two sites delivers packet by packet, so it can break within a record. */
+static void send_slowly(struct deep *deep, struct wire *wire, int to, struct bytes bytes)
+{
+    struct wire_end *end = &wire->ends[to];
+    for (size_t at = 0; at < bytes.size; at += PACKET_SIZE) {
+        size_t size = MIN(bytes.size - at, PACKET_SIZE);
+        end->last_ms = MAX(end->last_ms, deep->now_ms) + (time_ms)(size / deep->sites->bytes_per_ms);
+        struct deep_event *event = schedule_at_end(deep, wire, to, DEEP_BYTES);
+        buffer_append(&event->bytes, bytes_of(bytes.data + at, size));
+    }
+}
+
 void wire_send(struct deep *deep, struct wire *wire, int from_side, struct bytes bytes)
 {
     int to = 1 - from_side;
@@ -152,6 +174,10 @@ void wire_send(struct deep *deep, struct wire *wire, int from_side, struct bytes
         bool is_silent = who < DEEP_NODES_MAX && deep->nodes[who].has_no_power;
         if (is_silent || wire->ends[from_side].has_ended) return;
         schedule_at_end(deep, wire, from_side, DEEP_CLOSED)->cause = CLOSE_RESET;
+        return;
+    }
+    if (joins_sites(deep, wire)) {
+        send_slowly(deep, wire, to, bytes);
         return;
     }
     struct deep_event *event = schedule_at_end(deep, wire, to, DEEP_BYTES);
@@ -256,7 +282,8 @@ static void hear_end(struct deep *deep, struct wire *wire, int side, enum close_
     end->has_ended = true;
     bool was_seated = end->grant != NULL;
     /* Other clients learn of a close when they send, or give up. These must be told. */
-    if (deep->options.has_proxy && cause == CLOSE_LOCAL && wire->ends[1 - side].is_open)
+    bool tells = deep->options.has_proxy || deep->sites != NULL;
+    if (tells && cause == CLOSE_LOCAL && wire->ends[1 - side].is_open)
         schedule_at_end(deep, wire, 1 - side, DEEP_CLOSED)->cause = CLOSE_BY_PEER;
     if (!wire->ends[1 - side].is_open) wire_destroy(deep, wire);
     if (was_seated) return;
@@ -362,6 +389,9 @@ void wire_event(struct deep *deep, struct deep_event *event)
         return;
     } else if (end->who >= DEEP_CLIENT(FIRST_SYNC_CLIENT)) {
         sync_client_received(deep, end->who - DEEP_NODES_MAX, event);
+        return;
+    } else if (!end_is_node(end) && deep->sites != NULL) {
+        sites_client_received(deep->sites, end->who - DEEP_NODES_MAX, buffer_bytes(&event->bytes));
         return;
     } else if (!end_is_node(end)) {
         client_received(deep, end->who - DEEP_NODES_MAX, event);

@@ -12,6 +12,7 @@
 #include "listeners.h"
 #include "restoring.h"
 #include "sharing.h"
+#include "sites.h"
 #include "sync_client.h"
 #include "trace.h"
 #include <stdarg.h>
@@ -119,7 +120,9 @@ static void do_event(struct deep *deep, struct deep_event *event)
     case DEEP_ENDED:
     case DEEP_CLOSED: wire_event(deep, event); break;
     case DEEP_CLIENT_TURN:
-        if (event->who >= FIRST_LISTENER)
+        if (deep->sites != NULL)
+            sites_client_turn(deep->sites, event->who);
+        else if (event->who >= FIRST_LISTENER)
             listener_turn(deep, event->who);
         else if (event->who >= FIRST_PROXY_CLIENT)
             proxy_client_turn(deep, event->who);
