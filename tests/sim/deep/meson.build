@@ -8,7 +8,7 @@ deep_program = executable('deep', sim_outage,
     'sync_client.c', 'syncs.c', 'trace.c', 'trap.c', 'way_in.c', 'wire.c', 'world.c'),
   include_directories: [src_inc, tests_inc], c_args: test_c_args, link_args: test_link_args,
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
-    admin_dep, os_dep, test_lib_dep, base_dep])
+    hooks_deps['repl'], admin_dep, os_dep, test_lib_dep, base_dep])
 
 classic = ['--mode', 'classic']
 consensus = ['--mode', 'consensus']
@@ -169,7 +169,7 @@ foreach plant, story : {
     'standby-ignores-slots': 'move',
     'standby-ignores-losses': 'active-loss',
     'standby-counts': 'standby-ahead',
-    'foreign-epoch': 'link,standby-failover',
+    'foreign-epoch': 'standby-failover,standby-failover,move,standby-ahead,standby-failover',
     'minimum-stays': 'move,active-loss,standby-failover',
   }
   test('deep finds ' + plant, deep_program, timeout: 600, suite: ['sim', 'plants'],
