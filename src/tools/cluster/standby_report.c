@@ -1,13 +1,14 @@
 /* Reports the state of a pair from either site. Only a shard's primary knows the state of its link,
- * so each is asked. The source is INFO, which Valkey and earlier releases answer too. */
+ * so each is asked. */
 #include "tools/cluster/standby_report.h"
 
 #include "tools/cluster/json.h"
 #include "tools/common/info_reply.h"
+#include <stdio.h>
 
-static struct resp_value *ask_info(struct remote_node *server)
+static struct resp_value *ask_status(struct remote_node *server)
 {
-    struct bytes argv[] = { BYTES("INFO"), BYTES("replication") };
+    struct bytes argv[] = { BYTES("CLUSTER"), BYTES("STANDBY"), BYTES("STATUS") };
     return server_try(server, COUNT_OF(argv), argv);
 }
 
@@ -67,25 +68,26 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
     size_t streaming_slots = 0;
     for (size_t i = 0; i < view->count; i++) {
         struct remote_node *server = view->servers[i];
-        struct resp_value *info = ask_info(server);
+        struct resp_value *status = ask_status(server);
         if (contact_error->size == 0)
-            buffer_append(contact_error, info_reply_find(info, "eir_standby_contact_error"));
+            buffer_append(contact_error, info_reply_find(status, "contact_error"));
         struct shard_link link = {
             .primary = &server->self,
             .address = server->address,
-            .state = info_reply_find(info, "eir_standby_state"),
-            .obstacle = info_reply_find(info, "eir_standby_obstacle"),
-            .age_ms = info_reply_integer(info, "eir_standby_age_ms", -1),
-            .is_at_standby = info_reply_equals(info, "eir_standby_role", "standby"),
+            .state = info_reply_find(status, "state"),
+            .obstacle = info_reply_find(status, "obstacle"),
+            .age_ms = info_reply_integer(status, "age_ms", -1),
+            .is_at_standby = info_reply_equals(status, "role", "standby"),
         };
-        if (link.state.size == 0) link.state = bytes_text(info == NULL ? "unreachable" : "none");
+        if (link.state.size == 0)
+            link.state = bytes_text(status == NULL ? "unreachable" : "unknown");
         if (server->self.slots.count > 0) {
             report_shard(view->console, &link, json);
             if (bytes_is_word(link.state, "streaming")) streaming_slots += server->self.slots.count;
-            summary.has_unknown_age |= info != NULL && link.age_ms < 0;
+            summary.has_unknown_age |= status != NULL && link.age_ms < 0;
             summary.age_ms = MAX(summary.age_ms, link.age_ms);
         }
-        resp_value_destroy(info);
+        resp_value_destroy(status);
     }
     summary.is_streaming = streaming_slots == SLOT_COUNT;
     return summary;
@@ -93,20 +95,23 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
 
 struct standby_summary standby_report(struct view *view, struct json *json)
 {
-    struct resp_value *info = ask_info(view->servers[0]);
-    struct bytes role = info_reply_find(info, "eir_standby_role");
-    struct bytes peer = info_reply_find(info, "eir_standby_peer");
-    if (role.size == 0) {
-        resp_value_destroy(info);
+    struct resp_value *status = ask_status(view->servers[0]);
+    struct bytes role = info_reply_find(status, "role");
+    if (role.size == 0 || bytes_is_word(role, "none")) {
+        resp_value_destroy(status);
         return (struct standby_summary){ 0 };
     }
-    console_print(view->console, CONSOLE_PLAIN, "Role: %.*s. The other site is %.*s.\n",
-                  (int)role.size, role.data, (int)peer.size, peer.data);
+    struct bytes host = info_reply_find(status, "host");
+    char peer[ADDRESS_TEXT_MAX];
+    snprintf(peer, sizeof(peer), "%.*s:%u", (int)host.size, host.data,
+             (uint16_t)info_reply_unsigned(status, "port"));
+    console_print(view->console, CONSOLE_PLAIN, "Role: %.*s. The other site is %s.\n",
+                  (int)role.size, role.data, peer);
     json_open(json, "standby", '{');
     json_bytes(json, "role", role);
-    json_integer(json, "generation", info_reply_integer(info, "eir_standby_generation", 0));
-    json_bytes(json, "peer", peer);
-    resp_value_destroy(info);
+    json_integer(json, "generation", info_reply_integer(status, "generation", 0));
+    json_text(json, "peer", peer);
+    resp_value_destroy(status);
 
     struct buffer error = { 0 };
     json_open(json, "shards", '[');
@@ -123,9 +128,11 @@ struct standby_summary standby_report(struct view *view, struct json *json)
     return summary;
 }
 
+/* INFO is asked, because the ACL users for backups and restores may not run CLUSTER STANDBY. */
 bool standby_refuses(struct view *view)
 {
-    struct resp_value *info = ask_info(view->servers[0]);
+    struct bytes argv[] = { BYTES("INFO"), BYTES("replication") };
+    struct resp_value *info = server_try(view->servers[0], COUNT_OF(argv), argv);
     struct bytes role = info_reply_find(info, "eir_standby_role");
     struct bytes peer = info_reply_find(info, "eir_standby_peer");
     bool refuses = role.size > 0 && !bytes_is_word(role, "active");
