@@ -71,7 +71,7 @@ class Pair:
             raise Violation("%s: %s" % (" ".join(words), done.stdout))
 
     def eventually(self, check: Callable[[], None]) -> None:
-        deadline = time.monotonic() + self.setup.timeout
+        deadline = time.monotonic() + self.setup.form_seconds
         while True:
             for node in self.nodes:
                 if node.has_crashed() or node.crashes:
@@ -80,7 +80,7 @@ class Pair:
                 return check()
             except (Violation, OSError, ReplyError) as error:
                 if time.monotonic() > deadline:
-                    raise Violation("after %d s: %s" % (self.setup.timeout, error)) from error
+                    raise Violation("no recovery in time: %s" % error) from error
             time.sleep(0.2)
 
     def check_settled(self) -> None:

@@ -81,6 +81,13 @@ class Chaos(unittest.TestCase):
             self.assertGreater(result["operations"]["reads"], 0)
         self.assertEqual(os.listdir(self.directory), [])
 
+    @eirtest.soak
+    def test_a_pair_of_sites_survives_a_round_of_faults(self):
+        status, output, errors = self.finish(self.start(
+            "--standby", "--shards", "2", "--seed", "1", "--rounds", "1", "--json"))
+        self.assertEqual(status, 0, errors + output)
+        self.assertGreater(json.loads(output)["keys"], 0)
+
     @eirtest.long
     def test_scaling_and_draining_with_faults_end_in_the_shape(self):
         status, output, errors = self.finish(self.start(
