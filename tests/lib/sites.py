@@ -45,7 +45,7 @@ class TestCase(EncryptedCase):
     tool_options = ()
 
     def new_site(self, name, cluster=None, **options):
-        site = cluster or eirtest.Cluster(**{"shards": 1, "replicas": 0, **options})
+        site = cluster or eirtest.Cluster(**{"shards": 1, **options})
         self._servers += site.nodes
         for node in site.nodes:
             node.name = name + "-" + node.name
@@ -59,11 +59,14 @@ class TestCase(EncryptedCase):
         return link
 
     def start_sites(self, *sites):
+        """Afterwards, the first node of each site is a primary."""
         nodes = [node.start(wait=False) for site in sites for node in site.nodes]
         for node in nodes:
             node.wait_ready()
         for site in sites:
             site.wait_ok()
+            primary = site.primary_of(0)
+            site.nodes.sort(key=lambda node: node is not primary)
         return sites
 
     def start_two(self, **options):

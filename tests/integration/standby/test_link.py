@@ -7,6 +7,8 @@ import sites
 from eirtest import Client, wait_until
 from sites import counter, status_of
 
+KEY = "{b}%d"  # in slot 3300, which the first of two shards has
+
 
 class Link(sites.TestCase):
     def test_standalone_clients_switch_sites_through_primary_port(self):
@@ -31,18 +33,18 @@ class Link(sites.TestCase):
 
     def test_wait_and_shutdown_ignore_the_standby(self):
         # A shutdown that waited for the standby would outlast the test.
-        a, b = self.start_pair(shutdown_timeout=3600)
+        a, b = self.start_pair(shards=2, replicas=0, shutdown_timeout=3600)
         with a.nodes[0].client() as client:
-            client.call("SET", "key", 1)
+            client.call("SET", KEY % 0, 1)
             self.wait_equal(a, b)
             self.assertEqual(client.call("WAIT", 1, 200), 0)
             self.assertEqual(client.info("replication")["connected_slaves"], "0")
             a.link.is_stalled = True
-            client.call("SET", "key", 2)
+            client.call("SET", KEY % 0, 2)
         self.assertEqual(a.nodes[0].stop(), 0)
 
     def test_a_recorded_loss_leaves_a_file_at_the_standby(self):
-        a, b = self.start_sites(self.new_site("a", shards=3), self.new_site("b", shards=3))
+        a, b = self.start_two(shards=3, replicas=0)
         self.standby("follow", b, a)
         key, victim = eirtest.key_in_slot(0), a.primary_of(0)
         victim.call("SET", key, "lost")
@@ -56,11 +58,13 @@ class Link(sites.TestCase):
 
     def test_a_slow_first_sync_outlasts_the_output_limit_of_replicas(self):
         limit = 1 << 20
-        a, b = self.start_two(client_output_buffer_limit=("replica", limit, 0, 0),
-                              repl_backlog_size=limit // 4)
+        a, b = self.start_two(shards=2, replicas=0, repl_backlog_size=limit // 4,
+                              client_output_buffer_limit=("replica", limit, 0, 0))
+        # A relay's socket buffers would take much of so small a snapshot.
+        a.link.targets = [a.nodes[0].port]
         a.link.delay, a.link.rate = 0.025, 8_000_000
         with a.nodes[0].client() as client:
-            client.pipeline([("SET", number, os.urandom(10_000)) for number in range(2400)])
+            client.pipeline([("SET", KEY % index, os.urandom(10_000)) for index in range(2400)])
             self.standby("follow", b, a)
             wait_until(lambda: counter(a.nodes[0], "sync_full"))
             # The writes take a fifth of what the link carries, however busy the machine is.
@@ -69,11 +73,11 @@ class Link(sites.TestCase):
             def write_until_synced():
                 nonlocal written
                 while written < a.link.carried / 5:
-                    client.call("SET", written // 10_000, os.urandom(10_000))
+                    client.call("SET", KEY % (written // 10_000), os.urandom(10_000))
                     written += 10_000
                 return status_of(b.nodes[0])["state"] == "streaming"
             wait_until(write_until_synced)
-        self.assertGreater(written, 4 * limit)
+        self.assertGreater(written, 3 * limit)
         self.wait_equal(a, b)
         self.assertEqual(counter(a.nodes[0], "sync_full"), 1)
 

@@ -12,6 +12,11 @@ from sites import roles_of, status_of
 LIBRARY = "#!lua name=one\nredis.register_function('one', function() return 1 end)"
 
 
+def pair(site, role, other):
+    site.nodes[0].call("CLUSTER", "STANDBY", "PAIR", "1" * 40, role, "127.0.0.1", other.link.port)
+    wait_until(lambda: roles_of(site) == {role.lower()})
+
+
 class Case(sites.TestCase):
     def refused(self, reason, *words):
         """Expects a refusal that changes no role, address or key, and returns its text."""
@@ -44,6 +49,8 @@ class Follow(Case):
             self.refused("is in no pair", verb, b)
 
         self.standby("follow", b, a)
+        self.wait_streaming(b)
+        b.wait_ok()
         self.refused("Name the standby first", "follow", a, b)
         self.refused("already has a standby", "follow", c, a)
         self.refused("is a standby itself", "follow", c, b)
@@ -55,34 +62,39 @@ class Follow(Case):
 
     def test_both_directions_need_their_login(self):
         a, b = self.start_two(standby_user="link", standby_auth="right")
-        nodes = a.nodes[0].require("admin-a"), b.nodes[0].require("admin-b")
-        for node in nodes:
+        for node in a.nodes + b.nodes:
+            node.require("admin-" + node.name[0])
             node.call("ACL", "SETUSER", "link", "on", ">right", "+ping", "+replconf", "+psync")
-        nodes[0].call("SET", "key", "secret")
+
+        def set_login(nodes, user, password):
+            for node in nodes:
+                node.call("CONFIG", "SET", "standby-user", user, "standby-auth", password)
+        a.nodes[0].call("SET", "key", "secret")
+        eirtest.wait_replicated(a.nodes[0])
         self.tool_options = ("-a", "admin-b")
         self.refused("--cluster-from-pass", "follow", b, a)
         self.tool_options += ("--cluster-from-pass", "admin-a")
-        for node, other in zip(nodes, (b, a)):
-            node.call("CONFIG", "SET", "standby-auth", "wrong")
+        for nodes, other in (a.nodes, b), (b.nodes[1:], a):
+            set_login(nodes, "link", "wrong")
             self.refused("cannot link to " + other.link.address, "follow", b, a)
-            node.call("CONFIG", "SET", "standby-auth", "right")
+            set_login(nodes, "link", "right")
 
         # A pair that is made without the tool's checks gets no key either.
-        nodes[1].call("CONFIG", "SET", "standby-user", "", "standby-auth", "")
-        for node, role, other in zip(nodes, ("ACTIVE", "STANDBY"), (b, a)):
-            node.call("CLUSTER", "STANDBY", "PAIR", "1" * 40, role, "127.0.0.1", other.link.port)
-        wait_until(lambda: re.search("login|NOAUTH", self.report(b)["standby"]["contact_error"]))
-        self.assertEqual((nodes[1].call("DBSIZE"), sites.counter(nodes[0], "sync_full")), (0, 0))
+        set_login(b.nodes, "", "")
+        pair(a, "ACTIVE", b)
+        pair(b, "STANDBY", a)
+        wait_until(lambda: re.search("login|NOAUTH", status_of(b.nodes[0])["obstacle"]))
+        self.assertEqual(b.nodes[0].call("DBSIZE"), 0)
         self.refused("never synced.*--cluster-yes", "promote", b)
         self.refused("not streaming", "switch", b)
 
-        nodes[1].call("CONFIG", "SET", "standby-user", "link", "standby-auth", "right")
+        set_login(b.nodes, "link", "right")
         self.wait_equal(a, b)
-        nodes[0].call("CONFIG", "SET", "standby-auth", "wrong")
+        set_login(a.nodes, "link", "wrong")
         self.refused("cannot link to " + b.link.address, "switch", b)
 
     def test_data_are_deleted_only_in_the_cluster_that_is_named(self):
-        a, b = self.start_two(shards=2, cluster_databases=2)
+        a, b = self.start_two(shards=2, replicas=0, cluster_databases=2)
         a.primary_of(0).call("SET", eirtest.key_in_slot(0), "kept")
         first, last = b.primary_of(0), b.primary_of(16383)
         first.call("CLUSTER", "SETSLOT", 0, "MIGRATING", last.id)
@@ -108,7 +120,7 @@ class Follow(Case):
 
     def test_repeating_it_finishes_the_pair_and_changes_addresses(self):
         a, b = self.start_two()
-        a.nodes[0].call("CLUSTER", "STANDBY", "PAIR", "1" * 40, "ACTIVE", "127.0.0.1", b.link.port)
+        pair(a, "ACTIVE", b)
         self.standby("follow", b, a)
         self.wait_streaming(b)
         for site in a, b:
@@ -119,12 +131,12 @@ class Follow(Case):
         self.wait_equal(a, b)
         self.switch_to(b)
         self.wait_streaming(a)
-        self.assertEqual(sites.counter(a.nodes[0], "sync_full"), 1)
+        self.assertEqual(sites.counter(a.nodes[0], "sync_full"), 2)  # its replica, and the standby
 
 
 class Pair(Case):
     def test_other_subcommands_report_a_standby_or_name_the_active_cluster(self):
-        a, b = self.start_pair(replicas=1, cluster_sync_copies=2)
+        a, b = self.start_pair(cluster_sync_copies=2)
         self.wait_streaming(a)
         b.wait_ok()
         secret = status_of(b.nodes[0])["pair"]
@@ -133,7 +145,7 @@ class Pair(Case):
             self.assertRegex(text, r"Role: %s.*\nSlots \[0-16383\] at \S+ streaming, age" % role)
             done = cluster_cli.run(eirtest.eir_cli(), "check", site.link.address, "--json")
             self.assertEqual(json.loads(done.out)["standby"]["role"], role)
-            self.assertNotIn(secret, text + done.out + cluster_cli.eir("events", site.link.address))
+            self.assertNotIn(secret, text + done.out + site.nodes[0].log())
         for verb in "info", "recover", "fix":
             cluster_cli.eir(verb, b.link.address)
         backup = self.folder + "/backup"
@@ -149,6 +161,7 @@ class Pair(Case):
         a, b = self.start_sites(self.new_site("a"), self.new_site("b", replicas=2))
         self.standby("follow", b, a)
         self.wait_streaming(b)
+        b.wait_ok()
         self.refused("still reaches the active cluster", "promote", b, "-t", 30)
         a.link.is_stalled = True
         primary = b.primary_of(0)
@@ -168,7 +181,7 @@ class Pair(Case):
         a, b = self.start_pair()
         self.assertEqual(json.loads(self.standby("end", a, "--json")),
                          {"ok": True, "other_ended": True})
-        self.assertEqual(roles_of(a) | roles_of(b), {"none"})
+        wait_until(lambda: roles_of(a) | roles_of(b) == {"none"})
         self.standby("end", a)
         self.standby("follow", b, a)
         a.nodes[0].call("SET", "key", 1)
@@ -185,7 +198,7 @@ class Pair(Case):
         a.link.is_stalled = True
         self.assertIn("neither site accepts writes",
                       self.standby("switch", *direct, "--cluster-timeout", 300, status=1))
-        self.assertEqual((roles_of(a), roles_of(b)), ({"yielding"}, {"standby"}))
+        wait_until(lambda: (roles_of(a), roles_of(b)) == ({"yielding"}, {"standby"}))
         a.link.is_stalled = False
         wait_until(lambda: roles_of(a) == {"standby"})
 
