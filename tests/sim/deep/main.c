@@ -101,7 +101,7 @@ static const struct plant {
     { "standby-ignores-losses", NULL, "not in a file",
       .cluster_plant = PLANT_STANDBY_IGNORES_LOSSES },
     { "standby-counts", NULL, "standby counts", .cluster_plant = PLANT_STANDBY_COUNTS },
-    { "foreign-epoch", NULL, "no catch-up", .cluster_plant = PLANT_FOREIGN_EPOCH },
+    { "foreign-epoch", NULL, "no failover", .cluster_plant = PLANT_FOREIGN_EPOCH },
     { "minimum-stays", NULL, "no failover", .cluster_plant = PLANT_MINIMUM_STAYS },
 };
 

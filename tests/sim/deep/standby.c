@@ -31,6 +31,7 @@ struct scene {
     unsigned group;           /* the episode concerns the shards of this group */
     unsigned primaries[2];    /* theirs, by site */
     bool is_harmed[2];
+    bool moves_slots; /* so a lost shard may have any slot */
 };
 
 static unsigned draw(struct deep *deep, unsigned bound)
@@ -115,7 +116,7 @@ static void end_nodes(struct scene *scene, unsigned site, node_set nodes, bool l
     enum harm harm = harms[draw(scene->deep, COUNT_OF(harms))];
     scene->is_harmed[site] = sites->has_lost_shard[site] = true;
     for (unsigned i = 0; i < SITES_GROUPS; i++) {
-        if (!(sites_claimants(sites, site, i) & nodes)) continue;
+        if (!scene->moves_slots && !(sites_claimants(sites, site, i) & nodes)) continue;
         sites->groups[i].may_be_empty = true;
         if (site == sites->active) sites->groups[i].required = 0;
     }
@@ -261,16 +262,19 @@ static void promote(struct scene *scene)
     order(scene->deep, sites->nodes[scene->standby], "CLUSTER STANDBY PROMOTE");
 }
 
-/* Lets faults, a switch or a promotion meet the slot moves of either site. */
+/* Lets faults, a loss, a switch or a promotion meet the slot moves of either site. */
 static void disturb_moves(struct scene *scene)
 {
     struct deep *deep = scene->deep;
     if (scene->is_story) return;
     deep_await(deep, is_reshaping, draw(deep, 2), RESHAPE_MS);
     run_up_to(deep, 300);
+    scene->moves_slots = true;
     unsigned kind = draw(deep, 8);
     if (kind == 0) begin_switch(scene);
     if (kind == 1) promote(scene);
+    if (kind == 2) play_active_loss(scene);
+    if (kind == 3) play_standby_loss(scene);
     disturb(scene, 2000);
 }
 
@@ -298,7 +302,7 @@ static void play_move_keys(struct scene *scene)
     struct deep *deep = scene->deep;
     const struct sites_group *group = &scene->sites->groups[scene->group];
     unsigned source = scene->primaries[scene->active], target = draw_target(scene);
-    if (target == DEEP_NOBODY) return;
+    if (target == DEEP_NOBODY || look_has_in_sync_set(deep, source)) return;
     unsigned slot = group->slot;
     operator_call(deep, target, "CLUSTER SETSLOT %u IMPORTING %.40s", slot, ID_OF(deep, source));
     operator_call(deep, source, "CLUSTER SETSLOT %u MIGRATING %.40s", slot, ID_OF(deep, target));
@@ -340,7 +344,8 @@ static void play_switch_unreplicated(struct scene *scene)
     deep_run_until(scene->deep, has_switched, SWITCH_MS);
     harm_apply(scene->deep, HARM_KILL, scene->primaries[scene->standby]);
     wires_drop_held(scene->deep, scene->primaries[scene->standby]);
-    deep_run(scene->deep, 3000);
+    /* A replica that lags takes over only after the node timeout. */
+    deep_run(scene->deep, scene->deep->options.node_timeout_ms + 3000);
 }
 
 /* The old site is dead, cut off, in the middle of a switch, or well. Later it returns. */
@@ -407,6 +412,19 @@ bool standby_story_is_valid(const char *story)
 
 /* ---- a history ---- */
 
+static struct scene draw_scene(struct sites *sites, bool is_story)
+{
+    struct scene scene = { .sites = sites,
+                           .deep = sites->deep,
+                           .is_story = is_story,
+                           .active = sites->active,
+                           .standby = 1 - sites->active };
+    scene.group = is_story ? 0 : draw(sites->deep, SITES_GROUPS);
+    for (unsigned site = 0; site < 2; site++)
+        scene.primaries[site] = sites_primary(sites, site, scene.group);
+    return scene;
+}
+
 static void add_site(struct sites *sites, unsigned site, unsigned shards, bool is_story)
 {
     static const char *const files[] = { "", "save 2 1\n", "appendonly yes\n",
@@ -449,25 +467,20 @@ static void form_pair(struct sites *sites, bool is_story)
     if (!is_story && draw(deep, 4) == 0) shards = 1 + draw(deep, SHARDS_MAX);
     add_site(sites, 1, shards, is_story);
     sites_heal_and_audit(sites);
+    struct scene scene = draw_scene(sites, is_story);
     order(deep, sites->nodes[0], "CLUSTER STANDBY PAIR " PAIR_ID " ACTIVE %s 7000",
           sites_address(1));
     order(deep, sites->nodes[1], "CLUSTER STANDBY PAIR " PAIR_ID " STANDBY %s 7000",
           sites_address(0));
     deep_run_until(deep, knows_pair, SERVE_MS);
     sites->is_paired = true;
+    if (draw(deep, 3) == 0) disturb(&scene, 2000);
     sites_heal_and_audit(sites);
 }
 
 static void play(struct sites *sites, const struct act *act, bool is_story)
 {
-    struct scene scene = { .sites = sites,
-                           .deep = sites->deep,
-                           .is_story = is_story,
-                           .active = sites->active,
-                           .standby = 1 - sites->active };
-    scene.group = is_story ? 0 : draw(sites->deep, SITES_GROUPS);
-    for (unsigned site = 0; site < 2; site++)
-        scene.primaries[site] = sites_primary(sites, site, scene.group);
+    struct scene scene = draw_scene(sites, is_story);
     trace_note(sites->deep, "EPISODE %s: slot %u, active n%u, standby n%u", act->name,
                sites->groups[scene.group].slot, scene.primaries[scene.active],
                scene.primaries[scene.standby]);
