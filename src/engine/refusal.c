@@ -287,6 +287,8 @@ static void decide_slot(struct engine *engine, const struct call *call, uint32_t
         redirect(permit, session, "MOVED", keys->slot, permit->routes[keys->slot].owner, refusal);
 }
 
+static const char read_only_replica[] = "READONLY You can't write against a read only replica.";
+
 /* While it waits it needs no key, so a slot on its way is no reason to go; a cluster that is down
  * lets nobody write what it waits for. */
 void refusal_of_waiting(struct engine *engine, const struct session *session, uint32_t flags,
@@ -313,7 +315,9 @@ void refusal_of_waiting(struct engine *engine, const struct session *session, ui
     case SLOT_SERVED:
     case SLOT_MIGRATING_AWAY:
     case SLOT_ARRIVING:
-    case SLOT_WAIT: return;
+    case SLOT_WAIT:
+        if (permit->is_standby && flags & CMD_WRITE) refuse(refusal, read_only_replica);
+        return;
     case SLOT_UNASSIGNED: refuse(refusal, error_slot_unserved); return;
     case SLOT_SHARD:
     case SLOT_SHARD_MIGRATING:
@@ -572,7 +576,7 @@ static const char *refused_by_state(const struct engine *engine, const struct se
         return permit->misconf;
     if (permit->lacks_replicas && is_write && !permit->is_replica) return too_few_replicas;
     if (permit->is_replica && permit->is_replica_read_only && is_write)
-        return "READONLY You can't write against a read only replica.";
+        return read_only_replica;
     if (is_barred_subscriber(session, flags))
         return ""; /* the text names the command */
     if (permit->is_stale && !is_stale_ok)

@@ -98,7 +98,8 @@ static bool is_later(const struct pair_record *other, const struct pair_record *
 static enum pair_verdict find_verdict(const struct pair_record *own, const struct pair_facts *facts)
 {
     const struct pair_record *other = &facts->other;
-    bool is_known = node_id_equal(&own->id, &other->id);
+    /* A generation near the limit would leave no room for a promotion. */
+    bool is_known = node_id_equal(&own->id, &other->id) && other->generation <= INT64_MAX / 2;
     if (own->role == PAIR_NONE) return PAIR_STAYS;
     if (is_known && other->role == PAIR_NONE) return PAIR_ENDS;
     if (is_known && pair_is_copied(other) && is_later(other, own)) return PAIR_FOLLOWS;
@@ -137,6 +138,13 @@ enum pair_verdict pair_decide(const struct pair_record *own, const struct pair_f
     }
     ensure(next->generation >= own->generation);
     return verdict;
+}
+
+bool pair_is_outdated(const struct pair_record *own, const struct pair_record *other,
+                      struct pair_record *next)
+{
+    enum pair_verdict verdict = pair_decide(own, &(struct pair_facts){ .other = *other }, next);
+    return verdict == PAIR_FOLLOWS || verdict == PAIR_RESUMES;
 }
 
 /* ---- the slot map ---- */

@@ -55,8 +55,8 @@ bool shared_is_standby(const struct shared_items *items);
 
 /* What a cluster's leader knows. */
 struct pair_facts {
-    struct pair_record
-        other;            /* the other cluster's record, which may be old; all zero: not fetched */
+    /* The other cluster's record, which may be old; all zero: not fetched. */
+    struct pair_record other;
     bool has_all_writes;  /* all shards have all that the other cluster wrote before it yielded */
     time_ms yielding_ms;  /* how long ago the leader first saw that the other cluster yields */
     uint64_t unused_mark; /* the mark to take if this cluster becomes active */
@@ -74,6 +74,9 @@ enum pair_verdict {
 /* Decides which record the leader commits in place of `own`. */
 enum pair_verdict pair_decide(const struct pair_record *own, const struct pair_facts *facts,
                               struct pair_record *next);
+/* Whether the other cluster's record alone makes a cluster follow it or resume, as `next`. */
+bool pair_is_outdated(const struct pair_record *own, const struct pair_record *other,
+                      struct pair_record *next);
 
 /* ---- the slot map ---- */
 

@@ -117,6 +117,11 @@ static void follow_active(struct cluster *cluster, struct draft *draft)
     if (active != NULL && active->shard_count != draft->base->shape.wanted.shards) {
         struct shape_size wanted = { active->shard_count,
                                      planner_wanted_size(draft_edit(draft)).replicas };
+        /* A spare that has joined a shard during a failover must not raise the number for good. */
+        const struct metadata_shape *shape = &draft_edit(draft)->shape;
+        if (shape->wanted.shards == 0 && draft->base->group.is_self_formed &&
+            shape->spent_options.shards > 0)
+            wanted.replicas = shape->spent_options.replicas;
         draft_edit(draft)->shape.wanted = wanted;
         draft_edit(draft)->members_revision = draft->context.version;
         draft->has_changed = true;

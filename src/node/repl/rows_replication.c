@@ -27,7 +27,7 @@ static void run_replconf(struct call *call)
     struct node *node = node_of(call);
     if (call->session->connection == 0) return; /* it went during a script of its transaction */
     struct follower *follower = feed_follower(node, call->session);
-    if (call->argc == 2 && call_arg_is(call, 1, STANDBY_QUESTION)) {
+    if ((call->argc == 2 || call->argc == 3) && call_arg_is(call, 1, STANDBY_QUESTION)) {
         node->follow->standby->answer(call);
         return;
     }

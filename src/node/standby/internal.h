@@ -30,6 +30,7 @@ struct site_question {
     connection_number connection; /* 0: none */
     time_ms asked_ms;
     bool is_open;                /* the answer has not come yet */
+    bool tells_record;           /* the question carries this cluster's record */
     uint64_t session_id, ticket; /* the client that waits for the answer */
 };
 
@@ -61,6 +62,7 @@ struct standby {
          * message on this link. `old_wall_ms` is the time in the heartbeat from before the link. */
         time_ms skew_ms, old_wall_ms;
         uint64_t used_bytes; /* the memory that the active primary uses */
+        bool is_ahead;       /* this node has writes that the active shard lost in a failover */
     } link;
 
     struct {
@@ -100,6 +102,10 @@ void own_site_describe(const struct node *node, struct site *site, struct buffer
 void own_site_answer(struct call *call);
 /* Asks the other site about itself, on a new connection after logging in. */
 void own_site_ask(struct node *node, struct link *link, bool is_new);
+/* Asks again, with this cluster's record. The other node must have shown the pair's id. */
+void own_site_tell(struct node *node, struct link *link);
+/* Whether this much data are clearly more than maxmemory allows here. */
+bool own_memory_is_exceeded(const struct node *node, uint64_t used_bytes);
 
 /* ---- replace.c ---- */
 

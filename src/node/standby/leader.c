@@ -114,6 +114,23 @@ static void take_site(struct node *node, const struct site *site)
         take_slot_map(node, site->slot_map);
 }
 
+/* The other cluster may be unable to fetch this one's record, and would then stay a second writer
+ * after a promotion. So it is told, at most once for each fetch. */
+static bool tell_if_outdated(struct node *node, struct site_question *question,
+                             const struct site *site)
+{
+    struct pair_record next;
+    question->tells_record = !question->tells_record &&
+                             pair_is_outdated(&site->pair, cluster_pair(node->cluster), &next);
+    if (!question->tells_record) return false;
+    struct link *link = node_link_find(node, question->connection);
+    ensure(link != NULL);
+    buffer_clear(&link->input);
+    own_site_tell(node, link);
+    question->is_open = true;
+    return true;
+}
+
 /* Ends a question, with either the other site's answer or the reason why there is none. */
 static void conclude(struct node *node, struct site_question *question, const struct site *site,
                      const char *why)
@@ -127,6 +144,7 @@ static void conclude(struct node *node, struct site_question *question, const st
         if (why == NULL) why = site_why_no_partner(cluster_pair(node->cluster), &site->pair);
         note_contact(node, why);
         if (why == NULL) take_site(node, site);
+        if (why == NULL && tell_if_outdated(node, question, site)) return;
         /* A node without a quorum may be cut off. The next connection may reach another one. */
         if (why == NULL && site->slot_map.size > 0) return;
     }
@@ -231,7 +249,8 @@ void standby_leader_review(struct node *node)
     struct site_question *questions = standby->leader.questions, *fetch = &questions[0];
     for (size_t i = 0; i < QUESTIONS_MAX; i++)
         if (questions[i].is_open && node_waited_ms(node, questions[i].asked_ms) >= ANSWER_MS)
-            conclude(node, &questions[i], NULL, "the other site does not answer");
+            conclude(node, &questions[i], NULL,
+                     "the other site does not answer: check the network and standby-tls");
     bool is_leader = is_leader_of_pair(node);
     uint64_t address = crc64(own->port, bytes_text(own->host));
     if (!is_leader || address != standby->leader.address) {

@@ -44,7 +44,10 @@ static const char *take_site(struct node *node, const struct site *other)
     buffer_fini(&texts);
     if (why != NULL) return why;
     standby->link.skew_ms = node->clock.wall_ms - other->wall_ms;
-    standby->link.old_wall_ms = backlog_lineage(node->backlog)->heartbeat.wall_ms;
+    const struct lineage *lineage = backlog_lineage(node->backlog);
+    standby->link.old_wall_ms = lineage->heartbeat.wall_ms;
+    standby->link.is_ahead = bytes_equal(other->former_id, bytes_of(lineage->id, REPL_ID_SIZE)) &&
+                             lineage->offset >= other->former_end;
     standby->link.used_bytes = other->used_bytes;
     node->follow->copied_slots = own.slots;
     return link_why_unwanted(node);

@@ -46,6 +46,7 @@ void own_site_describe(const struct node *node, struct site *site, struct buffer
                   count);
     database_set_print(keyspace_pinned(node->keyspace), texts);
     const char *unfit = share_why_no_pair(node);
+    const struct lineage *lineage = backlog_lineage(node->backlog);
     *site = (struct site){ .node = *cluster_peer_id(node->cluster, 0),
                            .pair = *cluster_pair(node->cluster),
                            .wall_ms = node->clock.wall_ms,
@@ -55,7 +56,16 @@ void own_site_describe(const struct node *node, struct site *site, struct buffer
                            .slots = cluster_pair(node->cluster)->role == PAIR_STANDBY
                                         ? own_slots(node)
                                         : own_slots_at_rest(node),
+                           .former_id = bytes_of(lineage->former_id, REPL_ID_SIZE),
+                           .former_end = lineage->former_end,
                            .used_bytes = load_used_bytes(node) };
+}
+
+static void take_told_record(struct node *node, struct bytes text)
+{
+    struct pair_record other, next;
+    if (pair_parse(text, &other) && pair_is_outdated(cluster_pair(node->cluster), &other, &next))
+        share_propose_pair(node, &next, BYTES(""));
 }
 
 void own_site_answer(struct call *call)
@@ -67,6 +77,7 @@ void own_site_answer(struct call *call)
     }
     /* The answer has the pair's id, so it is only for those who may have the keys too. */
     if (!acl_permit_also(call, "psync")) return;
+    if (call->argc == 3) take_told_record(node, call_arg(call, 2));
     struct buffer texts = { 0 }, slot_map = { 0 }, reply = { 0 };
     struct site site;
     own_site_describe(node, &site, &texts);
@@ -91,4 +102,21 @@ void own_site_ask(struct node *node, struct link *link, bool is_new)
     struct bytes question[] = { BYTES("REPLCONF"), BYTES(STANDBY_QUESTION) };
     resp_output_command(&link->output, COUNT_OF(question), question);
     node_link_wants_send(node, link);
+}
+
+void own_site_tell(struct node *node, struct link *link)
+{
+    struct buffer record = { 0 };
+    pair_print(cluster_pair(node->cluster), &record);
+    struct bytes question[] = { BYTES("REPLCONF"), BYTES(STANDBY_QUESTION), buffer_bytes(&record) };
+    resp_output_command(&link->output, COUNT_OF(question), question);
+    node_link_wants_send(node, link);
+    buffer_fini(&record);
+}
+
+bool own_memory_is_exceeded(const struct node *node, uint64_t used_bytes)
+{
+    /* A cache is always at its limit, so a quarter more is allowed, as in a slot import. */
+    uint64_t limit = (uint64_t)node->config->maxmemory_bytes;
+    return limit > 0 && used_bytes > limit + limit / 4;
 }

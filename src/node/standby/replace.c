@@ -71,10 +71,8 @@ static bool lift_minimum(struct node *node)
 
 static const char *why_no_room(const struct node *node)
 {
-    /* A cache is always at its limit, so a quarter more is allowed, as in a slot import. */
-    uint64_t limit = (uint64_t)node->config->maxmemory_bytes;
     size_t machine = node->options.memory_total;
-    if (limit > 0 && node->standby->link.used_bytes > limit + limit / 4)
+    if (own_memory_is_exceeded(node, node->standby->link.used_bytes))
         return "the active primary has more data than fit in maxmemory here";
     if (machine > 0 && memory_used() > machine / 10 * 9)
         return "this node lacks the memory to load a snapshot beside its data";
@@ -89,9 +87,12 @@ const char *replace_prepare(struct node *node, const struct snapshot_result *res
     if (snapshot.mark != node->standby->pair.mark) return "the other cluster's role has changed";
     if (snapshot.slots != own_slots(node)) return "slots have moved in the active cluster";
     if (STANDBY_PLANTS(node, PLANT_STANDBY_IGNORES_LOSSES)) snapshot.has_loss = false;
+    bool needs_save =
+        node->standby->link.is_ahead ||
+        pair_heartbeat_needs_save(&backlog_lineage(node->backlog)->heartbeat, &snapshot);
     /* Data that hold a part of a script's writes cannot be saved. */
-    if (pair_heartbeat_needs_save(&backlog_lineage(node->backlog)->heartbeat, &snapshot) &&
-        follow_has_data(node) && node_keyspace_is_consistent(node) && !save_once(node, must_wait))
+    if (needs_save && follow_has_data(node) && node_keyspace_is_consistent(node) &&
+        !save_once(node, must_wait))
         return "the data that the full sync would replace cannot be saved";
     *must_wait = *must_wait || lift_minimum(node);
     return NULL;

@@ -20,6 +20,8 @@ void site_print(const struct site *site, struct buffer *into)
     pair_print(&site->pair, into);
     buffer_printf(into, "\ntime:%" PRId64 "\nslots:%" PRIu64 "\nmemory:%" PRIu64 "\n",
                   site->wall_ms, site->slots, site->used_bytes);
+    print_text("former-id", site->former_id, into);
+    buffer_printf(into, "former-end:%" PRId64 "\n", site->former_end);
     print_text("databases", site->databases, into);
     print_text("unfit", site->unfit, into);
     print_text("map", site->slot_map, into);
@@ -31,7 +33,9 @@ static bool parse(struct bytes text, struct site *site)
         if (text.data[i] != '\n' && (text.data[i] < ' ' || text.data[i] > '~')) return false;
     *site = (struct site){ .databases = bytes_find_line(text, BYTES("databases:")),
                            .unfit = bytes_find_line(text, BYTES("unfit:")),
+                           .former_id = bytes_find_line(text, BYTES("former-id:")),
                            .slot_map = bytes_find_line(text, BYTES("map:")) };
+    (void)number_parse(bytes_find_line(text, BYTES("former-end:")), &site->former_end);
     struct bytes pair = bytes_find_line(text, BYTES("pair:"));
     return node_id_parse(bytes_find_line(text, BYTES("node:")), &site->node) &&
            (pair.size == 0 || pair_parse(pair, &site->pair)) &&

@@ -1,6 +1,6 @@
 /* What a node tells the other site of itself and its cluster, as the reply to `REPLCONF
- * eir-standby`: a bulk string of "name:value" lines. The question changes nothing and reveals
- * nothing, so the asking side makes all comparisons. */
+ * eir-standby`: a bulk string of "name:value" lines. The first question on a connection
+ * reveals nothing, so the asking side makes all comparisons. */
 #ifndef EIR_NODE_STANDBY_SITE_H
 #define EIR_NODE_STANDBY_SITE_H
 
@@ -15,12 +15,13 @@ struct site {
     struct node_id node;
     struct pair_record pair;
     time_ms wall_ms;
-    struct bytes
-        databases;      /* the client mode and the databases, which must be alike at both sites */
-    struct bytes unfit; /* why the cluster cannot begin a pair; empty: it can */
-    struct bytes slot_map; /* see struct pair_slots; empty unless the node has a quorum */
-    uint64_t slots;        /* the digest of this node's own slots */
+    struct bytes databases; /* with the client mode; they must be alike at both sites */
+    struct bytes unfit;     /* why the cluster cannot begin a pair; empty: it can */
+    struct bytes slot_map;  /* see struct pair_slots; empty unless the node has a quorum */
+    uint64_t slots;         /* the digest of this node's own slots */
     uint64_t used_bytes;
+    struct bytes former_id; /* the node's previous replication id, and the offset where it ends */
+    int64_t former_end;
 };
 
 void site_print(const struct site *site, struct buffer *into);

@@ -3,6 +3,7 @@
 
 #include "cluster/codec/stats.h"
 #include "cluster/shared_view.h"
+#include "node/bus/load_report.h"
 #include "node/share/share.h"
 #include "node/standby/internal.h"
 #include "repl/primary.h"
@@ -29,7 +30,19 @@ static void look_at_active(const struct node *node, struct standby_view *view)
     view->state = links.is_syncing     ? STANDBY_SYNCING
                   : links.is_streaming ? STANDBY_STREAMING
                                        : STANDBY_DOWN;
-    if (view->state == STANDBY_DOWN) view->obstacle = "the standby is not connected";
+    if (view->state == STANDBY_DOWN)
+        view->obstacle = "the standby is not connected; its status says why";
+}
+
+static const char *why_unfit_to_take_over(const struct node *node)
+{
+    const struct permit *permit = engine_permit(node->engine);
+    if (restore_mark_is_closed(&permit->restore_mark)) return "a restore has not finished";
+    if (permit->misconf != NULL) return "this primary cannot write to its disk";
+    /* Once active, it would evict keys, and the other site would copy that. */
+    if (own_memory_is_exceeded(node, load_used_bytes(node)))
+        return "this primary has more data than its maxmemory allows";
+    return "";
 }
 
 static void look_at_standby(const struct node *node, struct standby_view *view)
@@ -44,9 +57,11 @@ static void look_at_standby(const struct node *node, struct standby_view *view)
     replica_look(node->replica, &replica);
     if (!node->follow->is_from_active) {
         view->state = STANDBY_RESHAPING;
-        view->obstacle = "slots must move to match the active cluster: see CLUSTER PLAN";
+        view->obstacle = "slots must move to match the active cluster, which may need more nodes: "
+                         "see CLUSTER PLAN";
     } else if (replica.state >= REPLICA_TRANSFER) {
         view->state = replica.state == REPLICA_CONNECTED ? STANDBY_STREAMING : STANDBY_SYNCING;
+        view->obstacle = why_unfit_to_take_over(node);
     } else {
         const char *why = link_why_unwanted(node);
         view->state = STANDBY_DOWN;

@@ -30,7 +30,7 @@ struct standby_view {
     /* How old the standby's copy of this shard is. It is unknown at the standby before the first
      * sync, and at the active cluster until the standby has told it to this process. */
     time_ms age_ms;
-    const char *obstacle;      /* why the shard is not streaming, as a clause; else empty */
+    const char *obstacle;      /* why the shard does not stream or cannot take over; or empty */
     const char *contact_error; /* on the leader: why it cannot fetch the other role; else empty */
 };
 

@@ -76,10 +76,16 @@ static bool run_follow(struct standby_run *run)
     return open_other(run) && standby_follow(run->view, &run->named, &run->other);
 }
 
+static bool is_ready(const struct site *site, struct standby_summary summary)
+{
+    if (!summary.is_streaming)
+        return refuse(site, "has shards that are not streaming, or cannot take over");
+    return !summary.lacks_contact || refuse(site, "has no contact with the other site");
+}
+
 static bool run_status(struct standby_run *run)
 {
-    if (!standby_report(run->view, &run->console->result).is_streaming)
-        return refuse(&run->named, "has shards that are not streaming");
+    if (!is_ready(&run->named, standby_report(run->view, &run->console->result))) return false;
     console_print(run->console, CONSOLE_GOOD, "[OK] Every shard is streaming.\n");
     return true;
 }
@@ -94,9 +100,8 @@ static bool may_switch(struct standby_run *run)
         return refuse(active, "and its standby do not agree about their roles yet");
     if (!site_is_reached(standby, peer_of(active), active->server)) return false;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
-    if (!summary.is_streaming || summary.has_unknown_age)
-        return refuse(standby, "has shards that are not streaming, so it cannot take over yet");
-    if (summary.age_ms > SWITCH_AGE_MAX_MS)
+    if (!is_ready(standby, summary)) return false;
+    if (summary.has_unknown_age || summary.age_ms > SWITCH_AGE_MAX_MS)
         return refuse(standby, "lags by more than 2 s, so it cannot take over yet");
     return true;
 }
@@ -176,8 +181,8 @@ static bool run_promote(struct standby_run *run)
     bool is_standby = site->status.role == SITE_STANDBY, is_forced = run->console->says_yes;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
     if (!is_forced && is_standby && summary.has_unknown_age)
-        return refuse(site, "has a shard that never synced. To promote it without that shard's "
-                            "data, add --cluster-yes");
+        return refuse(site, "has a shard of unknown age, which has restarted or never synced. To "
+                            "promote it with the keys that it has, add --cluster-yes");
     if (!is_forced && is_other_active(site))
         return refuse(site, "still reaches the active cluster. 'standby switch' loses no write; "
                             "to promote anyway, add --cluster-yes");
@@ -205,6 +210,9 @@ static bool run_end(struct standby_run *run)
 {
     struct site *site = &run->named;
     if (site->status.role == SITE_NONE) return succeed(site, "is in no pair");
+    if (site->status.role == SITE_STANDBY &&
+        !standby_report(run->view, &run->console->result).is_streaming)
+        console_print(run->console, CONSOLE_WARNING, "[WARNING] The standby may lack data.\n");
     if (site_change(site, "END", site->status.pair, NULL) != SITE_CHANGED) return false;
     site_await_role(site, run->view, SITE_NONE);
     console_print(run->console, CONSOLE_TITLE, ">>> Ending the pair at the other site\n");

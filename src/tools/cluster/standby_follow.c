@@ -26,6 +26,11 @@ static bool roles_fit(const struct site *standby, const struct site *active)
     struct console *console = standby->console;
     const struct site_status *ours = &standby->status, *theirs = &active->status;
     bool is_pair = ours->role != SITE_NONE && strcmp(ours->pair, theirs->pair) == 0;
+    if (ours->role == SITE_STANDBY && !is_pair)
+        return refuse(console, standby->server,
+                      "is in another pair. If its active cluster is lost, it has the only copy: "
+                      "promote it, and let the new cluster follow it. Otherwise run 'standby end' "
+                      "there first");
     if (ours->role != SITE_NONE && !is_pair)
         return refuse(console, standby->server,
                       "is in another pair. Run 'standby end' there first");

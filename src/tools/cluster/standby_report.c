@@ -17,19 +17,23 @@ struct shard_link {
     const char *address;
     struct bytes state, obstacle;
     time_ms age_ms; /* negative: unknown */
-    bool is_at_standby;
 };
+
+static bool is_healthy(const struct shard_link *link)
+{
+    return bytes_is_word(link->state, "streaming") && link->obstacle.size == 0;
+}
 
 static void report_shard(struct console *console, const struct shard_link *link, struct json *json)
 {
-    bool is_streaming = bytes_is_word(link->state, "streaming");
+    bool is_streaming = is_healthy(link);
     struct buffer line = { 0 };
     slot_set_print(&link->primary->slots, &line);
     buffer_printf(&line, " at %s: %.*s, ", link->address, (int)link->state.size, link->state.data);
     if (link->age_ms >= 0)
         buffer_printf(&line, "age %.1f s", (double)link->age_ms / 1000);
     else
-        buffer_append_text(&line, link->is_at_standby ? "never synced" : "age unknown");
+        buffer_append_text(&line, "age unknown");
     if (link->obstacle.size > 0) buffer_append_text(&line, "; ");
     buffer_append(&line, link->obstacle);
     console_print(console, is_streaming ? CONSOLE_PLAIN : CONSOLE_WARNING, "%sSlots %.*s\n",
@@ -77,13 +81,12 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
             .state = info_reply_find(status, "state"),
             .obstacle = info_reply_find(status, "obstacle"),
             .age_ms = info_reply_integer(status, "age_ms", -1),
-            .is_at_standby = info_reply_equals(status, "role", "standby"),
         };
         if (link.state.size == 0)
             link.state = bytes_text(status == NULL ? "unreachable" : "unknown");
         if (server->self.slots.count > 0) {
             report_shard(view->console, &link, json);
-            if (bytes_is_word(link.state, "streaming")) streaming_slots += server->self.slots.count;
+            if (is_healthy(&link)) streaming_slots += server->self.slots.count;
             summary.has_unknown_age |= status != NULL && link.age_ms < 0;
             summary.age_ms = MAX(summary.age_ms, link.age_ms);
         }
@@ -120,7 +123,8 @@ struct standby_summary standby_report(struct view *view, struct json *json)
     json_close(json, ']');
     json_bytes(json, "contact_error", buffer_bytes(&error));
     json_close(json, '}');
-    if (error.size > 0)
+    summary.lacks_contact = error.size > 0;
+    if (summary.lacks_contact)
         console_print(view->console, CONSOLE_WARNING,
                       "[WARNING] No contact with the other site: %.*s\n", (int)error.size,
                       error.data);

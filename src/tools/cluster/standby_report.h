@@ -6,7 +6,8 @@
 
 struct standby_summary {
     bool is_streaming;    /* every slot has an owner that answers and streams */
-    bool has_unknown_age; /* at a standby: a shard that answers has never synced */
+    bool has_unknown_age; /* a shard that answers does not know its age */
+    bool lacks_contact;   /* the leader cannot fetch the other cluster's role */
     time_ms age_ms;       /* the highest known age */
 };
 

@@ -56,6 +56,43 @@ class Link(sites.TestCase):
         self.wait_equal(a, b)
         self.assertEqual(self.saved_values(b, key), [b"lost"])
 
+    def test_writes_that_a_failover_loses_leave_a_file_at_the_standby(self):
+        a, b = self.start_pair(replicas=2)
+        primary, *replicas = a.nodes
+        for node in replicas:
+            node.call("CONFIG", "SET", "primaryuser", "nobody", "primaryauth", "wrong")
+            node.call("CLIENT", "KILL", "TYPE", "master")
+        primary.call("SET", "key", "lost")
+        wait_until(lambda: b.nodes[0].call("GET", "key"))
+        primary.kill()
+        for node in replicas:
+            node.call("CONFIG", "SET", "primaryuser", "", "primaryauth", "")
+        wait_until(lambda: b.nodes[0].call("GET", "key") is None, 60)
+        self.assertEqual(self.saved_values(b, "key"), [b"lost"])
+
+    def test_a_site_that_cannot_log_in_learns_of_a_promotion(self):
+        a, b = self.start_pair()
+        for node in a.nodes:
+            node.call("CONFIG", "SET", "standby-user", "nobody", "standby-auth", "wrong")
+        b.link.cut()
+        wait_until(lambda: "login" in self.report(a)["standby"]["contact_error"])
+        self.standby("status", a, status=1)
+        self.standby("promote", b, "--cluster-yes")
+        wait_until(lambda: sites.roles_of(a) == {"standby"})
+
+    def test_a_switch_needs_memory_and_releases_blocked_clients(self):
+        a, b = self.start_pair()
+        a.nodes[0].call("SET", "key", os.urandom(4 << 20))
+        self.wait_equal(a, b)
+        b.nodes[0].call("CONFIG", "SET", "maxmemory", "2mb")
+        self.assertIn("maxmemory", self.standby("switch", b, status=1))
+        b.nodes[0].call("CONFIG", "SET", "maxmemory", 0)
+        with a.nodes[0].client() as client:
+            client.send("BLPOP", "queue", 0)
+            wait_until(lambda: b"blocked_clients:1" in a.nodes[0].call("INFO", "clients"))
+            self.switch_to(b)
+            self.assertEqual(client.read().code, "READONLY")
+
     def test_a_slow_first_sync_outlasts_the_output_limit_of_replicas(self):
         limit = 1 << 20
         a, b = self.start_two(shards=2, replicas=0, repl_backlog_size=limit // 4,

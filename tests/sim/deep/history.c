@@ -16,8 +16,8 @@
 #include "restoring.h"
 #include "scans.h"
 #include "sharing.h"
-#include "sync_client.h"
 #include "standby.h"
+#include "sync_client.h"
 #include "trace.h"
 #include "way_in.h"
 #include <stdio.h>
