@@ -19,25 +19,25 @@
 struct standby_run {
     struct view *view;
     struct console *console;
-    struct site named, other;
+    struct remote_site named, other;
     char other_host[MEMBER_HOST_MAX]; /* the second address on the command line, or empty */
     uint16_t other_port;
     char *asked_password; /* owned */
 };
 
-static bool refuse(const struct site *site, const char *why)
+static bool refuse(const struct remote_site *site, const char *why)
 {
     console_print(site->console, CONSOLE_BAD, "[ERR] %s %s.\n", site->server->address, why);
     return false;
 }
 
-static bool succeed(const struct site *site, const char *what)
+static bool succeed(const struct remote_site *site, const char *what)
 {
     console_print(site->console, CONSOLE_GOOD, "[OK] %s %s.\n", site->server->address, what);
     return true;
 }
 
-static struct node_address peer_of(const struct site *site)
+static struct node_address peer_of(const struct remote_site *site)
 {
     return (struct node_address){ site->status.host, site->status.port };
 }
@@ -94,7 +94,7 @@ static bool run_status(struct standby_run *run)
 
 static bool may_switch(struct standby_run *run)
 {
-    struct site *standby = &run->named, *active = &run->other;
+    struct remote_site *standby = &run->named, *active = &run->other;
     if (active->status.role != SITE_ACTIVE ||
         active->status.generation != standby->status.generation)
         return refuse(active, "and its standby do not agree about their roles yet");
@@ -141,7 +141,7 @@ static bool watch_switch(struct standby_run *run)
 
 static bool run_switch(struct standby_run *run)
 {
-    struct site *active = &run->other;
+    struct remote_site *active = &run->other;
     if (run->named.status.role != SITE_STANDBY)
         return refuse(&run->named, "is not the standby. Name the cluster that is to take over");
     if (!open_other(run))
@@ -160,7 +160,7 @@ static bool run_switch(struct standby_run *run)
 
 /* ---- promote and end ---- */
 
-static bool is_other_active(struct site *site)
+static bool is_other_active(struct remote_site *site)
 {
     time_ms timeout_ms = site->options.timeout_ms;
     server_set_timeout(site->server, timeout_ms > 0 ? timeout_ms : PROMOTE_PROBE_MS);
@@ -176,7 +176,7 @@ static bool is_other_active(struct site *site)
 
 static bool run_promote(struct standby_run *run)
 {
-    struct site *site = &run->named;
+    struct remote_site *site = &run->named;
     if (site->status.role == SITE_ACTIVE) return succeed(site, "is already active");
     bool is_standby = site->status.role == SITE_STANDBY, is_forced = run->console->says_yes;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
@@ -197,7 +197,7 @@ static bool run_promote(struct standby_run *run)
 /* The other site may end by itself at any moment, so its refusal is no failure. */
 static bool end_other(struct standby_run *run)
 {
-    struct site *other = &run->other;
+    struct remote_site *other = &run->other;
     other->muted.is_muted = true;
     other->console = &other->muted;
     if (!open_other(run)) return false;
@@ -208,7 +208,7 @@ static bool end_other(struct standby_run *run)
 
 static bool run_end(struct standby_run *run)
 {
-    struct site *site = &run->named;
+    struct remote_site *site = &run->named;
     if (site->status.role == SITE_NONE) return succeed(site, "is in no pair");
     if (site->status.role == SITE_STANDBY &&
         !standby_report(run->view, &run->console->result).is_streaming)
@@ -264,7 +264,8 @@ int subcommand_standby(struct cluster_run *cluster)
 {
     struct view *view = &cluster->view;
     struct standby_run run = { .view = view, .console = view->console };
-    run.named = run.other = (struct site){ .console = view->console, .options = view->options };
+    run.named = run.other =
+        (struct remote_site){ .console = view->console, .options = view->options };
     const struct standby_verb *verb = read_words(cluster, &run);
     if (verb == NULL) return 1;
     view->is_urgent = verb->run == run_promote;

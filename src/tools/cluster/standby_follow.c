@@ -10,7 +10,7 @@
 #include "tools/common/info_reply.h"
 #include <stdio.h>
 
-static struct node_address address_of(const struct site *site)
+static struct node_address address_of(const struct remote_site *site)
 {
     return (struct node_address){ site->server->link.host, site->server->link.port };
 }
@@ -21,7 +21,7 @@ static bool refuse(struct console *console, const struct remote_node *server, co
     return false;
 }
 
-static bool roles_fit(const struct site *standby, const struct site *active)
+static bool roles_fit(const struct remote_site *standby, const struct remote_site *active)
 {
     struct console *console = standby->console;
     const struct site_status *ours = &standby->status, *theirs = &active->status;
@@ -52,7 +52,8 @@ static bool roles_fit(const struct site *standby, const struct site *active)
 }
 
 /* Any node of the standby may become a primary or the leader, and will then need the link. */
-static bool links_work(struct view *view, const struct site *standby, const struct site *active)
+static bool links_work(struct view *view, const struct remote_site *standby,
+                       const struct remote_site *active)
 {
     console_print(view->console, CONSOLE_TITLE, ">>> Checking the link in both directions\n");
     for (size_t i = 0; i < view->count; i++)
@@ -144,14 +145,15 @@ static bool flush_all(struct view *view)
     return true;
 }
 
-static bool pair(struct site *site, const char *id, const char *role, struct node_address other)
+static bool pair(struct remote_site *site, const char *id, const char *role,
+                 struct node_address other)
 {
     char port[NUMBER_TEXT_MAX];
     snprintf(port, sizeof(port), "%u", other.port);
     return site_change(site, "PAIR", id, role, other.host, port, NULL) == SITE_CHANGED;
 }
 
-bool standby_follow(struct view *view, struct site *standby, struct site *active)
+bool standby_follow(struct view *view, struct remote_site *standby, struct remote_site *active)
 {
     bool is_new = standby->status.role == SITE_NONE;
     if (!roles_fit(standby, active) || !links_work(view, standby, active)) return false;

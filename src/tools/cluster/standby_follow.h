@@ -5,6 +5,6 @@
 #include "tools/cluster/standby_site.h"
 
 /* Pairs two open sites, or updates the addresses of their pair. `view` has the standby's nodes. */
-bool standby_follow(struct view *view, struct site *standby, struct site *active);
+bool standby_follow(struct view *view, struct remote_site *standby, struct remote_site *active);
 
 #endif

@@ -38,7 +38,7 @@ struct site_status site_status_of(struct remote_node *server)
     return status;
 }
 
-bool site_open(struct site *site, const char *host, uint16_t port)
+bool site_open(struct remote_site *site, const char *host, uint16_t port)
 {
     site->server = server_create(&site->options, site->console, host, port);
     if (site->server == NULL || !server_refresh(site->server, &site->members)) return false;
@@ -51,18 +51,18 @@ bool site_open(struct site *site, const char *host, uint16_t port)
     return false;
 }
 
-void site_close(struct site *site)
+void site_close(struct remote_site *site)
 {
     server_destroy(site->server);
     members_fini(&site->members);
 }
 
-static bool reconnect(struct site *site)
+static bool reconnect(struct remote_site *site)
 {
     return site->server->link.channel.fd >= 0 || server_connect(site->server, &site->options);
 }
 
-struct site_status site_poll(struct site *site)
+struct site_status site_poll(struct remote_site *site)
 {
     return reconnect(site) ? site_status_of(site->server) : (struct site_status){ 0 };
 }
@@ -88,7 +88,8 @@ struct site_probe site_probe(struct remote_node *from, struct node_address addre
     return probe;
 }
 
-bool site_is_reached(const struct site *to, struct node_address address, struct remote_node *from)
+bool site_is_reached(const struct remote_site *to, struct node_address address,
+                     struct remote_node *from)
 {
     struct site_probe probe = site_probe(from, address, CHECK_MS);
     for (size_t i = 0; probe.role != SITE_UNKNOWN && i < to->members.count; i++)
@@ -100,7 +101,7 @@ bool site_is_reached(const struct site *to, struct node_address address, struct 
     return false;
 }
 
-struct site_wait site_wait_begin(const struct site *site)
+struct site_wait site_wait_begin(const struct remote_site *site)
 {
     time_ms now_ms = clock_now_ms();
     return (struct site_wait){ .console = site->console,
@@ -130,7 +131,7 @@ static enum site_outcome outcome_of(const struct resp_value *reply)
     return may_commit ? SITE_UNCERTAIN : SITE_REFUSED;
 }
 
-enum site_outcome site_change(struct site *site, ...)
+enum site_outcome site_change(struct remote_site *site, ...)
 {
     struct bytes argv[7] = { BYTES("CLUSTER"), BYTES("STANDBY") };
     size_t argc = 2;
@@ -162,7 +163,7 @@ enum site_outcome site_change(struct site *site, ...)
     return may_have_changed ? SITE_UNCERTAIN : SITE_REFUSED;
 }
 
-void site_await_role(const struct site *site, struct view *view, enum site_role role)
+void site_await_role(const struct remote_site *site, struct view *view, enum site_role role)
 {
     struct site_wait wait = site_wait_begin(site);
     struct console muted = { .is_muted = true };

@@ -16,7 +16,7 @@ struct site_status {
     uint16_t port;
 };
 
-struct site {
+struct remote_site {
     struct console *console; /* borrowed */
     struct console muted;    /* for the connection, whose loss is no error once it was open */
     struct cli_options options;
@@ -27,13 +27,13 @@ struct site {
 
 /* Connects with `site->options`, and reads the members and the status. On failure, prints an error.
  * Call site_close in any case. */
-bool site_open(struct site *site, const char *host, uint16_t port);
-void site_close(struct site *site);
+bool site_open(struct remote_site *site, const char *host, uint16_t port);
+void site_close(struct remote_site *site);
 
 const char *site_role_text(enum site_role role);
 struct site_status site_status_of(struct remote_node *server);
 /* Asks for the present status, on a new connection if need be. Prints nothing. */
-struct site_status site_poll(struct site *site);
+struct site_status site_poll(struct remote_site *site);
 
 /* What a node has found at an address of the other site. */
 struct site_probe {
@@ -45,22 +45,23 @@ struct site_probe {
 struct site_probe site_probe(struct remote_node *from, struct node_address address,
                              time_ms work_ms);
 /* Whether `from` can log in at the address, and finds a node of `to`. If not, prints an error. */
-bool site_is_reached(const struct site *to, struct node_address address, struct remote_node *from);
+bool site_is_reached(const struct remote_site *to, struct node_address address,
+                     struct remote_node *from);
 
 enum site_outcome { SITE_CHANGED, SITE_REFUSED, SITE_UNCERTAIN };
 /* Sends CLUSTER STANDBY with up to five more words, and repeats it for --cluster-timeout while the
  * cluster cannot commit. Prints why it did not succeed. */
-enum site_outcome site_change(struct site *site, ...) __attribute__((sentinel));
+enum site_outcome site_change(struct remote_site *site, ...) __attribute__((sentinel));
 
 /* A wait of at most --cluster-timeout. */
 struct site_wait {
     struct console *console;
     time_ms until_ms, report_ms;
 };
-struct site_wait site_wait_begin(const struct site *site);
+struct site_wait site_wait_begin(const struct remote_site *site);
 /* Pauses before the next poll, and now and then says why. Returns false when the time is up. */
 bool site_wait_more(struct site_wait *wait, const char *address, const char *why);
 /* Waits until the nodes of the view that still answer have learnt of a committed role. */
-void site_await_role(const struct site *site, struct view *view, enum site_role role);
+void site_await_role(const struct remote_site *site, struct view *view, enum site_role role);
 
 #endif
