@@ -94,7 +94,7 @@ class Link(sites.TestCase):
             self.assertEqual(client.read().code, "READONLY")
 
     def test_a_slow_first_sync_outlasts_the_output_limit_of_replicas(self):
-        limit = 1 << 20
+        limit = 3 << 20  # up to 1 MB of the snapshot counts as output too
         a, b = self.start_two(shards=2, replicas=0, repl_backlog_size=limit // 4,
                               client_output_buffer_limit=("replica", limit, 0, 0))
         # A relay's socket buffers would take much of so small a snapshot.
@@ -104,17 +104,17 @@ class Link(sites.TestCase):
             client.pipeline([("SET", KEY % index, os.urandom(10_000)) for index in range(2400)])
             self.standby("follow", b, a)
             wait_until(lambda: counter(a.nodes[0], "sync_full"))
-            # The writes take a fifth of what the link carries, however busy the machine is.
+            # The writes take a quarter of what the link carries, however busy the machine is.
             written = 0
 
             def write_until_synced():
                 nonlocal written
-                while written < a.link.carried / 5:
+                while written < a.link.carried / 4:
                     client.call("SET", KEY % (written // 10_000), os.urandom(10_000))
                     written += 10_000
                 return status_of(b.nodes[0])["state"] == "streaming"
             wait_until(write_until_synced)
-        self.assertGreater(written, 3 * limit)
+        self.assertGreater(written, 2 * limit)
         self.wait_equal(a, b)
         self.assertEqual(counter(a.nodes[0], "sync_full"), 1)
 

@@ -177,6 +177,18 @@ class Pair(Case):
         self.standby("promote", a, "--cluster-yes")
         wait_until(lambda: roles_of(b) == {"standby"})
 
+    @eirtest.long
+    def test_promote_names_a_dead_shard_and_gives_up_without_a_quorum(self):
+        a, b = self.start_pair(shards=3, replicas=0, appendonly="yes")
+        for node in a.nodes + b.nodes[1:]:
+            node.kill()
+        self.assertIn("has not confirmed the change",
+                      self.standby("promote", b, "--cluster-timeout", 100, status=1))
+        b.nodes[1].start()
+        self.assertIn("unreachable, age unknown", self.standby("status", b, status=1))
+        self.standby("promote", b.nodes[0].address, "--cluster-yes")
+        wait_until(lambda: roles_of(b) == {"active"})
+
     def test_end_frees_both_sites_even_if_the_tool_reaches_only_one(self):
         a, b = self.start_pair()
         self.assertEqual(json.loads(self.standby("end", a, "--json")),
