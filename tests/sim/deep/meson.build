@@ -169,7 +169,7 @@ foreach plant, story : {
     'standby-ignores-slots': 'move',
     'standby-ignores-losses': 'active-loss',
     'standby-counts': 'standby-ahead',
-    'foreign-epoch': 'standby-failover,standby-failover,move,standby-ahead,standby-failover',
+    'foreign-epoch': 'standby-failover,standby-failover,move,freeze,standby-failover',
     'minimum-stays': 'move,active-loss,standby-failover',
   }
   test('deep finds ' + plant, deep_program, timeout: 600, suite: ['sim', 'plants'],

@@ -7,7 +7,8 @@
  *   not in a file   what a standby drops after a recorded loss or a promotion, it has saved
  *   standby counts  WAIT counts no node of the other site, and a frozen standby delays nothing
  *   no catch-up     after healing, one site is active, and every copy of a slot is equal
- *   no failover     a replica of the standby replaces its dead primary */
+ *   no failover     a replica of the standby replaces its dead primary, and a promoted site serves
+ */
 #ifndef EIR_TESTS_DEEP_SITES_H
 #define EIR_TESTS_DEEP_SITES_H
 
@@ -26,10 +27,10 @@ enum sites_key { SITES_LOG, SITES_TRANSACTIONS, SITES_EXPIRING, SITES_KEY_COUNT 
 struct sites_group {
     char keys[SITES_KEY_COUNT][16];
     unsigned slot;
-    unsigned required;    /* the state that the active site must not fall behind */
-    unsigned served[2];   /* the last state of each site's serving primary */
-    bool may_be_empty;    /* the standby has not synced yet, or a shard has lost its data */
-    time_ms confirmed_ms; /* when WAIT last counted a replica */
+    unsigned required;  /* the state that the active site must not fall behind */
+    unsigned served[2]; /* the last state of each site's serving primary */
+    bool may_be_empty;  /* the standby has not synced yet, or a shard has lost its data */
+    bool is_confirmed;  /* set whenever WAIT counts a replica at the active site */
     struct {
         uint32_t incarnation;
         unsigned state;

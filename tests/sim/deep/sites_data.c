@@ -141,7 +141,7 @@ void sites_client_received(struct sites *sites, unsigned index, struct bytes byt
                      counted, client->write, copies);
     deep->ledger->counts.acknowledged++;
     deep->ledger->counts.confirmed += counted > 0;
-    if (counted > 0) sites->groups[client->group].confirmed_ms = deep->now_ms;
+    sites->groups[client->group].is_confirmed |= counted > 0 && write->site == sites->active;
 }
 
 /* ---- states ---- */

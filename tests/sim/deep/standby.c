@@ -1,7 +1,7 @@
 /* Histories of an active cluster and its standby: some episodes, with an audit after each.
  *
- * An episode harms at most one node of each site, unless it tells the checker that a shard is lost.
- * So a write that has reached a shard's replicas must survive. */
+ * An episode harms at most one node of each site, unless AOFs keep the data or it tells the checker
+ * that a shard is lost. So a write that has reached a shard's replicas must survive. */
 #include "standby.h"
 
 #include "cluster/loss_view.h"
@@ -177,8 +177,11 @@ static bool is_served_at_standby(struct deep *deep, unsigned group)
 static void play_standby_failover(struct scene *scene)
 {
     unsigned primary = scene->primaries[scene->standby];
-    if (draw(scene->deep, 2) == 0) cut_link(scene);
-    run_up_to(scene->deep, 8000);
+    if (!scene->is_story && draw(scene->deep, 2) == 0) {
+        cut_link(scene);
+        /* The replicas must stay eligible although their stream is silent beyond repl-timeout. */
+        deep_run(scene->deep, draw(scene->deep, 6) == 0 ? 130000 : draw(scene->deep, 15000));
+    }
     harm_apply(scene->deep, HARM_KILL, primary);
     if (!deep_await(scene->deep, is_served_at_standby, scene->group, SERVE_MS))
         deep_violate(scene->deep, "no failover: nobody replaces n%u", primary);
@@ -204,7 +207,13 @@ static void play_standby_ahead(struct scene *scene)
 
 static bool is_confirmed(struct deep *deep, unsigned group)
 {
-    return deep->sites->groups[group].confirmed_ms != 0;
+    return deep->sites->groups[group].is_confirmed;
+}
+
+static bool await_confirmed_write(struct scene *scene)
+{
+    scene->sites->groups[scene->group].is_confirmed = false;
+    return deep_await(scene->deep, is_confirmed, scene->group, SERVE_MS);
 }
 
 static bool is_down(struct deep *deep, unsigned who)
@@ -218,8 +227,7 @@ static void play_freeze(struct scene *scene)
     unsigned primary = scene->primaries[scene->active];
     NODES_EACH(scene->sites->nodes[scene->standby], who) deep_stop(deep, who, 3 * SERVE_MS);
     deep_run(deep, 1000);
-    scene->sites->groups[scene->group].confirmed_ms = 0;
-    if (!deep_await(deep, is_confirmed, scene->group, SERVE_MS))
+    if (!await_confirmed_write(scene))
         deep_violate(deep, "standby counts: n%u confirms no write while it is frozen", primary);
     harm_apply(deep, HARM_SHUTDOWN, primary);
     if (!deep_await(deep, is_down, primary, 9000)) /* less than shutdown-timeout */
@@ -348,6 +356,29 @@ static void play_switch_unreplicated(struct scene *scene)
     deep_run(scene->deep, scene->deep->options.node_timeout_ms + 3000);
 }
 
+/* The site that has just taken over has only its AOFs. */
+static void play_switch_blackout(struct scene *scene)
+{
+    const char *config = scene->deep->nodes[scene->primaries[scene->standby]].config;
+    if (strstr(config, "appendonly yes") == NULL) return;
+    bool syncs_always = strstr(config, "appendfsync always") != NULL;
+    begin_switch(scene);
+    deep_run_until(scene->deep, has_switched, SWITCH_MS);
+    NODES_EACH(scene->sites->nodes[scene->standby], who)
+    {
+        harm_apply(scene->deep, syncs_always ? HARM_POWER_OFF : HARM_KILL, who);
+    }
+    scene->sites->has_lost_shard[scene->standby] = true; /* an in-sync set may need an operator */
+}
+
+/* A shard of the site that yields loses data, which the other site may have by then. */
+static void play_switch_loss(struct scene *scene)
+{
+    begin_switch(scene);
+    run_up_to(scene->deep, 200);
+    if (scene->sites->is_switching) play_active_loss(scene);
+}
+
 /* The old site is dead, cut off, in the middle of a switch, or well. Later it returns. */
 static void play_promote(struct scene *scene)
 {
@@ -359,6 +390,8 @@ static void play_promote(struct scene *scene)
     run_up_to(deep, 3000);
     promote(scene);
     if (kind == 0) end_nodes(scene, scene->active, scene->sites->nodes[scene->active], false);
+    if (kind < 2 && !await_confirmed_write(scene))
+        deep_violate(deep, "no failover: the promoted site confirms no write without the other");
     run_up_to(deep, 8000);
     deep_heal(deep);
     disturb(scene, 3000);
@@ -382,6 +415,8 @@ static const struct act {
     { "switch", play_switch, 4 },
     { "switch-unheard", play_switch_unheard, 1 },
     { "switch-unreplicated", play_switch_unreplicated, 1 },
+    { "switch-blackout", play_switch_blackout, 2 },
+    { "switch-loss", play_switch_loss, 1 },
     { "promote", play_promote, 3 },
 };
 
