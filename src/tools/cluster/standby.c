@@ -76,7 +76,7 @@ static bool run_follow(struct standby_run *run)
     return open_other(run) && standby_follow(run->view, &run->named, &run->other);
 }
 
-static bool is_ready(const struct site *site, struct standby_summary summary)
+static bool is_ready(const struct remote_site *site, struct standby_summary summary)
 {
     if (!summary.is_streaming)
         return refuse(site, "has shards that are not streaming, or cannot take over");
