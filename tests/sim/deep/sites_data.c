@@ -256,7 +256,7 @@ static bool has_recorded_loss(const struct sites *sites, unsigned slot)
     return false;
 }
 
-/* A primary of the standby has dropped `state`. It needs no file if it was merely ahead of the
+/* A primary of the standby has dropped `state`. This asks for no file if it was merely ahead of the
  * winner of a failover at the active site. */
 static void check_saved(struct sites *sites, unsigned who, const struct sites_group *group,
                         unsigned state)

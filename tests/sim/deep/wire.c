@@ -159,7 +159,8 @@ static void send_slowly(struct deep *deep, struct wire *wire, int to, struct byt
     struct wire_end *end = &wire->ends[to];
     for (size_t at = 0; at < bytes.size; at += PACKET_SIZE) {
         size_t size = MIN(bytes.size - at, PACKET_SIZE);
-        end->last_ms = MAX(end->last_ms, deep->now_ms) + (time_ms)(size / deep->sites->bytes_per_ms);
+        time_ms sending_ms = (time_ms)(size / deep->sites->bytes_per_ms);
+        end->last_ms = MAX(end->last_ms, deep->now_ms) + sending_ms;
         struct deep_event *event = schedule_at_end(deep, wire, to, DEEP_BYTES);
         buffer_append(&event->bytes, bytes_of(bytes.data + at, size));
     }
