@@ -34,15 +34,13 @@ static struct pair_heartbeat own_heartbeat(const struct node *node)
 {
     struct pair_heartbeat heartbeat = { .mark = node->standby->pair.mark,
                                         .slots = own_slots_at_rest(node),
+                                        .has_loss = own_slots_were_lost(node, 0),
                                         .yield = own_yield(node),
                                         .wall_ms = node->clock.wall_ms };
-    const struct slot_set *slots = cluster_peer_slots(node->cluster, 0);
     const struct loss_records *losses = cluster_all_losses(node->cluster);
     for (uint32_t i = 0; i < losses->count; i++) {
         const struct loss_record *loss = &losses->items[i];
         heartbeat.losses += crc64((uint64_t)loss->wall_ms, bytes_of(&loss->shard_id, NODE_ID_SIZE));
-        for (size_t at = 0; at < sizeof(slots->bits) && !heartbeat.has_loss; at++)
-            heartbeat.has_loss = slots->bits[at] & loss->slots.bits[at];
     }
     return heartbeat;
 }

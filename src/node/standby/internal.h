@@ -62,7 +62,7 @@ struct standby {
          * message on this link. `old_wall_ms` is the time in the heartbeat from before the link. */
         time_ms skew_ms, old_wall_ms;
         uint64_t used_bytes; /* the memory that the active primary uses */
-        bool is_ahead;       /* this node has writes that the active shard lost in a failover */
+        bool may_be_ahead;   /* this node may have writes that the active shard has lost */
     } link;
 
     struct {
@@ -95,6 +95,8 @@ static inline struct event_node event_other_site(const struct pair_record *pair)
  * instead while a slot is open or being imported. */
 uint64_t own_slots(const struct node *node);
 uint64_t own_slots_at_rest(const struct node *node);
+/* Whether this cluster has recorded a loss in one of those slots since that time. */
+bool own_slots_were_lost(const struct node *node, time_ms since_wall_ms);
 /* Whether this node is a primary with slots, and knows that it has not been replaced. */
 bool own_shard_is_served(const struct node *node);
 /* Describes this node without the slot map. The texts are kept in `texts`. */

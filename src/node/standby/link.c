@@ -34,6 +34,15 @@ void link_open(struct node *node, struct link *link)
     standby->link.asked = link->number;
 }
 
+/* The active shard may have lost writes unknowingly, in a failover or by starting from old files.
+ * After a slot move this node has a replication id of its own, which tells nothing. */
+static bool may_be_ahead(const struct lineage *own, const struct site *other)
+{
+    struct bytes id = bytes_of(own->id, REPL_ID_SIZE);
+    if (bytes_equal(id, other->former_id)) return own->offset >= other->former_end;
+    return !bytes_equal(id, other->repl_id) && own->heartbeat.slots == other->slots;
+}
+
 static const char *take_site(struct node *node, const struct site *other)
 {
     struct standby *standby = node->standby;
@@ -44,10 +53,8 @@ static const char *take_site(struct node *node, const struct site *other)
     buffer_fini(&texts);
     if (why != NULL) return why;
     standby->link.skew_ms = node->clock.wall_ms - other->wall_ms;
-    const struct lineage *lineage = backlog_lineage(node->backlog);
-    standby->link.old_wall_ms = lineage->heartbeat.wall_ms;
-    standby->link.is_ahead = bytes_equal(other->former_id, bytes_of(lineage->id, REPL_ID_SIZE)) &&
-                             lineage->offset >= other->former_end;
+    standby->link.old_wall_ms = backlog_lineage(node->backlog)->heartbeat.wall_ms;
+    standby->link.may_be_ahead = may_be_ahead(backlog_lineage(node->backlog), other);
     standby->link.used_bytes = other->used_bytes;
     node->follow->copied_slots = own.slots;
     return link_why_unwanted(node);

@@ -1,5 +1,6 @@
 /* What this node says to the other site: its question, and its answer to that site's question. */
 #include "cluster/group_view.h"
+#include "cluster/loss_view.h"
 #include "engine/acl/acl.h"
 #include "keyspace/pinned.h"
 #include "node/bus/load_report.h"
@@ -29,6 +30,18 @@ uint64_t own_slots_at_rest(const struct node *node)
     return imports || status.import_or_migration_open ? PAIR_SLOTS_MOVING : own_slots(node);
 }
 
+bool own_slots_were_lost(const struct node *node, time_ms since_wall_ms)
+{
+    const struct slot_set *slots = cluster_peer_slots(node->cluster, 0);
+    const struct loss_records *losses = cluster_all_losses(node->cluster);
+    for (uint32_t i = 0; i < losses->count; i++) {
+        const struct loss_record *loss = &losses->items[i];
+        for (size_t at = 0; at < sizeof(slots->bits) && loss->wall_ms >= since_wall_ms; at++)
+            if (slots->bits[at] & loss->slots.bits[at]) return true;
+    }
+    return false;
+}
+
 bool own_shard_is_served(const struct node *node)
 {
     struct cluster_status status;
@@ -56,6 +69,7 @@ void own_site_describe(const struct node *node, struct site *site, struct buffer
                            .slots = cluster_pair(node->cluster)->role == PAIR_STANDBY
                                         ? own_slots(node)
                                         : own_slots_at_rest(node),
+                           .repl_id = bytes_of(lineage->id, REPL_ID_SIZE),
                            .former_id = bytes_of(lineage->former_id, REPL_ID_SIZE),
                            .former_end = lineage->former_end,
                            .used_bytes = load_used_bytes(node) };

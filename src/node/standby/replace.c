@@ -86,9 +86,10 @@ const char *replace_prepare(struct node *node, const struct snapshot_result *res
     struct pair_heartbeat snapshot = pair_heartbeat_parse(buffer_bytes(&result->standby));
     if (snapshot.mark != node->standby->pair.mark) return "the other cluster's role has changed";
     if (snapshot.slots != own_slots(node)) return "slots have moved in the active cluster";
-    if (STANDBY_PLANTS(node, PLANT_STANDBY_IGNORES_LOSSES)) snapshot.has_loss = false;
+    if (STANDBY_PLANTS(node, PLANT_STANDBY_IGNORES_LOSSES))
+        snapshot.has_loss = node->standby->link.may_be_ahead = false;
     bool needs_save =
-        node->standby->link.is_ahead ||
+        node->standby->link.may_be_ahead ||
         pair_heartbeat_needs_save(&backlog_lineage(node->backlog)->heartbeat, &snapshot);
     /* Data that hold a part of a script's writes cannot be saved. */
     if (needs_save && follow_has_data(node) && node_keyspace_is_consistent(node) &&

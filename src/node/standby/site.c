@@ -20,6 +20,7 @@ void site_print(const struct site *site, struct buffer *into)
     pair_print(&site->pair, into);
     buffer_printf(into, "\ntime:%" PRId64 "\nslots:%" PRIu64 "\nmemory:%" PRIu64 "\n",
                   site->wall_ms, site->slots, site->used_bytes);
+    print_text("repl-id", site->repl_id, into);
     print_text("former-id", site->former_id, into);
     buffer_printf(into, "former-end:%" PRId64 "\n", site->former_end);
     print_text("databases", site->databases, into);
@@ -33,6 +34,7 @@ static bool parse(struct bytes text, struct site *site)
         if (text.data[i] != '\n' && (text.data[i] < ' ' || text.data[i] > '~')) return false;
     *site = (struct site){ .databases = bytes_find_line(text, BYTES("databases:")),
                            .unfit = bytes_find_line(text, BYTES("unfit:")),
+                           .repl_id = bytes_find_line(text, BYTES("repl-id:")),
                            .former_id = bytes_find_line(text, BYTES("former-id:")),
                            .slot_map = bytes_find_line(text, BYTES("map:")) };
     (void)number_parse(bytes_find_line(text, BYTES("former-end:")), &site->former_end);

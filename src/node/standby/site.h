@@ -20,6 +20,7 @@ struct site {
     struct bytes slot_map;  /* see struct pair_slots; empty unless the node has a quorum */
     uint64_t slots;         /* the digest of this node's own slots */
     uint64_t used_bytes;
+    struct bytes repl_id;
     struct bytes former_id; /* the node's previous replication id, and the offset where it ends */
     int64_t former_end;
 };

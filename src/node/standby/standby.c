@@ -9,6 +9,9 @@
 #include "repl/primary.h"
 #include <stdio.h>
 
+/* A loss may be recorded this long before another shard gets its slots. */
+#define RECOVERY_MS 60000
+
 /* ---- the view ---- */
 
 const char *standby_state_text(enum standby_state state)
@@ -50,9 +53,12 @@ static void look_at_standby(const struct node *node, struct standby_view *view)
     const struct pair_record *pair = &node->standby->pair;
     const struct pair_heartbeat *heartbeat = &backlog_lineage(node->backlog)->heartbeat;
     bool has_yielded = heartbeat->yield != 0 && heartbeat->yield + 1 == pair->generation;
-    if (heartbeat->mark == pair->mark || has_yielded)
-        view->age_ms =
-            age_of(heartbeat->wall_ms, node->clock.wall_ms - node->standby->link.skew_ms);
+    time_ms skew_ms = node->standby->link.skew_ms;
+    /* A recovery may have given this shard the slots of a lost one, without their keys. */
+    bool lacks_keys = heartbeat->slots != own_slots(node) &&
+                      own_slots_were_lost(node, heartbeat->wall_ms + skew_ms - RECOVERY_MS);
+    if ((heartbeat->mark == pair->mark || has_yielded) && !lacks_keys)
+        view->age_ms = age_of(heartbeat->wall_ms, node->clock.wall_ms - skew_ms);
     struct replica_view replica;
     replica_look(node->replica, &replica);
     if (!node->follow->is_from_active) {

@@ -181,8 +181,9 @@ static bool run_promote(struct standby_run *run)
     bool is_standby = site->status.role == SITE_STANDBY, is_forced = run->console->says_yes;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
     if (!is_forced && is_standby && summary.has_unknown_age)
-        return refuse(site, "has a shard of unknown age, which has restarted or never synced. To "
-                            "promote it with the keys that it has, add --cluster-yes");
+        return refuse(site,
+                      "has a shard of unknown age: it is down, has restarted, or never synced. To "
+                      "promote it with the keys that it has, add --cluster-yes");
     if (!is_forced && is_other_active(site))
         return refuse(site, "still reaches the active cluster. 'standby switch' loses no write; "
                             "to promote anyway, add --cluster-yes");

@@ -69,7 +69,7 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
                                              struct buffer *contact_error)
 {
     struct standby_summary summary = { 0 };
-    size_t streaming_slots = 0;
+    size_t streaming_slots = 0, aged_slots = 0;
     for (size_t i = 0; i < view->count; i++) {
         struct remote_node *server = view->servers[i];
         struct resp_value *status = ask_status(server);
@@ -87,12 +87,13 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
         if (server->self.slots.count > 0) {
             report_shard(view->console, &link, json);
             if (is_healthy(&link)) streaming_slots += server->self.slots.count;
-            summary.has_unknown_age |= status != NULL && link.age_ms < 0;
+            if (link.age_ms >= 0) aged_slots += server->self.slots.count;
             summary.age_ms = MAX(summary.age_ms, link.age_ms);
         }
         resp_value_destroy(status);
     }
     summary.is_streaming = streaming_slots == SLOT_COUNT;
+    summary.has_unknown_age = aged_slots < SLOT_COUNT;
     return summary;
 }
 

@@ -6,7 +6,7 @@
 
 struct standby_summary {
     bool is_streaming;    /* every slot has an owner that answers and streams */
-    bool has_unknown_age; /* a shard that answers does not know its age */
+    bool has_unknown_age; /* a shard does not answer, or does not know its age */
     bool lacks_contact;   /* the leader cannot fetch the other cluster's role */
     time_ms age_ms;       /* the highest known age */
 };

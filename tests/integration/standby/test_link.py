@@ -1,5 +1,6 @@
 """What the link to a standby cluster carries, and that it never holds the active cluster back."""
 import os
+import shutil
 
 import eirtest
 import one_shard
@@ -69,6 +70,23 @@ class Link(sites.TestCase):
             node.call("CONFIG", "SET", "primaryuser", "", "primaryauth", "")
         wait_until(lambda: b.nodes[0].call("GET", "key") is None, 60)
         self.assertEqual(self.saved_values(b, "key"), [b"lost"])
+
+    def test_a_start_from_old_directories_leaves_a_file_at_the_standby(self):
+        a, b = self.start_pair(shards=2, replicas=0, appendonly="yes")
+        old = self.new_server().folder
+        for node in a.nodes:
+            node.stop()
+            shutil.copytree(node.folder, os.path.join(old, node.name))
+        self.start_sites(a)
+        wait_until(lambda: a.nodes[0].call("SET", KEY % 0, "lost"))
+        self.wait_equal(a, b)
+        for node in a.nodes:
+            node.stop()
+            shutil.rmtree(node.folder)
+            shutil.copytree(os.path.join(old, node.name), node.folder)
+        self.start_sites(a)
+        self.wait_equal(a, b)
+        self.assertEqual(self.saved_values(b, KEY % 0), [b"lost"])
 
     def test_a_site_that_cannot_log_in_learns_of_a_promotion(self):
         a, b = self.start_pair()

@@ -182,8 +182,9 @@ class Pair(Case):
         a, b = self.start_pair(shards=3, replicas=0, appendonly="yes")
         for node in a.nodes + b.nodes[1:]:
             node.kill()
-        self.assertIn("has not confirmed the change",
-                      self.standby("promote", b, "--cluster-timeout", 100, status=1))
+        self.refused("unknown age", "promote", b)
+        self.assertIn("has not confirmed the change", self.standby(
+            "promote", b, "--cluster-yes", "--cluster-timeout", 100, status=1))
         b.nodes[1].start()
         self.assertIn("unreachable, age unknown", self.standby("status", b, status=1))
         self.standby("promote", b.nodes[0].address, "--cluster-yes")
