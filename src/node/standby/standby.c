@@ -3,7 +3,9 @@
 
 #include "cluster/codec/stats.h"
 #include "cluster/shared_view.h"
+#include "node/aof/aof.h"
 #include "node/bus/load_report.h"
+#include "node/core/commit.h"
 #include "node/share/share.h"
 #include "node/standby/internal.h"
 #include "repl/primary.h"
@@ -45,6 +47,9 @@ static const char *why_unfit_to_take_over(const struct node *node)
     /* Once active, it would evict keys, and the other site would copy that. */
     if (own_memory_is_exceeded(node, load_used_bytes(node)))
         return "this primary has more data than its maxmemory allows";
+    /* A switch would wait for these, and stop the writes in vain. */
+    if (node->aof->state == AOF_NEEDS_BASE) return "this primary's AOF is being created";
+    if (commit_find_lagging_successor(node, 0) != NULL) return "a replica has not synced yet";
     return "";
 }
 
