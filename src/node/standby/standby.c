@@ -39,14 +39,25 @@ static void look_at_active(const struct node *node, struct standby_view *view)
         view->obstacle = "the standby is not connected; its status says why";
 }
 
+/* Once active, this primary would refuse writes, or evict keys that the other site drops too. */
+static bool lacks_memory(const struct node *node)
+{
+    uint64_t used = load_used_bytes(node), limit = (uint64_t)node->config->maxmemory_bytes;
+    if (node->config->maxmemory_policy == CONFIG_POLICY_NOEVICTION)
+        return limit > 0 && used > limit;
+    return own_memory_is_exceeded(node, used);
+}
+
 static const char *why_unfit_to_take_over(const struct node *node)
 {
     const struct permit *permit = engine_permit(node->engine);
     if (restore_mark_is_closed(&permit->restore_mark)) return "a restore has not finished";
     if (permit->misconf != NULL) return "this primary cannot write to its disk";
-    /* Once active, it would evict keys, and the other site would copy that. */
-    if (own_memory_is_exceeded(node, load_used_bytes(node)))
-        return "this primary has more data than its maxmemory allows";
+    const struct config *config = node->config;
+    if (config->min_replicas_max_lag_s > 0 &&
+        primary_count_good(node->primary, node->clock.now_ms) < config->min_replicas_to_write)
+        return "this primary has fewer replicas than min-replicas-to-write";
+    if (lacks_memory(node)) return "this primary has more data than its maxmemory allows";
     /* A switch would wait for these, and stop the writes in vain. */
     if (node->aof->state == AOF_NEEDS_BASE) return "this primary's AOF is being created";
     if (commit_find_lagging_successor(node, 0) != NULL) return "a replica has not synced yet";
@@ -126,10 +137,10 @@ static void run_status(struct call *call)
     if (view.is_paired)
         buffer_printf(&text,
                       "pair:%.40s\r\ngeneration:%llu\r\nhost:%s\r\nport:%u\r\nstate:%s\r\n"
-                      "age_ms:%lld\r\nobstacle:%s\r\ncontact_error:%s\r\n",
+                      "age_ms:%lld\r\nobstacle:%s\r\ncontact_error:%s\r\nlacks_memory:%d\r\n",
                       node->standby->pair.id.hex, (unsigned long long)view.generation, view.host,
                       view.port, standby_state_text(view.state), (long long)view.age_ms,
-                      view.obstacle, view.contact_error);
+                      view.obstacle, view.contact_error, lacks_memory(node));
     reply_bytes(call, buffer_bytes(&text));
     buffer_fini(&text);
 }

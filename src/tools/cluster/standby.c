@@ -180,6 +180,10 @@ static bool run_promote(struct standby_run *run)
     if (site->status.role == SITE_ACTIVE) return succeed(site, "is already active");
     bool is_standby = site->status.role == SITE_STANDBY, is_forced = run->console->says_yes;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
+    /* This comes first, so that nobody overrides it unknowingly. */
+    if (!is_forced && is_standby && summary.lacks_memory)
+        return refuse(site, "has a primary above its maxmemory, which would evict keys or refuse "
+                            "writes. Raise maxmemory, or add --cluster-yes");
     if (!is_forced && is_standby && summary.has_unknown_age)
         return refuse(site,
                       "has a shard of unknown age: it is down, has restarted, or never synced. To "

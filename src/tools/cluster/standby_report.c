@@ -87,6 +87,7 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
         if (server->self.slots.count > 0) {
             report_shard(view->console, &link, json);
             if (is_healthy(&link)) streaming_slots += server->self.slots.count;
+            summary.lacks_memory |= info_reply_unsigned(status, "lacks_memory") > 0;
             if (link.age_ms >= 0) aged_slots += server->self.slots.count;
             summary.age_ms = MAX(summary.age_ms, link.age_ms);
         }

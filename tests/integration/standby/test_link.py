@@ -104,7 +104,10 @@ class Link(sites.TestCase):
         self.wait_equal(a, b)
         b.nodes[0].call("CONFIG", "SET", "maxmemory", "2mb")
         self.assertIn("maxmemory", self.standby("switch", b, status=1))
-        b.nodes[0].call("CONFIG", "SET", "maxmemory", 0)
+        self.assertIn("Raise maxmemory", self.standby("promote", b, status=1))
+        b.nodes[0].call("CONFIG", "SET", "maxmemory", 0, "min-replicas-to-write", 2)
+        self.assertIn("min-replicas-to-write", self.standby("switch", b, status=1))
+        b.nodes[0].call("CONFIG", "SET", "min-replicas-to-write", 0)
         with a.nodes[0].client() as client:
             client.send("BLPOP", "queue", 0)
             wait_until(lambda: b"blocked_clients:1" in a.nodes[0].call("INFO", "clients"))
