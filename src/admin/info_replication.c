@@ -209,7 +209,7 @@ static void print_standby(const struct node *node, struct info_sink *sink)
         { "eir_standby_age_ms", INT(view.age_ms),
           ABOUT("In a pair: the age of the standby's copy of this primary's shard; -1: unknown") },
         { "eir_standby_obstacle", TEXT(view.obstacle),
-          ABOUT("In a pair: why this primary's shard is not streaming") },
+          ABOUT("In a pair: why this primary's shard is not streaming, or cannot take over") },
         { "eir_standby_contact_error", TEXT(view.contact_error), INT(view.contact_error[0] != 0),
           GAUGE("eir_standby_contact_error",
                 "In a pair: set on the leader while it cannot fetch the other site's role") },

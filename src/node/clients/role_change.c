@@ -29,6 +29,7 @@ struct role_change {
      * different count means that it has lost the lease again. */
     uint64_t lapse;
     bool has_closed; /* this primary has closed its subscribers since it lost its lease */
+    bool was_standby;
 };
 
 static struct role_change *state_of(const struct node *node)
@@ -78,6 +79,7 @@ static struct role role_now(const struct node *node)
  * count as a role change. */
 static void role_change_begin(struct node *node)
 {
+    state_of(node)->was_standby = node->is_standby;
     if (config_hides_cluster(node->config)) state_of(node)->role = role_now(node);
 }
 
@@ -93,10 +95,10 @@ static void role_change_check(struct node *node)
 
 /* ---- a lost lease -------------------------------------------------------------------------- */
 
-/* Closes subscribers and CLIENT TRACKING clients when this primary has lost its lease. Other
+/* Closes subscribers and CLIENT TRACKING clients when another node may take the writes. Other
  * clients find out by an error on their next request. These only listen, so they would silently
  * miss the messages and invalidations of a new primary. */
-static void close_listeners(struct node *node)
+static void close_listeners(struct node *node, const char *why)
 {
     struct session *session = NULL;
     int64_t count = 0;
@@ -107,8 +109,7 @@ static void close_listeners(struct node *node)
         count++;
     }
     if (count > 0)
-        log_notice("This primary has lost its lease: closed %lld subscribers and tracking clients",
-                   (long long)count);
+        log_notice("%s: closed %lld subscribers and tracking clients", why, (long long)count);
 }
 
 static bool may_be_replaced(const struct node *node)
@@ -128,6 +129,9 @@ static void role_change_cron(struct node *node)
 {
     struct role_change *state = state_of(node);
     time_ms now_ms = node->clock.now_ms;
+    if (node->is_standby && !state->was_standby)
+        close_listeners(node, "This cluster is no longer active");
+    state->was_standby = node->is_standby;
     if (!may_be_replaced(node)) {
         state->lapse_seen_ms = 0;
     } else if (state->lapse_seen_ms == 0 || state->lapse != node->lease.lapses) {
@@ -135,7 +139,8 @@ static void role_change_cron(struct node *node)
         state->lapse = node->lease.lapses;
         state->has_closed = false;
     } else if (now_ms - state->lapse_seen_ms >= LEASE_LOST_MS) {
-        if (!state->has_closed || config_hides_cluster(node->config)) close_listeners(node);
+        if (!state->has_closed || config_hides_cluster(node->config))
+            close_listeners(node, "This primary has lost its lease");
         state->lapse_seen_ms = now_ms;
         state->has_closed = true;
     }

@@ -149,6 +149,11 @@ struct sentinel_view sentinel_gather(const struct node *node)
         gather_node(node, &peer, &primary, &view.nodes[view.count++]);
     }
     if (view.primary < 0 && view.doubt == NULL) view.doubt = "the primary has no address";
+    /* Clients that know the Sentinels of both sites then go on to the active one's. */
+    if (node->is_standby) {
+        view.doubt = "this cluster is not the active one of its pair";
+        view.is_doubt_shared = false;
+    }
     drop_replaced(&view);
     gather_voters(node, &primary, &view);
     return view;

@@ -14,7 +14,15 @@ KEY = "{b}%d"  # in slot 3300, which the first of two shards has
 class Link(sites.TestCase):
     def test_standalone_clients_switch_sites_through_primary_port(self):
         a, b = self.start_sites(*(self.new_site(name, one_shard.Shard(
-            replicas=1, each=lambda _: {"primary_port": eirtest.free_port()})) for name in "ab"))
+            replicas=1, each=lambda _: {"primary_port": eirtest.free_port(),
+                                        "sentinel_port": eirtest.free_port()})) for name in "ab"))
+
+        def names_primary(site):
+            try:
+                with Client(site.nodes[0].options["sentinel-port"]) as client:
+                    return client.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+            except ConnectionRefusedError:
+                return None
 
         def ask(site, *request):
             with Client(site.link.port) as client:
@@ -27,6 +35,7 @@ class Link(sites.TestCase):
             self.assertEqual(ask(active, "INCR", "one").code, "READONLY")
             self.switch_to(active)
             self.assertEqual(ask(active, "INCR", "one"), value)
+            wait_until(lambda: names_primary(active) and not names_primary(standby))
             wait_until(lambda: ask(standby, "MGET", "one", "two") == [b"%d" % value, b"2"])
         self.wait_equal(a, b)
         self.standby("end", b)
@@ -108,11 +117,13 @@ class Link(sites.TestCase):
         b.nodes[0].call("CONFIG", "SET", "maxmemory", 0, "min-replicas-to-write", 2)
         self.assertIn("min-replicas-to-write", self.standby("switch", b, status=1))
         b.nodes[0].call("CONFIG", "SET", "min-replicas-to-write", 0)
-        with a.nodes[0].client() as client:
+        with a.nodes[0].client() as client, a.nodes[1].client() as subscriber:
+            subscriber.call("SUBSCRIBE", "news")
             client.send("BLPOP", "queue", 0)
             wait_until(lambda: b"blocked_clients:1" in a.nodes[0].call("INFO", "clients"))
             self.switch_to(b)
             self.assertEqual(client.read().code, "READONLY")
+            self.assertEqual(subscriber.socket.recv(1), b"")
 
     def test_a_slow_first_sync_outlasts_the_output_limit_of_replicas(self):
         limit = 3 << 20  # up to 1 MB of the snapshot counts as output too
