@@ -10,17 +10,18 @@ struct bytes pair_heartbeat_print(const struct pair_heartbeat *heartbeat,
                                   char text[PAIR_HEARTBEAT_TEXT_MAX])
 {
     int size = snprintf(text, PAIR_HEARTBEAT_TEXT_MAX,
-                        "%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%d:%" PRIu64 ":%" PRId64,
+                        "%" PRIu64 ":%" PRIu64 ":%" PRIu64 ":%d:%" PRIu64 ":%" PRId64 ":%" PRIu64,
                         heartbeat->mark, heartbeat->slots, heartbeat->losses, heartbeat->has_loss,
-                        heartbeat->yield, heartbeat->wall_ms);
+                        heartbeat->yield, heartbeat->wall_ms, heartbeat->eviction);
     ensure(size > 0 && size < PAIR_HEARTBEAT_TEXT_MAX);
     return bytes_of(text, (size_t)size);
 }
 
 struct pair_heartbeat pair_heartbeat_parse(struct bytes text)
 {
-    uint64_t numbers[6];
+    uint64_t numbers[7] = { 0 };
     for (size_t i = 0; i < COUNT_OF(numbers); i++) {
+        if (text.size == 0 && i == COUNT_OF(numbers) - 1) break;
         struct bytes field;
         if (text.size == 0 || !bytes_next_part(&text, ':', &field) ||
             !number_parse_unsigned(field, &numbers[i]))
@@ -31,7 +32,8 @@ struct pair_heartbeat pair_heartbeat_parse(struct bytes text)
                                     .losses = numbers[2],
                                     .has_loss = numbers[3] != 0,
                                     .yield = numbers[4],
-                                    .wall_ms = (time_ms)MIN(numbers[5], (uint64_t)PAIR_TIME_MAX) };
+                                    .wall_ms = (time_ms)MIN(numbers[5], (uint64_t)PAIR_TIME_MAX),
+                                    .eviction = numbers[6] };
 }
 
 bool pair_heartbeat_needs_save(const struct pair_heartbeat *present,

@@ -11,7 +11,7 @@
 #include "base/units.h"
 
 #define PAIR_HEARTBEAT_WORD     "eir-heartbeat"
-#define PAIR_HEARTBEAT_TEXT_MAX 128 /* six numbers of up to 20 digits, each with a separator */
+#define PAIR_HEARTBEAT_TEXT_MAX 148 /* seven numbers of up to 20 digits, each with a separator */
 #define PAIR_TIME_MAX           (INT64_MAX / 4) /* so that no sum of a few times overflows */
 /* An active primary writes `PING eir-slots:DIGEST` before its first write under other slots. This
  * record is a part of the stream, so that a standby also meets it when it catches up later. */
@@ -26,9 +26,10 @@ struct pair_heartbeat {
     bool has_loss;   /* one of those records names a slot of the shard */
     uint64_t yield;  /* the generation in which the shard takes no more writes; 0: none */
     time_ms wall_ms; /* when the data were current, by the active primary's clock; 0: never */
+    uint64_t eviction; /* a digest of the options by which that primary evicts; 0: it does not */
 };
 
-/* The text is MARK:SLOTS:LOSSES:HAS-LOSS:YIELD:TIME. */
+/* The text is MARK:SLOTS:LOSSES:HAS-LOSS:YIELD:TIME[:EVICTION]. */
 struct bytes pair_heartbeat_print(const struct pair_heartbeat *heartbeat,
                                   char text[PAIR_HEARTBEAT_TEXT_MAX]);
 /* Returns all zero if the text is not valid. Further fields are ignored. */

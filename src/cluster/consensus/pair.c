@@ -141,10 +141,12 @@ enum pair_verdict pair_decide(const struct pair_record *own, const struct pair_f
 }
 
 bool pair_is_outdated(const struct pair_record *own, const struct pair_record *other,
-                      struct pair_record *next)
+                      time_ms yielding_ms, struct pair_record *next)
 {
-    enum pair_verdict verdict = pair_decide(own, &(struct pair_facts){ .other = *other }, next);
-    return verdict == PAIR_FOLLOWS || verdict == PAIR_RESUMES;
+    struct pair_facts facts = { .other = *other, .yielding_ms = yielding_ms };
+    enum pair_verdict verdict = pair_decide(own, &facts, next);
+    ensure(verdict != PAIR_TAKES_OVER);
+    return verdict != PAIR_STAYS && verdict != PAIR_ENDS;
 }
 
 /* ---- the slot map ---- */

@@ -74,9 +74,10 @@ enum pair_verdict {
 /* Decides which record the leader commits in place of `own`. */
 enum pair_verdict pair_decide(const struct pair_record *own, const struct pair_facts *facts,
                               struct pair_record *next);
-/* Whether the other cluster's record alone makes a cluster follow it or resume, as `next`. */
+/* Whether the other cluster's record alone makes a cluster follow it, resume, or cancel a switch.
+ * The new record is then in `next`. */
 bool pair_is_outdated(const struct pair_record *own, const struct pair_record *other,
-                      struct pair_record *next);
+                      time_ms yielding_ms, struct pair_record *next);
 
 /* ---- the slot map ---- */
 

@@ -14,9 +14,8 @@ struct replica_options;
 struct snapshot_lineage;
 struct snapshot_result;
 
-#define STANDBY_QUESTION                                                                           \
-    "eir-standby" /* the option of REPLCONF that node/standby/site.h answers                       \
-                   */
+/* The option of REPLCONF that node/standby/site.h answers. */
+#define STANDBY_QUESTION "eir-standby"
 
 /* What replication asks of node/standby/, which stands above it. */
 struct follow_standby {

@@ -18,8 +18,7 @@ struct node;
  * after each step of the cluster core, so that no write can come between a promotion and this
  * call. */
 void source_review(struct node *node);
-/* These make this primary replicate a server outside the cluster, and write its own stream again.
- */
+/* This primary begins and ceases to replicate a server outside the cluster. */
 void source_follow(struct node *node, const char *host, uint16_t port);
 void source_leave(struct node *node);
 

@@ -36,6 +36,7 @@ static struct pair_heartbeat own_heartbeat(const struct node *node)
                                         .slots = own_slots_at_rest(node),
                                         .has_loss = own_slots_were_lost(node, 0),
                                         .yield = own_yield(node),
+                                        .eviction = own_eviction(node),
                                         .wall_ms = node->clock.wall_ms };
     const struct loss_records *losses = cluster_all_losses(node->cluster);
     for (uint32_t i = 0; i < losses->count; i++) {

@@ -36,6 +36,7 @@ struct site_question {
 
 struct standby {
     struct pair_record pair; /* the record on which this node has acted */
+    time_ms pair_ms;         /* when its role or generation last changed; 0: before the start */
     bool owes_new_id;        /* the node started with the replication id of its files */
 
     /* This node's slots and their digest, as last seen. */
@@ -77,7 +78,6 @@ struct standby {
         struct site_question questions[QUESTIONS_MAX];
         struct pair_record other;
         time_ms other_ms;           /* when `other` last changed */
-        time_ms unyielding_ms;      /* only for PLANT_YIELD_TIMES_OUT */
         uint64_t address, slot_map; /* digests of where the leader asks, and of the last map */
         time_ms slot_map_ms;        /* when `slot_map` last changed */
         char error[SITE_REASON_SIZE];
@@ -106,8 +106,8 @@ void own_site_answer(struct call *call);
 void own_site_ask(struct node *node, struct link *link, bool is_new);
 /* Asks again, with this cluster's record. The other node must have shown the pair's id. */
 void own_site_tell(struct node *node, struct link *link);
-/* Whether this much data are clearly more than maxmemory allows here. */
-bool own_memory_is_exceeded(const struct node *node, uint64_t used_bytes);
+/* Returns a digest of maxmemory and maxmemory-policy, or 0 if this node never evicts. */
+uint64_t own_eviction(const struct node *node);
 
 /* ---- replace.c ---- */
 

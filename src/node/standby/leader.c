@@ -83,6 +83,13 @@ static void take_slot_map(struct node *node, struct bytes map)
         share_propose_pair(node, cluster_pair(node->cluster), map);
 }
 
+/* Returns how long this node has known that its cluster yields, or 0. */
+static time_ms own_yielding_ms(const struct node *node)
+{
+    const struct standby *standby = node->standby;
+    return standby->pair.role == PAIR_YIELDING ? node->clock.now_ms - standby->pair_ms : 0;
+}
+
 static void decide(struct node *node)
 {
     struct standby *standby = node->standby;
@@ -93,9 +100,7 @@ static void decide(struct node *node)
         .yielding_ms = node_waited_ms(node, standby->leader.other_ms),
         .unused_mark = prng_next(&node->prng) | 1,
     };
-    if (own->role != PAIR_YIELDING) standby->leader.unyielding_ms = node->clock.now_ms;
-    if (STANDBY_PLANTS(node, PLANT_YIELD_TIMES_OUT) &&
-        node->clock.now_ms - standby->leader.unyielding_ms >= PAIR_SWITCH_MS)
+    if (STANDBY_PLANTS(node, PLANT_YIELD_TIMES_OUT) && own_yielding_ms(node) >= PAIR_SWITCH_MS)
         facts.other = (struct pair_record){ PAIR_STANDBY, 1, own->id, own->generation + 1 };
     struct pair_record next;
     if (pair_decide(own, &facts, &next) != PAIR_STAYS) share_propose_pair(node, &next, BYTES(""));
@@ -115,13 +120,14 @@ static void take_site(struct node *node, const struct site *site)
 }
 
 /* The other cluster may be unable to fetch this one's record, and would then stay a second writer
- * after a promotion. So it is told, at most once for each fetch. */
+ * after a promotion, or never cancel a switch. So it is told, at most once for each fetch. */
 static bool tell_if_outdated(struct node *node, struct site_question *question,
                              const struct site *site)
 {
     struct pair_record next;
-    question->tells_record = !question->tells_record &&
-                             pair_is_outdated(&site->pair, cluster_pair(node->cluster), &next);
+    question->tells_record =
+        !question->tells_record &&
+        pair_is_outdated(&site->pair, cluster_pair(node->cluster), own_yielding_ms(node), &next);
     if (!question->tells_record) return false;
     struct link *link = node_link_find(node, question->connection);
     ensure(link != NULL);

@@ -75,10 +75,12 @@ void own_site_describe(const struct node *node, struct site *site, struct buffer
                            .used_bytes = load_used_bytes(node) };
 }
 
+/* A cluster that yields tells its record to an up-to-date standby only when the time is up. */
 static void take_told_record(struct node *node, struct bytes text)
 {
     struct pair_record other, next;
-    if (pair_parse(text, &other) && pair_is_outdated(cluster_pair(node->cluster), &other, &next))
+    if (pair_parse(text, &other) &&
+        pair_is_outdated(cluster_pair(node->cluster), &other, PAIR_SWITCH_MS, &next))
         share_propose_pair(node, &next, BYTES(""));
 }
 
@@ -128,9 +130,10 @@ void own_site_tell(struct node *node, struct link *link)
     buffer_fini(&record);
 }
 
-bool own_memory_is_exceeded(const struct node *node, uint64_t used_bytes)
+uint64_t own_eviction(const struct node *node)
 {
-    /* A cache is always at its limit, so a quarter more is allowed, as in a slot import. */
-    uint64_t limit = (uint64_t)node->config->maxmemory_bytes;
-    return limit > 0 && used_bytes > limit + limit / 4;
+    const struct config *config = node->config;
+    if (config->maxmemory_bytes == 0 || config->maxmemory_policy == CONFIG_POLICY_NOEVICTION)
+        return 0;
+    return (uint64_t)config->maxmemory_bytes << 8 | config->maxmemory_policy;
 }

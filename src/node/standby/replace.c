@@ -72,7 +72,9 @@ static bool lift_minimum(struct node *node)
 static const char *why_no_room(const struct node *node)
 {
     size_t machine = node->options.memory_total;
-    if (own_memory_is_exceeded(node, node->standby->link.used_bytes))
+    /* A cache is always at its limit, so a quarter more is allowed, as in a slot import. */
+    uint64_t limit = (uint64_t)node->config->maxmemory_bytes;
+    if (limit > 0 && node->standby->link.used_bytes > limit + limit / 4)
         return "the active primary has more data than fit in maxmemory here";
     if (machine > 0 && memory_used() > machine / 10 * 9)
         return "this node lacks the memory to load a snapshot beside its data";

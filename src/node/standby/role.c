@@ -70,9 +70,11 @@ static void take_record(struct node *node, const struct pair_record *pair)
 {
     struct pair_record *old = &node->standby->pair;
     if (old->revision == pair->revision && old->role == pair->role) return;
-    if (old->role != pair->role || old->generation != pair->generation)
+    if (old->role != pair->role || old->generation != pair->generation) {
+        node->standby->pair_ms = node->clock.now_ms;
         node_emit(node, EVENT_STANDBY_ROLE_CHANGED, .name = bytes_text(pair_role_text(pair->role)),
                   .node = event_other_site(pair), .count = (int64_t)pair->generation);
+    }
     *old = *pair;
     node->before_records = pair->role != PAIR_NONE ? heartbeats_write_slots : NULL;
     node->follow->yield = 0;

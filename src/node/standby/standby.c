@@ -14,6 +14,8 @@
 /* A loss may be recorded this long before another shard gets its slots. */
 #define RECOVERY_MS 60000
 
+#define RESTORE_UNFINISHED "a restore has not finished"
+
 /* ---- the view ---- */
 
 const char *standby_state_text(enum standby_state state)
@@ -37,21 +39,24 @@ static void look_at_active(const struct node *node, struct standby_view *view)
                                        : STANDBY_DOWN;
     if (view->state == STANDBY_DOWN)
         view->obstacle = "the standby is not connected; its status says why";
+    else if (restore_mark_is_closed(&engine_permit(node->engine)->restore_mark))
+        view->obstacle = RESTORE_UNFINISHED;
 }
 
-/* Once active, this primary would refuse writes, or evict keys that the other site drops too. */
+/* Once active, this primary would refuse writes, or evict keys that the other site drops too. The
+ * copy of a full cache is often a little above the limit, and evicts only as the original does. */
 static bool lacks_memory(const struct node *node)
 {
     uint64_t used = load_used_bytes(node), limit = (uint64_t)node->config->maxmemory_bytes;
-    if (node->config->maxmemory_policy == CONFIG_POLICY_NOEVICTION)
-        return limit > 0 && used > limit;
-    return own_memory_is_exceeded(node, used);
+    uint64_t eviction = backlog_lineage(node->backlog)->heartbeat.eviction;
+    bool is_same_cache = eviction != 0 && eviction == own_eviction(node);
+    return limit > 0 && used > limit && !is_same_cache;
 }
 
 static const char *why_unfit_to_take_over(const struct node *node)
 {
     const struct permit *permit = engine_permit(node->engine);
-    if (restore_mark_is_closed(&permit->restore_mark)) return "a restore has not finished";
+    if (restore_mark_is_closed(&permit->restore_mark)) return RESTORE_UNFINISHED;
     if (permit->misconf != NULL) return "this primary cannot write to its disk";
     const struct config *config = node->config;
     if (config->min_replicas_max_lag_s > 0 &&

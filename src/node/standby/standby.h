@@ -1,5 +1,4 @@
-/* A standby cluster at a second site (docs/internals/standby.md): what the rest of the node sees.
- */
+/* A standby cluster at a second site (docs/internals/standby.md), as other modules see it. */
 #ifndef EIR_NODE_STANDBY_STANDBY_H
 #define EIR_NODE_STANDBY_STANDBY_H
 

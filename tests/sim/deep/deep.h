@@ -121,7 +121,7 @@ enum deep_cut {
     CUT_BUS = 1,  /* blocks the cluster bus in one direction */
     CUT_DATA = 2, /* blocks replication and migration (the client port) in one direction */
     /* Blocks both directions of the bus links that a node in deep_cut's `from` opens or has
-     * opened. */
+     * opened, and of its links to another site. */
     CUT_DIALS = 4,
     CUT_REJECTS = 8, /* added to another CUT_ flag: a connect fails as if nobody listened */
 };

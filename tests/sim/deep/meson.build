@@ -37,6 +37,8 @@ deep_runs = {
   'the way in': ['--way-in', '--histories', '20'],
   'from Redis': ['--from-redis', '--histories', '40'],
   'a standby cluster': ['--standby', '--histories', '4'],
+  'a switch with one direction cut': ['--standby', '--story', 'switch-one-way'],
+  'WAIT while a first snapshot loads': ['--standby', '--seed', '1798918718905'],
   'standalone client mode': ['--standalone', '--backup', '--histories', '12'],
   'pinned databases': ['--pinned', '--backup', '--histories', '12'],
   'pinned databases while the shape changes': ['--pinned', '--shape', '--histories', '4'],

@@ -4,6 +4,7 @@
  * that a shard is lost. So a write that has reached a shard's replicas must survive. */
 #include "standby.h"
 
+#include "cluster/consensus/pair.h"
 #include "cluster/loss_view.h"
 #include "harm.h"
 #include "look.h"
@@ -75,11 +76,12 @@ static void break_link(struct scene *scene)
 {
     struct deep *deep = scene->deep;
     node_set site = scene->sites->nodes[draw(deep, 2)];
-    unsigned kind = draw(deep, 3);
+    unsigned kind = draw(deep, 4);
     if (kind == 0) cut_link(scene);
-    if (kind > 0) trace_note(deep, "the link %s", kind == 1 ? "is cut one way" : "is reset");
+    if (kind > 0) trace_note(deep, "the link %s", kind == 2 ? "is reset" : "is cut one way");
     if (kind == 1) deep_cut(deep, site, ~site, CUT_DATA);
     if (kind == 2) deep_reject(deep, site, CUT_DATA);
+    if (kind == 3) deep_cut(deep, site, ~site, CUT_DIALS);
 }
 
 static void harm_site(struct scene *scene, unsigned site)
@@ -344,6 +346,23 @@ static void play_switch_unheard(struct scene *scene)
     deep_run(scene->deep, SWITCH_MS);
 }
 
+/* The standby cannot reach the site that yields, as when the load balancer there fails. */
+static void play_switch_one_way(struct scene *scene)
+{
+    struct deep *deep = scene->deep;
+    const node_set *sites = scene->sites->nodes;
+    deep_cut(deep, sites[scene->standby], sites[scene->active], CUT_DIALS);
+    begin_switch(scene);
+    deep_run(deep, PAIR_SWITCH_MS - 500);
+    /* If the link returns now, the cancellation races with the takeover. */
+    if (!scene->is_story && draw(deep, 2) == 0) {
+        deep_run(deep, draw(deep, 700));
+        deep_heal(deep);
+    }
+    if (!await_confirmed_write(scene))
+        deep_violate(deep, "no writer: the switch is neither finished nor cancelled");
+}
+
 /* Only one node of the standby gets the last writes before a switch, and then it dies. */
 static void play_switch_unreplicated(struct scene *scene)
 {
@@ -414,6 +433,7 @@ static const struct act {
     { "move-keys", play_move_keys, 1 },
     { "switch", play_switch, 4 },
     { "switch-unheard", play_switch_unheard, 1 },
+    { "switch-one-way", play_switch_one_way, 1 },
     { "switch-unreplicated", play_switch_unreplicated, 1 },
     { "switch-blackout", play_switch_blackout, 2 },
     { "switch-loss", play_switch_loss, 1 },

@@ -76,21 +76,21 @@ static bool end_is_node(const struct wire_end *end)
     return end->who < DEEP_NODES_MAX;
 }
 
-bool wire_is_cut(const struct deep *deep, const struct wire *wire, int to_side)
-{
-    const struct wire_end *from = &wire->ends[1 - to_side];
-    const struct wire_end *to = &wire->ends[to_side];
-    if (!end_is_node(from) || !end_is_node(to)) return false;
-    if (!wire->is_bus) return deep->cut[from->who][to->who] & CUT_DATA;
-    return deep->cut[from->who][to->who] & CUT_BUS ||
-           deep->cut[wire->ends[0].who][wire->ends[1].who] & CUT_DIALS;
-}
-
 static bool joins_sites(const struct deep *deep, const struct wire *wire)
 {
     return deep->sites != NULL && end_is_node(&wire->ends[0]) && end_is_node(&wire->ends[1]) &&
            sites_which(deep->sites, wire->ends[0].who) !=
                sites_which(deep->sites, wire->ends[1].who);
+}
+
+bool wire_is_cut(const struct deep *deep, const struct wire *wire, int to_side)
+{
+    const struct wire_end *from = &wire->ends[1 - to_side];
+    const struct wire_end *to = &wire->ends[to_side];
+    if (!end_is_node(from) || !end_is_node(to)) return false;
+    if (deep->cut[from->who][to->who] & (wire->is_bus ? CUT_BUS : CUT_DATA)) return true;
+    return (wire->is_bus || joins_sites(deep, wire)) &&
+           deep->cut[wire->ends[0].who][wire->ends[1].who] & CUT_DIALS;
 }
 
 /* An end hears of something: its event, never before what is already on its way there. */

@@ -76,13 +76,15 @@ TEST_LOOP(a_cluster_of_another_pair_changes_no_role, 0, COUNT_OF(rows))
     ck_assert_int_eq(pair_decide(&own, &facts, &next), PAIR_STAYS);
 }
 
-TEST_LOOP(a_record_that_is_told_decides_no_switch_and_ends_no_pair, 0, COUNT_OF(rows))
+TEST_LOOP(a_record_that_is_told_completes_no_switch_and_ends_no_pair, 0, COUNT_OF(rows))
 {
     struct pair_record own = record_of(rows[_i].own), other = record_of(rows[_i].other), next;
-    bool is_due = rows[_i].verdict == PAIR_FOLLOWS || rows[_i].verdict == PAIR_RESUMES;
-    ck_assert_int_eq(pair_is_outdated(&own, &other, &next), is_due);
+    enum pair_verdict verdict = rows[_i].verdict;
+    time_ms yielding_ms = rows[_i].has_all_writes ? 0 : rows[_i].yielding_ms;
+    bool is_due = verdict == PAIR_FOLLOWS || verdict == PAIR_RESUMES || verdict == PAIR_CANCELS;
+    ck_assert_int_eq(pair_is_outdated(&own, &other, yielding_ms, &next), is_due);
     other.generation = INT64_MAX;
-    ck_assert(!pair_is_outdated(&own, &other, &next));
+    ck_assert(!pair_is_outdated(&own, &other, yielding_ms, &next));
 }
 
 TEST(a_host_may_be_an_ipv6_address_but_cannot_break_a_line)
