@@ -3,6 +3,7 @@
 #include "tools/cluster/contact.h"
 #include "tools/cluster/run.h"
 #include "tools/cluster/shape.h"
+#include "tools/cluster/standby_report.h"
 #include "tools/common/plural.h"
 
 #include "base/number.h"
@@ -226,6 +227,7 @@ int subcommand_scale(struct cluster_run *run)
     console_print(console, CONSOLE_TITLE, ">>> Scaling to %lld shard%s\n", (long long)watch.shards,
                   plural(watch.shards));
     if (!give_order(&watch, watch.replicas < 0 ? 4 : 6, argv)) return finish(&watch, false);
+    if (watch.contact.server != NULL) standby_warn_of_scaling(watch.contact.server, console);
     if (!await_goal(&watch)) {
         print_failure(&watch, "The shape is not reached");
         return finish(&watch, false);

@@ -83,9 +83,25 @@ static bool is_ready(const struct remote_site *site, struct standby_summary summ
     return !summary.lacks_contact || refuse(site, "has no contact with the other site");
 }
 
+/* A node that has no link now needs one after the next failover or switch. */
+static void warn_of_broken_link(struct standby_run *run)
+{
+    for (size_t i = 0; i < run->view->count; i++) {
+        struct remote_node *server = run->view->servers[i];
+        struct site_probe probe = site_probe(server, peer_of(&run->named), SITE_CHECK_MS);
+        if (probe.role != SITE_UNKNOWN) continue;
+        console_print(run->console, CONSOLE_WARNING,
+                      "[WARNING] Node %s cannot link to the other site: %s\n", server->address,
+                      probe.error);
+        json_text(&run->console->result, "cannot_link", server->address);
+        return; /* each failure may take seconds */
+    }
+}
+
 static bool run_status(struct standby_run *run)
 {
     if (!is_ready(&run->named, standby_report(run->view, &run->console->result))) return false;
+    warn_of_broken_link(run);
     console_print(run->console, CONSOLE_GOOD, "[OK] Every shard is streaming.\n");
     return true;
 }
@@ -101,6 +117,9 @@ static bool may_switch(struct standby_run *run)
     if (!site_is_reached(standby, peer_of(active), active->server)) return false;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
     if (!is_ready(standby, summary)) return false;
+    if (view_reports_any_missed(run->view, NEEDS_NOT_FAILED))
+        return refuse(standby, "has a node that does not answer, for which the writes would wait. "
+                               "Try again when it is back, or marked as failed");
     if (summary.has_unknown_age || summary.age_ms > SWITCH_AGE_MAX_MS)
         return refuse(standby, "lags by more than 2 s, so it cannot take over yet");
     return true;
@@ -181,13 +200,16 @@ static bool run_promote(struct standby_run *run)
     bool is_standby = site->status.role == SITE_STANDBY, is_forced = run->console->says_yes;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
     /* This comes first, so that nobody overrides it unknowingly. */
-    if (!is_forced && is_standby && summary.lacks_memory)
-        return refuse(site, "has a primary above its maxmemory, which would evict keys or refuse "
-                            "writes. Raise maxmemory, or add --cluster-yes");
+    if (is_standby && summary.lacks_memory) {
+        console_print(run->console, CONSOLE_WARNING,
+                      "[WARNING] A primary is above its maxmemory. Once active, it evicts keys or "
+                      "refuses writes.\n");
+        if (!is_forced) return refuse(site, "lacks memory. Raise maxmemory, or add --cluster-yes");
+    }
     if (!is_forced && is_standby && summary.has_unknown_age)
-        return refuse(site,
-                      "has a shard of unknown age: it is down, has restarted, or never synced. To "
-                      "promote it with the keys that it has, add --cluster-yes");
+        return refuse(site, "has a shard of unknown age: it is down, has restarted, got empty "
+                            "slots from a recovery, or never synced. To "
+                            "promote it with the keys that it has, add --cluster-yes");
     if (!is_forced && is_other_active(site))
         return refuse(site, "still reaches the active cluster. 'standby switch' loses no write; "
                             "to promote anyway, add --cluster-yes");

@@ -135,10 +135,27 @@ struct standby_summary standby_report(struct view *view, struct json *json)
 }
 
 /* INFO is asked, because the ACL users for backups and restores may not run CLUSTER STANDBY. */
-bool standby_refuses(struct view *view)
+static struct resp_value *ask_info(struct remote_node *server)
 {
     struct bytes argv[] = { BYTES("INFO"), BYTES("replication") };
-    struct resp_value *info = server_try(view->servers[0], COUNT_OF(argv), argv);
+    return server_try(server, COUNT_OF(argv), argv);
+}
+
+void standby_warn_of_scaling(struct remote_node *server, struct console *console)
+{
+    struct resp_value *info = ask_info(server);
+    struct bytes peer = info_reply_find(info, "eir_standby_peer");
+    if (info_reply_equals(info, "eir_standby_role", "active"))
+        console_print(console, CONSOLE_WARNING,
+                      "[WARNING] The standby at %.*s needs nodes for as many shards, or its copy "
+                      "ages. Run 'standby status' there afterwards.\n",
+                      (int)peer.size, peer.data);
+    resp_value_destroy(info);
+}
+
+bool standby_refuses(struct view *view)
+{
+    struct resp_value *info = ask_info(view->servers[0]);
     struct bytes role = info_reply_find(info, "eir_standby_role");
     struct bytes peer = info_reply_find(info, "eir_standby_peer");
     bool refuses = role.size > 0 && !bytes_is_word(role, "active");

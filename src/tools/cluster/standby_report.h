@@ -16,6 +16,8 @@ struct standby_summary {
  * Prints and writes nothing if the cluster is in no pair. */
 struct standby_summary standby_report(struct view *view, struct json *json);
 
+/* Reminds the operator of the standby, if the node's cluster has one. */
+void standby_warn_of_scaling(struct remote_node *server, struct console *console);
 /* For subcommands that need an active cluster: prints an error and returns true at any other. */
 bool standby_refuses(struct view *view);
 

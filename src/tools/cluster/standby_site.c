@@ -9,7 +9,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define CHECK_MS  5000 /* a node answers CLUSTER STANDBY CHECK within this time */
 #define POLL_US   50000
 #define REPORT_MS 3000 /* between progress lines; a normal switch ends before the first */
 
@@ -41,13 +40,17 @@ struct site_status site_status_of(struct remote_node *server)
 bool site_open(struct remote_site *site, const char *host, uint16_t port)
 {
     site->server = server_create(&site->options, site->console, host, port);
-    if (site->server == NULL || !server_refresh(site->server, &site->members)) return false;
-    site->status = site_status_of(site->server);
+    if (site->server == NULL) return false;
+    size_t refused_count = site->console->refused_login_count;
+    if (server_refresh(site->server, &site->members)) site->status = site_status_of(site->server);
+    if (site->console->refused_login_count > refused_count) return false;
     site->muted.is_muted = true;
     site->server->console = &site->muted;
     if (site->status.role != SITE_UNKNOWN) return true;
     console_print(site->console, CONSOLE_BAD,
-                  "[ERR] Node %s does not answer CLUSTER STANDBY STATUS.\n", site->server->address);
+                  "[ERR] %s does not tell its role. The address must lead to the client port or "
+                  "primary-port of Eir 0.5 or later, not to proxy-port.\n",
+                  site->server->address);
     return false;
 }
 
@@ -91,7 +94,7 @@ struct site_probe site_probe(struct remote_node *from, struct node_address addre
 bool site_is_reached(const struct remote_site *to, struct node_address address,
                      struct remote_node *from)
 {
-    struct site_probe probe = site_probe(from, address, CHECK_MS);
+    struct site_probe probe = site_probe(from, address, SITE_CHECK_MS);
     for (size_t i = 0; probe.role != SITE_UNKNOWN && i < to->members.count; i++)
         if (strcmp(to->members.items[i].id, probe.id) == 0) return true;
     console_print(to->console, CONSOLE_BAD, "[ERR] Node %s cannot link to %s:%u: %s\n",

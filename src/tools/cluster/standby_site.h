@@ -5,6 +5,7 @@
 #include "tools/cluster/view.h"
 
 #define SITE_PAIR_SIZE 40
+#define SITE_CHECK_MS  5000 /* a node answers CLUSTER STANDBY CHECK within this time */
 
 enum site_role { SITE_UNKNOWN, SITE_NONE, SITE_ACTIVE, SITE_YIELDING, SITE_STANDBY };
 

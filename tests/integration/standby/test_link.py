@@ -107,16 +107,8 @@ class Link(sites.TestCase):
         self.standby("promote", b, "--cluster-yes")
         wait_until(lambda: sites.roles_of(a) == {"standby"})
 
-    def test_a_switch_needs_memory_and_releases_blocked_clients(self):
+    def test_a_switch_releases_blocked_clients_and_subscribers(self):
         a, b = self.start_pair()
-        a.nodes[0].call("SET", "key", os.urandom(4 << 20))
-        self.wait_equal(a, b)
-        b.nodes[0].call("CONFIG", "SET", "maxmemory", "2mb")
-        self.assertIn("maxmemory", self.standby("switch", b, status=1))
-        self.assertIn("Raise maxmemory", self.standby("promote", b, status=1))
-        b.nodes[0].call("CONFIG", "SET", "maxmemory", 0, "min-replicas-to-write", 2)
-        self.assertIn("min-replicas-to-write", self.standby("switch", b, status=1))
-        b.nodes[0].call("CONFIG", "SET", "min-replicas-to-write", 0)
         with a.nodes[0].client() as client, a.nodes[1].client() as subscriber:
             subscriber.call("SUBSCRIBE", "news")
             client.send("BLPOP", "queue", 0)

@@ -60,6 +60,13 @@ class Follow(Case):
         self.assertIn("not configured as a cluster node",
                       self.standby("follow", c, self.start_server().address, status=1))
 
+    def test_the_error_for_a_proxy_names_the_right_ports(self):
+        a, port = self.new_site("a"), eirtest.free_port()
+        a.nodes[0].options["proxy-port"] = port
+        self.start_sites(a)
+        wait_until(lambda: "not to proxy-port" in
+                   self.standby("follow", a, "127.0.0.1:%d" % port, status=1))
+
     def test_both_directions_need_their_login(self):
         a, b = self.start_two(standby_user="link", standby_auth="right")
         for node in a.nodes + b.nodes:
@@ -90,6 +97,9 @@ class Follow(Case):
 
         set_login(b.nodes, "link", "right")
         self.wait_equal(a, b)
+        self.wait_streaming(b)
+        set_login(b.nodes[1:], "link", "wrong")
+        self.assertIn("Node %s cannot link" % b.nodes[1].address, self.standby("status", b))
         set_login(a.nodes, "link", "wrong")
         self.refused("cannot link to " + b.link.address, "switch", b)
 
@@ -156,6 +166,8 @@ class Pair(Case):
                           cluster_cli.eir(verb, b.link.address, *words, status=1))
         self.assertIn("standby", cluster_cli.eir("scale", b.link.address, 2, "--cluster-timeout",
                                                  2000, status=1))
+        self.assertIn("The standby at %s needs nodes" % b.link.address,
+                      cluster_cli.eir("scale", a.link.address, 1))
 
     def test_promote_needs_consent_only_while_the_active_cluster_answers(self):
         a, b = self.start_sites(self.new_site("a"), self.new_site("b", replicas=2))
@@ -211,9 +223,11 @@ class Pair(Case):
         a.link.is_stalled = True
         self.assertIn("neither site accepts writes",
                       self.standby("switch", *direct, "--cluster-timeout", 300, status=1))
+        b.link.is_stalled = True
         wait_until(lambda: (roles_of(a), roles_of(b)) == ({"yielding"}, {"standby"}))
         a.link.is_stalled = False
         wait_until(lambda: roles_of(a) == {"standby"})
+        b.link.is_stalled = False
 
         # This write needs 20 s on the link, so the yield behind it does not arrive in time.
         self.wait_streaming(a)
@@ -223,6 +237,13 @@ class Pair(Case):
         self.assertEqual(b.nodes[0].call("SET", "other", "value"), "OK")
         b.link.rate = float("inf")
         self.wait_equal(b, a)
+
+        # One direction is enough to cancel a switch.
+        self.wait_streaming(a)
+        b.link.is_stalled = True
+        self.assertIn("was cancelled", self.standby("switch", *reversed(direct), "--cluster-timeout",
+                                                    20000, status=1))
+        self.assertEqual(b.nodes[0].call("SET", "other", "again"), "OK")
 
 
 if __name__ == "__main__":
