@@ -43,7 +43,7 @@ struct follower *primary_follower_create(struct primary *primary, uint64_t link,
     follower->output = output;
     list_link_init(&follower->in_followers);
     (void)bytes_to_text(bytes_text(ip), follower->ip, sizeof(follower->ip));
-    follower->acked_offset = follower->durable_offset = follower->safe_offset = -1;
+    follower->durable_offset = follower->safe_offset = -1;
     follower->acked_ms = -1;
     follower->soft_since_ms = -1;
     return follower;
@@ -250,7 +250,7 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
         .ip = follower->ip,
         .port = follower->port,
         .offset = MAX(follower->acked_offset, 0),
-        .has_acked = follower->acked_offset >= 0,
+        .is_loading = follower->acked_offset < 0,
         .durable_offset = follower->durable_offset,
         .safe_offset = follower->safe_offset,
         .incarnation = follower->incarnation,

@@ -97,7 +97,7 @@ struct follower {
     char told_id[REPL_ID_SIZE]; /* with CONTINUE or FULLRESYNC; zeros before, and after SYNC */
     struct snapshot_job job;
     struct backlog_cursor cursor;
-    int64_t acked_offset;   /* -1 before the first ACK: even offset 0 may stand for writes */
+    int64_t acked_offset;   /* -1 from the start of a snapshot until the next ACK */
     int64_t durable_offset; /* FACK; -1: not told */
     int64_t safe_offset;    /* see struct follower_view */
     bool has_aof;

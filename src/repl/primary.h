@@ -161,7 +161,7 @@ struct follower_view {
     /* What counts for a barrier: the durable offset under `appendfsync always`, else `offset`. */
     int64_t safe_offset;
     uint64_t incarnation; /* of its process; 0: not told */
-    bool has_acked;       /* until then, an online replica may still be loading its snapshot */
+    bool is_loading;      /* it has not acknowledged its snapshot, though it may be online */
     bool is_standby;      /* it is a primary of the standby cluster, and so no replica */
     bool has_aof;        /* its last ACK said what it has synced */
     time_ms lag_ms;      /* since the last ACK; -1 before the first */

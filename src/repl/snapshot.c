@@ -123,6 +123,8 @@ static void snapshot_started(struct primary *primary, struct follower *follower,
     ensure(backlog_is_started(primary->backlog));
 
     job->is_started = true;
+    /* Writes before the first replica move no offset, so even offset 0 must be acknowledged. */
+    follower->acked_offset = -1;
     follower->progress_ms = now_ms;
     if (!follower->is_rdb_only)
         backlog_cursor_set(primary->backlog, &follower->cursor, lineage->offset);

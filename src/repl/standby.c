@@ -9,7 +9,7 @@ struct standby_links primary_standby_links(const struct primary *primary)
     LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
     {
         if (!follower_is_standby(follower)) continue;
-        bool has_loaded = follower->acked_offset >= 0;
+        bool has_loaded = follower->safe_offset >= 0;
         *(has_loaded ? &links.is_streaming : &links.is_syncing) = true;
     }
     return links;

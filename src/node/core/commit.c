@@ -135,7 +135,7 @@ bool commit_is_write_released(const struct node *node, uint64_t write)
 
 bool commit_replica_has(const struct follower_view *replica, int64_t offset)
 {
-    return replica->state == FOLLOWER_ONLINE && replica->has_acked && replica->offset >= offset;
+    return replica->state == FOLLOWER_ONLINE && !replica->is_loading && replica->offset >= offset;
 }
 
 /* ---- requests for progress ---------------------------------------------------------------- */

@@ -668,22 +668,6 @@ START_TEST(acknowledgements_are_counted_for_wait)
 }
 END_TEST
 
-/* Writes before the first replica move no offset, so WAIT asks for offset 0 after them. */
-START_TEST(a_replica_has_no_offset_until_it_has_loaded_its_snapshot)
-{
-    struct player *player = join_modern();
-    ck_assert_int_eq(psync(player, "PSYNC ? -1"), PSYNC_TAKEN);
-    wait(5000);
-    run_snapshot();
-    ck_assert_uint_eq(primary_count_online(primary), 1);
-    ck_assert_uint_eq(primary_count_acked(primary, 0), 0);
-    acked_count = 0;
-    replconf(player, "REPLCONF ACK 0");
-    ck_assert_uint_eq(acked_count, 1);
-    ck_assert_uint_eq(primary_count_acked(primary, 0), 1);
-}
-END_TEST
-
 static struct follower_view view_of(const struct player *player)
 {
     struct follower_view view;
@@ -983,7 +967,6 @@ int main(void)
     tcase_add_test(tcase, pings_flow_on_a_primary_that_is_not_paused);
     tcase_add_test(tcase, a_new_ping_period_counts_from_the_last_ping);
     tcase_add_test(tcase, acknowledgements_are_counted_for_wait);
-    tcase_add_test(tcase, a_replica_has_no_offset_until_it_has_loaded_its_snapshot);
     tcase_add_test(tcase, a_barrier_has_an_offset_that_no_replica_has_had);
     tcase_add_test(tcase, of_a_replica_that_always_syncs_only_what_is_synced_is_safe);
     tcase_add_test(tcase, a_replica_names_its_process_in_a_capability);

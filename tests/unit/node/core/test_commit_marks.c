@@ -109,6 +109,20 @@ TEST(only_an_online_replica_has_an_offset)
     ck_assert(!commit_replica_has(&view, 100));
 }
 
+TEST(the_first_replica_has_no_write_until_it_has_loaded_its_snapshot)
+{
+    shell_kill(&shell);
+    shell_start(&shell, disk, "appendonly no\nrepl-diskless-sync-delay 0\n");
+    ck_assert_int_eq(write_key(FIRST), 0);
+    ASK(REPLICA_A, "REPLCONF capa eof", "+OK\r\n");
+    shell_say(&shell, REPLICA_A, "PSYNC ? -1\r\n");
+    shell_pass(&shell, 100);
+    ck_assert_uint_eq(primary_count_online(shell.node->primary), 1);
+    ASK(FIRST, "WAIT 1 0", "");
+    acknowledge(REPLICA_A, 0, -1);
+    HEARS(FIRST, ":1\r\n");
+}
+
 TEST(wait_asks_for_acks_and_each_client_is_released_at_its_own_goal)
 {
     int64_t first = write_key(FIRST);
