@@ -75,8 +75,8 @@ enum import_result engine_import(struct engine *engine, struct session *session,
     int32_t slot = slot_written(engine, session->db, entry, request);
     if (slot < 0 ? strcmp(entry->command->name, "select") != 0 : !(slots[slot / 8] >> slot % 8 & 1))
         return IMPORT_FOREIGN;
-    if (entry->flags & CMD_DENY_OOM && engine->settings.memory_max > 0 && !has_room(engine))
-        return IMPORT_NO_ROOM;
+    bool is_limited = engine->settings.memory_max > 0 && !engine->permit.is_standby;
+    if (entry->flags & CMD_DENY_OOM && is_limited && !has_room(engine)) return IMPORT_NO_ROOM;
 
     struct call call;
     call_init(&call, engine, session, entry, request->argv, request->argc);

@@ -161,6 +161,7 @@ void plan_await_pinned_databases(struct census *census, const struct census_memb
 
 /* --- standby.c --- */
 void standby_match_shards(struct census *census);
+void standby_share_nodes(struct census *census);
 
 /* --- replicas.c --- */
 /* Whether the member has the memory and pinned databases for the shard's data; false if unknown. */

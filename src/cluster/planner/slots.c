@@ -93,7 +93,8 @@ static bool move(struct census *census, struct census_shard *source, struct cens
                  unsigned count)
 {
     struct slot_set slots = { { 0 } };
-    uint64_t room = shard_room(target), bytes = 0;
+    /* A standby may exceed maxmemory until its next full sync. The target guards its machine. */
+    uint64_t room = census->active != NULL ? UINT64_MAX : shard_room(target), bytes = 0;
     unsigned chosen = 0;
     census->work_left -= SLOT_COUNT / 8;
     if (source->slots > 1) count = MIN(count, source->slots - 1);
@@ -322,9 +323,8 @@ enum slots_progress slots_follow_active(struct census *census)
         if (target == NULL || steps_are_full(census) || census->work_left <= 0) continue;
         /* A shard ends with its last slot, so one that stays must first get others. */
         if (source->slots == 1 && shard_stays(source)) continue;
-        if (is_ready(census, &round, source, source) && is_ready(census, &round, target, source) &&
-            !move(census, source, target, SLOT_COUNT))
-            round.full = target;
+        if (is_ready(census, &round, source, source) && is_ready(census, &round, target, source))
+            (void)move(census, source, target, SLOT_COUNT);
     }
     explain(census, &round);
     return census->plan->slots_to_move == 0 ? SLOTS_ARE_DONE : SLOTS_MOVE;

@@ -62,3 +62,20 @@ void standby_match_shards(struct census *census)
         if (counterpart < wanted) match(census, shard, counterpart);
     }
 }
+
+/* A standby copies nothing until it has the active cluster's shards. So if nodes are missing, a new
+ * shard takes replicas from the others, as long as each could still fail over and confirm
+ * synchronous writes. Once it has a slot, the wanted size counts again. */
+void standby_share_nodes(struct census *census)
+{
+    unsigned nodes = (unsigned)census->spare_count, serving = 0;
+    SHARDS_EACH(census, shard)
+    {
+        if (shard_is_used(shard)) nodes += shard->kept;
+        serving += shard->slots > 0;
+    }
+    unsigned wanted = census->active->shard_count;
+    unsigned least = MAX(census->least, shared_sync_copies(&census->input->metadata->shared.items));
+    if (serving < wanted && nodes / wanted >= least)
+        census->size = MIN(census->size, nodes / wanted);
+}

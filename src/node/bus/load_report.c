@@ -57,12 +57,16 @@ uint64_t load_used_bytes(const struct node *node)
     return simulated != NULL ? simulated() : memory_lasting();
 }
 
-uint64_t load_limit_bytes(const struct node *node)
+uint64_t load_machine_limit_bytes(const struct node *node)
 {
-    if (node->config->maxmemory_bytes > 0) return (uint64_t)node->config->maxmemory_bytes;
-    /* Without maxmemory, report no memory limit if the size of the machine's memory is unknown. */
     if (node->options.memory_total == 0) return INT64_MAX;
     return (uint64_t)node->options.memory_total / 100 * LIMIT_PERCENT;
+}
+
+uint64_t load_limit_bytes(const struct node *node)
+{
+    int64_t limit = node->config->maxmemory_bytes;
+    return limit > 0 ? (uint64_t)limit : load_machine_limit_bytes(node);
 }
 
 static bool differs(uint64_t now, uint64_t before, unsigned part)

@@ -207,6 +207,8 @@ static void take_syncslots(struct node *node, struct slot_job *job, const struct
 static void check_planned_limit(const struct node *node, struct slot_job *job)
 {
     uint64_t limit_bytes = load_limit_bytes(node);
+    /* A standby evicts nothing, and moves old keys that its next full sync replaces. */
+    if (node->is_standby) limit_bytes = MAX(limit_bytes, load_machine_limit_bytes(node));
     if (load_used_bytes(node) <= limit_bytes) return;
     slot_job_decide(job, END_MEMORY, "The slots do not fit into the target's limit of %llu bytes",
                     (unsigned long long)limit_bytes);

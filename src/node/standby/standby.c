@@ -84,8 +84,8 @@ static void look_at_standby(const struct node *node, struct standby_view *view)
     replica_look(node->replica, &replica);
     if (!node->follow->is_from_active) {
         view->state = STANDBY_RESHAPING;
-        view->obstacle = "slots must move to match the active cluster, which may need more nodes: "
-                         "see CLUSTER PLAN";
+        view->obstacle = "slots must move to match the active cluster. If that lasts, CLUSTER PLAN "
+                         "says why";
     } else if (replica.state >= REPLICA_TRANSFER) {
         view->state = replica.state == REPLICA_CONNECTED ? STANDBY_STREAMING : STANDBY_SYNCING;
         view->obstacle = why_unfit_to_take_over(node);

@@ -2,6 +2,7 @@
 import os
 import shutil
 
+import cluster_cli
 import eirtest
 import one_shard
 import sites
@@ -116,6 +117,21 @@ class Link(sites.TestCase):
             self.switch_to(b)
             self.assertEqual(client.read().code, "READONLY")
             self.assertEqual(subscriber.socket.recv(1), b"")
+
+    @eirtest.long
+    def test_a_standby_follows_a_slot_move_although_its_old_copy_exceeds_maxmemory(self):
+        a, b = self.start_pair(shards=2, replicas=0, maxmemory="16mb", repl_backlog_size="64kb")
+        with a.client() as client:
+            for index in range(200):
+                client.call("SET", index, os.urandom(100_000))
+        self.wait_equal(a, b)
+        a.link.is_stalled = True
+        for node in a.nodes:
+            node.call("FLUSHALL")
+        cluster_cli.eir("scale", a.nodes[0].address, 1)
+        a.link.cut()
+        a.link.is_stalled = False
+        self.wait_equal(a, b, 40)
 
     def test_a_slow_first_sync_outlasts_the_output_limit_of_replicas(self):
         limit = 3 << 20  # up to 1 MB of the snapshot counts as output too

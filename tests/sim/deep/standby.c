@@ -497,7 +497,10 @@ static void add_site(struct sites *sites, unsigned site, unsigned shards, bool i
              deep->node_count, deep->node_count + 1, is_standalone ? 1 : shards, replicas,
              sync_copies, backlog_kb, files[draw(deep, COUNT_OF(files))]);
     trace_note(deep, "site %u%s: %s", site, is_standalone ? ", standalone" : "", config);
-    for (unsigned i = 0; i < (is_standalone ? 1 : SHARDS_MAX) * (1 + replicas); i++) {
+    unsigned count = (is_standalone ? 1 : SHARDS_MAX) * (1 + replicas);
+    /* As a standby, such a site must give up replicas for its last shard. */
+    if (shards < SHARDS_MAX && deep->options.seed % 2 == 0) count = MIN(count, 2 * SHARDS_MAX);
+    for (unsigned i = 0; i < count; i++) {
         unsigned who = deep_add_node(deep, config);
         deep->nodes[who].membership = FOREIGNER;
         sites->nodes[site] |= NODE_BIT(who);

@@ -36,6 +36,27 @@ TEST(a_standby_without_spares_says_so_and_moves_nothing)
     plan_destroy(plan);
 }
 
+static const struct {
+    const char *before, *reason;
+    unsigned shards;
+} shortages[] = {
+    { "16384 a1 b2 c3, 0 a4", "needs 2 more nodes", 2 },
+    { "16384 a1 b2 c3, 0 a4, 0 b5", "needs 1 more node", 2 },
+    { "16384 a1 b2 c3", "needs 3 more nodes", 1 },
+};
+
+TEST_LOOP(a_new_shard_takes_replicas_as_long_as_each_shard_keeps_one, 0, COUNT_OF(shortages))
+{
+    model_parse(shortages[_i].before);
+    follow(BYTES("8192:0,8192:1,"));
+    model_want(2, 2);
+    struct plan *plan = model_settle();
+    ck_assert_uint_eq(model.slots_moved, shortages[_i].shards == 2 ? 8192 : 0);
+    ck_assert_uint_eq(plan->spares, 0);
+    ck_assert_str_eq(plan->reason, shortages[_i].reason);
+    plan_destroy(plan);
+}
+
 static void print_random_map(struct prng *prng, struct buffer *map)
 {
     static uint16_t owners[SLOT_COUNT];
