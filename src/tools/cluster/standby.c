@@ -15,6 +15,8 @@
 #define SWITCH_AGE_MAX_MS 2000
 /* How long `promote` waits for a site that is believed lost, unless -t sets another time. */
 #define PROMOTE_PROBE_MS 500
+/* How long `switch` repeats its order, which is enough for a change of the leader. */
+#define YIELD_RETRY_MS 5000
 
 struct standby_run {
     struct view *view;
@@ -91,8 +93,8 @@ static void warn_of_broken_link(struct standby_run *run)
         struct site_probe probe = site_probe(server, peer_of(&run->named), SITE_CHECK_MS);
         if (probe.role != SITE_UNKNOWN) continue;
         console_print(run->console, CONSOLE_WARNING,
-                      "[WARNING] Node %s cannot link to the other site: %s\n", server->address,
-                      probe.error);
+                      "[WARNING] Node %s (%s) cannot link to the other site: %s\n", server->self.id,
+                      server->address, probe.error);
         json_text(&run->console->result, "cannot_link", server->address);
         return; /* each failure may take seconds */
     }
@@ -141,12 +143,18 @@ static bool explain_unfinished(struct standby_run *run, enum site_role named, en
 }
 
 /* The yielding site changes its role only after the standby has decided, so its role tells the
- * outcome even if the tool has lost the standby. */
+ * outcome even if the tool has lost the standby. If it does not answer, the standby is asked. */
 static bool watch_switch(struct standby_run *run)
 {
     struct site_wait wait = site_wait_begin(&run->named);
     struct site_status seen;
     while ((seen = site_poll(&run->other)).generation <= run->other.status.generation) {
+        if (seen.role == SITE_UNKNOWN && site_poll(&run->named).role == SITE_ACTIVE) {
+            console_print(run->console, CONSOLE_WARNING, "[WARNING] %s does not answer.\n",
+                          run->other.server->address);
+            site_await_role(&run->named, run->view, SITE_ACTIVE);
+            return succeed(&run->named, "is active, and the other site accepts no writes");
+        }
         const char *why = seen.role == SITE_UNKNOWN ? "no answer" : "the switch has not ended";
         if (!site_wait_more(&wait, run->other.server->address, why))
             return explain_unfinished(run, site_poll(&run->named).role, seen.role);
@@ -173,6 +181,8 @@ static bool run_switch(struct standby_run *run)
     snprintf(generation, sizeof(generation), "%lld", (long long)active->status.generation);
     console_print(run->console, CONSOLE_TITLE, ">>> Stopping writes at %s\n",
                   active->server->address);
+    /* The order may have taken effect without an answer, and clients then wait for the outcome. */
+    active->options.cluster.timeout_ms = MIN(active->options.cluster.timeout_ms, YIELD_RETRY_MS);
     return site_change(active, "YIELD", active->status.pair, generation, NULL) != SITE_REFUSED &&
            watch_switch(run);
 }

@@ -84,12 +84,17 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
         };
         if (link.state.size == 0)
             link.state = bytes_text(status == NULL ? "unreachable" : "unknown");
+        bool lacks_memory = info_reply_unsigned(status, "lacks_memory") > 0;
         if (server->self.slots.count > 0) {
             report_shard(view->console, &link, json);
             if (is_healthy(&link)) streaming_slots += server->self.slots.count;
-            summary.lacks_memory |= info_reply_unsigned(status, "lacks_memory") > 0;
+            summary.lacks_memory |= lacks_memory;
             if (link.age_ms >= 0) aged_slots += server->self.slots.count;
             summary.age_ms = MAX(summary.age_ms, link.age_ms);
+        } else if (lacks_memory && info_reply_equals(status, "role", "standby")) {
+            console_print(view->console, CONSOLE_WARNING,
+                          "[WARNING] Replica %s (%s) has more data than its maxmemory allows.\n",
+                          server->self.id, server->address);
         }
         resp_value_destroy(status);
     }

@@ -41,6 +41,11 @@ class Obstacles(sites.TestCase):
             self.assertIn("Raise maxmemory", self.standby("promote", b, status=1))
         self.assertIn("evicts keys", self.standby("promote", b, "--cluster-yes"))
 
+    def test_status_warns_of_a_replica_that_would_evict_after_a_failover(self):
+        _, b = self.start_filled()
+        b.nodes[1].call("CONFIG", "SET", "maxmemory", "5mb")
+        self.assertRegex(self.standby("status", b), "Replica %s .* has more data" % b.nodes[1].id)
+
     def test_a_full_cache_switches_to_one_of_the_same_size(self):
         a, b = self.start_filled()
         # A script that only the standby has cached keeps it above the limit.
@@ -102,7 +107,8 @@ class Age(sites.TestCase):
         entry, lost = b.primary_of(0), b.primary_of(16383)
         for node in *a.nodes, lost:
             node.kill()
-        cluster_cli.eir("recover", entry.address, "--cluster-yes", "--cluster-stopped", lost.address)
+        cluster_cli.eir("recover", entry.address, "--cluster-yes", "--cluster-stopped",
+                        lost.address)
         self.assertIn("empty slots", self.standby("promote", entry.address, status=1))
 
 

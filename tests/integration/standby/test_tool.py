@@ -5,6 +5,7 @@ import re
 
 import cluster_cli
 import eirtest
+import planner
 import sites
 from eirtest import wait_until
 from sites import roles_of, status_of
@@ -99,7 +100,7 @@ class Follow(Case):
         self.wait_equal(a, b)
         self.wait_streaming(b)
         set_login(b.nodes[1:], "link", "wrong")
-        self.assertIn("Node %s cannot link" % b.nodes[1].address, self.standby("status", b))
+        self.assertRegex(self.standby("status", b), "Node %s .* cannot link" % b.nodes[1].id)
         set_login(a.nodes, "link", "wrong")
         self.refused("cannot link to " + b.link.address, "switch", b)
 
@@ -127,6 +128,15 @@ class Follow(Case):
         self.assertNotIn("Deleting", self.standby("follow", b, a, *flush))
         self.assertEqual(first.call("GET", eirtest.key_in_slot(0)), b"kept")
         self.assertEqual(sites.saved_files(b), [])
+
+    def test_a_standby_wants_the_replicas_of_its_options(self):
+        a, b = self.start_two()
+        extra = self.start_server(**b.options)
+        wait_until(lambda: extra.call("CLUSTER", "REPLICATE", b.nodes[0].id))
+        eirtest.wait_replicated(b.nodes[0], 2)
+        self.standby("follow", b, a)
+        wait_until(lambda: any("has as many shards" in node.log() for node in [*b.nodes, extra]))
+        wait_until(lambda: planner.plan(b.nodes[0])["wanted-replicas"] == 1)
 
     def test_repeating_it_finishes_the_pair_and_changes_addresses(self):
         a, b = self.start_two()
@@ -216,6 +226,18 @@ class Pair(Case):
         self.assertEqual(b.nodes[0].call("INCR", "key"), 2)
         wait_until(lambda: roles_of(a) == {"none"})
 
+    def test_a_switch_is_reported_although_the_old_site_has_become_unreachable(self):
+        a, b = self.start_pair()
+        way = self.new_link([a.nodes[0].port])
+        a.link.is_stalled = True
+        tool = cluster_cli.Tool(eirtest.eir_cli(), "standby", "switch", b.nodes[0].address,
+                                way.address)
+        wait_until(lambda: roles_of(a) == {"yielding"})
+        way.targets = []
+        way.cut()
+        a.link.is_stalled = False
+        self.assertRegex(tool.end().out, r"(?s)does not answer.*\[OK\] \S+ is active")
+
     @eirtest.long
     def test_a_switch_tells_of_lost_contact_and_of_its_cancellation(self):
         a, b = self.start_pair()
@@ -241,8 +263,7 @@ class Pair(Case):
         # One direction is enough to cancel a switch.
         self.wait_streaming(a)
         b.link.is_stalled = True
-        self.assertIn("was cancelled", self.standby("switch", *reversed(direct), "--cluster-timeout",
-                                                    20000, status=1))
+        self.assertIn("was cancelled", self.standby("switch", *reversed(direct), status=1))
         self.assertEqual(b.nodes[0].call("SET", "other", "again"), "OK")
 
 
