@@ -17,6 +17,8 @@
 #define PROMOTE_PROBE_MS 500
 /* How long `switch` repeats its order, which is enough for a change of the leader. */
 #define YIELD_RETRY_MS 5000
+/* From that order on, a silent node of the old site must not delay the report. */
+#define YIELD_ANSWER_MS 1000
 
 struct standby_run {
     struct view *view;
@@ -183,6 +185,8 @@ static bool run_switch(struct standby_run *run)
                   active->server->address);
     /* The order may have taken effect without an answer, and clients then wait for the outcome. */
     active->options.cluster.timeout_ms = MIN(active->options.cluster.timeout_ms, YIELD_RETRY_MS);
+    active->is_outcome_watched = true;
+    if (active->options.timeout_ms == 0) server_set_timeout(active->server, YIELD_ANSWER_MS);
     return site_change(active, "YIELD", active->status.pair, generation, NULL) != SITE_REFUSED &&
            watch_switch(run);
 }

@@ -92,6 +92,7 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
             if (link.age_ms >= 0) aged_slots += server->self.slots.count;
             summary.age_ms = MAX(summary.age_ms, link.age_ms);
         } else if (lacks_memory && info_reply_equals(status, "role", "standby")) {
+            summary.replicas_above_maxmemory++;
             console_print(view->console, CONSOLE_WARNING,
                           "[WARNING] Replica %s (%s) has more data than its maxmemory allows.\n",
                           server->self.id, server->address);
@@ -128,6 +129,7 @@ struct standby_summary standby_report(struct view *view, struct json *json)
     struct standby_summary summary = report_reached(view, json, &error);
     report_absent(view, json);
     json_close(json, ']');
+    json_integer(json, "replicas_above_maxmemory", summary.replicas_above_maxmemory);
     json_bytes(json, "contact_error", buffer_bytes(&error));
     json_close(json, '}');
     summary.lacks_contact = error.size > 0;

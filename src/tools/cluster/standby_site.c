@@ -159,7 +159,9 @@ enum site_outcome site_change(struct remote_site *site, ...)
     } while (outcome == SITE_UNCERTAIN && site_wait_more(&wait, address, why));
     if (outcome == SITE_CHANGED) return outcome;
     /* A repeated command may be refused because an earlier attempt has taken effect. */
-    console_print(site->console, CONSOLE_BAD, "[ERR] %s %s: %s\n", address,
+    bool has_failed = !may_have_changed || !site->is_outcome_watched;
+    console_print(site->console, has_failed ? CONSOLE_BAD : CONSOLE_WARNING, "[%s] %s %s: %s\n",
+                  has_failed ? "ERR" : "WARNING", address,
                   may_have_changed ? "has not confirmed the change, which may still take effect"
                                    : "refuses the change",
                   why);

@@ -24,6 +24,7 @@ struct remote_site {
     struct remote_node *server; /* owned */
     struct members members;     /* owned */
     struct site_status status;  /* as of site_open */
+    bool is_outcome_watched;    /* a change without an answer is no error yet */
 };
 
 /* Connects with `site->options`, and reads the members and the status. On failure, prints an error.

@@ -1,4 +1,5 @@
 """A standby that could not serve is refused before the active cluster stops its writes."""
+import json
 import os
 
 import cluster_cli
@@ -45,6 +46,8 @@ class Obstacles(sites.TestCase):
         _, b = self.start_filled()
         b.nodes[1].call("CONFIG", "SET", "maxmemory", "5mb")
         self.assertRegex(self.standby("status", b), "Replica %s .* has more data" % b.nodes[1].id)
+        report = json.loads(self.standby("status", b, "--json").splitlines()[0])
+        self.assertEqual(report["standby"]["replicas_above_maxmemory"], 1)
 
     def test_a_full_cache_switches_to_one_of_the_same_size(self):
         a, b = self.start_filled()

@@ -7,6 +7,7 @@ import cluster_cli
 import eirtest
 import planner
 import sites
+import voters
 from eirtest import wait_until
 from sites import roles_of, status_of
 
@@ -134,6 +135,7 @@ class Follow(Case):
         extra = self.start_server(**b.options)
         wait_until(lambda: extra.call("CLUSTER", "REPLICATE", b.nodes[0].id))
         eirtest.wait_replicated(b.nodes[0], 2)
+        wait_until(lambda: voters.is_on(extra))
         self.standby("follow", b, a)
         wait_until(lambda: any("has as many shards" in node.log() for node in [*b.nodes, extra]))
         wait_until(lambda: planner.plan(b.nodes[0])["wanted-replicas"] == 1)
@@ -237,6 +239,19 @@ class Pair(Case):
         way.cut()
         a.link.is_stalled = False
         self.assertRegex(tool.end().out, r"(?s)does not answer.*\[OK\] \S+ is active")
+
+    @eirtest.long
+    def test_a_switch_whose_order_was_never_answered_is_no_error(self):
+        a, b = self.start_pair()
+        way = self.new_link([a.nodes[0].port])
+        way.delay = 0.5
+        tool = cluster_cli.Tool(eirtest.eir_cli(), "standby", "switch", b.nodes[0].address,
+                                way.address)
+        wait_until(lambda: roles_of(a) != {"active"})
+        way.is_stalled = True
+        out = tool.end().out
+        self.assertRegex(out, r"(?s)does not answer.*\[OK\] \S+ is active")
+        self.assertNotIn("[ERR]", out)
 
     @eirtest.long
     def test_a_switch_tells_of_lost_contact_and_of_its_cancellation(self):
