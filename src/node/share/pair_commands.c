@@ -15,10 +15,8 @@
 
 const char *share_why_no_pair(const struct node *node)
 {
-    if (cluster_awaits_metadata(node->cluster))
-        return "has a node that has not joined consensus mode yet: try again";
     if (cluster_shared_metadata(node->cluster) == NULL)
-        return "is not in consensus mode: see the option cluster-consensus";
+        return "is not in consensus mode (see cluster-consensus), or a node has not joined it yet";
     if (node->follow->source.port != 0) return "replicates a source: see CLUSTER CUTOVER";
     for (size_t i = 1; i < cluster_peer_count(node->cluster); i++) {
         struct cluster_peer_view peer;

@@ -17,7 +17,7 @@
 #define PROMOTE_PROBE_MS 500
 /* How long `switch` repeats its order, which is enough for a change of the leader. */
 #define YIELD_RETRY_MS 5000
-/* From that order on, a silent node of the old site must not delay the report. */
+/* From that order on, clients wait to be redirected, so a silent node must not delay the report. */
 #define YIELD_ANSWER_MS 1000
 
 struct standby_run {
@@ -121,7 +121,7 @@ static bool may_switch(struct standby_run *run)
     if (!site_is_reached(standby, peer_of(active), active->server)) return false;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
     if (!is_ready(standby, summary)) return false;
-    if (view_reports_any_missed(run->view, NEEDS_NOT_FAILED))
+    if (summary.has_silent_node || view_reports_any_missed(run->view, NEEDS_NOT_FAILED))
         return refuse(standby, "has a node that does not answer, for which the writes would wait. "
                                "Try again when it is back, or marked as failed");
     if (summary.has_unknown_age || summary.age_ms > SWITCH_AGE_MAX_MS)
@@ -144,6 +144,17 @@ static bool explain_unfinished(struct standby_run *run, enum site_role named, en
     return false;
 }
 
+static bool report_decision(struct standby_run *run, enum site_role named)
+{
+    console_print(run->console, CONSOLE_WARNING, "[WARNING] %s does not answer.\n",
+                  run->other.server->address);
+    if (named != SITE_ACTIVE)
+        return refuse(&run->named, "has cancelled the switch. The other site accepts writes again "
+                                   "once it learns that: run 'standby status' there");
+    site_await_role(&run->named, run->view, SITE_ACTIVE);
+    return succeed(&run->named, "is active, and the other site accepts no writes");
+}
+
 /* The yielding site changes its role only after the standby has decided, so its role tells the
  * outcome even if the tool has lost the standby. If it does not answer, the standby is asked. */
 static bool watch_switch(struct standby_run *run)
@@ -151,12 +162,10 @@ static bool watch_switch(struct standby_run *run)
     struct site_wait wait = site_wait_begin(&run->named);
     struct site_status seen;
     while ((seen = site_poll(&run->other)).generation <= run->other.status.generation) {
-        if (seen.role == SITE_UNKNOWN && site_poll(&run->named).role == SITE_ACTIVE) {
-            console_print(run->console, CONSOLE_WARNING, "[WARNING] %s does not answer.\n",
-                          run->other.server->address);
-            site_await_role(&run->named, run->view, SITE_ACTIVE);
-            return succeed(&run->named, "is active, and the other site accepts no writes");
-        }
+        struct site_status named = { 0 };
+        if (seen.role == SITE_UNKNOWN) named = site_poll(&run->named);
+        if (named.generation > run->other.status.generation)
+            return report_decision(run, named.role);
         const char *why = seen.role == SITE_UNKNOWN ? "no answer" : "the switch has not ended";
         if (!site_wait_more(&wait, run->other.server->address, why))
             return explain_unfinished(run, site_poll(&run->named).role, seen.role);
@@ -166,6 +175,14 @@ static bool watch_switch(struct standby_run *run)
                                    "did not confirm all writes in time. Nothing was lost");
     site_await_role(&run->named, run->view, SITE_ACTIVE);
     return succeed(&run->named, "is active, and the other site is its standby");
+}
+
+static void shorten_timeouts(struct standby_run *run)
+{
+    server_set_timeout(run->named.server, YIELD_ANSWER_MS);
+    server_set_timeout(run->other.server, YIELD_ANSWER_MS);
+    for (size_t i = 0; i < run->view->count; i++)
+        server_set_timeout(run->view->servers[i], YIELD_ANSWER_MS);
 }
 
 static bool run_switch(struct standby_run *run)
@@ -186,7 +203,7 @@ static bool run_switch(struct standby_run *run)
     /* The order may have taken effect without an answer, and clients then wait for the outcome. */
     active->options.cluster.timeout_ms = MIN(active->options.cluster.timeout_ms, YIELD_RETRY_MS);
     active->is_outcome_watched = true;
-    if (active->options.timeout_ms == 0) server_set_timeout(active->server, YIELD_ANSWER_MS);
+    if (active->options.timeout_ms == 0) shorten_timeouts(run);
     return site_change(active, "YIELD", active->status.pair, generation, NULL) != SITE_REFUSED &&
            watch_switch(run);
 }

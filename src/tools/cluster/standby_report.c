@@ -73,6 +73,7 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
     for (size_t i = 0; i < view->count; i++) {
         struct remote_node *server = view->servers[i];
         struct resp_value *status = ask_status(server);
+        summary.has_silent_node |= status == NULL;
         if (contact_error->size == 0)
             buffer_append(contact_error, info_reply_find(status, "contact_error"));
         struct shard_link link = {

@@ -100,7 +100,8 @@ bool site_is_reached(const struct remote_site *to, struct node_address address,
     console_print(to->console, CONSOLE_BAD, "[ERR] Node %s cannot link to %s:%u: %s\n",
                   from->address, address.host, address.port,
                   probe.role == SITE_UNKNOWN ? probe.error
-                                             : "from there, the address leads to a third cluster");
+                                             : "from there, the address leads to a third cluster, "
+                                               "or to a node that has not joined yet");
     return false;
 }
 

@@ -254,6 +254,18 @@ class Pair(Case):
         self.assertNotIn("[ERR]", out)
 
     @eirtest.long
+    def test_a_cancellation_is_reported_although_the_old_site_is_silent(self):
+        a, b = self.start_pair()
+        way = self.new_link([a.nodes[0].port])
+        a.link.is_stalled = True
+        tool = cluster_cli.Tool(eirtest.eir_cli(), "standby", "switch", b.nodes[0].address,
+                                way.address)
+        wait_until(lambda: roles_of(a) == {"yielding"})
+        way.is_stalled = True
+        self.assertIn("has cancelled the switch", tool.end().out)
+        wait_until(lambda: (roles_of(a), roles_of(b)) == ({"active"}, {"standby"}))
+
+    @eirtest.long
     def test_a_switch_tells_of_lost_contact_and_of_its_cancellation(self):
         a, b = self.start_pair()
         direct = b.nodes[0].address, a.nodes[0].address
