@@ -36,13 +36,13 @@ struct shape_size planner_wanted_size(const struct metadata *metadata)
 static void apply_rules(struct census *census)
 {
     struct plan *plan = census->plan;
-    if (plan->missing_nodes > 0)
-        plan_wait(census, "needs %u more node%s", plan->missing_nodes,
-                  plan->missing_nodes == 1 ? "" : "s");
     if (census->active != NULL) {
         standby_match_shards(census);
         standby_share_nodes(census);
     }
+    if (plan->missing_nodes > 0)
+        plan_wait(census, "needs %u more node%s", plan->missing_nodes,
+                  plan->missing_nodes == 1 ? "" : "s");
     shards_mark(census);
     census->has_marks |= plan->step_count > 0;
     replicas_add(census);

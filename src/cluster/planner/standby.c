@@ -76,6 +76,10 @@ void standby_share_nodes(struct census *census)
     }
     unsigned wanted = census->active->shard_count;
     unsigned least = MAX(census->least, shared_sync_copies(&census->input->metadata->shared.items));
-    if (serving < wanted && nodes / wanted >= least)
+    if (serving >= wanted) return;
+    if (nodes >= wanted * least)
         census->size = MIN(census->size, nodes / wanted);
+    else if (least < census->size)
+        plan_wait(census, "needs %u more node%s to copy again", wanted * least - nodes,
+                  wanted * least - nodes == 1 ? "" : "s");
 }

@@ -42,7 +42,8 @@ static const struct {
 } shortages[] = {
     { "16384 a1 b2 c3, 0 a4", "needs 2 more nodes", 2 },
     { "16384 a1 b2 c3, 0 a4, 0 b5", "needs 1 more node", 2 },
-    { "16384 a1 b2 c3", "needs 3 more nodes", 1 },
+    { "16384 a1 b2 c3", "needs 1 more node to copy again", 1 },
+    { "16384 a1 b2 c3 a4!", "needs 1 more node to copy again", 1 },
 };
 
 TEST_LOOP(a_new_shard_takes_replicas_as_long_as_each_shard_keeps_one, 0, COUNT_OF(shortages))
