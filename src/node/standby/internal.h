@@ -64,6 +64,7 @@ struct standby {
         time_ms skew_ms, old_wall_ms;
         uint64_t used_bytes; /* the memory that the active primary uses */
         bool may_be_ahead;   /* this node may have writes that the active shard has lost */
+        bool is_yielding;    /* the other cluster was yielding when this link was opened */
     } link;
 
     struct {

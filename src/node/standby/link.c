@@ -55,6 +55,7 @@ static const char *take_site(struct node *node, const struct site *other)
     standby->link.skew_ms = node->clock.wall_ms - other->wall_ms;
     standby->link.old_wall_ms = backlog_lineage(node->backlog)->heartbeat.wall_ms;
     standby->link.may_be_ahead = may_be_ahead(backlog_lineage(node->backlog), other);
+    standby->link.is_yielding = other->pair.role == PAIR_YIELDING;
     standby->link.used_bytes = other->used_bytes;
     node->follow->copied_slots = own.slots;
     return link_why_unwanted(node);

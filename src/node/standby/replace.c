@@ -12,6 +12,7 @@
 
 /* The name is fixed, so the next attempt overwrites what a crash has left. */
 #define UNFINISHED_FILE "temp-removed.rdb"
+#define IN_SWITCH       "a full sync waits until the switch is cancelled"
 
 static void save_ended(struct node *node, struct snapshot_job *snapshot, enum err err)
 {
@@ -84,8 +85,12 @@ static const char *why_no_room(const struct node *node)
 const char *replace_prepare(struct node *node, const struct snapshot_result *result,
                             bool *must_wait)
 {
+    /* A shard that yields may have restarted with less data, and keeps its replication id until it
+     * writes again. So may_be_ahead would miss the loss, and the switch would pass for lossless. */
+    if (node->standby->link.is_yielding) return IN_SWITCH;
     if (result == NULL || why_no_room(node) != NULL) return why_no_room(node);
     struct pair_heartbeat snapshot = pair_heartbeat_parse(buffer_bytes(&result->standby));
+    if (snapshot.yield != 0) return IN_SWITCH;
     if (snapshot.mark != node->standby->pair.mark) return "the other cluster's role has changed";
     if (snapshot.slots != own_slots(node)) return "slots have moved in the active cluster";
     if (STANDBY_PLANTS(node, PLANT_STANDBY_IGNORES_LOSSES))

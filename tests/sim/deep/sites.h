@@ -3,6 +3,7 @@
  *
  *   two writers     without a promotion, the site that runs writes changes only once per switch
  *   write lost      the active site has what the other had at a switch, or all had at an audit
+ *   rolled back     a switch does not end with less than the standby had when it began
  *   no past state   a slot's primary holds a state that writes have made, with whole transactions
  *   not in a file   what a standby drops after a recorded loss or a promotion, it has saved
  *   standby counts  WAIT counts no node of the other site, and a frozen standby delays nothing
@@ -55,6 +56,8 @@ struct sites {
     /* What has happened since the last audit. */
     bool is_switching, is_promoted;
     bool has_lost_shard[2];
+    bool has_loss_in_switch;     /* the site that yields has lost a shard after its commit */
+    unsigned dropped_write;      /* one that a primary of the standby has dropped since; 0: none */
     unsigned writes_before_loss; /* how many writes were sent before the active site lost a shard */
     size_t old_losses;           /* how many records of losses it had then */
 

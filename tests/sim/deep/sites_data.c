@@ -295,8 +295,10 @@ static void observe_group(struct sites *sites, unsigned who, struct sites_group 
     struct slot_view slot;
     cluster_slot_view(shell->node->cluster, group->slot, &slot);
     if (slot.owner != 0 || slot.state != SLOT_STABLE) return;
-    if (site != sites->active && !log_has(sites, log, before))
+    if (site != sites->active && !log_has(sites, log, before)) {
         check_saved(sites, who, group, before);
+        if (sites->has_loss_in_switch) sites->dropped_write = before;
+    }
     if (!serves) return;
     group->served[site] = state;
     if (site == sites->active && !log_has(sites, log, group->required))
@@ -314,6 +316,9 @@ void sites_observe(struct sites *sites, unsigned who)
     unsigned site = sites_which(sites, who);
     if (sites->is_switching && site != sites->active && sites_has_role(sites, who, "active")) {
         trace_note(sites->deep, "the switch has made site %u active", site);
+        if (sites->dropped_write != 0)
+            deep_violate(sites->deep, "rolled back: site %u takes over, but has dropped write %u",
+                         site, sites->dropped_write);
         for (unsigned i = 0; i < SITES_GROUPS; i++)
             sites->groups[i].required = sites->groups[i].served[sites->active];
         sites->active = site;

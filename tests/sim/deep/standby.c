@@ -255,12 +255,15 @@ static bool is_reshaping(struct deep *deep, unsigned site)
     return false;
 }
 
-static void begin_switch(struct scene *scene)
+/* Returns whether the commit was confirmed. */
+static bool begin_switch(struct scene *scene)
 {
     unsigned who = harm_draw_node(scene->deep, sites_live(scene->sites, scene->active));
     scene->sites->is_switching = true;
-    operator_call(scene->deep, who, "CLUSTER STANDBY YIELD " PAIR_ID " %llu",
-                  (unsigned long long)sites_view(scene->sites, who).generation);
+    scene->sites->has_loss_in_switch = false;
+    scene->sites->dropped_write = 0;
+    return operator_call(scene->deep, who, "CLUSTER STANDBY YIELD " PAIR_ID " %llu",
+                         (unsigned long long)sites_view(scene->sites, who).generation);
 }
 
 static void promote(struct scene *scene)
@@ -390,10 +393,28 @@ static void play_switch_blackout(struct scene *scene)
     scene->sites->has_lost_shard[scene->standby] = true; /* an in-sync set may need an operator */
 }
 
+/* The site that yields restarts with less data than the standby, before the switch is cancelled. */
+static void restart_in_switch(struct scene *scene)
+{
+    struct deep *deep = scene->deep;
+    node_set site = scene->sites->nodes[scene->active];
+    deep_reject(deep, site, CUT_DATA);
+    scene->sites->has_loss_in_switch = begin_switch(scene);
+    end_nodes(scene, scene->active, site, scene->is_story || draw(deep, 2) == 0);
+    deep_heal(deep);
+    deep_cut(deep, site, scene->sites->nodes[scene->standby], CUT_DIALS);
+    NODES_EACH(site, who) deep_start_later(deep, who, draw(deep, 200));
+    deep_run(deep, SWITCH_MS);
+}
+
 /* A shard of the site that yields loses data, which the other site may have by then. */
 static void play_switch_loss(struct scene *scene)
 {
-    begin_switch(scene);
+    if (scene->is_story || draw(scene->deep, 2) == 0) {
+        restart_in_switch(scene);
+        return;
+    }
+    scene->sites->has_loss_in_switch = begin_switch(scene);
     run_up_to(scene->deep, 200);
     if (scene->sites->is_switching) play_active_loss(scene);
 }
