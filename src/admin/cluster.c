@@ -771,7 +771,7 @@ static const struct command cluster_commands[] = {
       .group = GROUP_CLUSTER,
       .args = "action(STATUS|CHECK=check{host port:integer}|"
               "PAIR=pair{id role(ACTIVE|STANDBY) host port:integer}|"
-              "YIELD=yield{id generation:integer}|PROMOTE|END=id)",
+              "YIELD=yield{id generation:integer [deadline-ms:integer]}|PROMOTE|END=id)",
       .since = "9.1.0", .complexity = "O(N) where N is the total number of Cluster nodes",
       .summary = "Shows or changes the cluster's role as an active or a standby cluster.",
       .is_ours = true,

@@ -97,6 +97,17 @@ static const char *edit_yield(struct node *node, const struct bytes *words,
     return NULL;
 }
 
+/* A frozen node may read the order long after its sender has given up, and nobody would then
+ * redirect the clients. */
+static const char *edit_yield_until(struct node *node, const struct bytes *words,
+                                    struct pair_record *pair)
+{
+    int64_t until_wall_ms;
+    if (!number_parse(words[2], &until_wall_ms)) return "ERR Invalid deadline";
+    if (node->clock.wall_ms > until_wall_ms) return "ERR The order has arrived after its deadline";
+    return edit_yield(node, words, pair);
+}
+
 /* The other cluster may have reached the next generation by a switch. Of two promotions the later
  * one wins, as far as the clocks tell. */
 static const char *edit_promote(struct node *node, const struct bytes *words,
@@ -124,6 +135,7 @@ static const struct edit {
 } edits[] = {
     { "pair", 5, edit_pair, false },
     { "yield", 3, edit_yield, false },
+    { "yield", 4, edit_yield_until, false },
     { "promote", 1, edit_promote, true },
     { "end", 2, edit_end, true },
 };

@@ -142,10 +142,12 @@ static void run_status(struct call *call)
     if (view.is_paired)
         buffer_printf(&text,
                       "pair:%.40s\r\ngeneration:%llu\r\nhost:%s\r\nport:%u\r\nstate:%s\r\n"
-                      "age_ms:%lld\r\nobstacle:%s\r\ncontact_error:%s\r\nlacks_memory:%d\r\n",
+                      "age_ms:%lld\r\nobstacle:%s\r\ncontact_error:%s\r\nlacks_memory:%d\r\n"
+                      "time_ms:%lld\r\n",
                       node->standby->pair.id.hex, (unsigned long long)view.generation, view.host,
                       view.port, standby_state_text(view.state), (long long)view.age_ms,
-                      view.obstacle, view.contact_error, lacks_memory(node));
+                      view.obstacle, view.contact_error, lacks_memory(node),
+                      (long long)node->clock.wall_ms);
     reply_bytes(call, buffer_bytes(&text));
     buffer_fini(&text);
 }

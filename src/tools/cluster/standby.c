@@ -15,7 +15,7 @@
 #define SWITCH_AGE_MAX_MS 2000
 /* How long `promote` waits for a site that is believed lost, unless -t sets another time. */
 #define PROMOTE_PROBE_MS 500
-/* How long `switch` repeats its order, which is enough for a change of the leader. */
+/* How long the order of `switch` is repeated and valid: enough for a change of the leader. */
 #define YIELD_RETRY_MS 5000
 /* From that order on, clients wait to be redirected, so a silent node must not delay the report. */
 #define YIELD_ANSWER_MS 1000
@@ -131,28 +131,48 @@ static bool may_switch(struct standby_run *run)
 
 static bool explain_unfinished(struct standby_run *run, enum site_role named, enum site_role other)
 {
+    /* The standby may reach another node there. */
+    if (other == SITE_UNKNOWN)
+        other = site_probe(run->named.server, peer_of(&run->named), SITE_CHECK_MS).role;
     console_print(run->console, CONSOLE_BAD,
                   "[ERR] The switch has not ended: the role of %s is %s, and that of %s is %s.\n",
                   run->named.server->address, site_role_text(named), run->other.server->address,
                   site_role_text(other));
     if (named == SITE_ACTIVE)
         return refuse(&run->named, "accepts writes. The other site follows when contact returns");
-    if (other == SITE_ACTIVE) return refuse(&run->other, "still accepts writes");
+    if (other == SITE_ACTIVE) return refuse(&run->other, "is in the cluster that is still active");
     console_print(run->console, CONSOLE_BAD,
                   "Contact may be lost, and then neither site accepts writes until it returns. "
                   "Run 'standby status' at both; if neither is active, promote one.\n");
     return false;
 }
 
-static bool report_decision(struct standby_run *run, enum site_role named)
+static bool has_left_generation(const struct standby_run *run, const struct site_status *seen)
 {
-    console_print(run->console, CONSOLE_WARNING, "[WARNING] %s does not answer.\n",
-                  run->other.server->address);
-    if (named != SITE_ACTIVE)
-        return refuse(&run->named, "has cancelled the switch. The other site accepts writes again "
-                                   "once it learns that: run 'standby status' there");
+    return seen->role == SITE_NONE || seen->generation > run->other.status.generation;
+}
+
+/* `seen` is the status of `site`. A switch adds one to the generation, and a promotion more. */
+static bool report_outcome(struct standby_run *run, const struct remote_site *site,
+                           const struct site_status *seen)
+{
+    bool is_named = site == &run->named;
+    if (is_named)
+        console_print(run->console, CONSOLE_WARNING, "[WARNING] %s does not answer.\n",
+                      run->other.server->address);
+    if (seen->generation != run->other.status.generation + 1)
+        return refuse(site, "got its role from another command, such as 'promote' or 'end'. Writes "
+                            "may be missing, and both sites may accept new ones: run 'standby "
+                            "status' at both");
+    if (is_named && seen->role != SITE_ACTIVE)
+        return refuse(site, "has cancelled the switch. The other site accepts writes again once it "
+                            "learns that: run 'standby status' there");
+    if (!is_named && seen->role != SITE_STANDBY)
+        return refuse(site, "is active again: the switch was cancelled, because the standby did "
+                            "not confirm all writes in time");
     site_await_role(&run->named, run->view, SITE_ACTIVE);
-    return succeed(&run->named, "is active, and the other site accepts no writes");
+    return succeed(&run->named, is_named ? "is active, and the other site accepts no writes"
+                                         : "is active, and the other site is its standby");
 }
 
 /* The yielding site changes its role only after the standby has decided, so its role tells the
@@ -160,21 +180,17 @@ static bool report_decision(struct standby_run *run, enum site_role named)
 static bool watch_switch(struct standby_run *run)
 {
     struct site_wait wait = site_wait_begin(&run->named);
-    struct site_status seen;
-    while ((seen = site_poll(&run->other)).generation <= run->other.status.generation) {
-        struct site_status named = { 0 };
-        if (seen.role == SITE_UNKNOWN) named = site_poll(&run->named);
-        if (named.generation > run->other.status.generation)
-            return report_decision(run, named.role);
+    for (;;) {
+        struct site_status seen = site_poll(&run->other);
+        if (has_left_generation(run, &seen)) return report_outcome(run, &run->other, &seen);
+        if (seen.role == SITE_UNKNOWN) {
+            struct site_status named = site_poll(&run->named);
+            if (has_left_generation(run, &named)) return report_outcome(run, &run->named, &named);
+        }
         const char *why = seen.role == SITE_UNKNOWN ? "no answer" : "the switch has not ended";
         if (!site_wait_more(&wait, run->other.server->address, why))
             return explain_unfinished(run, site_poll(&run->named).role, seen.role);
     }
-    if (seen.role != SITE_STANDBY)
-        return refuse(&run->other, "is active again: the switch was cancelled, because the standby "
-                                   "did not confirm all writes in time. Nothing was lost");
-    site_await_role(&run->named, run->view, SITE_ACTIVE);
-    return succeed(&run->named, "is active, and the other site is its standby");
 }
 
 static void shorten_timeouts(struct standby_run *run)
@@ -183,6 +199,25 @@ static void shorten_timeouts(struct standby_run *run)
     server_set_timeout(run->other.server, YIELD_ANSWER_MS);
     for (size_t i = 0; i < run->view->count; i++)
         server_set_timeout(run->view->servers[i], YIELD_ANSWER_MS);
+}
+
+/* Returns whether the order may have taken effect, even without an answer. */
+static bool order_yield(struct standby_run *run)
+{
+    struct remote_site *active = &run->other;
+    time_ms wall_ms = site_poll(active).wall_ms;
+    if (wall_ms <= 0 || wall_ms > INT64_MAX - YIELD_RETRY_MS)
+        return refuse(active, "has stopped answering, so the switch was not begun");
+    char generation[NUMBER_TEXT_MAX], deadline[NUMBER_TEXT_MAX];
+    snprintf(generation, sizeof(generation), "%lld", (long long)active->status.generation);
+    snprintf(deadline, sizeof(deadline), "%lld", (long long)wall_ms + YIELD_RETRY_MS);
+    console_print(run->console, CONSOLE_TITLE, ">>> Stopping writes at %s\n",
+                  active->server->address);
+    active->options.cluster.timeout_ms = MIN(active->options.cluster.timeout_ms, YIELD_RETRY_MS);
+    active->is_outcome_watched = true;
+    if (active->options.timeout_ms == 0) shorten_timeouts(run);
+    return site_change(active, "YIELD", active->status.pair, generation, deadline, NULL) !=
+           SITE_REFUSED;
 }
 
 static bool run_switch(struct standby_run *run)
@@ -194,18 +229,7 @@ static bool run_switch(struct standby_run *run)
         return refuse(&run->named, "stays the standby: a switch needs both sites");
     if (!is_one_pair(run)) return refuse(active, "is not in this pair");
     if (active->status.role == SITE_YIELDING) return watch_switch(run);
-    if (!may_switch(run)) return false;
-
-    char generation[NUMBER_TEXT_MAX];
-    snprintf(generation, sizeof(generation), "%lld", (long long)active->status.generation);
-    console_print(run->console, CONSOLE_TITLE, ">>> Stopping writes at %s\n",
-                  active->server->address);
-    /* The order may have taken effect without an answer, and clients then wait for the outcome. */
-    active->options.cluster.timeout_ms = MIN(active->options.cluster.timeout_ms, YIELD_RETRY_MS);
-    active->is_outcome_watched = true;
-    if (active->options.timeout_ms == 0) shorten_timeouts(run);
-    return site_change(active, "YIELD", active->status.pair, generation, NULL) != SITE_REFUSED &&
-           watch_switch(run);
+    return may_switch(run) && order_yield(run) && watch_switch(run);
 }
 
 /* ---- promote and end ---- */

@@ -30,6 +30,7 @@ struct site_status site_status_of(struct remote_node *server)
     struct resp_value *reply = server_ask(server, "CLUSTER", "STANDBY", "STATUS", NULL);
     struct site_status status = { .role = role_read(info_reply_find(reply, "role")),
                                   .generation = info_reply_integer(reply, "generation", 0),
+                                  .wall_ms = info_reply_integer(reply, "time_ms", 0),
                                   .port = (uint16_t)info_reply_unsigned(reply, "port") };
     bytes_to_text(info_reply_find(reply, "pair"), status.pair, sizeof(status.pair));
     bytes_to_text(info_reply_find(reply, "host"), status.host, sizeof(status.host));

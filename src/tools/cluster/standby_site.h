@@ -13,6 +13,7 @@ struct site_status {
     enum site_role role;           /* SITE_UNKNOWN: the node has not told it */
     char pair[SITE_PAIR_SIZE + 1]; /* a secret between the sites, which is never printed */
     int64_t generation;
+    time_ms wall_ms;            /* the node's clock */
     char host[MEMBER_HOST_MAX]; /* where this site reaches the other */
     uint16_t port;
 };
