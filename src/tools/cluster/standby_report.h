@@ -10,8 +10,8 @@ struct standby_summary {
     bool lacks_memory;    /* a primary has more data than its maxmemory allows */
     bool has_silent_node; /* a node of the view has stopped answering */
     unsigned replicas_above_maxmemory;
-    bool lacks_contact;   /* the leader cannot fetch the other cluster's role */
-    time_ms age_ms;       /* the highest known age */
+    bool lacks_contact; /* the leader cannot fetch the other cluster's role */
+    time_ms age_ms;     /* the highest known age */
 };
 
 /* Prints the role and a line for each shard, and writes the same as the JSON object "standby".
