@@ -140,7 +140,9 @@ static bool explain_unfinished(struct standby_run *run, enum site_role named, en
                   site_role_text(other));
     if (named == SITE_ACTIVE)
         return refuse(&run->named, "accepts writes. The other site follows when contact returns");
-    if (other == SITE_ACTIVE) return refuse(&run->other, "is in the cluster that is still active");
+    if (other == SITE_ACTIVE)
+        return refuse(&run->other, "is in the cluster that is still active. If that has no quorum "
+                                   "now, the switch may begin when it returns");
     console_print(run->console, CONSOLE_BAD,
                   "Contact may be lost, and then neither site accepts writes until it returns. "
                   "Run 'standby status' at both; if neither is active, promote one.\n");
@@ -161,9 +163,9 @@ static bool report_outcome(struct standby_run *run, const struct remote_site *si
         console_print(run->console, CONSOLE_WARNING, "[WARNING] %s does not answer.\n",
                       run->other.server->address);
     if (seen->generation != run->other.status.generation + 1)
-        return refuse(site, "got its role from another command, such as 'promote' or 'end'. Writes "
-                            "may be missing, and both sites may accept new ones: run 'standby "
-                            "status' at both");
+        return refuse(site, "got its role from another command, such as 'promote' or 'end', or has "
+                            "lost its files. Writes may be missing, and both sites may accept new "
+                            "ones: run 'standby status' at both");
     if (is_named && seen->role != SITE_ACTIVE)
         return refuse(site, "has cancelled the switch. The other site accepts writes again once it "
                             "learns that: run 'standby status' there");
@@ -234,7 +236,7 @@ static bool run_switch(struct standby_run *run)
 
 /* ---- promote and end ---- */
 
-static bool is_other_active(struct remote_site *site)
+static enum site_role probe_other_role(struct remote_site *site)
 {
     time_ms timeout_ms = site->options.timeout_ms;
     server_set_timeout(site->server, timeout_ms > 0 ? timeout_ms : PROMOTE_PROBE_MS);
@@ -245,7 +247,7 @@ static bool is_other_active(struct remote_site *site)
             site->console, CONSOLE_WARNING,
             "[WARNING] The other site's role is unknown (%s). Keep clients away from it.\n",
             probe.error);
-    return probe.role == SITE_ACTIVE;
+    return probe.role;
 }
 
 static bool run_promote(struct standby_run *run)
@@ -265,7 +267,11 @@ static bool run_promote(struct standby_run *run)
         return refuse(site, "has a shard of unknown age: it is down, has restarted, got empty "
                             "slots from a recovery, or never synced. To "
                             "promote it with the keys that it has, add --cluster-yes");
-    if (!is_forced && is_other_active(site))
+    enum site_role other = is_forced ? SITE_UNKNOWN : probe_other_role(site);
+    if (other == SITE_YIELDING || (other == SITE_STANDBY && !is_standby))
+        return refuse(site, "is in a switch, and reaches the other site, which may become active "
+                            "at any moment. To promote anyway, add --cluster-yes");
+    if (other == SITE_ACTIVE)
         return refuse(site, "still reaches the active cluster. 'standby switch' loses no write; "
                             "to promote anyway, add --cluster-yes");
     if (site_change(site, "PROMOTE", NULL) != SITE_CHANGED) return false;

@@ -4,6 +4,7 @@ import os
 import cluster_cli
 import eirtest
 import sites
+import voters
 from eirtest import wait_until
 from sites import roles_of, status_of
 
@@ -34,6 +35,16 @@ class Switch(sites.TestCase):
             standby.nodes[0].call("CLUSTER", "STANDBY", *words)
             self.assertRegex(tool.end().out, r"\[ERR\] \S+ got its role from another command")
             active.link.is_stalled = False
+
+    def test_promote_leaves_a_switch_alone_while_the_sites_have_contact(self):
+        a, b = self.start_pair(replicas=2, node_timeout_ms=60000, cluster_silence_timeout=0)
+        voters.wait_all_vote(b)
+        b.link.targets = [b.nodes[0].port]
+        with voters.stopped(*b.nodes[1:]):  # so the standby cannot decide
+            a.nodes[0].call("CLUSTER", "STANDBY", "YIELD", status_of(a.nodes[0])["pair"], 1)
+            wait_until(lambda: roles_of(a) == {"yielding"})
+            self.assertIn("is in a switch", self.standby("promote", a, "-t", 10, status=1))
+            self.standby("promote", a, "--cluster-yes")
 
     def test_a_switch_is_reported_although_the_old_site_has_become_unreachable(self):
         a, b = self.start_pair()
