@@ -3,7 +3,8 @@ PYTHONPATH.
 
 They have eir-pair in nodes.conf, cluster-pair and cluster-pair-slots in the metadata, and the field
 eir-standby in the snapshot. The other address is port 1 of the loopback address, where nothing
-listens. Samples of a released version never change.
+listens. Samples of a released version never change. In `standby-cache` that field also says how the
+active primary evicts; in `standby` it lacks that optional number.
 """
 import contextlib
 import os
@@ -28,6 +29,7 @@ def main() -> None:
     with contextlib.ExitStack() as stack:
         active, cluster = start(stack).primary_of(0), start(stack)
         standby = cluster.primary_of(0)
+        active.call("CONFIG", "SET", "maxmemory", "16mb", "maxmemory-policy", "allkeys-lru")
         active.call("SET", "k", "copied")
         active.call(*PAIR, "ACTIVE", "127.0.0.1", standby.port)
         standby.call(*PAIR, "STANDBY", "127.0.0.1", active.port)

@@ -141,15 +141,18 @@ class Samples(eirtest.TestCase):
         self.assertRegex(info["eir_source"], r"^127\.0\.0\.1:\d+$")
         self.assertEqual(info["slave_priority"], "0")
 
-    def check_standby(self, has_metadata):
+    def start_standby(self, sample, has_metadata=True):
         cluster = eirtest.Cluster(shards=1, replicas=1)
         self._servers += cluster.nodes
         for index, node in enumerate(cluster.nodes):
-            self.copy_into(node, os.path.join(SAMPLES, "standby", f"node-{index}"))
+            self.copy_into(node, os.path.join(SAMPLES, sample, f"node-{index}"))
             if not has_metadata:
                 os.remove(os.path.join(node.folder, voters.METADATA_FILE))
         voters.wait_voters(cluster.start(), 1)
-        primary = cluster.primary_of(0)
+        return cluster.primary_of(0)
+
+    def check_standby(self, has_metadata):
+        primary = self.start_standby("standby", has_metadata)
         metadata = pathlib.Path(primary.folder, voters.METADATA_FILE)
         eirtest.wait_until(lambda: b"cluster-pair" in metadata.read_bytes())
         self.assertRegex(primary.call("CLUSTER", "STANDBY", "STATUS").decode(),
@@ -164,6 +167,15 @@ class Samples(eirtest.TestCase):
 
     def test_a_standby_that_has_lost_all_metadata_takes_its_role_from_nodes_conf(self):
         self.check_standby(has_metadata=False)
+
+    def test_the_standby_of_a_cache_remembers_how_the_active_primary_evicts(self):
+        primary = self.start_standby("standby-cache")
+        self.assertEqual(primary.call("GET", "k"), b"copied")
+        primary.call("SCRIPT", "LOAD", "return 1 --" + "x" * (17 << 20))
+        for policy, lacks_memory in ("allkeys-lru", 0), ("allkeys-lfu", 1):
+            primary.call("CONFIG", "SET", "maxmemory", "16mb", "maxmemory-policy", policy)
+            self.assertIn(b"lacks_memory:%d" % lacks_memory,
+                          primary.call("CLUSTER", "STANDBY", "STATUS"))
 
     def test_a_cluster_comes_back_on_other_ports_with_every_key(self):
         for folder, expected in self.each_release():
