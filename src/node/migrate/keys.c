@@ -20,6 +20,7 @@
 #include "cluster/view.h"
 #include "engine/wait/deferred.h"
 #include "node/core/commit.h"
+#include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 #include "node/migrate/outbound.h"
@@ -476,7 +477,9 @@ static void finish(struct node *node, struct key_migration *migration)
     const char *answer = migration->error[0] != '\0' ? migration->error : "+OK";
     if (migration->removal_count > 1) {
         /* If this node was demoted meanwhile, only its new primary may delete the keys. */
-        if (node_is_replica(node) && node->config->replica_read_only)
+        if (node->permit_is_stale) permit_refresh(node);
+        const struct permit *permit = engine_permit(node->engine);
+        if (permit->is_replica && permit->is_replica_read_only)
             answer = "-READONLY You can't write against a read only replica.";
         else if (!engine_delete_moved(node->engine, session, migration->db,
                                       migration->removal_count, migration->removal))

@@ -118,6 +118,20 @@ class Link(sites.TestCase):
             self.assertEqual(client.read().code, "READONLY")
             self.assertEqual(subscriber.socket.recv(1), b"")
 
+    def test_a_migrate_that_ends_after_a_switch_deletes_no_key_at_the_standby(self):
+        a, b = self.start_pair(replica_read_only="no")
+        way = self.new_link([self.new_server().start().port])
+        way.is_stalled = True
+        with a.nodes[0].client() as client:
+            client.call("SET", "key", "value")
+            client.send("MIGRATE", "127.0.0.1", way.port, "key", 0, 60000)
+            wait_until(lambda: b"blocked_clients:1" in a.nodes[0].call("INFO", "clients"))
+            self.switch_to(b)
+            way.is_stalled = False
+            self.assertEqual(client.read().code, "READONLY")
+        self.assertEqual(a.nodes[0].call("GET", "key"), b"value")
+        self.wait_equal(a, b)
+
     @eirtest.long
     def test_a_standby_follows_a_slot_move_although_its_old_copy_exceeds_maxmemory(self):
         a, b = self.start_pair(shards=2, replicas=0, maxmemory="16mb", repl_backlog_size="64kb")
