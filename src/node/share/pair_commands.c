@@ -71,10 +71,8 @@ static const char *edit_pair(struct node *node, const struct bytes *words, struc
     if (!is_active && !bytes_is_word(words[1], "standby")) return "ERR syntax error";
     if (!node_id_parse(words[0], &pair->id)) return "ERR The id must have 40 hex digits";
     if (!pair_parse_address(words[2], words[3], pair)) return "ERR Invalid host or port";
-    if (is_named(&old, words[0])) {
-        if (old.role == PAIR_NONE) return "ERR That pair has ended";
-        return pair_is_copied(&old) == is_active ? NULL : "ERR The cluster has the other role";
-    }
+    /* Within a pair only the address changes. The generations decide the roles. */
+    if (is_named(&old, words[0])) return old.role == PAIR_NONE ? "ERR That pair has ended" : NULL;
     bool replaces_standby = is_active && old.role == PAIR_ACTIVE && old.port == pair->port &&
                             strcmp(old.host, pair->host) == 0;
     if (old.role != PAIR_NONE && !replaces_standby)

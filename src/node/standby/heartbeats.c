@@ -85,10 +85,8 @@ static void send_if_due(struct node *node)
 /* Whether this shard has all writes of the cluster that yields, and a failover would lose none. */
 static bool has_yielded_writes(struct node *node)
 {
-    const struct pair_record *pair = &node->standby->pair;
     const struct lineage *lineage = backlog_lineage(node->backlog);
-    if (pair->role != PAIR_STANDBY || lineage->heartbeat.yield != pair->generation) return false;
-    if (!node->follow->is_from_active || lineage->heartbeat.mark != pair->mark) return false;
+    if (!standby_has_yield(node) || !node->follow->is_from_active) return false;
     if (lineage->heartbeat.slots != own_slots(node) || !own_shard_is_served(node)) return false;
     if (node->aof->state == AOF_NEEDS_BASE) return false;
     if (!commit_is_synced_by_policy(node, lineage->offset)) {

@@ -90,6 +90,16 @@ static inline struct event_node event_other_site(const struct pair_record *pair)
     return (struct event_node){ .host = pair->host, .port = pair->port };
 }
 
+/* Whether this standby's data end with the yield of the present switch. The generation alone does
+ * not tell: the last heartbeat may be from an earlier pair, and each pair counts from 1. */
+static inline bool standby_has_yield(const struct node *node)
+{
+    const struct pair_record *pair = &node->standby->pair;
+    const struct pair_heartbeat *heartbeat = &backlog_lineage(node->backlog)->heartbeat;
+    return pair->role == PAIR_STANDBY && heartbeat->mark == pair->mark &&
+           heartbeat->yield == pair->generation;
+}
+
 /* ---- own_site.c ---- */
 
 /* Returns the digest of the slots that this node owns. own_slots_at_rest returns PAIR_SLOTS_MOVING

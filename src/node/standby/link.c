@@ -11,10 +11,8 @@
 
 const char *link_why_unwanted(const struct node *node)
 {
-    const struct pair_record *pair = &node->standby->pair;
     /* The leader may rely on this shard's having all writes, which a full sync could undo. */
-    if (pair->role != PAIR_STANDBY ||
-        backlog_lineage(node->backlog)->heartbeat.yield == pair->generation)
+    if (node->standby->pair.role != PAIR_STANDBY || standby_has_yield(node))
         return "a switch is under way";
     if (node->is_stopping || engine_stream_is_paused(node->engine)) return "this primary is paused";
     return own_shard_is_served(node) ? NULL : "this primary does not serve";

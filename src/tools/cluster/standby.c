@@ -46,6 +46,12 @@ static struct node_address peer_of(const struct remote_site *site)
     return (struct node_address){ site->status.host, site->status.port };
 }
 
+static struct node_address other_address(const struct standby_run *run)
+{
+    if (run->other_port == 0) return peer_of(&run->named);
+    return (struct node_address){ run->other_host, run->other_port };
+}
+
 static bool open_other(struct standby_run *run)
 {
     struct cli_options *options = &run->other.options;
@@ -61,8 +67,7 @@ static bool open_other(struct standby_run *run)
     if (run->asked_password != NULL) options->password = run->asked_password;
     if (options->user != NULL && options->password == NULL) options->password = (char *)"";
 
-    struct node_address address = peer_of(&run->named);
-    if (run->other_port != 0) address = (struct node_address){ run->other_host, run->other_port };
+    struct node_address address = other_address(run);
     size_t refused_count = run->console->refused_login_count;
     if (site_open(&run->other, address.host, address.port)) return true;
     if (run->console->refused_login_count > refused_count)
@@ -282,16 +287,15 @@ static bool run_promote(struct standby_run *run)
                        : "is active");
 }
 
-/* The other site may end by itself at any moment, so its refusal is no failure. */
+/* The other site may have ended by itself. It then still confirms the end of this pair, while a
+ * third cluster refuses. */
 static bool end_other(struct standby_run *run)
 {
     struct remote_site *other = &run->other;
     other->muted.is_muted = true;
     other->console = &other->muted;
-    if (!open_other(run)) return false;
-    if (is_one_pair(run) && site_change(other, "END", other->status.pair, NULL) == SITE_CHANGED)
-        return true;
-    return site_poll(other).role == SITE_NONE;
+    return open_other(run) && !site_has_member(&run->named, other->server->self.id) &&
+           site_change(other, "END", run->named.status.pair, NULL) == SITE_CHANGED;
 }
 
 static bool run_end(struct standby_run *run)
@@ -307,10 +311,12 @@ static bool run_end(struct standby_run *run)
     bool has_ended = end_other(run);
     json_boolean(&run->console->result, "other_ended", has_ended);
     if (has_ended) return succeed(site, "and the other site are independent, and accept writes");
-    console_print(run->console, CONSOLE_WARNING,
-                  "[WARNING] %s:%u could not be told. It leaves the pair when it next reaches this "
-                  "cluster, or by 'standby end' there.\n",
-                  site->status.host, site->status.port);
+    struct node_address other = other_address(run);
+    console_print(
+        run->console, CONSOLE_WARNING,
+        "[WARNING] %s:%u could not be told, or is not the other site. That site leaves the "
+        "pair when it next reaches this cluster, or by 'standby end' there.\n",
+        other.host, other.port);
     return succeed(site, "is independent, and accepts writes");
 }
 

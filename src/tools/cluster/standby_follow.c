@@ -21,6 +21,12 @@ static bool refuse(struct console *console, const struct remote_node *server, co
     return false;
 }
 
+static bool leads_to(const struct site_status *status, const struct remote_site *other)
+{
+    struct node_address address = address_of(other);
+    return strcmp(status->host, address.host) == 0 && status->port == address.port;
+}
+
 static bool roles_fit(const struct remote_site *standby, const struct remote_site *active)
 {
     struct console *console = standby->console;
@@ -34,17 +40,19 @@ static bool roles_fit(const struct remote_site *standby, const struct remote_sit
     if (ours->role != SITE_NONE && !is_pair)
         return refuse(console, standby->server,
                       "is in another pair. Run 'standby end' there first");
-    if (ours->role == SITE_YIELDING || theirs->role == SITE_YIELDING)
+    if (theirs->role == SITE_YIELDING && !is_pair)
         return refuse(console, active->server, "is in the middle of a switch");
-    if (ours->role == SITE_ACTIVE)
+    /* Without contact, a cluster has not learnt that the other has taken over. It will follow once
+     * the addresses are right. */
+    bool is_outdated = theirs->role != SITE_STANDBY && theirs->generation >= ours->generation;
+    if (is_pair && ours->role != SITE_STANDBY && !is_outdated)
         return refuse(console, standby->server,
                       "is the active cluster of this pair. Name the standby first, or swap the "
                       "roles with 'standby switch'");
     if (theirs->role == SITE_STANDBY) return refuse(console, active->server, "is a standby itself");
     if (is_pair || theirs->role == SITE_NONE) return true;
     /* The same address means that an earlier run was interrupted, or the standby formed anew. */
-    struct node_address address = address_of(standby);
-    if (strcmp(theirs->host, address.host) == 0 && theirs->port == address.port) return true;
+    if (leads_to(theirs, standby)) return true;
     console_print(console, CONSOLE_BAD,
                   "[ERR] %s already has a standby, %s:%u. Run 'standby end' first.\n",
                   active->server->address, theirs->host, theirs->port);
@@ -153,6 +161,19 @@ static bool pair(struct remote_site *site, const char *id, const char *role,
     return site_change(site, "PAIR", id, role, other.host, port, NULL) == SITE_CHANGED;
 }
 
+/* Two runs at once may each have given its id to one cluster. Only the active one can change it. */
+static bool explain_half_paired(struct remote_site *standby, struct remote_site *active)
+{
+    struct site_status now = site_poll(standby);
+    if (now.role == SITE_STANDBY && leads_to(&now, active) &&
+        pair(active, now.pair, "ACTIVE", address_of(standby)))
+        return refuse(standby->console, standby->server,
+                      "was paired by this or another run meanwhile. See 'standby status'");
+    return refuse(standby->console, active->server,
+                  "has recorded its standby. Repeat this command to finish, or run 'standby end' "
+                  "there");
+}
+
 bool standby_follow(struct view *view, struct remote_site *standby, struct remote_site *active)
 {
     bool is_new = standby->status.role == SITE_NONE;
@@ -166,9 +187,7 @@ bool standby_follow(struct view *view, struct remote_site *standby, struct remot
     }
     if (!pair(active, id, "ACTIVE", address_of(standby))) return false;
     if ((is_new && !flush_all(view)) || !pair(standby, id, "STANDBY", address_of(active)))
-        return refuse(view->console, active->server,
-                      "has recorded its standby. Repeat this command to finish, or run "
-                      "'standby end' there");
+        return explain_half_paired(standby, active);
     site_await_role(standby, view, SITE_STANDBY);
     console_print(view->console, CONSOLE_GOOD,
                   "[OK] %s follows %s. 'standby status' shows the progress.\n",

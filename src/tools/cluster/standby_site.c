@@ -61,6 +61,13 @@ void site_close(struct remote_site *site)
     members_fini(&site->members);
 }
 
+bool site_has_member(const struct remote_site *site, const char *id)
+{
+    for (size_t i = 0; i < site->members.count; i++)
+        if (strcmp(site->members.items[i].id, id) == 0) return true;
+    return false;
+}
+
 static bool reconnect(struct remote_site *site)
 {
     return site->server->link.channel.fd >= 0 || server_connect(site->server, &site->options);
@@ -96,8 +103,7 @@ bool site_is_reached(const struct remote_site *to, struct node_address address,
                      struct remote_node *from)
 {
     struct site_probe probe = site_probe(from, address, SITE_CHECK_MS);
-    for (size_t i = 0; probe.role != SITE_UNKNOWN && i < to->members.count; i++)
-        if (strcmp(to->members.items[i].id, probe.id) == 0) return true;
+    if (probe.role != SITE_UNKNOWN && site_has_member(to, probe.id)) return true;
     console_print(to->console, CONSOLE_BAD, "[ERR] Node %s cannot link to %s:%u: %s\n",
                   from->address, address.host, address.port,
                   probe.role == SITE_UNKNOWN ? probe.error

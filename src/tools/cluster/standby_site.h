@@ -32,6 +32,7 @@ struct remote_site {
  * Call site_close in any case. */
 bool site_open(struct remote_site *site, const char *host, uint16_t port);
 void site_close(struct remote_site *site);
+bool site_has_member(const struct remote_site *site, const char *id);
 
 const char *site_role_text(enum site_role role);
 struct site_status site_status_of(struct remote_node *server);

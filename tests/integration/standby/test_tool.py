@@ -154,6 +154,52 @@ class Follow(Case):
         self.wait_streaming(a)
         self.assertEqual(sites.counter(a.nodes[0], "sync_full"), 2)  # its replica, and the standby
 
+    def test_it_changes_the_addresses_of_two_sites_that_are_both_active(self):
+        a, b = self.start_pair()
+        for site in a, b:
+            site.link.is_stalled = True
+            site.link = self.new_link(site.link.targets)
+        self.standby("promote", b, "--cluster-yes")
+        a.nodes[0].call("SET", "key", "only at a")
+        self.refused("Name the standby first", "follow", b, a)
+        self.standby("follow", a, b)
+        self.wait_equal(b, a)
+        self.assertEqual(self.saved_values(a, "key"), [b"only at a"])
+
+    def test_it_changes_the_addresses_in_a_switch_without_contact(self):
+        a, b = self.start_pair()
+        for site in a, b:
+            site.link.is_stalled = True
+            site.link = self.new_link(site.link.targets)
+        a.nodes[0].call("CLUSTER", "STANDBY", "YIELD", status_of(a.nodes[0])["pair"], 1)
+        self.standby("follow", b, a)
+        wait_until(lambda: roles_of(a) | roles_of(b) == {"active", "standby"})
+
+    @eirtest.long
+    def test_two_runs_at_once_leave_one_pair(self):
+        a, b = self.start_two()
+        b.link.targets = [b.nodes[0].port]
+        with b.nodes[0].client() as client:
+            cluster_id = client.cluster_info()["eir_cluster_id"]
+        a.link.delay = b.link.delay = 0.2
+        tool = cluster_cli.Tool(eirtest.eir_cli(), "standby", "follow", b.link.address,
+                                a.link.address, "--cluster-flush", cluster_id)
+        wait_until(lambda: roles_of(a) == {"active"}, 30)
+        b.link.is_stalled = True
+        pair(b, "STANDBY", a)  # another run does this, after the tool has replaced its id at `a`
+        a.link.delay, b.link.delay, b.link.is_stalled = 0, 0, False
+        self.assertIn("another run", tool.end().out)
+        self.wait_streaming(b)
+
+    def test_clusters_that_have_switched_can_be_paired_again(self):
+        a, b = self.start_pair()
+        self.switch_to(b)
+        self.standby("end", b)
+        for active, standby in (a, b), (b, a):
+            self.standby("follow", standby, active)
+            self.wait_streaming(standby)
+            self.standby("end", standby)
+
 
 class Pair(Case):
     def test_other_subcommands_report_a_standby_or_name_the_active_cluster(self):
@@ -226,6 +272,13 @@ class Pair(Case):
                       self.standby("end", b, "127.0.0.1:%d" % eirtest.free_port()))
         self.assertEqual(b.nodes[0].call("INCR", "key"), 2)
         wait_until(lambda: roles_of(a) == {"none"})
+
+    def test_end_takes_no_wrong_address_for_the_other_site(self):
+        a, b, c = self.start_sites(*map(self.new_site, "abc"))
+        for wrong in c.link.address, b.nodes[1].address:
+            self.standby("follow", b, a)
+            self.assertIn(wrong + " could not be told", self.standby("end", b, wrong))
+            wait_until(lambda: roles_of(a) == {"none"})
 
 
 if __name__ == "__main__":
