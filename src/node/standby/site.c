@@ -111,6 +111,10 @@ const char *site_why_not_copied(const struct site *own, const struct site *other
 {
     const char *why = site_why_no_partner(&own->pair, &other->pair);
     if (why != NULL) return why;
+    /* A recovery from a node that has missed a switch brings the old role back. */
+    if (other->pair.role == PAIR_STANDBY)
+        return "the other cluster is a standby too. If that lasts then promote the site whose "
+               "status shows the lower age";
     if (!pair_is_copied(&other->pair)) return "the other cluster is not active";
     if (other->pair.generation != own->pair.generation || other->pair.mark != own->pair.mark)
         return "the clusters are at different generations";

@@ -5,6 +5,7 @@
  * other, whose nodes may be hidden in another network. */
 #include "base/memory.h"
 #include "base/number.h"
+#include "os/clock.h"
 #include "os/terminal.h"
 #include "tools/cluster/run.h"
 #include "tools/cluster/standby_follow.h"
@@ -15,6 +16,8 @@
 #define SWITCH_AGE_MAX_MS 2000
 /* How long `promote` waits for a site that is believed lost, unless -t sets another time. */
 #define PROMOTE_PROBE_MS 500
+/* The same for a heartbeat, of which a live site sends one every 500 to 600 ms. */
+#define PROMOTE_HEARTBEAT_MS 700
 /* How long the order of `switch` is repeated and valid: enough for a change of the leader. */
 #define YIELD_RETRY_MS 5000
 /* From that order on, clients wait to be redirected, so a silent node must not delay the report. */
@@ -245,7 +248,9 @@ static enum site_role probe_other_role(struct remote_site *site)
 {
     time_ms timeout_ms = site->options.timeout_ms;
     server_set_timeout(site->server, timeout_ms > 0 ? timeout_ms : PROMOTE_PROBE_MS);
-    struct site_probe probe = site_probe(site->server, peer_of(site), 0);
+    /* A standby that has just taken over closes its links, so only the probe can find it. */
+    time_ms work_ms = site->status.role == SITE_YIELDING ? SITE_CHECK_MS : 0;
+    struct site_probe probe = site_probe(site->server, peer_of(site), work_ms);
     server_set_timeout(site->server, timeout_ms);
     if (probe.role == SITE_UNKNOWN)
         console_print(
@@ -253,6 +258,47 @@ static enum site_role probe_other_role(struct remote_site *site)
             "[WARNING] The other site's role is unknown (%s). Keep clients away from it.\n",
             probe.error);
     return probe.role;
+}
+
+static time_ms newest_heartbeat_ms(const struct view *view)
+{
+    time_ms newest_ms = 0;
+    for (size_t i = 0; i < view->count; i++) {
+        time_ms heard_ms = site_status_of(view->servers[i]).heard_ms;
+        newest_ms = MAX(newest_ms, heard_ms);
+    }
+    return newest_ms;
+}
+
+static bool await_heartbeat(const struct view *view, time_ms old_ms, time_ms until_ms)
+{
+    for (;;) {
+        bool is_last = clock_now_ms() >= until_ms;
+        time_ms newest_ms = newest_heartbeat_ms(view);
+        if (newest_ms > old_ms) return true;
+        if (newest_ms == 0 || is_last) return false;
+        terminal_pause(SITE_POLL_US);
+    }
+}
+
+/* The probe uses one node's login, reaches one node of the other site, and may be too slow. So a
+ * heartbeat on any shard's link also shows that the other site works. */
+static bool is_other_site_gone(struct standby_run *run)
+{
+    struct remote_site *site = &run->named;
+    time_ms heard_ms = newest_heartbeat_ms(run->view);
+    time_ms until_ms = clock_now_ms() + MAX(site->options.timeout_ms, PROMOTE_HEARTBEAT_MS);
+    enum site_role other = probe_other_role(site);
+    if (other == SITE_YIELDING || (other == SITE_STANDBY && site->status.role != SITE_STANDBY))
+        return refuse(site, "is in a switch, and reaches the other site, which may become active "
+                            "at any moment. To promote anyway, add --cluster-yes");
+    if (other == SITE_ACTIVE)
+        return refuse(site, "still reaches the active cluster. 'standby switch' loses no write; "
+                            "to promote anyway, add --cluster-yes");
+    if (await_heartbeat(run->view, heard_ms, until_ms))
+        return refuse(site, "still gets heartbeats from the other site. 'standby switch' loses no "
+                            "write; to promote anyway, add --cluster-yes");
+    return true;
 }
 
 static bool run_promote(struct standby_run *run)
@@ -272,13 +318,7 @@ static bool run_promote(struct standby_run *run)
         return refuse(site, "has a shard of unknown age: it is down, has restarted, got empty "
                             "slots from a recovery, or never synced. To "
                             "promote it with the keys that it has, add --cluster-yes");
-    enum site_role other = is_forced ? SITE_UNKNOWN : probe_other_role(site);
-    if (other == SITE_YIELDING || (other == SITE_STANDBY && !is_standby))
-        return refuse(site, "is in a switch, and reaches the other site, which may become active "
-                            "at any moment. To promote anyway, add --cluster-yes");
-    if (other == SITE_ACTIVE)
-        return refuse(site, "still reaches the active cluster. 'standby switch' loses no write; "
-                            "to promote anyway, add --cluster-yes");
+    if (!is_forced && !is_other_site_gone(run)) return false;
     if (site_change(site, "PROMOTE", NULL) != SITE_CHANGED) return false;
     site_await_role(site, run->view, SITE_ACTIVE);
     return succeed(site,

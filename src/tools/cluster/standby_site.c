@@ -9,7 +9,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define POLL_US   50000
 #define REPORT_MS 3000 /* between progress lines; a normal switch ends before the first */
 
 const char *site_role_text(enum site_role role)
@@ -32,6 +31,9 @@ struct site_status site_status_of(struct remote_node *server)
                                   .generation = info_reply_integer(reply, "generation", 0),
                                   .wall_ms = info_reply_integer(reply, "time_ms", 0),
                                   .port = (uint16_t)info_reply_unsigned(reply, "port") };
+    time_ms age_ms = info_reply_integer(reply, "age_ms", -1);
+    if (info_reply_equals(reply, "state", "streaming") && age_ms >= 0 && age_ms < status.wall_ms)
+        status.heard_ms = status.wall_ms - age_ms;
     bytes_to_text(info_reply_find(reply, "pair"), status.pair, sizeof(status.pair));
     bytes_to_text(info_reply_find(reply, "host"), status.host, sizeof(status.host));
     resp_value_destroy(reply);
@@ -129,7 +131,7 @@ bool site_wait_more(struct site_wait *wait, const char *address, const char *why
                       (long long)(wait->until_ms - now_ms + 999) / 1000, address, why);
         wait->report_ms = now_ms + REPORT_MS;
     }
-    terminal_pause(POLL_US);
+    terminal_pause(SITE_POLL_US);
     return true;
 }
 

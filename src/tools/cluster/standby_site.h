@@ -5,6 +5,7 @@
 #include "tools/cluster/view.h"
 
 #define SITE_PAIR_SIZE 40
+#define SITE_POLL_US   50000
 #define SITE_CHECK_MS  5000 /* a node answers CLUSTER STANDBY CHECK within this time */
 
 enum site_role { SITE_UNKNOWN, SITE_NONE, SITE_ACTIVE, SITE_YIELDING, SITE_STANDBY };
@@ -16,6 +17,7 @@ struct site_status {
     time_ms wall_ms;            /* the node's clock */
     char host[MEMBER_HOST_MAX]; /* where this site reaches the other */
     uint16_t port;
+    time_ms heard_ms; /* by that clock, the time of the shard's last heartbeat; 0: not streaming */
 };
 
 struct remote_site {

@@ -89,6 +89,15 @@ class Obstacles(sites.TestCase):
         b.nodes[1].call("CLIENT", "KILL", "TYPE", "master")
         self.expect_obstacle(a, b, "a replica has not synced")
 
+    def test_two_standbys_say_how_to_get_a_writer(self):
+        a, b = self.start_two()
+        for site, other in (a, b), (b, a):
+            site.nodes[0].call("CLUSTER", "STANDBY", "PAIR", "1" * 40, "STANDBY", "127.0.0.1",
+                               other.link.port)
+        wait_until(lambda: "a standby too" in status_of(b.nodes[0])["obstacle"])
+        self.standby("promote", a, "--cluster-yes")
+        self.wait_streaming(b)
+
 
 class Age(sites.TestCase):
     def test_a_slow_handshake_is_not_taken_for_a_difference_of_the_clocks(self):

@@ -44,6 +44,8 @@ class Switch(sites.TestCase):
             a.nodes[0].call("CLUSTER", "STANDBY", "YIELD", status_of(a.nodes[0])["pair"], 1)
             wait_until(lambda: roles_of(a) == {"yielding"})
             self.assertIn("is in a switch", self.standby("promote", a, "-t", 10, status=1))
+            b.link.delay = 0.4
+            self.assertIn("is in a switch", self.standby("promote", a, status=1))
             self.standby("promote", a, "--cluster-yes")
 
     def test_a_switch_is_reported_although_the_old_site_has_become_unreachable(self):

@@ -246,6 +246,12 @@ class Pair(Case):
         self.standby("promote", a, "--cluster-yes")
         wait_until(lambda: roles_of(b) == {"standby"})
 
+    def test_promote_needs_consent_while_heartbeats_arrive_although_its_probe_fails(self):
+        a, b = self.start_pair()
+        b.wait_ok()
+        b.nodes[1].call("CONFIG", "SET", "standby-user", "nobody", "standby-auth", "wrong")
+        self.refused("still gets heartbeats", "promote", b.nodes[1].address, "-t", 30)
+
     @eirtest.long
     def test_promote_names_a_dead_shard_and_gives_up_without_a_quorum(self):
         a, b = self.start_pair(shards=3, replicas=0, appendonly="yes")
