@@ -88,7 +88,8 @@ static bool has_yielded_writes(struct node *node)
     const struct lineage *lineage = backlog_lineage(node->backlog);
     if (!standby_has_yield(node) || !node->follow->is_from_active) return false;
     if (lineage->heartbeat.slots != own_slots(node) || !own_shard_is_served(node)) return false;
-    if (node->aof->state == AOF_NEEDS_BASE) return false;
+    /* The tool has checked these, but a restore, for one, may have begun since. */
+    if (own_why_no_writes(node) != NULL || node->aof->state == AOF_NEEDS_BASE) return false;
     if (!commit_is_synced_by_policy(node, lineage->offset)) {
         commit_request_sync(node);
         return false;

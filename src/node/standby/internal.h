@@ -24,6 +24,7 @@
 
 #define STANDBY_PLANTS(node, bug) TEST_HOOK((node)->options.cluster_plant == (bug))
 #define QUESTIONS_MAX             9 /* the leader's, and those of CLUSTER STANDBY CHECK */
+#define RESTORE_UNFINISHED        "a restore has not finished"
 
 /* A connection on which this node asks the other site about itself. */
 struct site_question {
@@ -110,6 +111,8 @@ uint64_t own_slots_at_rest(const struct node *node);
 bool own_slots_were_lost(const struct node *node, time_ms since_wall_ms);
 /* Whether this node is a primary with slots, and knows that it has not been replaced. */
 bool own_shard_is_served(const struct node *node);
+/* Returns why this primary would refuse writes even in an active cluster, or NULL. */
+const char *own_why_no_writes(const struct node *node);
 /* Describes this node without the slot map. The texts are kept in `texts`. */
 void own_site_describe(const struct node *node, struct site *site, struct buffer *texts);
 void own_site_answer(struct call *call);
@@ -149,6 +152,7 @@ void heartbeats_read_aux(struct node *node, const struct snapshot_result *result
 /* ---- role.c ---- */
 
 bool standby_role_review(struct node *node);
+void standby_empty_spare(struct node *node);
 
 /* ---- leader.c ---- */
 

@@ -7,6 +7,7 @@
 #include "node/migrate/migrate.h"
 #include "node/share/share.h"
 #include "node/standby/internal.h"
+#include "repl/primary.h"
 #include "resp/reply.h"
 
 uint64_t own_slots(const struct node *node)
@@ -48,6 +49,18 @@ bool own_shard_is_served(const struct node *node)
     cluster_status(node->cluster, &status);
     return node->has_begun && cluster_peer_slot_count(node->cluster, 0) > 0 && status.serves &&
            lease_allows_writes(status.lease_until_ms, node->clock.now_ms);
+}
+
+const char *own_why_no_writes(const struct node *node)
+{
+    const struct permit *permit = engine_permit(node->engine);
+    if (restore_mark_is_closed(&permit->restore_mark)) return RESTORE_UNFINISHED;
+    if (permit->misconf != NULL) return "this primary cannot write to its disk";
+    const struct config *config = node->config;
+    if (config->min_replicas_max_lag_s > 0 &&
+        primary_count_good(node->primary, node->clock.now_ms) < config->min_replicas_to_write)
+        return "this primary has fewer replicas than min-replicas-to-write";
+    return NULL;
 }
 
 void own_site_describe(const struct node *node, struct site *site, struct buffer *texts)

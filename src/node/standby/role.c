@@ -7,10 +7,13 @@
 #include "base/error_text.h"
 #include "base/memory.h"
 #include "cluster/shared_view.h"
+#include "keyspace/keyspace.h"
+#include "node/core/data.h"
 #include "node/core/long_script.h"
 #include "node/migrate/migrate.h"
 #include "node/repl/source.h"
 #include "node/standby/internal.h"
+#include "script/scripts.h"
 
 static bool must_reshape(const struct node *node)
 {
@@ -103,4 +106,18 @@ bool standby_role_review(struct node *node)
     node->is_standby = is_standby;
     heartbeats_drop_links(node);
     return true;
+}
+
+/* No link updates the function libraries of a standby's spare, and a slot migration would keep
+ * them. So the spare drops them, and gets the present ones with its first slots. */
+void standby_empty_spare(struct node *node)
+{
+    if (node->standby->pair.role != PAIR_STANDBY || node_is_replica(node)) return;
+    if (cluster_peer_slot_count(node->cluster, 0) > 0 || node_has_keys(node)) return;
+    if (!node->has_begun || node_is_loading(node) || slot_jobs_run(&node->migrations->jobs)) return;
+    if (long_script_is_suspended(node) || engine_stream_is_paused(node->engine)) return;
+    if (scripts_look(node->scripts).library_count == 0) return;
+    scripts_drop_libraries(node->scripts);
+    keyspace_dirty_add(node->keyspace, 1);
+    engine_propagate(node->engine, -1, 2, (struct bytes[]){ BYTES("FUNCTION"), BYTES("FLUSH") });
 }

@@ -14,8 +14,6 @@
 /* A loss may be recorded this long before another shard gets its slots. */
 #define RECOVERY_MS 60000
 
-#define RESTORE_UNFINISHED "a restore has not finished"
-
 /* ---- the view ---- */
 
 const char *standby_state_text(enum standby_state state)
@@ -55,13 +53,8 @@ static bool lacks_memory(const struct node *node)
 
 static const char *why_unfit_to_take_over(const struct node *node)
 {
-    const struct permit *permit = engine_permit(node->engine);
-    if (restore_mark_is_closed(&permit->restore_mark)) return RESTORE_UNFINISHED;
-    if (permit->misconf != NULL) return "this primary cannot write to its disk";
-    const struct config *config = node->config;
-    if (config->min_replicas_max_lag_s > 0 &&
-        primary_count_good(node->primary, node->clock.now_ms) < config->min_replicas_to_write)
-        return "this primary has fewer replicas than min-replicas-to-write";
+    const char *why = own_why_no_writes(node);
+    if (why != NULL) return why;
     if (lacks_memory(node)) return "this primary has more data than its maxmemory allows";
     /* A switch would wait for these, and stop the writes in vain. */
     if (node->aof->state == AOF_NEEDS_BASE) return "this primary's AOF is being created";
@@ -139,6 +132,8 @@ static void run_status(struct call *call)
     standby_look(node, &view);
     struct buffer text = { 0 };
     buffer_printf(&text, "role:%s\r\n", view.role);
+    const char *no_writes = view.state != STANDBY_NO_LINK ? own_why_no_writes(node) : NULL;
+    if (no_writes != NULL) buffer_printf(&text, "no_writes:%s\r\n", no_writes);
     if (view.is_paired)
         buffer_printf(&text,
                       "pair:%.40s\r\ngeneration:%llu\r\nhost:%s\r\nport:%u\r\nstate:%s\r\n"
@@ -209,7 +204,9 @@ static void standby_cron(struct node *node)
     if (node->cluster == NULL) return;
     restore_record(node);
     standby_leader_review(node);
-    if (!standby_role_review(node) || !node->follow->is_from_active) return;
+    if (!standby_role_review(node)) return;
+    standby_empty_spare(node);
+    if (!node->follow->is_from_active) return;
     link_cron(node);
     replace_cron(node);
 }

@@ -307,13 +307,18 @@ static bool run_promote(struct standby_run *run)
     if (site->status.role == SITE_ACTIVE) return succeed(site, "is already active");
     bool is_standby = site->status.role == SITE_STANDBY, is_forced = run->console->says_yes;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
-    /* This comes first, so that nobody overrides it unknowingly. */
+    /* These come first, so that nobody overrides them unknowingly. */
+    if (is_standby && summary.no_writes[0] != '\0')
+        console_print(run->console, CONSOLE_WARNING, "[WARNING] Once active, %s.\n",
+                      summary.no_writes);
     if (is_standby && summary.lacks_memory) {
         console_print(run->console, CONSOLE_WARNING,
                       "[WARNING] A primary is above its maxmemory. Once active, it evicts keys or "
                       "refuses writes.\n");
         if (!is_forced) return refuse(site, "lacks memory. Raise maxmemory, or add --cluster-yes");
     }
+    if (!is_forced && is_standby && summary.no_writes[0] != '\0')
+        return refuse(site, "would not serve all slots. Repair that, or add --cluster-yes");
     if (!is_forced && is_standby && summary.has_unknown_age)
         return refuse(site, "has a shard of unknown age: it is down, has restarted, got empty "
                             "slots from a recovery, or never synced. To "

@@ -90,6 +90,10 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
             report_shard(view->console, &link, json);
             if (is_healthy(&link)) streaming_slots += server->self.slots.count;
             summary.lacks_memory |= lacks_memory;
+            struct bytes why = info_reply_find(status, "no_writes");
+            if (why.size > 0)
+                snprintf(summary.no_writes, sizeof(summary.no_writes),
+                         "%s would refuse writes: %.*s", server->address, (int)why.size, why.data);
             if (link.age_ms >= 0) aged_slots += server->self.slots.count;
             summary.age_ms = MAX(summary.age_ms, link.age_ms);
         } else if (lacks_memory && info_reply_equals(status, "role", "standby")) {

@@ -8,6 +8,7 @@ struct standby_summary {
     bool is_streaming;    /* every slot has an owner that answers and streams */
     bool has_unknown_age; /* a shard does not answer, or does not know its age */
     bool lacks_memory;    /* a primary has more data than its maxmemory allows */
+    char no_writes[512];  /* which primary would refuse writes once active, and why; or empty */
     bool has_silent_node; /* a node of the view has stopped answering */
     unsigned replicas_above_maxmemory;
     bool lacks_contact; /* the leader cannot fetch the other cluster's role */

@@ -133,6 +133,23 @@ class Link(sites.TestCase):
         self.wait_equal(a, b)
 
     @eirtest.long
+    def test_a_spare_brings_no_old_function_back_after_two_switches(self):
+        def load(node, version):
+            node.call("FUNCTION", "LOAD", "REPLACE", "#!lua name=one\n"
+                      "redis.register_function('one', function() return %d end)" % version)
+        a, b = self.start_pair(shards=2, replicas=0)
+        spare = self.start_server(**a.options)
+        wait_until(lambda: status_of(spare)["role"] == "active")
+        for node in *a.nodes, spare:
+            wait_until(lambda: load(node, 1) is None)
+        self.switch_to(b)
+        for node in b.nodes:
+            load(node, 2)
+        self.switch_to(a)
+        cluster_cli.eir("scale", a.nodes[0].address, 3)
+        self.assertEqual(spare.call("FCALL", "one", 0), 2)
+
+    @eirtest.long
     def test_a_standby_follows_a_slot_move_although_its_old_copy_exceeds_maxmemory(self):
         a, b = self.start_pair(shards=2, replicas=0, maxmemory="16mb", repl_backlog_size="64kb")
         with a.client() as client:

@@ -79,6 +79,25 @@ class Obstacles(sites.TestCase):
         self.expect_obstacle(a, b, "a restore has not finished")
         self.assertIn("a restore has not finished", self.standby("status", a, status=1))
 
+    def test_promote_names_an_unfinished_restore_although_the_link_is_down(self):
+        a, b = self.start_pair()
+        wait_until(lambda: a.nodes[0].call("LOADBACKUP", "CLOSE", 7, b"\xff" * 2048) == 0)
+        self.expect_obstacle(a, b, "a restore has not finished")
+        for node in a.nodes:
+            node.kill()
+        wait_until(lambda: status_of(b.nodes[0])["state"] == "down")
+        self.assertIn("a restore has not finished", self.standby("promote", b, status=1))
+        self.assertIn("a restore has not finished", self.standby("promote", b, "--cluster-yes"))
+
+    @eirtest.long
+    def test_a_restore_that_begins_after_the_checks_cancels_the_switch(self):
+        a, b = self.start_pair()
+        wait_until(lambda: a.nodes[0].call("LOADBACKUP", "CLOSE", 7, b"\xff" * 2048) == 0)
+        a.nodes[0].call("CLUSTER", "STANDBY", "YIELD", status_of(a.nodes[0])["pair"], 1)
+        wait_until(lambda: status_of(a.nodes[0])["generation"] == "2")
+        self.assertEqual((sites.roles_of(b), status_of(a.nodes[0])["role"]),
+                         ({"standby"}, "active"))
+
     def test_a_replica_that_would_hold_up_the_switch_is_an_obstacle(self):
         a, b = self.start_pair(replicas=2, node_timeout_ms=60000, cluster_silence_timeout=0)
         b.wait_ok()
