@@ -52,7 +52,8 @@ struct sites {
     time_ms latency_ms; /* of the link between the sites */
     size_t bytes_per_ms;
     bool is_paired, is_paused;
-    unsigned active; /* the site that may run writes */
+    unsigned pair_count; /* how often the sites have been paired */
+    unsigned active;     /* the site that may run writes */
     /* What has happened since the last audit. */
     bool is_switching, is_promoted;
     bool has_lost_shard[2];

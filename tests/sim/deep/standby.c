@@ -16,7 +16,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#define PAIR_ID    "0123456789abcdef0123456789abcdef01234567"
+#define PAIR_ID    "0123456789abcdef0123456789abcdef%08x" /* with the number of the pair */
 #define EPISODES   5
 #define SHARDS_MAX 3
 #define SWITCH_MS  8000  /* a switch is over by then, or cancelled */
@@ -263,6 +263,7 @@ static bool begin_switch(struct scene *scene)
     scene->sites->has_loss_in_switch = false;
     scene->sites->dropped_write = 0;
     return operator_call(scene->deep, who, "CLUSTER STANDBY YIELD " PAIR_ID " %llu",
+                         scene->sites->pair_count,
                          (unsigned long long)sites_view(scene->sites, who).generation);
 }
 
@@ -437,6 +438,43 @@ static void play_promote(struct scene *scene)
     disturb(scene, 3000);
 }
 
+static bool has_paired(struct deep *deep, unsigned wanted)
+{
+    unsigned count = 0;
+    for (unsigned who = 0; who < deep->node_count; who++)
+        count += sites_view(deep->sites, who).is_paired;
+    return count == wanted;
+}
+
+static void begin_pair(struct sites *sites)
+{
+    struct deep *deep = sites->deep;
+    unsigned active = sites->active, standby = 1 - active, number = ++sites->pair_count;
+    order(deep, sites->nodes[active], "CLUSTER STANDBY PAIR " PAIR_ID " ACTIVE %s 7000", number,
+          sites_address(standby));
+    order(deep, sites->nodes[standby], "CLUSTER STANDBY PAIR " PAIR_ID " STANDBY %s 7000", number,
+          sites_address(active));
+    /* A node that has not heard of the pair yet rightly accepts writes. */
+    deep_await(deep, has_paired, deep->node_count, SERVE_MS);
+    sites->is_paired = true;
+}
+
+/* A new pair counts its generations from 1 again, and the nodes keep what the old one has left. */
+static void play_pair_again(struct scene *scene)
+{
+    struct sites *sites = scene->sites;
+    sites_heal_and_audit(sites); /* the sites are equal now, so either may become active */
+    sites->is_paused = true;
+    order(scene->deep, sites->nodes[draw(scene->deep, 2)], "CLUSTER STANDBY END " PAIR_ID,
+          sites->pair_count);
+    if (!deep_await(scene->deep, has_paired, 0, SERVE_MS))
+        deep_violate(scene->deep, "no catch-up: a site does not learn of the end");
+    sites->active = scene->is_story ? scene->standby : draw(scene->deep, 2);
+    begin_pair(sites);
+    sites->is_paused = false;
+    disturb(scene, 2000);
+}
+
 static const struct act {
     const char *name;
     void (*play)(struct scene *scene);
@@ -459,6 +497,7 @@ static const struct act {
     { "switch-blackout", play_switch_blackout, 2 },
     { "switch-loss", play_switch_loss, 1 },
     { "promote", play_promote, 3 },
+    { "pair-again", play_pair_again, 2 },
 };
 
 static const struct act *find_act(struct bytes name)
@@ -528,14 +567,6 @@ static void add_site(struct sites *sites, unsigned site, unsigned shards, bool i
     }
 }
 
-/* A node that has not heard of the pair yet rightly accepts writes. */
-static bool knows_pair(struct deep *deep)
-{
-    for (unsigned who = 0; who < deep->node_count; who++)
-        if (!sites_view(deep->sites, who).is_paired) return false;
-    return true;
-}
-
 static void form_pair(struct sites *sites, bool is_story)
 {
     struct deep *deep = sites->deep;
@@ -547,12 +578,7 @@ static void form_pair(struct sites *sites, bool is_story)
     add_site(sites, 1, shards, is_story);
     sites_heal_and_audit(sites);
     struct scene scene = draw_scene(sites, is_story);
-    order(deep, sites->nodes[0], "CLUSTER STANDBY PAIR " PAIR_ID " ACTIVE %s 7000",
-          sites_address(1));
-    order(deep, sites->nodes[1], "CLUSTER STANDBY PAIR " PAIR_ID " STANDBY %s 7000",
-          sites_address(0));
-    deep_run_until(deep, knows_pair, SERVE_MS);
-    sites->is_paired = true;
+    begin_pair(sites);
     if (draw(deep, 3) == 0) disturb(&scene, 2000);
     sites_heal_and_audit(sites);
 }
