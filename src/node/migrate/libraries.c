@@ -17,10 +17,11 @@
 #define MESSAGE_ARGC 5
 
 /* Whether function libraries are shared through the cluster's metadata. If so, a slot migration
- * does not carry them: a source with outdated metadata would bring back a deleted library. */
+ * does not carry them: a source with outdated metadata would bring back a deleted library. A
+ * standby has its libraries only in its data. */
 static bool are_shared(const struct node *node)
 {
-    return cluster_shares(node->cluster, SHARED_FUNCTIONS);
+    return cluster_shares(node->cluster, SHARED_FUNCTIONS) && !node->is_standby;
 }
 
 void slot_libraries_send(struct node *node, struct slot_stream *stream, uint64_t *sent_digest)

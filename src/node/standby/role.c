@@ -78,6 +78,9 @@ static void take_record(struct node *node, const struct pair_record *pair)
         node_emit(node, EVENT_STANDBY_ROLE_CHANGED, .name = bytes_text(pair_role_text(pair->role)),
                   .node = event_other_site(pair), .count = (int64_t)pair->generation);
     }
+    /* A full sync may replace the writes of a WAIT, and the replicas would then acknowledge its
+     * offset in another history. */
+    if (pair_is_copied(old) && pair->role == PAIR_STANDBY) engine_send_waiting_away(node->engine);
     *old = *pair;
     node->before_records = pair->role != PAIR_NONE ? heartbeats_write_slots : NULL;
     node->follow->yield = 0;

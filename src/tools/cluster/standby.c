@@ -301,6 +301,14 @@ static bool is_other_site_gone(struct standby_run *run)
     return true;
 }
 
+static bool warn_of_no_writes(struct standby_run *run, const struct standby_summary *summary)
+{
+    if (summary->no_writes[0] == '\0') return false;
+    console_print(run->console, CONSOLE_WARNING, "[WARNING] Once active, %s.\n",
+                  summary->no_writes);
+    return true;
+}
+
 static bool run_promote(struct standby_run *run)
 {
     struct remote_site *site = &run->named;
@@ -308,16 +316,14 @@ static bool run_promote(struct standby_run *run)
     bool is_standby = site->status.role == SITE_STANDBY, is_forced = run->console->says_yes;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
     /* These come first, so that nobody overrides them unknowingly. */
-    if (is_standby && summary.no_writes[0] != '\0')
-        console_print(run->console, CONSOLE_WARNING, "[WARNING] Once active, %s.\n",
-                      summary.no_writes);
+    bool is_closed = is_standby && warn_of_no_writes(run, &summary);
     if (is_standby && summary.lacks_memory) {
         console_print(run->console, CONSOLE_WARNING,
                       "[WARNING] A primary is above its maxmemory. Once active, it evicts keys or "
                       "refuses writes.\n");
         if (!is_forced) return refuse(site, "lacks memory. Raise maxmemory, or add --cluster-yes");
     }
-    if (!is_forced && is_standby && summary.no_writes[0] != '\0')
+    if (!is_forced && is_closed)
         return refuse(site, "would not serve all slots. Repair that, or add --cluster-yes");
     if (!is_forced && is_standby && summary.has_unknown_age)
         return refuse(site, "has a shard of unknown age: it is down, has restarted, got empty "
@@ -347,9 +353,12 @@ static bool run_end(struct standby_run *run)
 {
     struct remote_site *site = &run->named;
     if (site->status.role == SITE_NONE) return succeed(site, "is in no pair");
-    if (site->status.role == SITE_STANDBY &&
-        !standby_report(run->view, &run->console->result).is_streaming)
-        console_print(run->console, CONSOLE_WARNING, "[WARNING] The standby may lack data.\n");
+    if (site->status.role == SITE_STANDBY) {
+        struct standby_summary summary = standby_report(run->view, &run->console->result);
+        (void)warn_of_no_writes(run, &summary);
+        if (!summary.is_streaming)
+            console_print(run->console, CONSOLE_WARNING, "[WARNING] The standby may lack data.\n");
+    }
     if (site_change(site, "END", site->status.pair, NULL) != SITE_CHANGED) return false;
     site_await_role(site, run->view, SITE_NONE);
     console_print(run->console, CONSOLE_TITLE, ">>> Ending the pair at the other site\n");

@@ -118,6 +118,15 @@ class Link(sites.TestCase):
             self.assertEqual(client.read().code, "READONLY")
             self.assertEqual(subscriber.socket.recv(1), b"")
 
+    def test_a_switch_ends_a_wait_that_no_replica_can_satisfy(self):
+        a, b = self.start_pair()
+        with a.nodes[0].client() as client:
+            client.call("SET", "key", "value")
+            client.send("WAIT", 2, 0)
+            wait_until(lambda: b"blocked_clients:1" in a.nodes[0].call("INFO", "clients"))
+            self.switch_to(b)
+            self.assertEqual(client.read().code, "UNBLOCKED")
+
     def test_a_migrate_that_ends_after_a_switch_deletes_no_key_at_the_standby(self):
         a, b = self.start_pair(replica_read_only="no")
         way = self.new_link([self.new_server().start().port])
@@ -148,6 +157,20 @@ class Link(sites.TestCase):
         self.switch_to(a)
         cluster_cli.eir("scale", a.nodes[0].address, 3)
         self.assertEqual(spare.call("FCALL", "one", 0), 2)
+
+    @eirtest.long
+    def test_shared_functions_move_with_the_slots_of_a_standby(self):
+        a, b = self.start_pair(shards=2, replicas=0, cluster_share="functions",
+                               cluster_secret="sesame")
+        spare = self.start_server(**b.options)
+        self.start_server(**a.options)
+        a.nodes[0].call("FUNCTION", "LOAD", "#!lua name=one\n"
+                        "redis.register_function('one', function() return 1 end)")
+        wait_until(lambda: all(node.call("FUNCTION", "LIST") for node in b.nodes))
+        spare.call("CONFIG", "SET", "standby-user", "nobody", "standby-auth", "wrong")  # no sync
+        cluster_cli.eir("scale", a.nodes[0].address, 3)
+        wait_until(lambda: status_of(spare)["state"] == "down", 40)
+        self.assertTrue(spare.call("FUNCTION", "LIST"))
 
     @eirtest.long
     def test_a_standby_follows_a_slot_move_although_its_old_copy_exceeds_maxmemory(self):
