@@ -55,6 +55,9 @@ struct key_migration {
     bool may_retry;
     bool is_over;     /* MIGRATE expects no further reply from the target */
     bool wait_is_due; /* the target still owes a reply to WAIT, after its replies for the keys */
+    /* This node has been a read-only replica meanwhile. It must not delete the keys even if it is
+     * the primary again, because another may have changed them. */
+    bool was_demoted;
     /* The node that receives the migrated keys. It is then sent WAIT, to confirm that its replicas
      * have them. */
     struct node_id target;
@@ -476,10 +479,7 @@ static void finish(struct node *node, struct key_migration *migration)
     struct session *session = engine_session_find(node->engine, migration->session_id);
     const char *answer = migration->error[0] != '\0' ? migration->error : "+OK";
     if (migration->removal_count > 1) {
-        /* If this node was demoted meanwhile, only its new primary may delete the keys. */
-        if (node->permit_is_stale) permit_refresh(node);
-        const struct permit *permit = engine_permit(node->engine);
-        if (permit->is_replica && permit->is_replica_read_only)
+        if (migration->was_demoted)
             answer = "-READONLY You can't write against a read only replica.";
         else if (!engine_delete_moved(node->engine, session, migration->db,
                                       migration->removal_count, migration->removal))
@@ -507,6 +507,9 @@ void key_migrations_turn(struct node *node)
 {
     LIST_EACH(&node->migrations->keys.running, struct key_migration, migration, link)
     {
+        if (node->permit_is_stale) permit_refresh(node);
+        const struct permit *permit = engine_permit(node->engine);
+        migration->was_demoted |= permit->is_replica && permit->is_replica_read_only;
         if (!migration->is_over) check_progress(node, migration);
         if (migration->is_over) finish(node, migration);
     }

@@ -18,6 +18,8 @@
 #define PROMOTE_PROBE_MS 500
 /* The same for a heartbeat, of which a live site sends one every 500 to 600 ms. */
 #define PROMOTE_HEARTBEAT_MS 700
+/* Sites that have contact end a switch within this time: they cancel it after five seconds. */
+#define SWITCH_END_MS 7000
 /* How long the order of `switch` is repeated and valid: enough for a change of the leader. */
 #define YIELD_RETRY_MS 5000
 /* From that order on, clients wait to be redirected, so a silent node must not delay the report. */
@@ -248,7 +250,7 @@ static enum site_role probe_other_role(struct remote_site *site)
 {
     time_ms timeout_ms = site->options.timeout_ms;
     server_set_timeout(site->server, timeout_ms > 0 ? timeout_ms : PROMOTE_PROBE_MS);
-    /* A standby that has just taken over closes its links, so only the probe can find it. */
+    /* A standby that has just taken over closes its links, and sends no heartbeat. */
     time_ms work_ms = site->status.role == SITE_YIELDING ? SITE_CHECK_MS : 0;
     struct site_probe probe = site_probe(site->server, peer_of(site), work_ms);
     server_set_timeout(site->server, timeout_ms);
@@ -281,13 +283,22 @@ static bool await_heartbeat(const struct view *view, time_ms old_ms, time_ms unt
     }
 }
 
+static bool await_end_of_switch(struct remote_site *site, time_ms begun_ms)
+{
+    struct site_wait wait = site_wait_begin(site);
+    wait.until_ms = begun_ms + MAX(site->options.timeout_ms, SWITCH_END_MS);
+    while (site_poll(site).role == SITE_YIELDING)
+        if (!site_wait_more(&wait, site->server->address, "the switch may still end")) return false;
+    return true;
+}
+
 /* The probe uses one node's login, reaches one node of the other site, and may be too slow. So a
  * heartbeat on any shard's link also shows that the other site works. */
 static bool is_other_site_gone(struct standby_run *run)
 {
     struct remote_site *site = &run->named;
     time_ms heard_ms = newest_heartbeat_ms(run->view);
-    time_ms until_ms = clock_now_ms() + MAX(site->options.timeout_ms, PROMOTE_HEARTBEAT_MS);
+    time_ms begun_ms = clock_now_ms();
     enum site_role other = probe_other_role(site);
     if (other == SITE_YIELDING || (other == SITE_STANDBY && site->status.role != SITE_STANDBY))
         return refuse(site, "is in a switch, and reaches the other site, which may become active "
@@ -295,6 +306,9 @@ static bool is_other_site_gone(struct standby_run *run)
     if (other == SITE_ACTIVE)
         return refuse(site, "still reaches the active cluster. 'standby switch' loses no write; "
                             "to promote anyway, add --cluster-yes");
+    if (site->status.role == SITE_YIELDING && await_end_of_switch(site, begun_ms))
+        return refuse(site, "has left the switch meanwhile. See 'standby status'");
+    time_ms until_ms = begun_ms + MAX(site->options.timeout_ms, PROMOTE_HEARTBEAT_MS);
     if (await_heartbeat(run->view, heard_ms, until_ms))
         return refuse(site, "still gets heartbeats from the other site. 'standby switch' loses no "
                             "write; to promote anyway, add --cluster-yes");

@@ -10,6 +10,9 @@
 #include "tools/common/info_reply.h"
 #include <stdio.h>
 
+/* A node may refuse a change because of a commit that it shows only this much later. */
+#define APPLY_MS 1000
+
 static struct node_address address_of(const struct remote_site *site)
 {
     return (struct node_address){ site->server->link.host, site->server->link.port };
@@ -19,12 +22,6 @@ static bool refuse(struct console *console, const struct remote_node *server, co
 {
     console_print(console, CONSOLE_BAD, "[ERR] %s %s.\n", server->address, why);
     return false;
-}
-
-static bool leads_to(const struct site_status *status, const struct remote_site *other)
-{
-    struct node_address address = address_of(other);
-    return strcmp(status->host, address.host) == 0 && status->port == address.port;
 }
 
 static bool roles_fit(const struct remote_site *standby, const struct remote_site *active)
@@ -52,7 +49,8 @@ static bool roles_fit(const struct remote_site *standby, const struct remote_sit
     if (theirs->role == SITE_STANDBY) return refuse(console, active->server, "is a standby itself");
     if (is_pair || theirs->role == SITE_NONE) return true;
     /* The same address means that an earlier run was interrupted, or the standby formed anew. */
-    if (leads_to(theirs, standby)) return true;
+    struct node_address address = address_of(standby);
+    if (strcmp(theirs->host, address.host) == 0 && theirs->port == address.port) return true;
     console_print(console, CONSOLE_BAD,
                   "[ERR] %s already has a standby, %s:%u. Run 'standby end' first.\n",
                   active->server->address, theirs->host, theirs->port);
@@ -164,8 +162,12 @@ static bool pair(struct remote_site *site, const char *id, const char *role,
 /* Two runs at once may each have given its id to one cluster. Only the active one can change it. */
 static bool explain_half_paired(struct remote_site *standby, struct remote_site *active)
 {
-    struct site_status now = site_poll(standby);
-    if (now.role == SITE_STANDBY && leads_to(&now, active) &&
+    struct site_wait wait = site_wait_begin(standby);
+    wait.until_ms = MIN(wait.until_ms, clock_now_ms() + APPLY_MS);
+    struct site_status now;
+    while ((now = site_poll(standby)).role == SITE_NONE && site_wait_more(&wait, "", "")) continue;
+    if (now.role == SITE_STANDBY &&
+        site_is_reached(active, (struct node_address){ now.host, now.port }, standby->server) &&
         pair(active, now.pair, "ACTIVE", address_of(standby)))
         return refuse(standby->console, standby->server,
                       "was paired by this or another run meanwhile. See 'standby status'");

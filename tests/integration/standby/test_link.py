@@ -127,19 +127,29 @@ class Link(sites.TestCase):
             self.switch_to(b)
             self.assertEqual(client.read().code, "UNBLOCKED")
 
-    def test_a_migrate_that_ends_after_a_switch_deletes_no_key_at_the_standby(self):
+    def check_migrate_outlasts(self, switches_back):
         a, b = self.start_pair(replica_read_only="no")
         way = self.new_link([self.new_server().start().port])
         way.is_stalled = True
         with a.nodes[0].client() as client:
-            client.call("SET", "key", "value")
+            client.call("SET", "key", "old")
             client.send("MIGRATE", "127.0.0.1", way.port, "key", 0, 60000)
             wait_until(lambda: b"blocked_clients:1" in a.nodes[0].call("INFO", "clients"))
             self.switch_to(b)
+            b.nodes[0].call("SET", "key", "new")
+            self.wait_equal(b, a)
+            if switches_back:
+                self.switch_to(a)
             way.is_stalled = False
             self.assertEqual(client.read().code, "READONLY")
-        self.assertEqual(a.nodes[0].call("GET", "key"), b"value")
+        self.assertEqual(a.nodes[0].call("GET", "key"), b"new")
         self.wait_equal(a, b)
+
+    def test_a_migrate_that_ends_after_a_switch_deletes_no_key(self):
+        self.check_migrate_outlasts(switches_back=False)
+
+    def test_a_migrate_that_ends_after_two_switches_deletes_no_newer_value(self):
+        self.check_migrate_outlasts(switches_back=True)
 
     @eirtest.long
     def test_a_spare_brings_no_old_function_back_after_two_switches(self):

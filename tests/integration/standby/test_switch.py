@@ -48,6 +48,18 @@ class Switch(sites.TestCase):
             self.assertIn("is in a switch", self.standby("promote", a, status=1))
             self.standby("promote", a, "--cluster-yes")
 
+    @eirtest.long
+    def test_promote_lets_a_switch_end_although_its_probe_fails(self):
+        a, b = self.start_pair(replicas=2)
+        voters.wait_all_vote(a)
+        node = next(node for node in a.nodes if node is not voters.leader_of(a))
+        node.call("CONFIG", "SET", "standby-user", "nobody", "standby-auth", "wrong")
+        a.link.is_stalled = True  # so no heartbeat arrives, and the standby cancels the switch
+        node.call("CLUSTER", "STANDBY", "YIELD", status_of(node)["pair"], 1)
+        wait_until(lambda: status_of(node)["role"] == "yielding")
+        self.assertIn("has left the switch",
+                      self.standby("promote", node.address, "-t", 30, status=1))
+
     def test_a_switch_is_reported_although_the_old_site_has_become_unreachable(self):
         a, b = self.start_pair()
         way = self.new_link([a.nodes[0].port])

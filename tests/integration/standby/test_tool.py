@@ -186,7 +186,9 @@ class Follow(Case):
                                 a.link.address, "--cluster-flush", cluster_id)
         wait_until(lambda: roles_of(a) == {"active"}, 30)
         b.link.is_stalled = True
-        pair(b, "STANDBY", a)  # another run does this, after the tool has replaced its id at `a`
+        # Another run, which has its own address for `a`, and whose id the tool has replaced there.
+        b.nodes[0].call("CLUSTER", "STANDBY", "PAIR", "1" * 40, "STANDBY", "127.0.0.1",
+                        a.nodes[0].port)
         a.link.delay, b.link.delay, b.link.is_stalled = 0, 0, False
         self.assertIn("another run", tool.end().out)
         self.wait_streaming(b)
