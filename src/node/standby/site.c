@@ -111,10 +111,11 @@ const char *site_why_not_copied(const struct site *own, const struct site *other
 {
     const char *why = site_why_no_partner(&own->pair, &other->pair);
     if (why != NULL) return why;
-    /* A recovery from a node that has missed a switch brings the old role back. */
+    /* A recovery from a node that has missed a switch brings back an old role, and old data. */
     if (other->pair.role == PAIR_STANDBY)
-        return "the other cluster is a standby too. If that lasts then promote the site whose "
-               "status shows the lower age";
+        return other->pair.generation > own->pair.generation
+                   ? "the other cluster is a standby too. If that lasts then promote that one"
+                   : "the other cluster is a standby too. If that lasts then promote this one";
     if (!pair_is_copied(&other->pair)) return "the other cluster is not active";
     if (other->pair.generation != own->pair.generation || other->pair.mark != own->pair.mark)
         return "the clusters are at different generations";

@@ -134,6 +134,9 @@ static void run_status(struct call *call)
     buffer_printf(&text, "role:%s\r\n", view.role);
     const char *no_writes = view.state != STANDBY_NO_LINK ? own_why_no_writes(node) : NULL;
     if (no_writes != NULL) buffer_printf(&text, "no_writes:%s\r\n", no_writes);
+    if (view.state >= STANDBY_SYNCING && node->standby->pair.role == PAIR_STANDBY)
+        buffer_printf(&text, "received_bytes:%llu\r\n",
+                      (unsigned long long)node->traffic.net_repl_in);
     if (view.is_paired)
         buffer_printf(&text,
                       "pair:%.40s\r\ngeneration:%llu\r\nhost:%s\r\nport:%u\r\nstate:%s\r\n"

@@ -16,7 +16,7 @@
 #define SWITCH_AGE_MAX_MS 2000
 /* How long `promote` waits for a site that is believed lost, unless -t sets another time. */
 #define PROMOTE_PROBE_MS 500
-/* The same for a heartbeat, of which a live site sends one every 500 to 600 ms. */
+/* The same for data on a link. A live site sends at least a heartbeat every 500 to 600 ms. */
 #define PROMOTE_HEARTBEAT_MS 700
 /* Sites that have contact end a switch within this time: they cancel it after five seconds. */
 #define SWITCH_END_MS 7000
@@ -262,23 +262,20 @@ static enum site_role probe_other_role(struct remote_site *site)
     return probe.role;
 }
 
-static time_ms newest_heartbeat_ms(const struct view *view)
+static uint64_t received_bytes(const struct view *view)
 {
-    time_ms newest_ms = 0;
-    for (size_t i = 0; i < view->count; i++) {
-        time_ms heard_ms = site_status_of(view->servers[i]).heard_ms;
-        newest_ms = MAX(newest_ms, heard_ms);
-    }
-    return newest_ms;
+    uint64_t sum = 0;
+    for (size_t i = 0; i < view->count; i++) sum += site_status_of(view->servers[i]).received_bytes;
+    return sum;
 }
 
-static bool await_heartbeat(const struct view *view, time_ms old_ms, time_ms until_ms)
+static bool await_data(const struct view *view, uint64_t old_bytes, time_ms until_ms)
 {
     for (;;) {
         bool is_last = clock_now_ms() >= until_ms;
-        time_ms newest_ms = newest_heartbeat_ms(view);
-        if (newest_ms > old_ms) return true;
-        if (newest_ms == 0 || is_last) return false;
+        uint64_t bytes = received_bytes(view);
+        if (bytes > old_bytes) return true;
+        if (bytes == 0 || is_last) return false;
         terminal_pause(SITE_POLL_US);
     }
 }
@@ -292,12 +289,12 @@ static bool await_end_of_switch(struct remote_site *site, time_ms begun_ms)
     return true;
 }
 
-/* The probe uses one node's login, reaches one node of the other site, and may be too slow. So a
- * heartbeat on any shard's link also shows that the other site works. */
+/* The probe uses one node's login, reaches one node of the other site, and may be too slow. So data
+ * on any shard's link, or the end of a switch, also show that the other site works. */
 static bool is_other_site_gone(struct standby_run *run)
 {
     struct remote_site *site = &run->named;
-    time_ms heard_ms = newest_heartbeat_ms(run->view);
+    uint64_t old_bytes = received_bytes(run->view);
     time_ms begun_ms = clock_now_ms();
     enum site_role other = probe_other_role(site);
     if (other == SITE_YIELDING || (other == SITE_STANDBY && site->status.role != SITE_STANDBY))
@@ -309,8 +306,8 @@ static bool is_other_site_gone(struct standby_run *run)
     if (site->status.role == SITE_YIELDING && await_end_of_switch(site, begun_ms))
         return refuse(site, "has left the switch meanwhile. See 'standby status'");
     time_ms until_ms = begun_ms + MAX(site->options.timeout_ms, PROMOTE_HEARTBEAT_MS);
-    if (await_heartbeat(run->view, heard_ms, until_ms))
-        return refuse(site, "still gets heartbeats from the other site. 'standby switch' loses no "
+    if (await_data(run->view, old_bytes, until_ms))
+        return refuse(site, "still receives data from the other site. 'standby switch' loses no "
                             "write; to promote anyway, add --cluster-yes");
     return true;
 }
@@ -378,14 +375,14 @@ static bool run_end(struct standby_run *run)
     console_print(run->console, CONSOLE_TITLE, ">>> Ending the pair at the other site\n");
     bool has_ended = end_other(run);
     json_boolean(&run->console->result, "other_ended", has_ended);
-    if (has_ended) return succeed(site, "and the other site are independent, and accept writes");
+    if (has_ended) return succeed(site, "and the other site are independent");
     struct node_address other = other_address(run);
     console_print(
         run->console, CONSOLE_WARNING,
         "[WARNING] %s:%u could not be told, or is not the other site. That site leaves the "
         "pair when it next reaches this cluster, or by 'standby end' there.\n",
         other.host, other.port);
-    return succeed(site, "is independent, and accepts writes");
+    return succeed(site, "is independent");
 }
 
 /* ---- the command line ---- */

@@ -190,6 +190,14 @@ bool standby_follow(struct view *view, struct remote_site *standby, struct remot
     if (!pair(active, id, "ACTIVE", address_of(standby))) return false;
     if ((is_new && !flush_all(view)) || !pair(standby, id, "STANDBY", address_of(active)))
         return explain_half_paired(standby, active);
+    if (!is_new) {
+        /* The roles may be changing, in a switch or because the sites have contact again. */
+        console_print(
+            view->console, CONSOLE_GOOD,
+            "[OK] %s and %s have each other's address. 'standby status' shows the roles.\n",
+            standby->server->address, active->server->address);
+        return true;
+    }
     site_await_role(standby, view, SITE_STANDBY);
     console_print(view->console, CONSOLE_GOOD,
                   "[OK] %s follows %s. 'standby status' shows the progress.\n",

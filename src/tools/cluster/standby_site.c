@@ -31,9 +31,7 @@ struct site_status site_status_of(struct remote_node *server)
                                   .generation = info_reply_integer(reply, "generation", 0),
                                   .wall_ms = info_reply_integer(reply, "time_ms", 0),
                                   .port = (uint16_t)info_reply_unsigned(reply, "port") };
-    time_ms age_ms = info_reply_integer(reply, "age_ms", -1);
-    if (info_reply_equals(reply, "state", "streaming") && age_ms >= 0 && age_ms < status.wall_ms)
-        status.heard_ms = status.wall_ms - age_ms;
+    status.received_bytes = info_reply_unsigned(reply, "received_bytes");
     bytes_to_text(info_reply_find(reply, "pair"), status.pair, sizeof(status.pair));
     bytes_to_text(info_reply_find(reply, "host"), status.host, sizeof(status.host));
     resp_value_destroy(reply);

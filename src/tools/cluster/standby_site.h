@@ -17,7 +17,7 @@ struct site_status {
     time_ms wall_ms;            /* the node's clock */
     char host[MEMBER_HOST_MAX]; /* where this site reaches the other */
     uint16_t port;
-    time_ms heard_ms; /* by that clock, the time of the shard's last heartbeat; 0: not streaming */
+    uint64_t received_bytes; /* by a standby's primary whose link is up; otherwise 0 */
 };
 
 struct remote_site {

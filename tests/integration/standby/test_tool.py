@@ -1,5 +1,6 @@
 """eir-cli --cluster standby: what each verb refuses, and how other subcommands treat a standby."""
 import json
+import os
 import re
 
 import cluster_cli
@@ -172,7 +173,7 @@ class Follow(Case):
             site.link.is_stalled = True
             site.link = self.new_link(site.link.targets)
         a.nodes[0].call("CLUSTER", "STANDBY", "YIELD", status_of(a.nodes[0])["pair"], 1)
-        self.standby("follow", b, a)
+        self.assertNotIn("follows", self.standby("follow", b, a))  # the switch may end either way
         wait_until(lambda: roles_of(a) | roles_of(b) == {"active", "standby"})
 
     @eirtest.long
@@ -248,11 +249,17 @@ class Pair(Case):
         self.standby("promote", a, "--cluster-yes")
         wait_until(lambda: roles_of(b) == {"standby"})
 
-    def test_promote_needs_consent_while_heartbeats_arrive_although_its_probe_fails(self):
+    def test_promote_needs_consent_while_data_arrive_although_its_probe_fails(self):
         a, b = self.start_pair()
         b.wait_ok()
         b.nodes[1].call("CONFIG", "SET", "standby-user", "nobody", "standby-auth", "wrong")
-        self.refused("still gets heartbeats", "promote", b.nodes[1].address, "-t", 30)
+        self.refused("still receives data", "promote", b.nodes[1].address, "-t", 30)
+        # The heartbeats wait behind this value for minutes.
+        a.link.rate = 50_000
+        a.nodes[0].call("SET", "key", os.urandom(10_000_000))
+        wait_until(lambda: int(status_of(b.nodes[0])["age_ms"]) > 1000)
+        self.assertIn("still receives data",
+                      self.standby("promote", b.nodes[1].address, "-t", 30, status=1))
 
     @eirtest.long
     def test_promote_names_a_dead_shard_and_gives_up_without_a_quorum(self):
