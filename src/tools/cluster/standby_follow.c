@@ -160,7 +160,8 @@ static bool pair(struct remote_site *site, const char *id, const char *role,
 }
 
 /* Two runs at once may each have given its id to one cluster. Only the active one can change it. */
-static bool explain_half_paired(struct remote_site *standby, struct remote_site *active)
+static bool explain_half_paired(struct remote_site *standby, struct remote_site *active,
+                                const char *id)
 {
     struct site_wait wait = site_wait_begin(standby);
     wait.until_ms = MIN(wait.until_ms, clock_now_ms() + APPLY_MS);
@@ -171,6 +172,10 @@ static bool explain_half_paired(struct remote_site *standby, struct remote_site 
         pair(active, now.pair, "ACTIVE", address_of(standby)))
         return refuse(standby->console, standby->server,
                       "was paired by this or another run meanwhile. See 'standby status'");
+    if (now.pair[0] != '\0' && strcmp(now.pair, id) != 0)
+        return refuse(standby->console, active->server,
+                      "has recorded a standby that joined another pair meanwhile. Run 'standby "
+                      "end' at this address");
     return refuse(standby->console, active->server,
                   "has recorded its standby. Repeat this command to finish, or run 'standby end' "
                   "there");
@@ -189,7 +194,7 @@ bool standby_follow(struct view *view, struct remote_site *standby, struct remot
     }
     if (!pair(active, id, "ACTIVE", address_of(standby))) return false;
     if ((is_new && !flush_all(view)) || !pair(standby, id, "STANDBY", address_of(active)))
-        return explain_half_paired(standby, active);
+        return explain_half_paired(standby, active, id);
     if (!is_new) {
         /* The roles may be changing, in a switch or because the sites have contact again. */
         console_print(

@@ -176,9 +176,8 @@ class Follow(Case):
         self.assertNotIn("follows", self.standby("follow", b, a))  # the switch may end either way
         wait_until(lambda: roles_of(a) | roles_of(b) == {"active", "standby"})
 
-    @eirtest.long
-    def test_two_runs_at_once_leave_one_pair(self):
-        a, b = self.start_two()
+    def follow_while_another_run_pairs(self, b, a, active_port):
+        """The other run makes `b` a standby between the tool's changes of `a` and of `b`."""
         b.link.targets = [b.nodes[0].port]
         with b.nodes[0].client() as client:
             cluster_id = client.cluster_info()["eir_cluster_id"]
@@ -187,11 +186,25 @@ class Follow(Case):
                                 a.link.address, "--cluster-flush", cluster_id)
         wait_until(lambda: roles_of(a) == {"active"}, 30)
         b.link.is_stalled = True
-        # Another run, which has its own address for `a`, and whose id the tool has replaced there.
-        b.nodes[0].call("CLUSTER", "STANDBY", "PAIR", "1" * 40, "STANDBY", "127.0.0.1",
-                        a.nodes[0].port)
+        b.nodes[0].call("CLUSTER", "STANDBY", "PAIR", "1" * 40, "STANDBY", "127.0.0.1", active_port)
         a.link.delay, b.link.delay, b.link.is_stalled = 0, 0, False
-        self.assertIn("another run", tool.end().out)
+        return tool.end().out
+
+    @eirtest.long
+    def test_two_runs_at_once_leave_one_pair(self):
+        a, b = self.start_two()
+        # The other run has its own address for `a`, and the tool has replaced its id there.
+        self.assertIn("another run", self.follow_while_another_run_pairs(b, a, a.nodes[0].port))
+        self.wait_streaming(b)
+
+    @eirtest.long
+    def test_the_loser_of_a_race_for_a_standby_is_told_to_end_its_pair(self):
+        a, b, c = self.start_sites(*map(self.new_site, "abc"))
+        pair(c, "ACTIVE", b)
+        self.assertIn("joined another pair",
+                      self.follow_while_another_run_pairs(b, a, c.link.port))
+        self.standby("end", a)
+        self.assertEqual(roles_of(a), {"none"})
         self.wait_streaming(b)
 
     def test_clusters_that_have_switched_can_be_paired_again(self):
