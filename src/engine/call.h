@@ -105,7 +105,7 @@ bool call_is_in_cluster(const struct call *call);
 bool call_sees_cluster(const struct call *call);
 /* Whether INFO, ROLE and HELLO call this node a primary. Load balancers and libraries send writes
  * to any node that says so. So in standalone client mode one that cannot accept them, such as a
- * witness, shows itself as a replica that has no primary. */
+ * witness, shows itself as a replica that has no primary. So does a standby's proxy-port. */
 bool call_sees_primary(const struct call *call);
 
 /* Whether the command comes from a primary or an AOF. Only these may use what Redis has and Valkey

@@ -62,7 +62,7 @@ static void abort_exec(struct call *call, const char *text)
 static bool is_stray_replicaof(const struct call *call)
 {
     const struct permit *permit = &call->engine->permit;
-    if (!permit->hides_cluster || permit->follows_source) return false;
+    if (!permit->hides_cluster || (permit->follows_source && !permit->is_standby)) return false;
     const char *name = call->command->name;
     return strcmp(name, "replicaof") == 0 || strcmp(name, "slaveof") == 0;
 }

@@ -72,7 +72,7 @@ struct permit {
     bool hides_cluster; /* standalone client mode: no slots, but the cluster's state and lease */
     bool is_replica;
     bool is_replica_read_only; /* READONLY to writes of clients */
-    bool follows_source;       /* it is the replica of a server outside its cluster */
+    bool follows_source;       /* a cluster's primary that replicates a server outside it */
     bool is_standby;           /* its cluster copies another: even a primary has `is_replica` */
     bool is_stale;             /* replica without link and replica-serve-stale-data no */
     bool lacks_replicas;       /* NOREPLICAS: fewer good replicas than min-replicas-to-write */

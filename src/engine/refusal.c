@@ -422,7 +422,7 @@ void refusal_set_unserved(struct refusal *refusal, bool is_write, const char *wh
 bool call_sees_primary(const struct call *call)
 {
     const struct permit *permit = &call->engine->permit;
-    if (call_origin(call) != ORIGIN_DIRECT) return true;
+    if (call_origin(call) != ORIGIN_DIRECT) return !permit->is_standby;
     if (permit->is_replica) return false;
     if (!permit->hides_cluster || call->session->has_cluster_view) return true;
     return refusal_why_unserved(permit, true) == NULL &&
@@ -579,7 +579,8 @@ static const char *refused_by_state(const struct engine *engine, const struct se
         return read_only_replica;
     if (is_barred_subscriber(session, flags))
         return ""; /* the text names the command */
-    if (permit->is_stale && !is_stale_ok)
+    /* The replicas of a cluster's primary are its only copies while its source is down. */
+    if (permit->is_stale && !is_stale_ok && !(permit->follows_source && flags & CMD_REPLICATES))
         return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.";
     if (permit->is_loading && !permit->is_loading_beside && !is_loading_ok)
         return "LOADING Valkey is loading the dataset in memory";

@@ -307,7 +307,7 @@ void permit_refresh(struct node *node)
     bool is_copy = node->cluster != NULL && config->synchronous.copies > 0;
     permit->is_replica_read_only =
         config->replica_read_only || follows_source(node) || is_copy || node->is_standby;
-    permit->follows_source = follows_source(node) && !node->is_standby;
+    permit->follows_source = follows_source(node);
     if (node->cluster != NULL) {
         cluster_refresh(node, permit);
         permit_refresh_cluster(node);

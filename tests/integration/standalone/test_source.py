@@ -49,6 +49,7 @@ class Source(one_shard.TestCase):
         self.assertEqual(info(self.source, "stats")["sync_full"], "1")
 
     def test_the_primary_feeds_its_replicas_while_the_source_is_down(self):
+        self.primary.call("CONFIG", "SET", "replica-serve-stale-data", "no")
         self.source.kill()
         wait_until(lambda: not follows(self.primary, self.source))
         restarted, cut = self.shard.replicas_of(self.primary)
@@ -56,6 +57,8 @@ class Source(one_shard.TestCase):
         restarted.start()
         self.assertEqual(cut.call("CLIENT", "KILL", "TYPE", "primary"), 1)
         wait_until(lambda: follows(restarted, self.primary) and follows(cut, self.primary), 20)
+        self.assertEqual(value_at(self.primary).code, "MASTERDOWN")
+        self.primary.call("CONFIG", "SET", "replica-serve-stale-data", "yes")
         self.expect_everywhere(b"first")
         # The restarted replica's data are marked as replicated from an outside server (CLUSTER
         # SOURCE). So once it is the primary, it may replace them by the data of another such

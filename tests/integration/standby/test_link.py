@@ -42,6 +42,39 @@ class Link(sites.TestCase):
         self.standby("end", b)
         self.assertEqual(ask(b, "INCR", "one"), 4)
 
+    def test_proxy_port_shows_a_primary_only_at_the_active_site(self):
+        a, b = map(self.new_site, "ab")
+        for node in a.nodes + b.nodes:
+            node.options["proxy-port"] = eirtest.free_port()
+        self.start_sites(a, b)
+
+        def roles(site):
+            found = set()
+            for node in site.nodes:
+                with Client(node.options["proxy-port"]) as client:
+                    hello = client.call("HELLO")
+                    found |= {client.call("ROLE")[0], client.info("replication")["role"].encode(),
+                              hello[hello.index(b"role") + 1]}
+            return found
+        self.standby("follow", b, a)
+        self.assertEqual((roles(a), roles(b)), ({b"master"}, {b"slave", b"replica"}))
+        self.switch_to(b)
+        wait_until(lambda: (roles(b), roles(a)) == ({b"master"}, {b"slave", b"replica"}))
+
+    def test_a_primary_that_refuses_stale_reads_feeds_its_replicas(self):
+        a, b = self.start_pair(replicas=2, replica_serve_stale_data="no")
+        a.nodes[0].call("SET", "key", "value")
+        self.wait_equal(a, b)
+        for node in a.nodes:
+            node.kill()
+        primary, replica, _ = b.nodes
+        wait_until(lambda: status_of(primary)["state"] == "down")
+        replica.kill()
+        replica.start()
+        wait_until(lambda: replica.call("DBSIZE") == 1)
+        with primary.client() as client:
+            self.assertEqual(client.ask("GET", "key").code, "MASTERDOWN")
+
     def test_wait_and_shutdown_ignore_the_standby(self):
         # A shutdown that waited for the standby would outlast the test.
         a, b = self.start_pair(shards=2, replicas=0, shutdown_timeout=3600)
