@@ -86,11 +86,12 @@ bool shared_is_standby(const struct shared_items *items)
 
 /* ---- the role ---- */
 
-/* If both clusters were promoted to the same generation, their marks break the tie. */
+/* If both clusters were promoted to the same generation, their marks break the tie. A standby takes
+ * any mark, since an active cluster that was restored from old disks resumes with its old one. */
 static bool is_later(const struct pair_record *other, const struct pair_record *own)
 {
     if (other->generation != own->generation) return other->generation > own->generation;
-    return pair_is_copied(own) && other->mark > own->mark;
+    return pair_is_copied(own) ? other->mark > own->mark : other->mark != own->mark;
 }
 
 /* Only the standby decides how a switch ends, by one conditional commit. The yielding cluster has

@@ -65,7 +65,7 @@ struct pair_facts {
 enum pair_verdict {
     PAIR_STAYS,
     PAIR_ENDS,       /* the other cluster has ended the pair */
-    PAIR_FOLLOWS,    /* the other cluster is active at a later generation */
+    PAIR_FOLLOWS,    /* the other cluster is active at a later generation, or with a new mark */
     PAIR_TAKES_OVER, /* a switch is complete */
     PAIR_CANCELS,    /* a switch has taken too long */
     PAIR_RESUMES,    /* the standby has cancelled a switch */

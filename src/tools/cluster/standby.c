@@ -320,10 +320,21 @@ static bool warn_of_no_writes(struct standby_run *run, const struct standby_summ
     return true;
 }
 
+/* The other site may have been promoted while this one was away, and would then win. */
+static bool promote_active(struct remote_site *site)
+{
+    if (probe_other_role(site) == SITE_STANDBY) return succeed(site, "is already active");
+    if (!site->console->says_yes)
+        return succeed(site, "is already active, but follows the other site if that was promoted "
+                             "later. To keep this site's data in use, add --cluster-yes");
+    return site_change(site, "PROMOTE", NULL) == SITE_CHANGED &&
+           succeed(site, "is active, and outranks an earlier promotion of the other site");
+}
+
 static bool run_promote(struct standby_run *run)
 {
     struct remote_site *site = &run->named;
-    if (site->status.role == SITE_ACTIVE) return succeed(site, "is already active");
+    if (site->status.role == SITE_ACTIVE) return promote_active(site);
     bool is_standby = site->status.role == SITE_STANDBY, is_forced = run->console->says_yes;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
     /* These come first, so that nobody overrides them unknowingly. */

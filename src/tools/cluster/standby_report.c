@@ -159,8 +159,8 @@ void standby_warn_of_scaling(struct remote_node *server, struct console *console
     struct bytes peer = info_reply_find(info, "eir_standby_peer");
     if (info_reply_equals(info, "eir_standby_role", "active"))
         console_print(console, CONSOLE_WARNING,
-                      "[WARNING] The standby at %.*s needs nodes for as many shards, or its copy "
-                      "ages. Run 'standby status' there afterwards.\n",
+                      "[WARNING] The standby at %.*s needs nodes for as many shards and their "
+                      "replicas, or its copy ages. Run 'standby status' there afterwards.\n",
                       (int)peer.size, peer.data);
     resp_value_destroy(info);
 }

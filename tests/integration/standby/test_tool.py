@@ -262,6 +262,22 @@ class Pair(Case):
         self.standby("promote", a, "--cluster-yes")
         wait_until(lambda: roles_of(b) == {"standby"})
 
+    def test_promote_lets_an_old_site_win_that_is_still_active(self):
+        a, b = self.start_pair()
+        for flags in (), ("--cluster-yes",):
+            self.assertIn("already active", self.standby("promote", a, "-t", 30, *flags))
+        a.link.is_stalled = b.link.is_stalled = True
+        self.standby("promote", b.nodes[0].address, "--cluster-yes")
+        self.assertIn("add --cluster-yes", self.standby("promote", a.nodes[0].address))
+        self.assertEqual(status_of(a.nodes[0])["generation"], "1")
+        self.standby("promote", a.nodes[0].address, "--cluster-yes")
+        for site, value in (a, "later"), (b, "earlier"):
+            site.nodes[0].call("SET", "key", value)
+        a.link.is_stalled = b.link.is_stalled = False
+        self.wait_equal(a, b)
+        self.assertEqual(b.nodes[0].call("GET", "key"), b"later")
+        self.assertEqual(self.saved_values(b, "key"), [b"earlier"])
+
     def test_promote_needs_consent_while_data_arrive_although_its_probe_fails(self):
         a, b = self.start_pair()
         b.wait_ok()

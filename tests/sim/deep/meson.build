@@ -40,6 +40,7 @@ deep_runs = {
   'a switch with one direction cut': ['--standby', '--story', 'switch-one-way'],
   'a loss at the site that yields': ['--standby', '--story', 'switch-loss'],
   'a new pair after a switch': ['--standby', '--story', 'switch,pair-again'],
+  'an active site with old disks': ['--standby', '--story', 'old-disks,promote-active'],
   'WAIT while a first snapshot loads': ['--standby', '--seed', '1798918718905'],
   'standalone client mode': ['--standalone', '--backup', '--histories', '12'],
   'pinned databases': ['--pinned', '--backup', '--histories', '12'],

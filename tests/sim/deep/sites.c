@@ -190,7 +190,7 @@ void sites_heal_and_audit(struct sites *sites)
     sites->is_paused = true;
     await_health(sites);
     sites->is_paused = sites->is_switching = sites->is_promoted = false;
-    sites->has_lost_shard[0] = sites->has_lost_shard[1] = false;
+    sites->has_lost_shard[0] = sites->has_lost_shard[1] = sites->has_old_disks = false;
     sites->writes_before_loss = 0;
     for (struct sites_group *group = sites->groups; group < sites->groups + SITES_GROUPS; group++) {
         group->required = group->served[sites->active];

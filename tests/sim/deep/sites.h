@@ -16,7 +16,8 @@
 #include "internal.h"
 #include "node/standby/standby.h"
 
-#define SITES_GROUPS 8 /* groups of keys, each in one slot */
+#define SITES_GROUPS  8    /* groups of keys, each in one slot */
+#define SITES_SKEW_MS 4000 /* the most by which two wall clocks differ (deep_add_node) */
 
 #define NODES_EACH(set, who)                                                                       \
     for (unsigned who = 0, who##_set = (set); who < DEEP_NODES_MAX; who++)                         \
@@ -57,6 +58,7 @@ struct sites {
     /* What has happened since the last audit. */
     bool is_switching, is_promoted;
     bool has_lost_shard[2];
+    bool has_old_disks;          /* the active site has forgotten its last switches */
     bool has_loss_in_switch;     /* the site that yields has lost a shard after its commit */
     unsigned dropped_write;      /* one that a primary of the standby has dropped since; 0: none */
     unsigned writes_before_loss; /* how many writes were sent before the active site lost a shard */

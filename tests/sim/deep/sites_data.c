@@ -20,7 +20,6 @@
 #define NUMBER_FORMAT "%06u,"
 #define NUMBER_SIZE   7
 #define REQUEST_MS    1500
-#define SKEW_MS       4000 /* the most by which two wall clocks differ (deep_add_node) */
 
 struct sites_write {
     bool is_transaction;
@@ -87,7 +86,7 @@ static void client_send(struct sites *sites, struct sites_client *client, struct
     const struct sites_group *group = &sites->groups[client->group];
     struct sites_write write = { .is_transaction = prng_chance(prng, 1, 2) };
     if (write.is_transaction && prng_chance(prng, 1, 4))
-        write.ttl_ms = prng_between(prng, 1, 2 * SKEW_MS);
+        write.ttl_ms = prng_between(prng, 1, 2 * SITES_SKEW_MS);
     unsigned number = client->write = add_write(sites, &write);
     client->waits = prng_chance(prng, 1, 3);
     struct buffer text = { 0 };
@@ -206,7 +205,8 @@ static const char *why_no_past_state(struct sites *sites, unsigned who,
         return "half of a transaction";
     const struct sites_write *set = write_at(sites, last->last_expiring);
     value = look_value(sites->deep, who, group->keys[SITES_EXPIRING]);
-    if (value.size == 0 && sites->deep->now_ms + SKEW_MS >= set->ran_ms + set->ttl_ms) return NULL;
+    if (value.size == 0 && sites->deep->now_ms + SITES_SKEW_MS >= set->ran_ms + set->ttl_ms)
+        return NULL;
     return number_at(value, value.size) == last->last_expiring ? NULL : "a wrong expiring key";
 }
 
@@ -263,7 +263,8 @@ static void check_saved(struct sites *sites, unsigned who, const struct sites_gr
 {
     unsigned site = sites_which(sites, who);
     bool is_own = sites->is_promoted && write_at(sites, state)->site == site;
-    bool is_lost = state < sites->writes_before_loss && has_recorded_loss(sites, group->slot);
+    bool is_lost = state < sites->writes_before_loss &&
+                   (sites->has_old_disks || has_recorded_loss(sites, group->slot));
     if (!is_own && !is_lost) return;
     struct search search = { .sites = sites, .key = group->keys[SITES_LOG], .state = state };
     NODES_EACH(sites->nodes[site], other)

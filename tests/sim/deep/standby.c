@@ -438,6 +438,45 @@ static void play_promote(struct scene *scene)
     disturb(scene, 3000);
 }
 
+/* The active site is promoted while it is cut off, perhaps after the other. The later one wins. */
+static void play_promote_active(struct scene *scene)
+{
+    struct sites *sites = scene->sites;
+    cut_link(scene);
+    if (scene->is_story || draw(scene->deep, 2) == 0) promote(scene);
+    deep_run(scene->deep, SITES_SKEW_MS + 1000);
+    order(scene->deep, sites->nodes[scene->active], "CLUSTER STANDBY PROMOTE");
+    sites->active = scene->active;
+    run_up_to(scene->deep, 3000);
+    deep_heal(scene->deep);
+    disturb(scene, 3000);
+}
+
+/* Returns whether the other site has taken over. */
+static bool switch_from(struct scene *scene, unsigned site)
+{
+    begin_switch(&(struct scene){ .sites = scene->sites, .deep = scene->deep, .active = site });
+    deep_run(scene->deep, SWITCH_MS);
+    sites_heal_and_audit(scene->sites);
+    return scene->sites->active != site;
+}
+
+/* The active site's disks are restored to a time before a switch there and back. */
+static void play_old_disks(struct scene *scene)
+{
+    struct deep *deep = scene->deep;
+    node_set site = scene->sites->nodes[scene->active];
+    struct memory_disk *volumes[DEEP_NODES_MAX] = { NULL };
+    NODES_EACH(site, who) volumes[who] = memory_disk_snapshot(deep_disk(deep, who));
+    if (switch_from(scene, scene->active) && switch_from(scene, scene->standby)) {
+        scene->moves_slots = scene->sites->has_old_disks = true;
+        scene->sites->writes_before_loss = scene->sites->write_count;
+        end_nodes(scene, scene->active, site, false);
+        NODES_EACH(site, who) memory_disk_restore(deep_disk(deep, who), volumes[who]);
+    }
+    NODES_EACH(site, who) memory_disk_destroy(volumes[who]);
+}
+
 static bool has_paired(struct deep *deep, unsigned wanted)
 {
     unsigned count = 0;
@@ -497,6 +536,8 @@ static const struct act {
     { "switch-blackout", play_switch_blackout, 2 },
     { "switch-loss", play_switch_loss, 1 },
     { "promote", play_promote, 3 },
+    { "promote-active", play_promote_active, 1 },
+    { "old-disks", play_old_disks, 1 },
     { "pair-again", play_pair_again, 2 },
 };
 

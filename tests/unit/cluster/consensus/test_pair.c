@@ -49,6 +49,11 @@ static const struct {
     { "standby 5:1",  "active 70:2",  "standby 70:2", 0,       true,  PAIR_FOLLOWS },
     { "active 70:2",  "active 70:3",  "standby 70:3", 0,       false, PAIR_FOLLOWS },
     { "active 70:3",  "active 70:2",  "active 70:3",  0,       false, PAIR_STAYS },
+    /* The active cluster's disks are restored to a time before two switches. */
+    { "active 5:1",   "standby 7:3",  "active 7:1",   0,       false, PAIR_RESUMES },
+    { "standby 7:3",  "active 5:1",   "standby 7:3",  0,       false, PAIR_STAYS },
+    { "standby 7:3",  "active 7:1",   "standby 7:1",  0,       false, PAIR_FOLLOWS },
+    { "standby 7:3",  "active 7:4",   "standby 7:4",  0,       false, PAIR_FOLLOWS },
     /* The end. */
     { "standby 5:1",  "none 5:1",     "none 5:1",     0,       false, PAIR_ENDS },
     { "yielding 5:1", "none 5:1",     "none 5:1",     0,       false, PAIR_ENDS },
