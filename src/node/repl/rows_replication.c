@@ -224,14 +224,14 @@ static void run_role(struct call *call)
     struct replica_view view;
     replica_look(node->replica, &view);
     const struct lineage *lineage = backlog_lineage(node->backlog);
-    bool follows = view.state != REPLICA_IDLE;
-    if (!call_sees_primary(call) || (follows && call_origin(call) == ORIGIN_DIRECT)) {
+    bool follows = view.state != REPLICA_IDLE && call_origin(call) == ORIGIN_DIRECT;
+    if (follows || !call_sees_primary(call)) {
         reply_array(call, 5);
         reply_text(call, "slave");
-        reply_text(call, view.host);
+        reply_text(call, follows ? view.host : "");
         reply_integer(call, follows ? view.port : 0);
         reply_text(call, replica_state_text(follows ? view.state : REPLICA_WAITING));
-        reply_integer(call, view.state == REPLICA_CONNECTED ? lineage->offset : -1);
+        reply_integer(call, follows && view.state == REPLICA_CONNECTED ? lineage->offset : -1);
         return;
     }
     size_t count = 0;

@@ -10,6 +10,7 @@
 #include "tools/cluster/run.h"
 #include "tools/cluster/standby_follow.h"
 #include "tools/cluster/standby_report.h"
+#include "tools/common/info_reply.h"
 #include <stdio.h>
 
 /* Writes are refused until the standby has caught up, so a switch starts only from a small lag. */
@@ -320,15 +321,19 @@ static bool warn_of_no_writes(struct standby_run *run, const struct standby_summ
     return true;
 }
 
-/* The other site may have been promoted while this one was away, and would then win. */
+/* The other site may have been promoted while this one was away, and would then win. A probe cannot
+ * exclude that, since it may reach a node that has missed the promotion. */
 static bool promote_active(struct remote_site *site)
 {
-    if (probe_other_role(site) == SITE_STANDBY) return succeed(site, "is already active");
-    if (!site->console->says_yes)
-        return succeed(site, "is already active, but follows the other site if that was promoted "
-                             "later. To keep this site's data in use, add --cluster-yes");
-    return site_change(site, "PROMOTE", NULL) == SITE_CHANGED &&
-           succeed(site, "is active, and outranks an earlier promotion of the other site");
+    if (site->console->says_yes)
+        return site_change(site, "PROMOTE", NULL) == SITE_CHANGED &&
+               succeed(site, "is active, and outranks an earlier promotion of the other site");
+    struct resp_value *info = server_ask(site->server, "CLUSTER", "INFO", NULL);
+    bool serves = info_reply_equals(info, "cluster_state", "ok");
+    resp_value_destroy(info);
+    if (!serves) return refuse(site, "was last active, but is not serving. See '--cluster check'");
+    return succeed(site, "is already active. If the other site was promoted meanwhile, that one "
+                         "wins when contact returns. To prevent that, add --cluster-yes");
 }
 
 static bool run_promote(struct standby_run *run)

@@ -58,6 +58,9 @@ class Link(sites.TestCase):
             return found
         self.standby("follow", b, a)
         self.assertEqual((roles(a), roles(b)), ({b"master"}, {b"slave", b"replica"}))
+        self.wait_streaming(b)
+        with Client(b.nodes[0].options["proxy-port"]) as client:
+            self.assertEqual(client.call("ROLE"), [b"slave", b"", 0, b"connect", -1])
         self.switch_to(b)
         wait_until(lambda: (roles(b), roles(a)) == ({b"master"}, {b"slave", b"replica"}))
 

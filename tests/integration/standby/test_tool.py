@@ -262,21 +262,41 @@ class Pair(Case):
         self.standby("promote", a, "--cluster-yes")
         wait_until(lambda: roles_of(b) == {"standby"})
 
+    @eirtest.long
     def test_promote_lets_an_old_site_win_that_is_still_active(self):
-        a, b = self.start_pair()
-        for flags in (), ("--cluster-yes",):
-            self.assertIn("already active", self.standby("promote", a, "-t", 30, *flags))
+        a, b = self.start_pair(replicas=2)
+        voters.wait_all_vote(b)
+        stale, *others = reversed(b.nodes)
+        stale.kill()
         a.link.is_stalled = b.link.is_stalled = True
         self.standby("promote", b.nodes[0].address, "--cluster-yes")
-        self.assertIn("add --cluster-yes", self.standby("promote", a.nodes[0].address))
-        self.assertEqual(status_of(a.nodes[0])["generation"], "1")
-        self.standby("promote", a.nodes[0].address, "--cluster-yes")
-        for site, value in (a, "later"), (b, "earlier"):
-            site.nodes[0].call("SET", "key", value)
+        b.nodes[0].call("SET", "key", "earlier")
+        b.nodes[0].call("SAVE")
+        for node in others:
+            node.kill()
+        # The one node that answers there has missed the promotion.
+        stale.start()
         a.link.is_stalled = b.link.is_stalled = False
-        self.wait_equal(a, b)
-        self.assertEqual(b.nodes[0].call("GET", "key"), b"later")
+        self.assertIn("add --cluster-yes", self.standby("promote", a))
+        self.assertEqual(status_of(a.nodes[0])["generation"], "1")
+        self.standby("promote", a, "--cluster-yes", "-t", 30)
+        a.nodes[0].call("SET", "key", "later")
+        stale.kill()
+        for node in *others, stale:
+            node.start()
+        wait_until(lambda: roles_of(b) == {"standby"})
+        self.wait_streaming(b, 30)
+        self.assertEqual(b.primary_of(0).call("GET", "key"), b"later")
         self.assertEqual(self.saved_values(b, "key"), [b"earlier"])
+
+    @eirtest.long
+    def test_promote_does_not_take_the_word_of_an_active_node_without_a_quorum(self):
+        a, b = self.start_pair(replicas=2)
+        voters.wait_all_vote(a)
+        for node in a.nodes[:2]:
+            node.kill()
+        wait_until(lambda: b"cluster_state:fail" in a.nodes[2].call("CLUSTER", "INFO"))
+        self.assertIn("is not serving", self.standby("promote", a.nodes[2].address, status=1))
 
     def test_promote_needs_consent_while_data_arrive_although_its_probe_fails(self):
         a, b = self.start_pair()

@@ -438,12 +438,13 @@ static void play_promote(struct scene *scene)
     disturb(scene, 3000);
 }
 
-/* The active site is promoted while it is cut off, perhaps after the other. The later one wins. */
+/* The active site is promoted: after the other, while it is cut off, or while all is well. */
 static void play_promote_active(struct scene *scene)
 {
     struct sites *sites = scene->sites;
-    cut_link(scene);
-    if (scene->is_story || draw(scene->deep, 2) == 0) promote(scene);
+    unsigned kind = scene->is_story ? 0 : draw(scene->deep, 3);
+    if (kind < 2) cut_link(scene);
+    if (kind == 0) promote(scene);
     deep_run(scene->deep, SITES_SKEW_MS + 1000);
     order(scene->deep, sites->nodes[scene->active], "CLUSTER STANDBY PROMOTE");
     sites->active = scene->active;
