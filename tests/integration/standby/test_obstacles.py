@@ -114,8 +114,12 @@ class Obstacles(sites.TestCase):
             site.nodes[0].call("CLUSTER", "STANDBY", "PAIR", "1" * 40, "STANDBY", "127.0.0.1",
                                other.link.port)
         wait_until(lambda: "a standby too" in status_of(b.nodes[0])["obstacle"])
-        # The yield of a site that was active makes `a` cancel a switch, and raise its generation.
-        a.nodes[0].call("REPLCONF", "eir-standby", "yielding:1:%s:1:1:1:b" % ("1" * 40))
+
+        # The yield of a site that was active makes `a` take its mark, and then cancel the switch.
+        def raises_generation():
+            a.nodes[0].call("REPLCONF", "eir-standby", "yielding:1:%s:1:1:1:b" % ("1" * 40))
+            return status_of(a.nodes[0])["generation"] == "2"
+        wait_until(raises_generation)
         for site, advice in (a, "promote this one"), (b, "promote that one"):
             wait_until(lambda: advice in status_of(site.nodes[0])["obstacle"])
         self.standby("promote", a, "--cluster-yes")
