@@ -3,13 +3,13 @@ import random
 import threading
 
 from eirtest import wait_until
+from resp_client import parse_fields
 
 FAR = 4102444800000  # 2100-01-01
 
 
 def info(server, section="replication"):
-    text = server.call("INFO", section).decode()
-    return dict(line.split(":", 1) for line in text.splitlines() if ":" in line)
+    return parse_fields(server.call("INFO", section).decode())
 
 
 def fill(server, count=300, seed=1):

@@ -46,6 +46,21 @@ class Pairs(list):
     """A map whose keys cannot be keys of a dict: a list of [key, value]."""
 
 
+class MissingField(KeyError):
+    """A reply like that of INFO lacks a field. Many fields appear only in a certain state."""
+
+
+class Fields(dict):
+    """The name:value lines of a reply like that of INFO."""
+
+    def __missing__(self, name):
+        raise MissingField(name)
+
+
+def parse_fields(text):
+    return Fields(line.split(":", 1) for line in text.split("\r\n") if ":" in line)
+
+
 class Sent(threading.local):
     """What this thread has asked of servers, for wait_until."""
     data_requests = 0
@@ -193,13 +208,10 @@ class Client:
 
     def info(self, section=None):
         """INFO as a dict of texts."""
-        text = self.text(*(["INFO", section] if section else ["INFO"]))
-        lines = (line.split(":", 1) for line in text.split("\r\n") if ":" in line)
-        return {name: value for name, value in lines}
+        return parse_fields(self.text(*(["INFO", section] if section else ["INFO"])))
 
     def cluster_info(self):
-        lines = (line.split(":", 1) for line in self.text("CLUSTER", "INFO").split("\r\n"))
-        return {line[0]: line[1] for line in lines if len(line) == 2}
+        return parse_fields(self.text("CLUSTER", "INFO"))
 
     # The wire.
 

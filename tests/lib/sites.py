@@ -8,12 +8,12 @@ import cluster_cli
 import eirtest
 from eirtest import NotYet, wait_until
 from encrypted import EncryptedCase
+from resp_client import parse_fields
 from slow_link import SlowLink
 
 
 def status_of(node):
-    lines = node.call("CLUSTER", "STANDBY", "STATUS").decode().splitlines()
-    return dict(line.split(":", 1) for line in lines)
+    return parse_fields(node.call("CLUSTER", "STANDBY", "STATUS").decode())
 
 
 def roles_of(site):

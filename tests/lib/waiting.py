@@ -3,7 +3,7 @@ import os
 import time
 
 import resp_client
-from resp_client import ReplyError
+from resp_client import MissingField, ReplyError
 
 # The factor for all deadlines. Tests state the most time that a quiet machine could need; this
 # factor allows for a machine with two cores, sanitizers and other tests running. Deadlines only
@@ -20,18 +20,18 @@ class NotYet(Exception):
 
 
 def wait_until(condition, seconds=15.0, what=None, patience=PATIENCE, pause=0.01):
-    """Polls condition() and returns its first true value. A NotYet exception, a connection error or
-    an error reply counts as false. Fails after `seconds` times `patience`; `what` describes the
-    condition, as a text or a function that returns one. The failure is an OutOfTime, for which the
-    test is repeated, unless the condition reads data: then the cause may be a lost write or a wrong
-    reply."""
+    """Polls condition() and returns its first true value. A NotYet exception, a connection error,
+    an error reply or a missing field of INFO counts as false. Fails after `seconds` times
+    `patience`; `what` describes the condition, as a text or a function that returns one. The
+    failure is an OutOfTime, for which the test is repeated, unless the condition reads data: then
+    the cause may be a lost write or a wrong reply."""
     seconds *= patience
     start = time.monotonic()
     data_requests = resp_client.sent.data_requests
     while True:
         try:
             value = last = condition()
-        except (OSError, ReplyError, NotYet) as error:
+        except (OSError, ReplyError, MissingField, NotYet) as error:
             value, last = None, error
         if value:
             return value

@@ -15,6 +15,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 PATHS = [str(ROOT / "tools"), str(ROOT / "tests" / "lib")]
 sys.path[:0] = PATHS
 import eirtest  # noqa: E402
+import resp_client  # noqa: E402
 from testlib import UsageError, catalog, durations  # noqa: E402
 
 HEAD = """
@@ -169,6 +170,20 @@ class Runs(unittest.TestCase):
                                    in durations.read().items() if depth == "usual")[1]
         self.expect(passed=5)
         self.assertEqual(sorted(self.notes()), list("abcde"))
+
+
+class Waits(unittest.TestCase):
+    def test_a_field_that_has_not_appeared_yet_is_waited_for(self):
+        replies = map(resp_client.parse_fields, ["role:none\r\n", "role:standby\r\nstate:down\r\n"])
+        self.assertEqual(eirtest.wait_until(lambda: next(replies)["state"]), "down")
+
+    def test_a_field_that_never_appears_is_named_in_the_failure(self):
+        with self.assertRaisesRegex(AssertionError, r"MissingField\('state'\)"):
+            eirtest.wait_until(lambda: resp_client.parse_fields("role:none\r\n")["state"], 0)
+
+    def test_any_other_missing_key_fails_at_once(self):
+        with self.assertRaises(KeyError):
+            eirtest.wait_until(lambda: {}["state"])
 
 
 def made_up(name, source, *suites):
