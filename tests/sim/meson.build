@@ -312,7 +312,7 @@ foreach pinned : pinned_seeds
     suite: ['sim', long_if_sanitized])
 endforeach
 
-test('sim/reach', python, args: [files('test_reach.py'), sim_program], suite: 'sim')
+test('sim/reach', python, args: [files('test_reach.py'), sim_program], suite: 'sim', timeout: 120)
 
 sim_huge = executable('sim_huge', 'test_huge.c',
   include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,

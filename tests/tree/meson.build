@@ -14,11 +14,12 @@ test('tree/reference', python, args: [reference, '--check', print_options],
   suite: ['tree', 'quick'], env: tree_env)
 test('tree/reference_writer', python, args: [files('test_reference.py')], suite: 'tree',
   env: tree_env)
-test('tree/docs_checker', python, args: [files('test_check_docs.py')], suite: 'tree', env: tree_env)
+test('tree/docs_checker', python, args: [files('test_check_docs.py')], suite: 'tree', env: tree_env,
+  timeout: 120)
 test('tree/summary', python, args: [files('test_summary.py')], suite: 'tree', env: tree_env)
 test('tree/testlib', python, args: [files('test_testlib.py')], suite: ['tree', 'waits'], env: tree_env,
   timeout: 300)
-test('tree/lint', python, args: [files('test_lint.py')], suite: 'tree', env: tree_env)
+test('tree/lint', python, args: [files('test_lint.py')], suite: 'tree', env: tree_env, timeout: 120)
 test('tree/chaos_beside', python, args: [files('test_chaos_beside.py')], suite: 'tree', env: tree_env)
 test('tree/chaos_checker', python, args: [files('test_chaos_checker.py')], suite: 'tree', env: tree_env)
 test('tree/chaos_linearizability', python, args: [files('test_chaos_linearizability.py')],

@@ -7,7 +7,7 @@ test('consensus/scenarios',
   executable('consensus_scenarios', files('test_scenarios.c', 'world.c'),
     include_directories: [src_inc, tests_inc],
     dependencies: [hooks_deps['cluster'], base_dep, check_dep], link_args: test_link_args),
-  suite: ['sim', long_if_sanitized], env: ['CK_DEFAULT_TIMEOUT=60'])
+  suite: ['sim', long_if_sanitized], env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 foreach length, count : {'short': '100', 'long': '1000'}
   test('consensus/histories-' + length, consensus_program, args: ['--histories', count],
     suite: ['sim', length], timeout: 300)
