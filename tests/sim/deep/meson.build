@@ -177,7 +177,7 @@ foreach plant, story : {
     'foreign-epoch': 'standby-failover,standby-failover,move,freeze,standby-failover',
     'minimum-stays': 'move,active-loss,standby-failover',
   }
-  test('deep finds ' + plant, deep_program, timeout: 600, suite: ['sim', 'plants'],
+  test('deep finds ' + plant, deep_program, timeout: 600, suite: ['sim', 'plants', 'long'],
     args: ['--standby', '--story', story, '--plant', plant, '--histories', '10'])
 endforeach
 
