@@ -24,9 +24,10 @@ struct scale_watch {
     char node[MEMBER_ID_SIZE + 1]; /* the id of the node to drain; empty for scale */
     struct resp_value *plan; /* owned: the last reply to CLUSTER PLAN; NULL before the first */
     struct buffer status;    /* owned: the last line of progress, or why there is none */
+    bool is_replaced;        /* the last plan lacks the order: a later one has undone it */
 };
 
-enum progress { PROGRESS_NONE, PROGRESS_MADE, PROGRESS_DONE };
+enum progress { PROGRESS_NONE, PROGRESS_REPLACED, PROGRESS_MADE, PROGRESS_DONE };
 
 static void show(struct scale_watch *watch, struct bytes line)
 {
@@ -84,7 +85,7 @@ static enum progress judge_scale(const struct scale_watch *watch, struct buffer 
     if (shards != watch->shards || (watch->replicas >= 0 && replicas != watch->replicas)) {
         buffer_printf(line, "the wanted shape has changed to SHARDS %lld REPLICAS %lld",
                       (long long)shards, (long long)replicas);
-        return PROGRESS_NONE;
+        return PROGRESS_REPLACED;
     }
     shape_print(plan, line);
     if (shape_is(plan, "ok")) return PROGRESS_DONE;
@@ -101,7 +102,7 @@ static enum progress judge_drain(const struct scale_watch *watch, struct buffer 
         return shape_is(watch->plan, "changing") ? PROGRESS_MADE : PROGRESS_NONE;
     }
     buffer_append_text(line, "the node is not draining any more");
-    return PROGRESS_NONE;
+    return PROGRESS_REPLACED;
 }
 
 static enum progress look(struct scale_watch *watch)
@@ -118,6 +119,7 @@ static enum progress look(struct scale_watch *watch)
     watch->plan = reply;
     struct buffer line = { 0 };
     enum progress progress = (watch->node[0] != '\0' ? judge_drain : judge_scale)(watch, &line);
+    watch->is_replaced = progress == PROGRESS_REPLACED;
     if (progress != PROGRESS_DONE) show(watch, buffer_bytes(&line));
     buffer_fini(&line);
     return progress;
@@ -168,8 +170,9 @@ static int finish(struct scale_watch *watch, bool is_good)
 static void print_failure(struct scale_watch *watch, const char *what)
 {
     console_print(watch->run->view.console, CONSOLE_BAD,
-                  "[ERR] %s (%.*s). The command stays in force; CLUSTER PLAN shows its state.\n",
-                  what, (int)watch->status.size, watch->status.data);
+                  "[ERR] %s (%.*s). The command %s in force; CLUSTER PLAN shows its state.\n", what,
+                  (int)watch->status.size, watch->status.data,
+                  watch->is_replaced ? "is no longer" : "stays");
 }
 
 /* --- scale --- */

@@ -37,6 +37,7 @@ class Scale(Case):
 
         out = eir("scale", first, 4, "--cluster-timeout", 300, status=1)
         self.assertRegex(out, r"\[ERR\] The shape is not reached .*needs 2 more nodes")
+        self.assertIn("stays in force", out)
         self.assertRegex(eir("check", first), r"\[WARNING\] The shape is waiting.*2 more nodes")
         self.assertEqual(self.document("check", first)["shape"]["missing_nodes"], 2)
         found = self.document("scale", first, 4, "--cluster-timeout", 1, status=1)
@@ -62,6 +63,19 @@ class Scale(Case):
         entry.start()
         self.join(self.cluster, 2)
         self.assertIn("[OK] The cluster has 3 shards", self.expect_success(tool))
+
+    @eirtest.long
+    def test_an_order_that_was_replaced_is_not_said_to_stay_in_force(self):
+        self.start(2, 2, spares=0)
+        timeout_ms = int(2500 * eirtest.PATIENCE)
+        for words, undo in ((["scale", self.first.address, 3], ["SCALE", "SHARDS", 2]),
+                            (["drain", self.first.address], ["UNDRAIN"])):
+            tool = Tool(eirtest.eir_cli(), *words, "--cluster-timeout", timeout_ms)
+            tool.read(until="more node")
+            self.first.call("CLUSTER", *undo)
+            done = tool.end()
+            self.assertEqual(done.status, 1)
+            self.assertIn("is no longer in force", done.out)
 
     def test_wrong_arguments_and_classic_mode_are_refused(self):
         lone = self.start_server(cluster_enabled="yes").address
