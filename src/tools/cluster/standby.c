@@ -325,13 +325,17 @@ static bool warn_of_no_writes(struct standby_run *run, const struct standby_summ
  * exclude that, since it may reach a node that has missed the promotion. */
 static bool promote_active(struct remote_site *site)
 {
-    if (site->console->says_yes)
-        return site_change(site, "PROMOTE", NULL) == SITE_CHANGED &&
-               succeed(site, "is active, and outranks an earlier promotion of the other site");
     struct resp_value *info = server_ask(site->server, "CLUSTER", "INFO", NULL);
     bool serves = info_reply_equals(info, "cluster_state", "ok");
     resp_value_destroy(info);
-    if (!serves) return refuse(site, "was last active, but is not serving. See '--cluster check'");
+    if (!serves)
+        console_print(site->console, CONSOLE_WARNING,
+                      "[WARNING] %s is not serving all slots. Shards may still accept writes.\n",
+                      site->server->address);
+    if (site->console->says_yes)
+        return site_change(site, "PROMOTE", NULL) == SITE_CHANGED &&
+               succeed(site, "is active, and outranks an earlier promotion of the other site");
+    if (!serves) return refuse(site, "was last active, but needs repair. See '--cluster check'");
     return succeed(site, "is already active. If the other site was promoted meanwhile, that one "
                          "wins when contact returns. To prevent that, add --cluster-yes");
 }

@@ -298,6 +298,17 @@ class Pair(Case):
         wait_until(lambda: b"cluster_state:fail" in a.nodes[2].call("CLUSTER", "INFO"))
         self.assertIn("is not serving", self.standby("promote", a.nodes[2].address, status=1))
 
+    @eirtest.long
+    def test_promote_warns_of_an_active_site_that_has_lost_a_shard(self):
+        a, b = self.start_pair(shards=3, replicas=0)
+        voters.wait_all_vote(a)
+        a.nodes[2].kill()
+        wait_until(lambda: b"cluster_state:fail" in a.nodes[0].call("CLUSTER", "INFO"), 30)
+        address = a.nodes[0].address
+        self.assertIn("may still accept writes", self.standby("promote", address, status=1))
+        self.assertRegex(self.standby("promote", address, "--cluster-yes"),
+                         r"\[WARNING\] .* is not serving all slots")
+
     def test_promote_needs_consent_while_data_arrive_although_its_probe_fails(self):
         a, b = self.start_pair()
         b.wait_ok()
