@@ -17,6 +17,14 @@
  * may be cut off from the cluster, and show an outdated plan. */
 #define STAY_MS 2000
 
+enum progress {
+    PROGRESS_UNKNOWN,  /* the node has not told its plan */
+    PROGRESS_REPLACED, /* the plan lacks the order: a later one has undone it */
+    PROGRESS_NONE,
+    PROGRESS_MADE,
+    PROGRESS_DONE,
+};
+
 struct scale_watch {
     struct cluster_run *run;
     struct contact contact;
@@ -24,10 +32,8 @@ struct scale_watch {
     char node[MEMBER_ID_SIZE + 1]; /* the id of the node to drain; empty for scale */
     struct resp_value *plan; /* owned: the last reply to CLUSTER PLAN; NULL before the first */
     struct buffer status;    /* owned: the last line of progress, or why there is none */
-    bool is_replaced;        /* the last plan lacks the order: a later one has undone it */
+    enum progress progress;  /* of the last poll */
 };
-
-enum progress { PROGRESS_NONE, PROGRESS_REPLACED, PROGRESS_MADE, PROGRESS_DONE };
 
 static void show(struct scale_watch *watch, struct bytes line)
 {
@@ -113,13 +119,12 @@ static enum progress look(struct scale_watch *watch)
         show(watch, reply != NULL ? reply->text : BYTES("a node does not answer"));
         resp_value_destroy(reply);
         contact_leave(&watch->contact);
-        return PROGRESS_NONE;
+        return PROGRESS_UNKNOWN;
     }
     resp_value_destroy(watch->plan);
     watch->plan = reply;
     struct buffer line = { 0 };
     enum progress progress = (watch->node[0] != '\0' ? judge_drain : judge_scale)(watch, &line);
-    watch->is_replaced = progress == PROGRESS_REPLACED;
     if (progress != PROGRESS_DONE) show(watch, buffer_bytes(&line));
     buffer_fini(&line);
     return progress;
@@ -131,10 +136,10 @@ static bool await_goal(struct scale_watch *watch)
 {
     time_ms progress_ms = clock_now_ms(), switch_ms = progress_ms;
     for (;; terminal_pause(POLL_US)) {
-        enum progress progress = look(watch);
+        watch->progress = look(watch);
         time_ms now_ms = clock_now_ms();
-        if (progress == PROGRESS_DONE) return true;
-        if (progress == PROGRESS_MADE) progress_ms = switch_ms = now_ms;
+        if (watch->progress == PROGRESS_DONE) return true;
+        if (watch->progress == PROGRESS_MADE) progress_ms = switch_ms = now_ms;
         if (now_ms - progress_ms > watch->run->options->timeout_ms) return false;
         if (now_ms - switch_ms < STAY_MS) continue;
         contact_leave(&watch->contact);
@@ -169,10 +174,12 @@ static int finish(struct scale_watch *watch, bool is_good)
 
 static void print_failure(struct scale_watch *watch, const char *what)
 {
+    const char *state = "stays";
+    if (watch->progress == PROGRESS_UNKNOWN) state = "may still be";
+    if (watch->progress == PROGRESS_REPLACED) state = "is no longer";
     console_print(watch->run->view.console, CONSOLE_BAD,
                   "[ERR] %s (%.*s). The command %s in force; CLUSTER PLAN shows its state.\n", what,
-                  (int)watch->status.size, watch->status.data,
-                  watch->is_replaced ? "is no longer" : "stays");
+                  (int)watch->status.size, watch->status.data, state);
 }
 
 /* --- scale --- */

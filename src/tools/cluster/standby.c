@@ -326,7 +326,9 @@ static bool warn_of_no_writes(struct standby_run *run, const struct standby_summ
 static bool promote_active(struct remote_site *site)
 {
     struct resp_value *info = server_ask(site->server, "CLUSTER", "INFO", NULL);
-    bool serves = info_reply_equals(info, "cluster_state", "ok");
+    /* Without cluster-require-full-coverage, a lost shard leaves the state ok. */
+    bool serves = info_reply_equals(info, "cluster_state", "ok") &&
+                  info_reply_unsigned(info, "cluster_slots_fail") == 0;
     resp_value_destroy(info);
     if (!serves)
         console_print(site->console, CONSOLE_WARNING,

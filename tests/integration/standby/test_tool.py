@@ -300,10 +300,10 @@ class Pair(Case):
 
     @eirtest.long
     def test_promote_warns_of_an_active_site_that_has_lost_a_shard(self):
-        a, b = self.start_pair(shards=3, replicas=0)
+        a, b = self.start_pair(shards=3, replicas=0, cluster_require_full_coverage="no")
         voters.wait_all_vote(a)
         a.nodes[2].kill()
-        wait_until(lambda: b"cluster_state:fail" in a.nodes[0].call("CLUSTER", "INFO"), 30)
+        wait_until(lambda: b"cluster_slots_fail:0" not in a.nodes[0].call("CLUSTER", "INFO"), 30)
         address = a.nodes[0].address
         self.assertIn("may still accept writes", self.standby("promote", address, status=1))
         self.assertRegex(self.standby("promote", address, "--cluster-yes"),

@@ -65,7 +65,7 @@ class Scale(Case):
         self.assertIn("[OK] The cluster has 3 shards", self.expect_success(tool))
 
     @eirtest.long
-    def test_an_order_that_was_replaced_is_not_said_to_stay_in_force(self):
+    def test_only_an_order_that_the_plan_shows_is_said_to_stay_in_force(self):
         self.start(2, 2, spares=0)
         timeout_ms = int(2500 * eirtest.PATIENCE)
         for words, undo in ((["scale", self.first.address, 3], ["SCALE", "SHARDS", 2]),
@@ -76,6 +76,11 @@ class Scale(Case):
             done = tool.end()
             self.assertEqual(done.status, 1)
             self.assertIn("is no longer in force", done.out)
+        tool = Tool(eirtest.eir_cli(), "drain", self.first.address, "--cluster-timeout", timeout_ms)
+        tool.read(until="more node")
+        for node in self.cluster.nodes:
+            node.kill()
+        self.assertIn("may still be in force", tool.end().out)
 
     def test_wrong_arguments_and_classic_mode_are_refused(self):
         lone = self.start_server(cluster_enabled="yes").address
