@@ -8,6 +8,7 @@ C: comments and strings are blanked out first, and the tree's own layout (a func
 in column one) does the rest. A rule that must be broken somewhere gets its exception here, by
 name and with its reason, never a looser rule.
 """
+import ast
 import glob
 import os
 import re
@@ -71,9 +72,10 @@ INSIDES = {
     "node/core/state.h": ["node", "admin"],  # the shell speaks to a node in bytes, by node.h
 }
 
+# In lines of code. Comments and empty lines are free, so that nobody deletes one to meet a limit.
 FUNCTION_LINES = 70
-SOURCE_LINES = 1000
-HEADER_LINES = 300
+SOURCE_LINES = 910
+HEADER_LINES = 270
 COLUMNS = 100
 
 # Calls, and the only places where they may stand: a file, or a folder with its slash.
@@ -421,11 +423,27 @@ def functions(file):
             start = None
 
 
+def lines_of_code(file: File) -> list[int]:
+    """The numbers of the lines that hold more than a comment or a docstring."""
+    lines = file.code.split("\n")
+    if not file.is_c:
+        for node in ast.walk(ast.parse(file.text, file.path)):
+            if (isinstance(node, (ast.Module, ast.ClassDef, ast.FunctionDef))
+                    and ast.get_docstring(node) is not None):
+                for index in range(node.body[0].lineno - 1, node.body[0].end_lineno):
+                    lines[index] = ""
+        lines = [line.partition("#")[0] for line in lines]
+    return [number for number, line in enumerate(lines, 1) if line.strip()]
+
+
 def check_sizes(tree):
     for file in tree.files:
         limit = HEADER_LINES if file.path.endswith(".h") else SOURCE_LINES
-        if len(file.lines) > limit:
-            yield Problem(file.path, limit, "%d lines, the limit is %d" % (len(file.lines), limit))
+        # Parsing Python takes time, which a short file does not need.
+        code = lines_of_code(file) if file.is_c or len(file.lines) > limit else []
+        if len(code) > limit:
+            yield Problem(file.path, code[limit], "%d lines of code, the limit is %d"
+                          % (len(code), limit))
         for number, line in enumerate(file.lines, 1):
             if len(line) > COLUMNS:
                 yield Problem(file.path, number, "%d columns, the limit is %d"
@@ -434,9 +452,10 @@ def check_sizes(tree):
                 yield Problem(file.path, number, "a tab")
         if file.is_c:
             for first, last, name in functions(file):
-                if last - first + 1 > FUNCTION_LINES:
-                    yield Problem(file.path, first, "%s has %d lines, the limit is %d"
-                                  % (name, last - first + 1, FUNCTION_LINES))
+                count = sum(first <= number <= last for number in code)
+                if count > FUNCTION_LINES:
+                    yield Problem(file.path, first, "%s has %d lines of code, the limit is %d"
+                                  % (name, count, FUNCTION_LINES))
 
 
 # --- Doors ---

@@ -132,10 +132,22 @@ class Rules(unittest.TestCase):
         self.expect({"src/base/a.c": function(67)}, "src/base/a.c:2", "long_one has 71 lines")
 
     def test_files_and_lines_have_limits(self):
-        self.expect({"src/base/a.c": OPENING + "\n" * 1000}, "1001 lines, the limit is 1000")
-        self.expect({"src/base/a.h": OPENING + "\n" * 300}, "301 lines, the limit is 300")
+        self.expect({"src/base/a.c": OPENING + "void a(void);\n" * 911}, "src/base/a.c:912",
+                    "911 lines of code, the limit is 910")
+        self.expect({"src/base/a.h": OPENING + "void a(void); /* Why. */\n" * 271},
+                    "271 lines of code, the limit is 270")
+        self.expect({"tests/a.py": '"""A."""\nb = """\n' + "text\n" * 908 + '"""\nc = 1  # Why.\n'},
+                    "911 lines of code, the limit is 910")
         self.expect({"src/base/a.c": OPENING + "/*" + "x" * 99 + "*/\n"}, "103 columns")
         self.expect({"tests/a.py": '"""A."""\n#' + "x" * 100 + "\n"}, "101 columns")
+
+    def test_a_comment_counts_towards_no_limit(self):
+        why = "\n/* Why,\n * at length. */\n"
+        self.expect_none({
+            "src/base/a.c": OPENING + (why + "void a(void);\n") * 910,
+            "src/base/b.h": OPENING + (why + "void b(void);\n") * 270,
+            "src/base/c.c": OPENING + "void c(int a)\n{\n" + (why + "    a++;\n") * 67 + "}\n",
+            "tests/a.py": '"""A."""\n' + '\n# Why.\ndef a():\n  """Why,\n  too."""\n  a()\n' * 455})
 
     def test_columns_are_characters(self):
         self.expect_none({"src/base/a.c": OPENING + "/* " + "é" * 94 + " */\n"})
