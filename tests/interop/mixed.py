@@ -10,8 +10,8 @@ from eirtest import wait_until
 from resp_client import ClusterClient, ReplyError
 
 EIR, VALKEY, RELEASED, SECOND_RELEASE = "eir", "valkey", "released", "second release"
-THIRD_RELEASE, FOURTH_RELEASE = "third release", "fourth release"
-RELEASES = (RELEASED, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE)
+THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE = "third release", "fourth release", "fifth release"
+RELEASES = (RELEASED, SECOND_RELEASE, THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE)
 
 # Long enough that no node of a busy machine is taken for dead, short enough for Valkey's elections.
 NODE_TIMEOUT_MS = 4000

@@ -5,8 +5,8 @@ import pathlib
 import eirtest
 import mixed_stories
 import voters
-from mixed import (EIR, FOURTH_RELEASE, RELEASED, RELEASES, SECOND_RELEASE, THIRD_RELEASE, fill,
-                   info, kind_of, program_of, wait_agreed)
+from mixed import (EIR, FIFTH_RELEASE, FOURTH_RELEASE, RELEASED, RELEASES, SECOND_RELEASE,
+                   THIRD_RELEASE, fill, info, kind_of, program_of, wait_agreed)
 from slot_moves import Appender, move, reshard
 
 
@@ -94,9 +94,9 @@ class WithRelease(mixed_stories.Deaths, mixed_stories.InPlace):
 
 
 def older(*own_cases):
-    """A decorator for a class of tests against an older release. CI runs only its rolling upgrades,
-    one failover in each direction between the releases, and `own_cases`. The other cases need
-    --soak."""
+    """A decorator for a class of tests against an older release. The full run has only its rolling
+    upgrades, one failover in each direction between the releases, and `own_cases`. The other cases
+    need --soak."""
     return eirtest.soak_except("test_a_released_cluster_is_upgraded_node_by_node",
                                "test_a_cluster_with_a_password_is_upgraded_node_by_node",
                                "test_released_voters_elect_a_replica_of_today",
@@ -231,9 +231,15 @@ class Third(WithConsensus):
 class Fourth(WithConsensus):
     old = FOURTH_RELEASE
 
-    @eirtest.needs_release(1, 2, 3)
+
+@eirtest.needs_release(5)
+class Fifth(WithConsensus):
+    old = FIFTH_RELEASE
+
+    @eirtest.needs_release(1, 2, 3, 4)
     def test_nodes_of_all_versions_form_a_cluster_by_their_seeds(self):
         cluster = self.start_cluster(programs=[program_of(kind) for kind in (EIR, *RELEASES)])
+        self.assertEqual({kind_of(node) for node in cluster.nodes}, {EIR, *RELEASES})
         wait_agreed(cluster.nodes, 6)
         fill(cluster.nodes)
 

@@ -47,7 +47,6 @@ BUS_OFFSET = 10000
 # eir-benchmark (os/probe.h) and unit tests take ports without knowing of our locks. The bus ports
 # are then below theirs, too, and below the ephemeral range.
 PORT_FIRST, PORT_LAST = 17200, 19900
-NEWEST_RELEASE = 4  # 0.4; tools/prepare lists the commits
 CRASH_SIGNALS = (signal.SIGABRT, signal.SIGBUS, signal.SIGFPE, signal.SIGILL, signal.SIGSEGV)
 
 _locks = {}  # ports of this process
@@ -106,12 +105,11 @@ def released_server(number=1):
 
 
 def needs_release(*numbers):
-    """Decorator of a test or a class that needs these releases. Only the newest is built without
-    `tools/test --all`, so one that needs another is long."""
+    """Decorator of a test or a class that needs these releases. It is long, because only
+    `tools/test --all` builds them."""
     def decorate(decorated):
-        decorated = unittest.skipUnless(all(map(released_server, numbers)),
-                                        "an earlier release is not built")(decorated)
-        return decorated if set(numbers) == {NEWEST_RELEASE} else long(decorated)
+        return long(unittest.skipUnless(all(map(released_server, numbers)),
+                                        "an earlier release is not built")(decorated))
     return decorate
 
 

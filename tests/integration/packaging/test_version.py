@@ -29,7 +29,7 @@ VERSION = re.search(r"^project\('eir', 'c',\n  version: '(\d+\.\d+\.\d+)',",
 
 class Version(eirtest.TestCase):
     def test_it_differs_from_what_earlier_releases_report(self):
-        self.assertGreaterEqual([int(part) for part in VERSION.split(".")], [0, 5, 0])
+        self.assertGreaterEqual([int(part) for part in VERSION.split(".")], [0, 6, 0])
 
     def test_no_source_or_packaging_file_repeats_it(self):
         # Ignore the version of lua-cmsgpack that Eir shows to Lua scripts: it may equal Eir's own.
