@@ -1,6 +1,7 @@
 """Each option of eir-cli does what it does in valkey-cli, alone and with others."""
 import os
 import re
+import socket
 import tempfile
 import unittest
 
@@ -37,7 +38,7 @@ SAME = [
     ["--show-pushes", "no", "PING"], ["--show-pushes", "maybe", "PING"], ["--show-pushes"],
     ["--user", "default", "PING"], ["--pass", "pw", "PING"],
     ["--pass", "pw", "--no-auth-warning", "PING"], ["-c", "GET", "k"], ["--verbose", "GET", "k"],
-    ["--mptcp", "GET", "k"], ["--insecure", "GET", "k"], ["--sni", "x", "GET", "k"],
+    ["--insecure", "GET", "k"], ["--sni", "x", "GET", "k"],
     ["--cacert", "{folder}/absent", "GET", "k"], ["--bogus"], ["-p"], ["--"], ["-"], ["", "x"],
     ["--eval", "{folder}/script", "a", "b", ",", "c"], ["--eval", "{folder}/script"],
     ["--eval", "{folder}/script", "a,", "b"], ["--eval", "{folder}/absent"],
@@ -61,6 +62,14 @@ SAME_WITH_INPUT = [
     ([], b"SUBSCRIBE a b\nPING\nUNSUBSCRIBE\nGET k\n"),
     (["-3", "--no-raw"], b"PSUBSCRIBE a*\nPING\nPUNSUBSCRIBE a*\nGET k\n"),
 ]
+
+
+def has_multipath():
+    try:
+        socket.socket(socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_MPTCP).close()
+    except OSError:
+        return False
+    return True
 
 
 def sorted_lines(text):
@@ -101,6 +110,12 @@ class Options(cli.TestCase):
             self.check(words)
         for words, data in SAME_WITH_INPUT:
             self.check(words, data)
+        if has_multipath():  # without it valkey-cli fails, and eir-cli uses plain TCP
+            self.check(["--mptcp", "GET", "k"])
+
+    def test_mptcp_connects_whether_the_kernel_offers_it_or_not(self):
+        done = self.ours(self.start_server(), "--mptcp", "PING")
+        self.assertEqual((done.status, done.out), (0, b"PONG\n"))
 
     def test_server_and_user_come_from_the_environment(self):
         server = self.start_server(user=("app", "on", ">x", "+acl"))
