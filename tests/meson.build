@@ -8,9 +8,12 @@ python = find_program('/usr/bin/python3')
 #   quick        --quick runs it although it is slow
 #   waits        it runs in real time, like integration and interop tests
 #   plants       it searches for a planted bug
+#   linters      it runs a linter on all that the gate demands
+#   unsanitized  sanitizers leave out all or part of it, so the gate also runs it without them
+#   fresh        it tries seeds that no run has tried; the full run asks for these by their mark
 add_test_setup('usual', is_default: true, exclude_suites: ['long', 'soak'])
 # Sanitizers make simulated clusters five times slower. Random histories cover the same code there.
-long_if_sanitized = sanitized ? ['long'] : []
+long_if_sanitized = sanitized ? ['long'] : ['unsanitized']
 
 # Programs of tests link what the compiler made of each file: doing the optimization of a whole program
 # (b_lto) again for each of them took a third of a build. Programs that ship have it, and they are what
@@ -32,12 +35,16 @@ if check_dep.found()
   subdir('sim/consensus')
   # Each run searches other seeds. A failure prints the options that repeat it.
   foreach name, search : {
-    'sim/fresh-seeds': [sim_program, '--histories', '5000'],
-    'consensus/fresh-seeds': [consensus_program, '--histories', '20000'],
-    'deep fresh seeds': [deep_program, '--minutes', '10'],
+    'sim/fresh-seeds': [[], sim_program, '--histories', '5000'],
+    'consensus/fresh-seeds': [[], consensus_program, '--histories', '20000'],
+    'deep fresh seeds': [[], deep_program, '--minutes', '10'],
+    'sim/some-fresh-seeds': ['fresh', sim_program, '--histories', '2000'],
+    'consensus/some-fresh-seeds': ['fresh', consensus_program, '--histories', '5000'],
+    'deep some fresh seeds': ['fresh', deep_program, '--minutes', '2'],
   }
-    test(name, find_program('sh'), args: ['-c', 'exec "$@" --seed "$(date +%s)000"', 'sh', search],
-      suite: ['sim', 'soak'], timeout: 3600)
+    test(name, find_program('sh'),
+      args: ['-c', 'exec "$@" --seed "$(date +%s)000"', 'sh', search[1], search[2], search[3]],
+      suite: ['sim', 'soak', search[0]], timeout: 3600)
   endforeach
 endif
 subdir('bench')
@@ -53,7 +60,7 @@ if not sanitized # these read the same files whatever is built
   test('builds/release', find_program('packaging/release.sh'), suite: ['builds', 'soak', 'waits'],
     timeout: 7200)
   foreach suite : ['bookworm', 'trixie']
-    test('builds/readme-' + suite, find_program('packaging/readme.sh'), args: suite,
+    test('builds/readme-' + suite, find_program('packaging/readme.sh'), args: [suite, '.'],
       suite: ['builds', 'soak', 'waits'], timeout: 7200)
   endforeach
 endif

@@ -1,4 +1,4 @@
-# All logic is in .ci/run and tools/release. This file has never run: see docs/internals/releasing.md.
+# All logic is in .ci/run, tools/test and tools/release. This file has never run: see docs/internals/releasing.md.
 name: CI
 
 on:
@@ -6,6 +6,10 @@ on:
     branches: [main]
     tags: ["v*"]
   pull_request:
+  schedule:
+    # The steps below repeat these texts.
+    - cron: "17 2 * * *"
+    - cron: "43 4 * * 0"
 
 permissions:
   contents: read
@@ -13,7 +17,7 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 360
     container:
       image: debian:12
       options: --privileged --init # tests make namespaces, and use io_uring
@@ -28,7 +32,15 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: .ci/run
+      - name: The gate
+        if: github.event_name != 'schedule' && github.ref_type != 'tag'
+        run: .ci/run
+      - name: The full run
+        if: github.event.schedule == '17 2 * * *' || github.ref_type == 'tag'
+        run: .ci/run --full
+      - name: The soak
+        if: github.event.schedule == '43 4 * * 0'
+        run: tools/test --install --soak
 
   release:
     if: github.ref_type == 'tag'

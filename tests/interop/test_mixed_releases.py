@@ -5,8 +5,8 @@ import pathlib
 import eirtest
 import mixed_stories
 import voters
-from mixed import (EIR, FIFTH_RELEASE, FOURTH_RELEASE, RELEASED, RELEASES, SECOND_RELEASE,
-                   THIRD_RELEASE, fill, info, kind_of, program_of, wait_agreed)
+from mixed import (EIR, FOURTH_RELEASE, RELEASED, RELEASES, SECOND_RELEASE, THIRD_RELEASE,
+                   TestCase, fill, info, kind_of, program_of, wait_agreed)
 from slot_moves import Appender, move, reshard
 
 
@@ -232,11 +232,13 @@ class Fourth(WithConsensus):
     old = FOURTH_RELEASE
 
 
-@eirtest.needs_release(5)
-class Fifth(WithConsensus):
-    old = FIFTH_RELEASE
+@eirtest.needs_release(len(RELEASES))
+class Newest(WithConsensus):
+    old = RELEASES[-1]
 
-    @eirtest.needs_release(1, 2, 3, 4)
+
+@eirtest.needs_release(*range(1, len(RELEASES) + 1))
+class All(TestCase):
     def test_nodes_of_all_versions_form_a_cluster_by_their_seeds(self):
         cluster = self.start_cluster(programs=[program_of(kind) for kind in (EIR, *RELEASES)])
         self.assertEqual({kind_of(node) for node in cluster.nodes}, {EIR, *RELEASES})

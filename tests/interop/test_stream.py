@@ -85,7 +85,7 @@ def group_and_lists(server):
 
 
 @eirtest.needs_peer
-@eirtest.needs_release(1, 2, 3, 4, 5)
+@eirtest.needs_release(*range(1, len(RELEASES) + 1))
 class OursAlone(eirtest.TestCase):
     def test_other_replicas_get_consumers_delivery_counts_and_sorted_ties(self):
         primary = self.start_server(repl_diskless_sync_delay=0)

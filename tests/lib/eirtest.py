@@ -4,8 +4,7 @@ A test is a file of standard unittest cases that ends with `eirtest.main()`. Mes
   EIR_SERVER, EIR_CLI, EIR_BENCHMARK, EIR_CHECK    paths of our programs
   EIR_PEER    folder with valkey-server and valkey-cli; peer tests are skipped without it
   EIR_REDIS   folder with redis-server and redis-cli; the same
-  EIR_RELEASES    folders with the eir-server of each release, oldest first, as in PATH; the same.
-                  A release that is not built has an empty name
+  EIR_RELEASES    folders with the eir-server of each release, oldest first, as in PATH; the same
 and `tools/test --loop` EIR_LOOP, the back end of the event loop that servers of ours run with.
 `tools/test --io-threads` sets EIR_IO_THREADS, their number of threads, which are always active.
 Nothing here sleeps for luck: wait_until polls a condition against a deadline.

@@ -2,7 +2,7 @@
 # Runs the two commands of the README on the last commit, in a bare Debian that has only git:
 #   tests/packaging/readme.sh SUITE [ARGUMENT OF tools/test]...
 #
-# Needs root; ends with status 77 where it cannot run.
+# With arguments, it then runs tools/test again with those. Needs root; ends with status 77 where it cannot run.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/../../tools/prepare"
 
@@ -31,7 +31,8 @@ enter() { # system, arguments of tools/test
         DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends git > /dev/null
         cd /eir
         time tools/demo
-        time tools/test "$@"' bash "${@:2}" < /dev/null
+        time tools/test
+        [ $# = 0 ] || time tools/test "$@"' bash "${@:2}" < /dev/null
 }
 
 suite=${1:?usage: tests/packaging/readme.sh SUITE}

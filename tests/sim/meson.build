@@ -58,7 +58,7 @@ foreach name : ['checkers', 'downgrade', 'elections', 'failover', 'members', 'na
     executable('sim_group' + name, 'group/test_' + name + '.c',
       include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,
       dependencies: [hooks_deps['cluster'], base_dep, check_dep]),
-    suite: ['sim', {'rescue': 'long', 'failover': long_if_sanitized,
+    suite: ['sim', {'rescue': long_if_sanitized, 'failover': long_if_sanitized,
       'planner': long_if_sanitized}.get(name, [])],
     env: ['CK_DEFAULT_TIMEOUT=60'], timeout: 300)
 endforeach

@@ -19,6 +19,8 @@ test('tree/docs_checker', python, args: [files('test_check_docs.py')], suite: 't
 test('tree/summary', python, args: [files('test_summary.py')], suite: 'tree', env: tree_env)
 test('tree/testlib', python, args: [files('test_testlib.py')], suite: ['tree', 'waits'], env: tree_env,
   timeout: 300)
+test('tree/changes', python, args: [files('test_changes.py')], suite: 'tree', env: tree_env,
+  timeout: 120)
 test('tree/lint', python, args: [files('test_lint.py')], suite: 'tree', env: tree_env, timeout: 120)
 test('tree/chaos_beside', python, args: [files('test_chaos_beside.py')], suite: 'tree', env: tree_env)
 test('tree/chaos_checker', python, args: [files('test_chaos_checker.py')], suite: 'tree', env: tree_env)
@@ -31,13 +33,13 @@ lint = [files('../../tools/lint'), '--build', meson.project_build_root()]
 # The marks, and the arguments.
 foreach name, run : {
   'changed': [['short', 'quick'], '--since=HEAD~1'],
-  'clang-format': ['long', 'clang-format'],
-  'flake8': ['long', 'flake8'],
-  'shellcheck': [[], 'shellcheck'],
-  'actionlint': ['long', 'actionlint'],
-  'mypy': ['long', 'mypy'],
-  'clang-tidy': ['long', 'clang-tidy'],
-  'analyzer': ['long', 'analyzer'],
+  'clang-format': [['long', 'linters'], 'clang-format'],
+  'flake8': [['long', 'linters'], 'flake8'],
+  'shellcheck': ['linters', 'shellcheck'],
+  'actionlint': [['long', 'linters'], 'actionlint'],
+  'mypy': [['long', 'linters'], 'mypy'],
+  'clang-tidy': [['long', 'linters'], 'clang-tidy'],
+  'analyzer': [['long', 'linters'], 'analyzer'],
   'analyzer-everywhere': ['soak', ['--everywhere', 'analyzer']],
 }
   test('lint/' + name, python, args: [lint, run[1]], suite: ['lint', run[0]], env: tree_env,

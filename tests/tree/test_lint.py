@@ -8,7 +8,7 @@ import unittest
 
 LINT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools", "lint")
 LIST = "tests/tree/old_files.txt"
-BASE = "tests/tree/analyzer_base.txt"
+BASE = ".ci/last_full_run.txt"
 FAULTY = '"""A file."""\nimport os\n'
 
 
@@ -98,14 +98,13 @@ class Lint(unittest.TestCase):
                     "src/a.h": "#define N 1\n", "build/compile_commands.json": json.dumps([row]),
                     ".clang-tidy": "Checks: clang-analyzer-core.*\n"})
         words = "--build", os.path.join(self.root, "build"), "analyzer"
-        self.assertEqual(self.lint(*words),
-                         (0, ["The analyzer uses no base, and reads all new sources"]))
+        self.assertEqual(self.lint(*words), (0, ["The analyzer reads all new sources"]))
         self.assertEqual(len(os.listdir(os.path.join(self.root, "build/clang-tidy-clean"))), 1)
         self.write({"src/a.h": "#define N 0\n"})
         self.assertEqual([self.lint(*words)[0] for _ in range(2)], [1, 1])
 
     @unittest.skipUnless(shutil.which("clang-tidy"), "clang-tidy is not installed")
-    def test_the_base_of_the_analyzer_moves_only_after_a_clean_run(self):
+    def test_the_analyzer_reads_what_has_changed_since_the_last_full_run(self):
         good, bad = ('#include "b.def"\nint f(int a) { return a / N; }\n',
                      "int f(int a) { return a / 0; }\n")
         rows = [{"directory": self.root, "file": path, "command": "cc -w -o a.o -c " + path}
@@ -118,29 +117,24 @@ class Lint(unittest.TestCase):
             return self.git("rev-parse", "HEAD")
 
         def analyze(*words):
-            status, _ = self.lint("--build", os.path.join(self.root, "build"), *words, "analyzer")
-            with open(os.path.join(self.root, BASE), encoding="utf-8") as file:
-                return status, file.read()
+            return self.lint("--build", os.path.join(self.root, "build"), *words, "analyzer")[0]
         self.git("init")
         first = commit({"src/a.c": bad, "src/b.c": good, "src/b.def": "#define N 1\n", LIST: "",
                         BASE: "HEAD", ".gitignore": "build",
                         "build/compile_commands.json": json.dumps(rows),
                         ".clang-tidy": "Checks: clang-analyzer-core.*\n"})
-        self.assertEqual(analyze("--record"), (1, "HEAD"))
+        self.assertEqual(analyze(), 1)
         commit({BASE: first})
-        self.assertEqual([analyze("--record"), analyze("--everywhere")], [(0, first), (1, first)])
+        self.assertEqual([analyze(), analyze("--everywhere")], [0, 1])
         commit({"src/b.c": bad})
-        self.assertEqual(analyze("--record"), (1, first))
+        self.assertEqual(analyze(), 1)
         self.write({"src/b.c": good + "\n"})
-        # The analyzer passes, but --record must not note HEAD as the last clean commit: the fix is
-        # uncommitted, so HEAD still has the bug.
-        self.assertEqual(analyze("--record"), (0, first))
-        second = commit({})
-        self.assertEqual([analyze(), analyze("--record")], [(0, first), (0, second)])
+        self.assertEqual(analyze(), 0)
+        commit({BASE: commit({})})
         commit({"src/b.def": "#define N 0\n"})
-        self.assertEqual(analyze("--record"), (1, second))
+        self.assertEqual(analyze(), 1)
         commit({"src/b.def": "#define N 1\n", ".clang-tidy": "Checks: clang-analyzer-*\n"})
-        self.assertEqual(analyze(), (1, second))
+        self.assertEqual(analyze(), 1)
 
 
 if __name__ == "__main__":

@@ -231,5 +231,14 @@ class Choice(unittest.TestCase):
         self.assertEqual(ordered[0].name, "integration/new")
 
 
+class Features(unittest.TestCase):
+    def test_every_guide_has_its_tests_in_the_command_of_the_readme(self):
+        paragraphs = (ROOT / "tests" / "features.txt").read_text().strip().split("\n\n")
+        tried = " ".join(text for text in paragraphs if not text.splitlines()[-1].startswith("#"))
+        guides = ["docs/" + path.name for path in (ROOT / "docs").glob("*.md")]
+        self.assertIn("docs/cluster.md", guides)
+        self.assertEqual([guide for guide in guides if guide not in tried], [])
+
+
 if __name__ == "__main__":
     unittest.main()

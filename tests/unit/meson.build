@@ -28,6 +28,9 @@ forking_main = ['base/memory']
 many_clusters = ['cluster/election/transfer', 'cluster/group/switch', 'cluster/liveness/lease',
   'cluster/placement/agreement']
 
+# These have cases for the allocator that sanitizers replace.
+of_slabs = ['base/slabs', 'keyspace/keyspace', 'types/hash', 'types/set']
+
 unit_main = static_library('unit_main', '../lib/unit.c',
   include_directories: tests_inc, dependencies: [base_dep, check_dep], c_args: test_c_args)
 
@@ -42,7 +45,8 @@ foreach directory, links : unit_directories
     name = file.replace('/test_', '/').substring(0, -2)
     shares = sanitized and name not in forking_main
     test('unit/' + name, program, args: files(file),
-      suite: ['unit', directory == 'os' ? 'waits' : [], name in many_clusters ? long_if_sanitized : []],
+      suite: ['unit', directory == 'os' ? 'waits' : [], name in many_clusters ? long_if_sanitized : [],
+        name in of_slabs ? 'unsanitized' : []],
       env: ['CK_DEFAULT_TIMEOUT=60', 'CK_FORK=' + (shares ? 'no' : 'yes')], timeout: 120)
   endforeach
 endforeach

@@ -5,6 +5,7 @@ processor equally between sessions (sched(7), "The autogroup feature"), so there
 be made to yield to a cluster.
 
     catalog.py     which tests there are, and which of them are asked for
+    changes.py     which tests join the gate, since their subjects have changed
     durations.py   how long they took before
     process.py     runs one
     schedule.py    runs all: what waits, what computes, and what must be alone

@@ -27,10 +27,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--except", action="append", default=[], dest="left_out")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--record", action="store_true")
-    # tools/builds uses the next two options, to test the eir-server of another build and to store
-    # the results in another directory.
-    parser.add_argument("--server")
     parser.add_argument("--results")
+    parser.add_argument("--server")  # tools/builds tests the eir-server of another build
     parser.add_argument("words", nargs="*")
     options = parser.parse_intermixed_args()
     options.build = os.path.realpath(options.build)
