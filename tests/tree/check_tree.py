@@ -8,11 +8,12 @@ C: comments and strings are blanked out first, and the tree's own layout (a func
 in column one) does the rest. A rule that must be broken somewhere gets its exception here, by
 name and with its reason, never a looser rule.
 """
-import ast
 import glob
+import io
 import os
 import re
 import sys
+import tokenize
 from typing import Iterator
 
 # --- The rules ---
@@ -425,15 +426,18 @@ def functions(file):
 
 def lines_of_code(file: File) -> list[int]:
     """The numbers of the lines that hold more than a comment or a docstring."""
-    lines = file.code.split("\n")
-    if not file.is_c:
-        for node in ast.walk(ast.parse(file.text, file.path)):
-            if (isinstance(node, (ast.Module, ast.ClassDef, ast.FunctionDef))
-                    and ast.get_docstring(node) is not None):
-                for index in range(node.body[0].lineno - 1, node.body[0].end_lineno):
-                    lines[index] = ""
-        lines = [line.partition("#")[0] for line in lines]
-    return [number for number, line in enumerate(lines, 1) if line.strip()]
+    if file.is_c:
+        return [number for number, line in enumerate(file.code.split("\n"), 1) if line.strip()]
+    numbers: set[int] = set()
+    statement: list[tokenize.TokenInfo] = []
+    for token in tokenize.generate_tokens(io.StringIO(file.text).readline):
+        if token.type == tokenize.NEWLINE:
+            if [part.type for part in statement] != [tokenize.STRING]:  # that is a docstring
+                numbers.update(*(range(part.start[0], part.end[0] + 1) for part in statement))
+            statement = []
+        elif token.type != tokenize.COMMENT and token.string.strip():
+            statement.append(token)
+    return sorted(numbers)
 
 
 def check_sizes(tree):

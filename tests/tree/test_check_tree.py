@@ -136,7 +136,7 @@ class Rules(unittest.TestCase):
                     "911 lines of code, the limit is 910")
         self.expect({"src/base/a.h": OPENING + "void a(void); /* Why. */\n" * 271},
                     "271 lines of code, the limit is 270")
-        self.expect({"tests/a.py": '"""A."""\nb = """\n' + "text\n" * 908 + '"""\nc = 1  # Why.\n'},
+        self.expect({"tests/a.py": '"""A."""\nb = """\n' + "# a\n" * 908 + '"""\nc = 1  # Why.\n'},
                     "911 lines of code, the limit is 910")
         self.expect({"src/base/a.c": OPENING + "/*" + "x" * 99 + "*/\n"}, "103 columns")
         self.expect({"tests/a.py": '"""A."""\n#' + "x" * 100 + "\n"}, "101 columns")
