@@ -69,12 +69,18 @@ class Changes(unittest.TestCase):
         self.commit({"packaging/debian/control": ""})
         self.assertEqual(changes.joining(self.root), (PACKAGING, ["package", "configure"]))
 
+    def test_an_input_of_tests_brings_its_group_and_a_file_of_cases_only_itself(self):
+        self.commit({"tests/integration/packaging/test_a.py": ""})
+        self.assertEqual(self.joining(), ["tests/integration/packaging/test_a.py"])
+        self.commit({"tests/integration/packaging/values.yaml": ""})
+        self.assertEqual(self.joining(), PACKAGING + ["tests/integration/packaging/test_a.py"])
+
     def test_a_changed_file_of_cases_joins_and_a_deleted_one_does_not(self):
         self.git("rm", "tests/interop/test_old.py")
         self.commit({"tests/integration/server/test_new.py": ""})
         self.assertEqual(self.joining(), ["tests/integration/server/test_new.py"])
 
-    def test_everything_joins_without_a_usable_record(self):
+    def test_all_groups_join_without_a_usable_record(self):
         for text in "", "HEAD", "0" * 40, "--cached":
             self.write({changes.RECORD: text})
             self.assertEqual(self.joining(), ALL, text)
@@ -87,7 +93,14 @@ class Changes(unittest.TestCase):
         self.assertEqual(self.recorded_after(second), self.first)
         self.commit({})
         self.assertEqual(self.recorded_after(second), self.first)
-        self.assertEqual(self.recorded_after(""), self.first)
+        self.assertEqual(self.recorded_after("HEAD"), self.first)
+
+    def test_a_run_that_began_with_uncommitted_changes_is_not_recorded(self):
+        self.commit({"src/a.c": "faulty"})
+        self.write({"src/a.c": "repaired"})
+        began = changes.committed_as(self.root)
+        self.git("stash")
+        self.assertEqual(self.recorded_after(began), self.first)
 
     def test_the_commit_of_the_record_does_not_move_it_again(self):
         self.assertEqual(self.recorded_after(self.git("rev-parse", "HEAD")), self.first)

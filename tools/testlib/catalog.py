@@ -127,7 +127,7 @@ def choose(tests: list[Test], words: list[str], depth: str,
     for word in left_out:
         found = matching(tests, word)
         if not found or any(test.cases for test in found):
-            raise UsageError("no whole test fits '%s'; --list shows them" % word)
+            raise UsageError("no whole test fits '%s'; --list --all shows them" % word)
         unwanted.update({test.name for test in found})
     chosen = {}
     for word in words:
@@ -137,7 +137,7 @@ def choose(tests: list[Test], words: list[str], depth: str,
             found = [dataclasses.replace(test, cases=tuple(cases.split(",")))
                      for test in found if test.has_cases]
         if not found:
-            raise UsageError("no test fits '%s'; --list shows them" % word)
+            raise UsageError("no test fits '%s'; --list --all shows them" % word)
         chosen.update({test.title: test for test in within_depth(found) or found})
     return [test for test in (chosen.values() if words else within_depth(tests))
             if test.name not in unwanted]

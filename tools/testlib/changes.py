@@ -3,10 +3,11 @@
     python3 -m testlib.changes left-out         prints the tests that the gate runs only on changes
     python3 -m testlib.changes tests            prints the tests that the changes ask for
     python3 -m testlib.changes builds           prints the same for tools/builds
-    python3 -m testlib.changes record COMMIT    notes that the full run has passed on COMMIT
+    python3 -m testlib.changes begin            prints HEAD, unless the tree differs from it
+    python3 -m testlib.changes record COMMIT    notes that a full run has passed which began so
 
 The record is a file in the tree, so that a fresh clone knows it. An old record costs time, and no
-coverage. Without a usable one, everything counts as changed.
+coverage. Without a usable one, all groups of tests join.
 """
 import fnmatch
 import os
@@ -41,11 +42,13 @@ GROUPS = {
         tests=("tests/integration/clients",)),
     "packaging": Group(
         paths=("packaging", "deps", "meson.build", "meson_options.txt", ".dockerignore",
-               "src/tools/local", "tools/image", "tools/package", "tools/programs", "tools/release",
-               "tools/slim-image", "tests/packaging", "tests/lib/hosts", "tests/lib/web"),
+               "valkey.conf", "src/tools/local", "tools/image", "tools/package", "tools/prepare",
+               "tools/programs", "tools/release", "tools/slim-image", "tests/packaging",
+               "tests/lib/hosts", "tests/lib/web"),
         tests=("tests/integration/packaging",), builds=("package", "configure")),
-    "manual": Group(paths=("README.md", "docs/*.md"),
-                    tests=("tests/integration/packaging/test_docs.py",)),
+    "manual": Group(paths=("README.md", "CHANGELOG.md", "docs/*.md"),
+                    tests=("tests/integration/packaging/test_docs.py",
+                           "tests/integration/packaging/test_release.py")),
 }
 # These files hold cases of every depth, so a new long case would otherwise wait for the full run.
 FILES_OF_CASES = ("tests/integration/*/test_*.py", "tests/interop/test_*.py")
@@ -85,21 +88,30 @@ def is_among(path: str, patterns: tuple[str, ...]) -> bool:
 def joining(root: str) -> tuple[list[str], list[str]]:
     """The tests and the builds that the changes since the last full run add to the gate."""
     changed = changed_since_full_run(root)
-    groups = [group for group in GROUPS.values()
-              if changed is None or any(is_among(path, group.paths) for path in changed)]
-    files = [path for path in sorted(changed or ()) if is_among(path, FILES_OF_CASES)
-             and os.path.exists(os.path.join(root, path))]
-    return ([test for group in groups for test in group.tests + group.shared] + files,
+    files = {path for path in changed or () if is_among(path, FILES_OF_CASES)}
+    # Any other file among the tests of a group may be the input of any of them.
+    groups = [group for group in GROUPS.values() if changed is None
+              or any(is_among(path, group.paths + group.tests) for path in changed - files)]
+    return ([test for group in groups for test in group.tests + group.shared]
+            + sorted(path for path in files if os.path.exists(os.path.join(root, path))),
             [name for group in groups for name in group.builds])
 
 
-def record(root: str, commit: str) -> str:
-    """Notes a full run that began on `commit`, and returns a sentence about that."""
+def committed_as(root: str) -> str:
+    """The hash of HEAD. Empty if the tree differs from that commit, or there is no history."""
     try:
-        if changed_since(root, commit):
-            return "This full run is not recorded, because the tree differs from its commit"
+        if changed_since(root, "HEAD"):
+            return ""
     except UnknownCommit:
-        return "This full run is not recorded, because there is no history"
+        return ""
+    return subprocess.check_output(["git", "-C", root, "rev-parse", "HEAD"], text=True).strip()
+
+
+def record(root: str, commit: str) -> str:
+    """Notes a full run, and returns a sentence about that. `commit` is what committed_as returned
+    when the run began."""
+    if not commit or commit != committed_as(root):
+        return "This full run is not recorded, because the tree was not one commit throughout"
     # Otherwise each commit of the record would be a reason to move it again.
     if changed_since_full_run(root) == set():
         return "Nothing has changed since the last full run"
@@ -116,6 +128,8 @@ def main() -> int:
             lines = joining(ROOT)[0]
         case ["builds"]:
             lines = joining(ROOT)[1]
+        case ["begin"]:
+            lines = [committed_as(ROOT)]
         case ["record", commit]:
             lines = [record(ROOT, commit)]
         case _:
