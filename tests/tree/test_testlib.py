@@ -211,6 +211,12 @@ class Choice(unittest.TestCase):
             self.assertEqual(self.chosen(word), names, word)
         self.assertEqual(self.chosen("pair", "unit"), "pair bytes")
 
+    def test_a_label_of_ci_chooses_its_long_tests_beside_its_usual_ones(self):
+        for label in "plants", "linters", "fresh":
+            tests = [made_up("usual", "a.c", "sim", label),
+                     made_up("long", "a.c", "sim", label, "long")]
+            self.assertEqual(catalog.choose(tests, [label], "usual"), tests)
+
     def test_some_are_left_out(self):
         found = catalog.choose(self.tests, [], "usual", ["pair", "sim"])
         self.assertEqual([test.name for test in found], ["unit/base/bytes"])

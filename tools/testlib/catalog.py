@@ -15,6 +15,8 @@ PROCESS_SUITES = {"integration", "interop"}
 # For each depth of testing, the labels of the tests that it skips. A test's labels are its Meson
 # suites after the first; tests/meson.build explains them.
 LEFT_OUT = {"usual": {"long", "soak"}, "all": {"short", "soak"}, "soak": {"short"}}
+# CI asks for tests by these labels, and must get all of them, whatever depth each has.
+LABELS_OF_ANY_DEPTH = {"plants", "linters", "fresh"}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -138,6 +140,8 @@ def choose(tests: list[Test], words: list[str], depth: str,
                      for test in found if test.has_cases]
         if not found:
             raise UsageError("no test fits '%s'; --list --all shows them" % word)
-        chosen.update({test.title: test for test in within_depth(found) or found})
+        if name not in LABELS_OF_ANY_DEPTH:
+            found = within_depth(found) or found
+        chosen.update({test.title: test for test in found})
     return [test for test in (chosen.values() if words else within_depth(tests))
             if test.name not in unwanted]
