@@ -180,12 +180,17 @@ void check_started(struct sim *sim, struct sim_node *node)
 /* --- writes --- */
 
 /* Once an owner of a later epoch has acknowledged a write, no earlier owner may any more: so the
- * intervals of two owners never overlap. */
+ * intervals of two owners never overlap. If nobody has heard of an owner's CLUSTER BUMPEPOCH, "the
+ * successor is elected with the same epoch" (docs/internals/elections.md). That successor counts as
+ * the later owner, so any further write of its predecessor is still a violation. */
 void check_write(struct sim *sim, struct sim_node *node, unsigned sample, uint64_t epoch)
 {
     struct slot_watch *watch = &sim->checker.slots[sample];
     bool is_same = node_id_equal(&watch->owner, &node->id);
-    bool is_stale = !is_same && !node_id_is_none(&watch->owner) && epoch <= watch->epoch;
+    bool follows_bump = !is_same && watch->is_bumped && epoch == watch->epoch;
+    COVERAGE_MARK("successor-has-bumped-epoch", follows_bump);
+    bool is_later = epoch > watch->epoch || follows_bump;
+    bool is_stale = !is_same && !node_id_is_none(&watch->owner) && !is_later;
     if (is_stale && sim->checker.lease_holds) {
         sim_fail(sim, "one-writer",
                  "node %u acknowledges a write to slot %u in epoch %llu, after another did in "
@@ -195,7 +200,10 @@ void check_write(struct sim *sim, struct sim_node *node, unsigned sample, uint64
         return;
     }
     if (is_stale) return;
-    *watch = (struct slot_watch){ .epoch = epoch, .owner = node->id, .at_us = sim->now_us };
+    bool is_bumped = node->bumped_epoch != 0 && epoch == node->bumped_epoch;
+    *watch = (struct slot_watch){
+        .epoch = epoch, .is_bumped = is_bumped, .owner = node->id, .at_us = sim->now_us
+    };
 }
 
 /* --- promotions --- */

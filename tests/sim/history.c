@@ -210,7 +210,11 @@ static void bump_epoch(struct sim *sim, const struct fault *fault)
                       status.is_owner &&
                       !net_reaches(sim, fault->a, (fault->a + 1) % sim->node_count));
     struct cluster_order order = { .type = ORDER_BUMP_EPOCH };
+    uint64_t before = status.config_epoch;
     sim_order(sim, fault->a, &order, NULL);
+    if (sim->nodes[fault->a].core == NULL) return;
+    cluster_status(sim->nodes[fault->a].core, &status);
+    if (status.config_epoch != before) sim->nodes[fault->a].bumped_epoch = status.config_epoch;
 }
 
 static void order_reset(struct sim *sim, const struct fault *fault)

@@ -303,6 +303,8 @@ pinned_seeds = [
   [[], '80946354', 'restarted-valkey-replica-has-most'],
   # Two nodes wait with ADDSLOTS for one slot while the disks stall, and then the group ends.
   [[], '80974213', 'addslots-outlives-group'],
+  # A primary gets BUMPEPOCH just after it was cut off, and its successor is elected with that epoch.
+  [[], '1799064036204', 'successor-has-bumped-epoch'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

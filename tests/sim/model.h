@@ -146,6 +146,7 @@ struct sim_node {
     bool is_classic;
     bool is_foreign;
     bool was_reset; /* by order, after which it stays out until a MEET */
+    uint64_t bumped_epoch; /* the config epoch that CLUSTER BUMPEPOCH last gave it; 0: none */
     enum node_state state;
     bool is_powered; /* the machine answers for a dead process */
     bool listens;
@@ -217,6 +218,7 @@ struct sim_node {
 /* Who acknowledged the last write of a sample slot. */
 struct slot_watch {
     uint64_t epoch;
+    bool is_bumped; /* the owner took that epoch by CLUSTER BUMPEPOCH */
     struct node_id owner;
     time_us at_us;
 };
