@@ -67,17 +67,6 @@ static struct peer *peer_at(const struct cluster *cluster, size_t index)
     return cluster->peers[index];
 }
 
-static bool may_succeed(const struct cluster *cluster, const struct peer *peer)
-{
-    if (peer == cluster->me) return election_is_eligible(cluster);
-    if (peer->flags & NODE_NOFAILOVER) return false;
-    /* A member that runs an older version gets no vote while consensus mode stays on. */
-    if (cluster->mode->kind == MODE_CONSENSUS && peer->answered_ms != 0 &&
-        !peer_speaks_consensus(peer))
-        return false;
-    return !peer->is_eir || (peer->eir_flags & EIR_ELIGIBLE);
-}
-
 void cluster_peer_view(const struct cluster *cluster, size_t index, struct cluster_peer_view *view)
 {
     const struct peer *peer = peer_at(cluster, index);
@@ -106,7 +95,8 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
                        peer->report_count + cluster_quorum(cluster) > cluster_voter_count(cluster),
         .is_voter = peer_is_voter(peer),
         .is_witness = peer->is_witness,
-        .may_succeed = may_succeed(cluster, peer),
+        .may_succeed = is_me ? election_is_eligible(cluster)
+                             : replica_is_eligible(cluster, peer, CANDIDACY_ANNOUNCED),
         .is_unsynced = is_me ? status_is_unsynced(cluster, &cluster->facts)
                              : (peer->group.status.flags & GROUP_IS_UNSYNCED) != 0,
         .lacks_data = lacks_data(cluster, peer),

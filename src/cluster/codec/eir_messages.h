@@ -4,8 +4,8 @@
 #define EIR_CLUSTER_CODEC_EIR_MESSAGES_H
 
 #include "base/buffer.h"
-#include "base/data_epoch.h"
 #include "base/err.h"
+#include "base/position.h"
 #include "cluster/codec/types.h"
 
 enum eir_type {
@@ -65,27 +65,6 @@ struct eir_offset {
 void eir_offset_write(const struct eir_offset *offset, struct buffer *into);
 NODISCARD enum err eir_offset_read(struct bytes payload, struct eir_offset *offset);
 
-/* How far the data of a node are in the history of its shard: cluster/state/position.c. */
-struct position {
-    bool exists;         /* false: it holds another shard's data, or none */
-    bool is_offset_only; /* of Valkey or an earlier release, which tell no more; never sent */
-    bool is_attached;    /* its headers show the offset */
-    bool has_keys;
-    bool has_diverged;
-    struct data_epoch epoch; /* the shard id is not sent */
-    char history_id[40];
-    uint64_t offset;
-};
-
-static inline struct position position_from_offset(uint64_t offset)
-{
-    return (struct position){ .exists = offset > 0,
-                              .is_offset_only = true,
-                              .is_attached = offset > 0,
-                              .has_keys = true,
-                              .offset = offset };
-}
-
 /* EIR_POSITION */
 enum position_purpose {
     POSITION_FINAL,    /* to a sibling: this is all that I have of our failed primary */
@@ -98,7 +77,7 @@ struct eir_position {
     struct node_id primary; /* of the sender's shard */
     uint8_t purpose;        /* enum position_purpose */
     bool is_eligible;       /* the sender may take over */
-    struct position position;
+    struct position position; /* without is_offset_only and the shard id */
     /* The longer form, to nodes with EIR_CAN_RECOVERY: */
     bool is_extended;
     bool is_loading;        /* so the position says nothing yet */

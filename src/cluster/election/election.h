@@ -4,6 +4,7 @@
 
 #include "cluster/codec/eir_messages.h"
 #include "cluster/codec/message.h"
+#include "cluster/state/eligibility.h"
 #include "cluster/state/status.h"
 
 struct cluster;
@@ -57,31 +58,6 @@ struct election_peer {
     uint8_t files, files_told; /* enum files: of its process, and as I have told that of mine */
 };
 
-/* Whether I may stand, as plain facts; the reason why not is static text, NULL: I may. */
-struct candidate {
-    bool is_manual;
-    bool is_forced;
-    bool has_nofailover;
-    bool is_stopping;
-    bool has_synced; /* it has a position in this shard */
-    bool has_diverged; /* ... but could not apply a write, and its primary was heard lately */
-    bool has_age; /* the stream flowed at some time in this run */
-    time_ms age_ms;
-    time_ms age_max_ms; /* TIME_NEVER: unbounded */
-};
-const char *election_why_not(const struct candidate *candidate);
-/* Returns why this replica may not stand in an election of this kind, or NULL if it may. */
-const char *election_why_unfit(const struct cluster *cluster, enum election_kind kind,
-                               bool waives_age);
-
-/* The order of two replicas. The data decide; a priority only orders equal data. */
-struct rank_facts {
-    struct position position;
-    struct node_id id;
-    uint32_t priority;
-};
-bool election_ranks_before(const struct rank_facts *a, const struct rank_facts *b);
-
 void election_init(struct cluster *cluster);
 /* DEADLINE_ELECTION is due (set it with cluster_deadline_set). */
 void election_on_deadline(struct cluster *cluster);
@@ -111,13 +87,13 @@ void election_on_header(struct cluster *cluster, struct peer *sender,
 void election_on_facts(struct cluster *cluster, const struct cluster_facts *before);
 /* CLUSTER_SUSPENDED: votes that waited meanwhile must not make me win. */
 void election_on_suspended(struct cluster *cluster);
-/* The node is about to be forgotten: drop every pointer to it. */
 void election_on_primary_grew(struct cluster *cluster, struct peer *primary);
+/* The node is about to be forgotten: drop every pointer to it. */
 void election_on_peer_removed(struct cluster *cluster, struct peer *peer);
 /* For struct mode: by the votes of the primaries, or by a request to the consensus leader. */
-const char *election_obstacle_to_votes(const struct cluster *cluster, bool is_automatic);
+enum obstacle election_obstacle_to_votes(const struct cluster *cluster, bool is_automatic);
 void election_ask_for_votes(struct cluster *cluster);
-const char *election_obstacle_to_request(const struct cluster *cluster, bool is_automatic);
+enum obstacle election_obstacle_to_request(const struct cluster *cluster, bool is_automatic);
 void election_request_promotion(struct cluster *cluster);
 /* No promotion was possible until now: better replicas get their head start anew. */
 void election_restart_ranks(struct cluster *cluster);
@@ -137,8 +113,8 @@ void election_note_stop(struct cluster *cluster, bool is_stopped);
 /* The mode has changed, or an obstacle has arisen: a running election looks at its rules anew. */
 void election_hold_back(struct cluster *cluster);
 enum takeover_reason election_takeover_reason(const struct cluster *cluster);
-/* Why an election of this kind cannot be won now, as static text; NULL: it may be. */
-const char *election_obstacle(const struct cluster *cluster, enum election_kind kind);
+/* Why an election of this kind cannot be won now. */
+enum obstacle election_obstacle(const struct cluster *cluster, enum election_kind kind);
 /* For my Eir header: EIR_STANDING and EIR_ELIGIBLE. */
 bool election_is_standing(const struct cluster *cluster);
 bool election_is_eligible(const struct cluster *cluster);

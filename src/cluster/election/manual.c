@@ -127,8 +127,9 @@ static bool is_hopeless(const struct cluster *cluster, enum failover_kind kind,
                         struct cluster_answer *answer)
 {
     if (kind == FAILOVER_TAKEOVER || IS_CLASSIC(cluster)) return false;
-    const char *obstacle =
+    enum obstacle found =
         election_obstacle(cluster, kind == FAILOVER_FORCE ? ELECTION_FORCED : ELECTION_PAUSED);
+    const char *obstacle = found != OBSTACLE_NONE ? obstacle_text(found) : NULL;
     if (obstacle == NULL && kind == FAILOVER_PLAIN && cluster->facts.disk_alarms > 0)
         obstacle = "this replica cannot write its files";
     if (obstacle == NULL) return false;
@@ -315,42 +316,38 @@ static void handed_over(struct cluster *cluster, const char *failure)
     cluster->mode->on_handed_over(cluster);
 }
 
-/* Writers would wait at a replica whose AOF is not usable, so an attached sibling is better. */
-static bool is_more_ready(const struct peer *peer, const struct peer *other)
+/* A replica declines in silence if its disk fails too, so each alarm asks another one. Classic mode
+ * ignores AOFs: it cannot ask another replica if the one that it prefers hangs. */
+static struct ranked_copy rank_as_heir(const struct cluster *cluster, const struct peer *peer)
 {
-    bool is_attached = peer->offset > 0 && (peer->eir_flags & EIR_LINK_UP);
-    return (other->eir_flags & EIR_NO_DISK) && !(peer->eir_flags & EIR_NO_DISK) && is_attached;
-}
-
-/* A replica declines in silence if its disk fails too, so each alarm asks another one. */
-static bool is_better_heir(const struct cluster *cluster, const struct peer *peer,
-                           const struct peer *other)
-{
-    unsigned asked = peer->election.asked_at_alarm, other_asked = other->election.asked_at_alarm;
-    if (asked != other_asked) return asked < other_asked;
-    /* Classic mode goes by offsets alone: it cannot ask another replica if the first one hangs. */
-    if (cluster->mode->has_classic_voters) return peer->offset > other->offset;
-    COVERAGE_MARK("heir-lacks-aof-base", is_more_ready(other, peer) || is_more_ready(peer, other));
-    if (is_more_ready(other, peer)) return false;
-    return is_more_ready(peer, other) || peer->offset > other->offset;
+    return (struct ranked_copy){
+        .position = position_from_offset(peer->offset),
+        .declined_at = peer->election.asked_at_alarm,
+        .lacks_aof = !cluster->mode->has_classic_voters && (peer->eir_flags & EIR_NO_DISK),
+        .is_streaming = peer->offset > 0 && (peer->eir_flags & EIR_LINK_UP),
+    };
 }
 
 /* The replica that has most, of those that know how to take over. */
 static struct peer *find_heir(const struct cluster *cluster, const struct peer *except)
 {
     struct peer *heir = NULL;
+    struct ranked_copy best = { 0 };
     /* A replica that is reconnecting lacks the last writes, and the shard would wait for the node
      * timeout. So a stop gives it the time of a hand-over to catch up. */
     if (cluster->facts.replicas_online == 0 && !cluster->facts.is_stopping) return NULL;
     PEERS_EACH(cluster, peer) {
         if (peer->primary != cluster->me || !peer->is_eir || peer == except) continue;
-        if (!peer_is_connected(peer) || !peer_is_healthy(peer)) continue;
-        if ((peer->flags & NODE_NOFAILOVER) || !(peer->eir_flags & EIR_ELIGIBLE)) continue;
-        if (peer_is_outside_in_sync(cluster, peer)) continue;
+        if (!replica_can_succeed(cluster, peer)) continue;
         /* It is not attached, unless its last header is older than the very first write. */
         bool has_acknowledged = cluster->facts.successor_offset > 0;
         if (peer->offset == 0 && cluster->facts.offset > 0 && !has_acknowledged) continue;
-        if (heir == NULL || is_better_heir(cluster, peer, heir)) heir = peer;
+        struct ranked_copy copy = rank_as_heir(cluster, peer);
+        struct ranking ranking = rank_copies(&copy, &best, RANK_FOR_ELECTION);
+        COVERAGE_MARK("heir-lacks-aof-base", heir != NULL && ranking.reason == RANK_HAS_AOF);
+        if (heir != NULL && !ranking.is_better) continue;
+        heir = peer;
+        best = copy;
     }
     ensure(heir == NULL || peer_is_replica(heir));
     return heir;

@@ -21,13 +21,21 @@
 
 #define HAS_PLANT(shard, bug) TEST_HOOK((shard)->plant == (bug))
 
-static int compare(const struct recovery_case *shard, const struct copy *a, const struct copy *b)
+static struct ranked_copy ranked(const struct recovery_case *shard, const struct copy *copy)
 {
     ensure(shard->count > 0);
+    struct ranked_copy its = ranked_copy_of(copy->position, &copy->id);
     if (HAS_PLANT(shard, PLANT_RECOVERY_BY_OFFSET))
-        return (a->position.offset > b->position.offset) -
-               (a->position.offset < b->position.offset);
-    return position_compare(&a->position, &b->position);
+        its.position = position_from_offset(copy->position.offset);
+    its.is_primary = copy->is_primary;
+    its.is_eligible = copy->is_eligible;
+    return its;
+}
+
+static int compare(const struct recovery_case *shard, const struct copy *a, const struct copy *b)
+{
+    struct ranked_copy first = ranked(shard, a), second = ranked(shard, b);
+    return position_compare(&first.position, &second.position);
 }
 
 /* Whether a node's replication position shows that it has any of its shard's writes. Having a
@@ -45,16 +53,13 @@ bool recovery_may_have_more(const struct copy *copy, const struct copy *winner)
     return position_compare(&copy->position, &winner->position) > 0;
 }
 
-/* Sets `*best` to `copy` if that is the better copy of the shard's data. In a tie the primary's
- * copy wins, which spares the clients a failover. */
+/* Sets `*best` to `copy` if that is the better copy of the shard's data. */
 static void keep_best(const struct recovery_case *shard, const struct copy **best,
                       const struct copy *copy)
 {
-    int order = *best == NULL ? 1 : compare(shard, copy, *best);
-    if (order == 0) order = copy->is_primary - (*best)->is_primary;
-    if (order == 0) order = copy->is_eligible - (*best)->is_eligible;
-    if (order == 0) order = node_id_compare(&(*best)->id, &copy->id);
-    if (order > 0) *best = copy;
+    if (*best == NULL) *best = copy;
+    struct ranked_copy its = ranked(shard, copy), so_far = ranked(shard, *best);
+    if (rank_copies(&its, &so_far, RANK_FOR_RECOVERY).is_better) *best = copy;
 }
 
 /* The nodes of a shard that matter to its recovery; each is NULL if there is none. `standing` has

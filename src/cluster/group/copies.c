@@ -48,6 +48,11 @@ static bool is_below_minimum(const struct cluster *cluster, const struct positio
     return shard != NULL && !position_reaches(reached, shard->minimum);
 }
 
+static bool is_last_resort(const struct cluster *cluster, const struct peer *replica)
+{
+    return replica_is_eligible(cluster, replica, CANDIDACY_LAST_RESORT);
+}
+
 /* --- with an in-sync set --- */
 
 static void describe_me_in_set(const struct cluster *cluster, struct copy *copy)
@@ -56,7 +61,7 @@ static void describe_me_in_set(const struct cluster *cluster, struct copy *copy)
                         !is_below_minimum(cluster, &copy->position) &&
                         durability_covers(cluster, cluster->me->in_sync_incarnation);
     copy->may_stand = !cluster->facts.is_stopping && group_has_quorum(cluster) &&
-                      (copy->is_primary || !position_refuses_failover(cluster));
+                      (copy->is_primary || is_last_resort(cluster, cluster->me));
 }
 
 static void tell_set(struct cluster *cluster, const struct copy *mine)
@@ -331,10 +336,19 @@ static bool has_left_shard(const struct cluster *cluster, const struct peer *pee
     return recovery->no_quorum_ms <= due_ms;
 }
 
+/* Whether this restarted primary may ask the replica to take over. Valkey cannot be asked. */
+static bool may_be_asked(const struct cluster *cluster, const struct peer *peer,
+                         const struct position *position)
+{
+    struct candidate candidate = candidate_of(cluster, peer);
+    candidate.has_diverged = position->has_diverged;
+    return peer->is_eir && !node_id_equal(&peer->id, &cluster->group->recovery.passed_over) &&
+           eligibility_decide(&candidate, CANDIDACY_RESTART) == OBSTACLE_NONE;
+}
+
 static void describe_replica(const struct cluster *cluster, const struct peer *peer,
                              const struct copy *mine, struct copy *copy)
 {
-    const struct recovery *recovery = &cluster->group->recovery;
     COVERAGE_MARK("absent-replica-shows-former-primary",
                   mine->is_primary && !mine->position.has_keys && !peer_is_heard(peer) &&
                       peer_is_replica(peer) && peer->primary != cluster->me);
@@ -378,11 +392,8 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
         bool seems_running = mine->is_primary && !lineage_is_ahead_of(cluster, &copy->position);
         copy->is_eligible =
             copy->position.exists && (report != NULL ? report->is_eligible : seems_running);
-        /* When a restarted primary chooses a replica to take over, it ignores
-         * cluster-replica-no-failover, because otherwise no node could serve. */
-        copy->may_stand = mine->is_primary ? peer->is_eir && !copy->position.has_diverged &&
-                                                 !node_id_equal(&peer->id, &recovery->passed_over)
-                                           : !(peer->flags & NODE_NOFAILOVER);
+        copy->may_stand = mine->is_primary ? may_be_asked(cluster, peer, &copy->position)
+                                           : is_last_resort(cluster, peer);
     }
 }
 
@@ -391,7 +402,7 @@ static void describe_me(const struct cluster *cluster, struct copy *copy)
     copy->is_complete = copy->is_primary && lineage_is_complete(cluster);
     copy->has_aof = cluster->options.has_aof && !cluster->facts.lacks_aof && copy->position.exists;
     copy->is_eligible = !copy->is_primary && election_may_stand(cluster);
-    copy->may_stand = copy->is_primary || !position_refuses_failover(cluster);
+    copy->may_stand = copy->is_primary || is_last_resort(cluster, cluster->me);
 }
 
 static bool is_recent(const struct cluster *cluster, const struct peer *peer)

@@ -207,7 +207,7 @@ void fence_review(struct cluster *cluster);
 bool fence_is_complete(const struct cluster *cluster, const struct metadata_shard *shard);
 
 /* --- promotion.c, moves.c, stopping.c, joining.c --- */
-const char *promotion_obstacle(const struct cluster *cluster, bool is_automatic);
+enum obstacle promotion_obstacle(const struct cluster *cluster, bool is_automatic);
 void promotion_review(struct cluster *cluster);
 void moves_begin(struct cluster *cluster, const struct cluster_order *order);
 /* Gives slots of this primary to the shard of `target`, or to none. If a node (`asker`) has asked

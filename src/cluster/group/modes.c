@@ -55,10 +55,10 @@ static void renew_both_leases(struct cluster *cluster)
     if (cluster->lease.guarantee == GUARANTEE_NONE) cluster->lease.guarantee = GUARANTEE_LEASE;
 }
 
-static const char *is_switching(const struct cluster *cluster, bool is_automatic)
+static enum obstacle is_switching(const struct cluster *cluster, bool is_automatic)
 {
     ensure(cluster->group->standing == STANDING_PREPARED);
-    return "the cluster is switching to consensus mode";
+    return OBSTACLE_SWITCHING;
 }
 
 /* --- consensus mode --- */

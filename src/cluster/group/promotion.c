@@ -14,22 +14,20 @@ static bool reaches_voters(const struct cluster *cluster, bool is_automatic)
            (!is_automatic || group_hears_majority(cluster, group_electing_config(cluster)));
 }
 
-/* Returns why this replica must wait although it is eligible for promotion, or NULL. */
-static const char *why_held_back(const struct cluster *cluster)
+/* Returns why this replica must wait although it is eligible for promotion. */
+static enum obstacle why_held_back(const struct cluster *cluster)
 {
     if (peer_needs_in_sync(cluster->me))
-        return cluster->positions.is_behind_stop
-                   ? "the primary was stopped before this replica had caught up"
-                   : NULL;
+        return cluster->positions.is_behind_stop ? OBSTACLE_BEHIND_STOP : OBSTACLE_NONE;
     bool is_loading = cluster->group->recovery.wait.reason == RECOVERY_AWAITS_LOADING;
-    return is_loading ? "another replica loads its files" : NULL;
+    return is_loading ? OBSTACLE_SIBLING_LOADS : OBSTACLE_NONE;
 }
 
-const char *promotion_obstacle(const struct cluster *cluster, bool is_automatic)
+enum obstacle promotion_obstacle(const struct cluster *cluster, bool is_automatic)
 {
-    if (group_my_shard(cluster) == NULL) return "this node does not have the current metadata";
-    if (!reaches_voters(cluster, is_automatic)) return "no majority of the voters is reachable";
-    if (is_automatic && why_held_back(cluster) != NULL) return why_held_back(cluster);
+    if (group_my_shard(cluster) == NULL) return OBSTACLE_NO_METADATA;
+    if (!reaches_voters(cluster, is_automatic)) return OBSTACLE_NO_QUORUM;
+    if (is_automatic && why_held_back(cluster) != OBSTACLE_NONE) return why_held_back(cluster);
     return election_obstacle_to_request(cluster, is_automatic);
 }
 
@@ -66,7 +64,7 @@ static void review_replica(struct cluster *cluster, const struct metadata_shard 
     if (election->state != ELECTION_IDLE) {
         bool has_quorum = reaches_voters(cluster, election->kind == ELECTION_FAILURE);
         if (!has_quorum) election_restart_ranks(cluster);
-        if (election->kind == ELECTION_FAILURE && why_held_back(cluster) != NULL)
+        if (election->kind == ELECTION_FAILURE && why_held_back(cluster) != OBSTACLE_NONE)
             election_hold_back(cluster);
         if (!has_quorum) status_ask_voters(cluster, TICK_MS);
         group_review_at(cluster, cluster->now_ms + TICK_MS);

@@ -20,7 +20,7 @@
 /* After a vote request of a forced failover, a voter does not renew the old primary's lease for
  * this long. The time must last until the candidate's next request, which follows an attempt of 200
  * ms, half a second in which a voter holds the request, and a pause of at most a second
- * (election.c, vote.c). */
+ * (attempts.c, vote.c). */
 #define WITHHELD_MS 2000
 
 /* --- lengths --- */

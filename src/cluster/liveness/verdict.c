@@ -52,17 +52,6 @@ struct failover_verdict failover_decide(const struct failover_facts *facts)
 
 /* --- the facts --- */
 
-static bool is_eligible(const struct cluster *cluster, const struct peer *replica)
-{
-    if (peer_is_outside_in_sync(cluster, replica)) return false;
-    if (replica == cluster->me) return election_is_eligible(cluster);
-    if (!peer_is_connected(replica) || !peer_is_healthy(replica)) return false;
-    if (replica->flags & NODE_NOFAILOVER) return false;
-    /* A Valkey replica counts as eligible only with an offset above 0, because one that has never
-     * synced reports 0. */
-    return replica->is_eir ? (replica->eir_flags & EIR_ELIGIBLE) != 0 : replica->offset > 0;
-}
-
 static void add_replica(const struct cluster *cluster, const struct peer *replica,
                         struct failover_facts *facts)
 {
@@ -70,7 +59,7 @@ static void add_replica(const struct cluster *cluster, const struct peer *replic
     /* If the primary has gone silent, consider a replica as its successor only if that replica has
      * answered recently. The two may be on the same machine, and have failed together. */
     bool is_fresh = cluster->now_ms - replica->answered_ms <= cluster->promises.silence_ms / 2;
-    if (!is_eligible(cluster, replica) || (facts->is_silent && !is_me && !is_fresh)) return;
+    if (!replica_can_succeed(cluster, replica) || (facts->is_silent && !is_me && !is_fresh)) return;
     uint64_t offset = is_me ? position_offset_shown(cluster) : replica->offset;
     bool is_open = is_me ? cluster->facts.link_is_up : (replica->eir_flags & EIR_LINK_UP) != 0;
     /* Of two replicas with equal offsets, prefer the replica whose link to the primary has closed,

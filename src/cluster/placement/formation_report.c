@@ -38,33 +38,33 @@ static void print_others(struct report_text *report, unsigned count)
 
 /* --- known nodes --- */
 
-enum obstacle {
-    OBSTACLE_NONE,
-    OBSTACLE_MEMBER,
-    OBSTACLE_MEMBER_UNNAMED,
-    OBSTACLE_VALKEY,
-    OBSTACLE_SHAPE,
-    OBSTACLE_DATA,
-    OBSTACLE_NOT_FORMING,
-    OBSTACLE_NAME,
-    OBSTACLE_COUNT
+enum peer_obstacle {
+    PEER_FITS,
+    PEER_MEMBER,
+    PEER_MEMBER_UNNAMED,
+    PEER_VALKEY,
+    PEER_SHAPE,
+    PEER_DATA,
+    PEER_NOT_FORMING,
+    PEER_NAME,
+    PEER_OBSTACLE_COUNT
 };
 
-static enum obstacle obstacle_of(const struct cluster *cluster, const struct peer *peer)
+static enum peer_obstacle obstacle_of(const struct cluster *cluster, const struct peer *peer)
 {
     const struct introduction *said = &peer->formation.introduction;
     const struct plan_shape *shape = &cluster->formation.agreement.shape;
-    if (peer == cluster->me || (peer->flags & NODE_HANDSHAKE)) return OBSTACLE_NONE;
-    if (said->has_other_name) return peer_is_connected(peer) ? OBSTACLE_NAME : OBSTACLE_NONE;
-    if (peer->formation.may_be_member && !peer->is_eir) return OBSTACLE_VALKEY;
+    if (peer == cluster->me || (peer->flags & NODE_HANDSHAKE)) return PEER_FITS;
+    if (said->has_other_name) return peer_is_connected(peer) ? PEER_NAME : PEER_FITS;
+    if (peer->formation.may_be_member && !peer->is_eir) return PEER_VALKEY;
     if (peer->formation.may_be_member)
-        return said->flags & INTRODUCTION_FORMED ? OBSTACLE_MEMBER : OBSTACLE_MEMBER_UNNAMED;
-    if (!said->is_known || !peer_is_connected(peer)) return OBSTACLE_NONE;
-    if ((said->flags & INTRODUCTION_WITNESS) || formation_only_waits(cluster)) return OBSTACLE_NONE;
+        return said->flags & INTRODUCTION_FORMED ? PEER_MEMBER : PEER_MEMBER_UNNAMED;
+    if (!said->is_known || !peer_is_connected(peer)) return PEER_FITS;
+    if ((said->flags & INTRODUCTION_WITNESS) || formation_only_waits(cluster)) return PEER_FITS;
     if (said->shards != shape->shards || said->replicas_per_shard != shape->replicas_per_shard)
-        return OBSTACLE_SHAPE;
-    if (said->flags & (INTRODUCTION_FORMING | INTRODUCTION_FORMED)) return OBSTACLE_NONE;
-    return said->flags & INTRODUCTION_HAS_DATA ? OBSTACLE_DATA : OBSTACLE_NOT_FORMING;
+        return PEER_SHAPE;
+    if (said->flags & (INTRODUCTION_FORMING | INTRODUCTION_FORMED)) return PEER_FITS;
+    return said->flags & INTRODUCTION_HAS_DATA ? PEER_DATA : PEER_NOT_FORMING;
 }
 
 static void print_shape(struct report_text *report, const struct introduction *said,
@@ -82,27 +82,27 @@ static void print_peers(const struct cluster *cluster, struct report_text *repor
     static const struct {
         const char *text;
         bool needs_operator;
-    } rows[OBSTACLE_COUNT] = {
-        [OBSTACLE_MEMBER] = { forming_peer_member },
-        [OBSTACLE_MEMBER_UNNAMED] = { forming_peer_unconfirmed, true },
-        [OBSTACLE_VALKEY] = { forming_peer_valkey, true },
-        [OBSTACLE_SHAPE] = { "", true },
-        [OBSTACLE_DATA] = { forming_peer_files, true },
-        [OBSTACLE_NOT_FORMING] = { forming_peer_past, true },
-        [OBSTACLE_NAME] = { forming_peer_name },
+    } rows[PEER_OBSTACLE_COUNT] = {
+        [PEER_MEMBER] = { forming_peer_member },
+        [PEER_MEMBER_UNNAMED] = { forming_peer_unconfirmed, true },
+        [PEER_VALKEY] = { forming_peer_valkey, true },
+        [PEER_SHAPE] = { "", true },
+        [PEER_DATA] = { forming_peer_files, true },
+        [PEER_NOT_FORMING] = { forming_peer_past, true },
+        [PEER_NAME] = { forming_peer_name },
     };
-    const struct peer *first[OBSTACLE_COUNT] = { 0 };
-    unsigned counts[OBSTACLE_COUNT] = { 0 };
+    const struct peer *first[PEER_OBSTACLE_COUNT] = { 0 };
+    unsigned counts[PEER_OBSTACLE_COUNT] = { 0 };
     PEERS_EACH(cluster, peer)
     {
-        enum obstacle obstacle = obstacle_of(cluster, peer);
+        enum peer_obstacle obstacle = obstacle_of(cluster, peer);
         if (counts[obstacle]++ == 0) first[obstacle] = peer;
     }
-    for (unsigned kind = OBSTACLE_NONE + 1; kind < OBSTACLE_COUNT; kind++) {
+    for (unsigned kind = PEER_FITS + 1; kind < PEER_OBSTACLE_COUNT; kind++) {
         if (first[kind] == NULL) continue;
         print_peer(report, first[kind]);
         buffer_append_text(&report->text, rows[kind].text);
-        if (kind == OBSTACLE_SHAPE)
+        if (kind == PEER_SHAPE)
             print_shape(report, &first[kind]->formation.introduction,
                         &cluster->formation.agreement.shape);
         print_others(report, counts[kind]);

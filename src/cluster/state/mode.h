@@ -7,6 +7,7 @@
 
 #include "base/event.h"
 #include "cluster/codec/message.h"
+#include "cluster/state/eligibility.h"
 #include "cluster/state/order.h"
 #include "cluster/state/status.h"
 
@@ -35,8 +36,8 @@ struct mode {
      * whose lease grants are missing. */
     void (*renew_lease)(struct cluster *cluster);
 
-    /* Why this replica cannot take over now, however fit it is; NULL: it can try. */
-    const char *(*election_obstacle)(const struct cluster *cluster, bool is_automatic);
+    /* Why this replica cannot take over now, although it is eligible. */
+    enum obstacle (*election_obstacle)(const struct cluster *cluster, bool is_automatic);
     void (*stand)(struct cluster *cluster);
     /* Whether this node has a quorum of voters. Only consensus mode has this hook. */
     bool (*has_quorum)(const struct cluster *cluster);

@@ -265,9 +265,14 @@ static inline bool peer_is_connected(const struct peer *peer)
     return peer->outbound != NULL && peer->outbound->state == LINK_READY;
 }
 
+static inline bool peer_is_reachable(const struct peer *peer)
+{
+    return peer_is_connected(peer) && peer_is_healthy(peer);
+}
+
 static inline bool peer_is_heard(const struct peer *peer)
 {
-    return peer_is_connected(peer) && peer_is_healthy(peer) && peer->answered_ms > 0;
+    return peer_is_reachable(peer) && peer->answered_ms > 0;
 }
 
 /* --- slots in motion --- */

@@ -1,38 +1,10 @@
-/* Positions: how far the data of a node are in the history of its shard.
- *
- * An offset alone says nothing: a replica that comes from another shard, or was ahead of the winner
- * of the last election, has a high one and the wrong data. So a position is (epoch, offset), in
- * that order, and a node with another shard's data or with none has no position at all.
+/* What the nodes of a shard know of each other's positions (base/position.h).
  *
  * Bus headers have room for the offset only, and Valkey and earlier releases rank by it. So a
  * replica shows 0 there until it is attached to its primary (shown.c), and whole positions travel
  * in EIR_POSITION when they are needed: between siblings before an election, and to a primary that
  * has restarted. */
 #include "cluster/state/rules.h"
-
-static int compare_numbers(uint64_t a, uint64_t b)
-{
-    return a < b ? -1 : a > b;
-}
-
-static uint64_t offset_as_shown(const struct position *position)
-{
-    return position->is_attached ? position->offset : 0;
-}
-
-int position_compare(const struct position *a, const struct position *b)
-{
-    /* A node that reports no data epoch ranks replicas only by the replication offsets in bus
-     * headers. All nodes must rank replicas alike, so compare with such a node in the same way. */
-    if (a->is_offset_only || b->is_offset_only)
-        return compare_numbers(offset_as_shown(a), offset_as_shown(b));
-    if (!a->exists || !b->exists) return compare_numbers(a->exists, b->exists);
-    /* Two positions with the same replication id share one history, so compare only their offsets.
-     * Their data epochs may differ merely because a file did not record the epoch. */
-    bool is_one_history = memcmp(a->history_id, b->history_id, sizeof(a->history_id)) == 0;
-    int order = is_one_history ? 0 : data_epoch_compare(&a->epoch, &b->epoch);
-    return order != 0 ? order : compare_numbers(a->offset, b->offset);
-}
 
 struct position position_of_me(const struct cluster *cluster)
 {
@@ -54,6 +26,14 @@ struct position position_of(const struct cluster *cluster, const struct peer *pe
     ensure(peer != cluster->me);
     const struct position_report *report = position_report_find(cluster, peer);
     return report != NULL ? report->position : position_from_offset(peer->offset);
+}
+
+struct ranked_copy ranked_copy_of(struct position position, const struct node_id *id)
+{
+    struct ranked_copy copy = { .position = position };
+    _Static_assert(sizeof(copy.id) == sizeof(id->hex), "a copy is named by its node's id");
+    memcpy(copy.id, id->hex, sizeof(copy.id));
+    return copy;
 }
 
 bool position_is_spoken_by(const struct peer *peer)

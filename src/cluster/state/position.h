@@ -58,12 +58,12 @@ struct positions {
     time_ms draining_until_ms;
 };
 
-/* Compares two positions: positive if `a` has newer data than `b`, and 0 if they are equal. */
-int position_compare(const struct position *a, const struct position *b);
 struct position position_of_me(const struct cluster *cluster);
 /* Returns the replication position that the peer has reported. Without a report, returns the
  * position that the headers of its bus messages show. */
 struct position position_of(const struct cluster *cluster, const struct peer *peer);
+/* Describes a node's data for rank_copies. */
+struct ranked_copy ranked_copy_of(struct position position, const struct node_id *id);
 
 /* Whether this node's data belong to the history of its shard. This function and the next seven are
  * in shown.c. */

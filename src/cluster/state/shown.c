@@ -55,14 +55,6 @@ bool peer_is_outside_in_sync(const struct cluster *cluster, const struct peer *p
            !IS_PLANTED(cluster, PLANT_OUTSIDER_ELECTED);
 }
 
-bool election_is_eligible(const struct cluster *cluster)
-{
-    if (!peer_is_replica(cluster->me) || cluster->me->primary == NULL) return false;
-    if (position_refuses_failover(cluster)) return false;
-    ensure(cluster->me->primary != cluster->me);
-    return position_exists(cluster) && !cluster->facts.is_stopping && !cluster->facts.has_diverged;
-}
-
 /* A promotion needs the disk, and could hang there. The replica stays eligible all the same:
  * otherwise the voters would see no replica that is up to date, and wait for the node timeout. */
 uint32_t position_priority(const struct cluster *cluster)

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 struct shown {
-    bool is_candidate; /* this node has asked for votes, and its election is open (election.c) */
+    bool is_candidate; /* this node has asked for votes, and its election is open */
     bool is_paused;    /* writes are paused for a planned failover; set by manual.c */
 
     /* The restart check (lineage.c) sets the following fields. */

@@ -17,17 +17,6 @@ bool recover_is_in_shard(const struct recover_node *node, const struct recover_n
     return node == primary || strcmp(node->member.primary_id, primary->member.id) == 0;
 }
 
-static bool is_better(const struct data_position *a, const struct data_position *b)
-{
-    if (a->exists != b->exists || !a->exists) return a->exists;
-    if (a->has_diverged != b->has_diverged) return b->has_diverged;
-    bool is_one_history =
-        a->is_offset_only || b->is_offset_only || strcmp(a->history_id, b->history_id) == 0;
-    if (!is_one_history && a->epoch != b->epoch) return a->epoch > b->epoch;
-    if (!is_one_history && a->restart_ms != b->restart_ms) return a->restart_ms > b->restart_ms;
-    return a->offset > b->offset;
-}
-
 /* Returns the node that has this primary's first slot in the latest config epoch, which may be the
  * primary itself. Returns NULL if it has no slots. */
 static const struct recover_node *find_owner(const struct node_span *cluster,
@@ -53,20 +42,26 @@ static void block(struct recover_plan *plan, enum recover_obstacle obstacle,
     plan->obstacle_node = node;
 }
 
-/* Adds a shard to the recovery plan. If the primary's data are as new as a replica's, the plan
- * chooses the primary, which spares the clients a failover. */
+static bool has_better_copy(const struct recover_node *node, const struct recover_shard *shard)
+{
+    if (shard->best == NULL) return true;
+    struct ranked_copy its = { node->position, .is_primary = node == shard->primary };
+    struct ranked_copy best = { shard->best->position,
+                                .is_primary = shard->best == shard->primary };
+    return rank_copies(&its, &best, RANK_FOR_OPERATOR).is_better;
+}
+
 static void add_shard(struct recover_plan *plan, const struct node_span *cluster,
                       const struct recover_node *primary)
 {
-    struct recover_shard shard = { primary, primary->answers ? primary : NULL, TIME_NEVER };
+    struct recover_shard shard = { primary, NULL, TIME_NEVER };
     NODES_EACH(cluster, node)
     {
         if (!recover_is_in_shard(node, primary)) continue;
         if (!node->answers && node->is_heard) block(plan, RECOVER_NODE_RUNS, node);
         if (!node->answers) continue;
         if (node->is_loading) block(plan, RECOVER_NODE_LOADS, node);
-        if (shard.best == NULL || is_better(&node->position, &shard.best->position))
-            shard.best = node;
+        if (has_better_copy(node, &shard)) shard.best = node;
         shard.heals_in_ms = MIN(shard.heals_in_ms, node->wait_ms);
     }
     plan->needs_stopped |= shard.best == NULL;

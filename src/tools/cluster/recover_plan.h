@@ -2,17 +2,11 @@
 #ifndef EIR_TOOLS_CLUSTER_RECOVER_PLAN_H
 #define EIR_TOOLS_CLUSTER_RECOVER_PLAN_H
 
+#include "base/position.h"
 #include "base/units.h"
 #include "tools/client/members.h"
 
 struct remote_node;
-
-/* The replication position of a node's data. Valkey and earlier releases report only the offset. */
-struct data_position {
-    bool exists, is_offset_only, has_diverged;
-    int64_t epoch, restart_ms, offset;
-    char history_id[MEMBER_ID_SIZE + 1];
-};
 
 struct recover_node {
     /* The node's entry in its own list of cluster members. If the node does not answer, this is the
@@ -39,7 +33,7 @@ struct recover_node {
     bool lacks_lease; /* the node has no lease, in classic mode */
     bool is_waiting;  /* the node's shard waits for data */
     time_ms wait_ms;  /* time until the node's shard recovers without an operator; or TIME_NEVER */
-    struct data_position position;
+    struct position position; /* Valkey and earlier releases report only the offset */
     int64_t key_count;
 };
 

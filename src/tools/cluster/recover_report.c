@@ -35,7 +35,7 @@ static void print_shard(struct console *console, const struct recover_survey *su
         return;
     }
     console_print(console, CONSOLE_PLAIN,
-                  "  %s would serve them. It has the best copy: %" PRId64 " key%s, offset %" PRId64
+                  "  %s would serve them. It has the best copy: %" PRId64 " key%s, offset %" PRIu64
                   ".\n",
                   best->address, best->key_count, plural(best->key_count), best->position.offset);
     bool lacks_node = false;
@@ -102,7 +102,7 @@ static void write_shard(struct json *json, const struct recover_survey *survey,
         json_text(json, "id", shard->best->member.id);
         json_text(json, "address", shard->best->address);
         json_integer(json, "keys", shard->best->key_count);
-        json_integer(json, "offset", shard->best->position.offset);
+        json_integer(json, "offset", (int64_t)shard->best->position.offset);
         json_close(json, '}');
     } else {
         json_null(json, "copy");

@@ -35,9 +35,8 @@ static bool read_info(struct recover_node *node)
             node->key_count += MIN(count, INT64_MAX - node->key_count);
     }
     int64_t offset = info_reply_integer(info, "master_repl_offset", 0);
-    node->position = (struct data_position){ .exists = offset > 0 || node->key_count > 0,
-                                             .is_offset_only = true,
-                                             .offset = MAX(offset, 0) };
+    node->position = position_from_offset((uint64_t)MAX(offset, 0));
+    node->position.exists |= node->key_count > 0;
     resp_value_destroy(info);
     return true;
 }
@@ -64,14 +63,16 @@ static bool read_cluster_info(struct recover_survey *survey, struct recover_node
 
 static void read_copy(struct recover_node *node, const struct resp_value *copy)
 {
-    struct data_position *position = &node->position;
-    *position = (struct data_position){ .exists = field_integer(copy, "exists") != 0,
-                                        .has_diverged = field_integer(copy, "diverged") != 0,
-                                        .epoch = field_integer(copy, "epoch"),
-                                        .restart_ms = field_integer(copy, "restart"),
-                                        .offset = field_integer(copy, "offset") };
-    (void)snprintf(position->history_id, sizeof(position->history_id), "%s",
-                   field_text(copy, "history"));
+    struct position *position = &node->position;
+    *position = (struct position){ .exists = field_integer(copy, "exists") != 0,
+                                   .has_diverged = field_integer(copy, "diverged") != 0,
+                                   .epoch.config_epoch = (uint64_t)field_integer(copy, "epoch"),
+                                   .epoch.restart_ms = (uint64_t)field_integer(copy, "restart"),
+                                   .offset = (uint64_t)MAX(field_integer(copy, "offset"), 0) };
+    /* The tool reads each offset itself, so none is hidden as it is in a bus header. */
+    position->is_attached = position->exists;
+    const char *history = field_text(copy, "history");
+    memcpy(position->history_id, history, MIN(strlen(history), sizeof(position->history_id)));
     node->is_waiting = strcmp(field_text(copy, "wait"), "none") != 0;
     const struct resp_value *left = resp_value_find(copy, "wait-ms");
     if (left != NULL && left->type == RESP_INTEGER) node->wait_ms = left->integer;

@@ -242,27 +242,6 @@ START_TEST(an_eir_replica_is_elected_by_classic_voters)
 }
 END_TEST
 
-START_TEST(who_may_stand_is_said_in_words)
-{
-    struct candidate candidate = { .has_synced = true, .has_age = true, .age_max_ms = 1000 };
-    ck_assert_ptr_null(election_why_not(&candidate));
-    candidate.age_ms = 1001;
-    ck_assert_ptr_nonnull(strstr(election_why_not(&candidate), "data are older than"));
-    candidate.age_max_ms = TIME_NEVER;
-    ck_assert_ptr_null(election_why_not(&candidate));
-    candidate.has_nofailover = true;
-    ck_assert_str_eq(election_why_not(&candidate), "cluster-replica-no-failover is set");
-    candidate.is_manual = true;
-    ck_assert_ptr_null(election_why_not(&candidate));
-    candidate.has_synced = false;
-    ck_assert_ptr_nonnull(election_why_not(&candidate));
-    candidate.is_forced = true;
-    ck_assert_ptr_null(election_why_not(&candidate));
-    candidate.is_stopping = true;
-    ck_assert_str_eq(election_why_not(&candidate), "this node is shutting down");
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("election");
@@ -281,7 +260,6 @@ int main(void)
     tcase_add_test(tests, a_replica_that_never_synced_does_not_stand);
     tcase_add_test(tests, classic_nodes_elect_by_the_classic_rules);
     tcase_add_test(tests, an_eir_replica_is_elected_by_classic_voters);
-    tcase_add_test(tests, who_may_stand_is_said_in_words);
     suite_add_tcase(suite, tests);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

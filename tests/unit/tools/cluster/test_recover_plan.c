@@ -17,7 +17,7 @@ static void set_up(void)
             .is_in_consensus = true,
             .has_quorum = true,
             .wait_ms = TIME_NEVER,
-            .position = { .exists = true, .epoch = 1, .offset = i, .history_id = "a" },
+            .position = { .exists = true, .epoch = { 1 }, .offset = i, .history_id = "a" },
         };
     plan = (struct recover_plan){ 0 };
 }
@@ -40,7 +40,7 @@ TEST(a_later_history_beats_a_higher_offset_unless_it_has_diverged)
 {
     ck_assert_ptr_eq(plan_again()->shards->best, &nodes[2]);
     nodes[1].position.history_id[0] = 'b';
-    nodes[1].position.epoch = 2;
+    nodes[1].position.epoch.config_epoch = 2;
     ck_assert_ptr_eq(plan_again()->shards->best, &nodes[1]);
     nodes[1].position.has_diverged = true;
     ck_assert_ptr_eq(plan_again()->shards->best, &nodes[2]);
