@@ -305,6 +305,12 @@ pinned_seeds = [
   [[], '80974213', 'addslots-outlives-group'],
   # A primary gets BUMPEPOCH just after it was cut off, and its successor is elected with that epoch.
   [[], '1799064036204', 'successor-has-bumped-epoch'],
+  # A member of an in-sync set is wiped, its successor stops, and nothing is committed meanwhile.
+  [[], '105011060', 'successor-of-set-member-is-absent'],
+  # A primary without files is wiped. Its successor loses power or hangs before it is admitted.
+  [[], '85306975', 'successor-of-primary-is-silent'],
+  [[], '88606640', 'successor-of-primary-is-silent'],
+  [['--outage'], '89703353', 'successor-of-primary-is-silent'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

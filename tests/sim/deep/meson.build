@@ -100,6 +100,8 @@ pinned_seeds = [
   ['a torn AOF is taken for one of Valkey', ['--pinned', '--proxy', '--mode', 'consensus'],
     '1798847176553', 'torn-write-has-select'],
   ['a crash between two saves of nodes.conf', [], '1798855453992', 'marker-outlasts-older-save'],
+  ['the successor of a wiped primary loses power', [], '1798727087424',
+    'successor-of-primary-is-silent'],
 ]
 foreach pinned : pinned_seeds
   deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}

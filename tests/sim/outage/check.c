@@ -331,6 +331,7 @@ void outage_act(struct outage *outage, struct outage_node *node, enum outage_act
         node->copy = (struct outage_copy){ 0 };
     }
     if (action == OUTAGE_START_WIPED) node->in_sync_incarnation = 0;
+    node->was_wiped |= action == OUTAGE_START_WIPED;
     truth_refresh(outage);
     if (starts) node->process.started_ms = node->process.unstreamed_ms = outage->now_ms;
 }

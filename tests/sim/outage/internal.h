@@ -38,7 +38,7 @@ struct outage_node {
     /* The node itself knows that it is in `shard`. A node that replaces a lost member knows that
      * only after it is admitted. */
     bool is_placed;
-    bool hangs, is_powered_off, is_heard, serves, was_struck;
+    bool hangs, is_powered_off, is_heard, serves, was_struck, was_wiped;
     /* When `is_heard` last changed. That flag means that the node runs and has finished loading. */
     time_ms heard_ms;
     /* The time until which peers may reject this node as a duplicate of its previous process, which
@@ -93,9 +93,9 @@ struct outage_shard {
         enum sight sights[OUTAGE_NODES_MAX];
     } last; /* the shard's latest tenure in the metadata */
     bool has_in_sync_set;
-    /* A member of the in-sync set has lost its files, and the cluster has not yet admitted the
-     * fresh node that replaces it. */
-    bool has_wiped_member;
+    /* The primary, or a member of the in-sync set, has lost its disk, and the cluster has not yet
+     * admitted the fresh node that replaces it. */
+    bool has_wiped_primary, has_wiped_member;
     bool is_served;
     /* Borrowed; the node that last served the shard. NULL: its process has ended. */
     struct outage_node *server;

@@ -86,15 +86,21 @@ static void refresh_copy(struct outage *outage, struct outage_node *node)
     if (facts->is_in_full_sync) node->process.tenure = 0;
 }
 
-static bool has_wiped_member(struct outage *outage, const struct metadata *metadata, uint16_t shard)
+static void find_wiped_members(struct outage *outage, const struct metadata *metadata)
 {
-    for (size_t i = 0; i < metadata->member_count; i++) {
-        const struct metadata_member *member = &metadata->members[i];
-        if (member->shard == shard && member->in_sync_incarnation != 0 && !member->is_succeeded &&
-            truth_find_node(outage, &member->identity.node) == NULL)
-            return true;
+    SHARDS_EACH(outage, shard)
+    {
+        uint16_t index = metadata->owners[shard->slot];
+        shard->has_wiped_primary = shard->has_wiped_member = false;
+        for (size_t i = 0; i < metadata->member_count && index != NO_SHARD; i++) {
+            const struct metadata_member *member = &metadata->members[i];
+            const struct node_id *id = &member->identity.node;
+            if (member->shard != index || member->is_succeeded) continue;
+            if (truth_find_node(outage, id) != NULL) continue;
+            shard->has_wiped_primary |= node_id_equal(id, &metadata->shards[index].primary.node);
+            shard->has_wiped_member |= member->in_sync_incarnation != 0;
+        }
     }
-    return false;
 }
 
 static void refresh_metadata(struct outage *outage, const struct outage_node *teller)
@@ -103,8 +109,12 @@ static void refresh_metadata(struct outage *outage, const struct outage_node *te
     cluster_group_view(teller->core, &view);
     if (view.metadata == NULL || view.store == NULL) return;
     if (view.group_number < outage->group_number) return;
-    if (view.group_number == outage->group_number && view.version <= outage->version) return;
+    bool is_same_group = view.group_number == outage->group_number;
+    if (is_same_group && view.version < outage->version) return;
     const struct metadata *metadata = view.metadata;
+    /* A member loses its disk without a commit, so known metadata are searched again. */
+    if (outage->actions & 1u << OUTAGE_START_WIPED) find_wiped_members(outage, metadata);
+    if (is_same_group && view.version == outage->version) return;
     outage->group_number = view.group_number;
     outage->version = view.version;
     outage->voters = view.store->committed->config;
@@ -113,7 +123,6 @@ static void refresh_metadata(struct outage *outage, const struct outage_node *te
         uint16_t index = metadata->owners[shard->slot];
         if (index == NO_SHARD) continue;
         shard->has_in_sync_set = metadata->shards[index].has_in_sync_set;
-        shard->has_wiped_member = has_wiped_member(outage, metadata, index);
         shard->primary = metadata->shards[index].primary.node;
         shard->epoch = metadata->shards[index].config_epoch;
         const struct tenure *tenure = &metadata->shards[index].primary;
@@ -355,6 +364,19 @@ static void add_in_sync(struct outage *outage, const struct outage_node *node, b
         outage->settings->syncs_every_write && !(outage->actions & 1u << OUTAGE_START_EMPTY);
 }
 
+/* The cluster learns that a member was wiped only from the fresh node that replaces it. If that
+ * `successor` is absent before it is admitted, "the former member then counts as absent, not as
+ * gone" (docs/internals/guarantees.md). */
+static void add_successor(const struct outage_node *successor, const struct outage_shard *shard,
+                          struct oracle_shard *facts)
+{
+    COVERAGE_MARK("successor-of-set-member-is-absent", shard->has_wiped_member);
+    facts->in_sync.has_unheard |= shard->has_wiped_member;
+    bool is_silent = shard->has_wiped_primary && (successor->hangs || successor->is_powered_off);
+    COVERAGE_MARK("successor-of-primary-is-silent", is_silent);
+    if (is_silent) facts->primary = ORACLE_UNHEARD;
+}
+
 struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_shard *shard,
                                    bool at_best)
 {
@@ -364,11 +386,7 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
                                   .is_recent = !at_best };
     NODES_EACH(outage, node)
     {
-        /* The cluster learns that a member of the in-sync set was wiped only when it hears from the
-         * fresh node that replaces the member. Any absent node may be that replacement. */
-        bool hides_loss = shard->has_wiped_member && !node->is_heard && !at_best;
-        COVERAGE_MARK("successor-of-set-member-is-absent", hides_loss);
-        facts.in_sync.has_unheard |= hides_loss;
+        if (node->was_wiped && !node->is_heard && !at_best) add_successor(node, shard, &facts);
         if (node->shard != shard) continue;
         /* To check whether a promotion was right, treat the promoted node as the replica that it
          * was. If it counted as the primary, the recovery rules for a returning primary would let
