@@ -100,6 +100,8 @@ pinned_seeds = [
   ['a torn AOF is taken for one of Valkey', ['--pinned', '--proxy', '--mode', 'consensus'],
     '1798847176553', 'torn-write-has-select'],
   ['a crash between two saves of nodes.conf', [], '1798855453992', 'marker-outlasts-older-save'],
+  ['a replica has a write that its primary had not synced', [], '1798727089816',
+    'replica-disproves-complete-primary'],
   ['the successor of a wiped primary loses power', [], '1798727087424',
     'successor-of-primary-is-silent'],
 ]

@@ -96,6 +96,9 @@ struct outage_shard {
     /* The primary, or a member of the in-sync set, has lost its disk, and the cluster has not yet
      * admitted the fresh node that replaces it. */
     bool has_wiped_primary, has_wiped_member;
+    /* Since the shard last served, its primary was back from a crash or a power loss while a
+     * replica with a higher offset ran. */
+    bool has_replica_ahead;
     bool is_served;
     /* Borrowed; the node that last served the shard. NULL: its process has ended. */
     struct outage_node *server;

@@ -141,6 +141,20 @@ static void refresh_metadata(struct outage *outage, const struct outage_node *te
     }
 }
 
+/* A replica may get a write before its primary has saved it, even with appendfsync always. */
+static void look_for_replica_ahead(struct outage *outage, struct outage_shard *shard)
+{
+    const struct outage_node *primary = truth_find_node(outage, &shard->primary);
+    if (primary == NULL || !primary->is_heard) return;
+    if (!primary->has_crashed && !primary->has_lost_power) return;
+    NODES_EACH(outage, node)
+    {
+        shard->has_replica_ahead |= node->shard == shard && node->is_heard && node->copy.exists &&
+                                    data_epoch_equal(&node->copy.epoch, &primary->copy.epoch) &&
+                                    node->copy.offset > primary->copy.offset;
+    }
+}
+
 void truth_refresh(struct outage *outage)
 {
     NODES_EACH(outage, node)
@@ -163,6 +177,7 @@ void truth_refresh(struct outage *outage)
         refresh_role(outage, node, process.local_ms);
         if (is_heard) refresh_copy(outage, node);
     }
+    SHARDS_EACH(outage, shard) look_for_replica_ahead(outage, shard);
 }
 
 void truth_note_service(struct outage *outage, struct outage_node *server)
@@ -179,6 +194,7 @@ void truth_note_service(struct outage *outage, struct outage_node *server)
     shard->server = server;
     shard->server_id = server->id;
     shard->served = server->copy;
+    shard->has_replica_ahead = false;
     /* Sample the primary's replication position, to judge later whether a replica may count as up
      * to date. The time between samples includes a node timeout, because the voters' knowledge can
      * be that old: without heartbeats, they learn the primary's offset only from a PING. */
@@ -289,7 +305,10 @@ static void add_primary(const struct outage *outage, const struct outage_node *n
         has_all = facts->has_primary_aof || !truth_has_more(&shard->served, &node->copy);
     else
         has_all &= settings->has_aof || !node->has_crashed;
-    facts->is_primary_complete = has_all && is_synced;
+    /* "A replica that is ahead of its primary disproves row 3" (docs/internals/elections.md). */
+    bool is_disproved = has_all && is_synced && !at_best && shard->has_replica_ahead;
+    COVERAGE_MARK("replica-disproves-complete-primary", is_disproved);
+    facts->is_primary_complete = has_all && is_synced && !is_disproved;
 }
 
 static void add_replica(struct outage *outage, const struct outage_node *node, bool at_best,
