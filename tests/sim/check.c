@@ -63,6 +63,10 @@ static void check_vote(struct sim *sim, struct sim_node *from, struct sim_node *
 {
     struct checker *checker = &sim->checker;
     uint64_t epoch = message->current_epoch;
+    if (to->data.follows != NOBODY) {
+        to->got_vote_us = sim->now_us;
+        to->stood_against = to->data.follows;
+    }
     if (record_of(sim, &message->sender)->is_void) return;
     if (!from->is_classic && !sim->options.keeps_no_disk &&
         disk_number(from, "lastVoteEpoch ") < epoch)

@@ -7,7 +7,7 @@
  *   - the primary is dead, and died as the owner of the slots, which most others knew (one that
  *     was elected and died before it could say so is nobody's primary, and its predecessor has to
  *     wait for its return: vote.c, "casts"); the vacancy ends when another one serves the
- *     slots, holds its lease, and most nodes that live know it
+ *     slots, holds its lease, and most nodes that can hear it know it
  *   - an heir lives: an Eir replica of it by its own view, in sync with it when it died, whose data
  *     have an age (it was connected in this run), and that does not stop
  *   - so many Eir voters as elect (of all that the heir sees, the dead one counted) live, own slots
@@ -17,6 +17,7 @@
  *     ones all hear each other; a time-out is what a link that hangs needs to be dropped, and a
  *     lease to be had again. An order that the network has held up touches a voter for as long as
  *     it pauses it
+ *   - no replica of these voters has failed just after it got a vote
  *   - nobody was forgotten by order lately: a voter that some nodes hold for no member, until
  *     all black lists have ended, is missing where votes are counted
  *
@@ -63,12 +64,20 @@ static bool sees_replica(const struct sim_node *node, const struct sim_node *rep
     return node_id_equal(&view.primary_id, primary);
 }
 
-static bool most_see_owner(const struct sim *sim, const struct sim_node *owner, unsigned slot)
+static bool can_hear(const struct sim *sim, const struct sim_node *node, uint32_t other)
+{
+    return node->state == NODE_RUNNING && net_reaches(sim, node->index, other) &&
+           net_reaches(sim, other, node->index);
+}
+
+static bool most_see_owner(const struct sim *sim, const struct sim_node *owner, unsigned slot,
+                           bool only_hearing)
 {
     unsigned alive = 0, know = 0;
     for (uint32_t i = 0; i < sim->member_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
         if (node == owner || node->core == NULL) continue;
+        if (only_hearing && !can_hear(sim, node, owner->index)) continue;
         alive++;
         know += sees_owner(node, slot, &owner->id);
     }
@@ -94,7 +103,7 @@ void check_died(struct sim *sim, struct sim_node *node, bool is_silent)
     /* It may have taken over since the last look. The vacancy is then its own. */
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (owners[sim->nodes[i].vacancy.slot] == 0) sim->nodes[i].vacancy.is_open = false;
-    vacancy->is_open = most_see_owner(sim, node, vacancy->slot);
+    vacancy->is_open = most_see_owner(sim, node, vacancy->slot, false);
     COVERAGE_MARK("owner-dies-unannounced", !vacancy->is_open);
     vacancy->since_us = TIME_NEVER;
 }
@@ -119,6 +128,21 @@ static bool is_successor(struct sim *sim, const struct sim_node *node, const str
            sees_owner(node, dead->vacancy.slot, &dead->id);
 }
 
+/* If "a replica fails just after it has got votes", "its primary gets no lease, and does not vote"
+ * (docs/internals/guarantees.md). */
+static bool has_failed_candidate(const struct sim *sim, const struct sim_node *primary)
+{
+    for (uint32_t i = 0; i < sim->member_count; i++) {
+        const struct sim_node *node = &sim->nodes[i];
+        if (node->state == NODE_RUNNING || node->got_vote_us == 0) continue;
+        time_us failed_us = node->state == NODE_DOWN ? node->down_us : node->frozen_since_us;
+        if (node->stood_against == primary->index &&
+            failed_us - node->got_vote_us < sim->options.node_timeout_ms * MS)
+            return true;
+    }
+    return false;
+}
+
 /* Would vote for the heir; and knows, once it is the owner, that it has to be asked no more. */
 static bool can_vote(struct sim *sim, const struct sim_node *node, const struct sim_node *heir,
                      const struct sim_node *dead)
@@ -128,6 +152,9 @@ static bool can_vote(struct sim *sim, const struct sim_node *node, const struct 
     bool is_paused = node_local_ms(sim, node) < node->data.paused_until_ms;
     COVERAGE_MARK("late-order-pauses-voter", is_paused);
     if (is_paused) return false;
+    bool is_barred = has_failed_candidate(sim, node);
+    COVERAGE_MARK("voter-awaits-failed-candidate", is_barred);
+    if (is_barred) return false;
     return sees_owner(node, dead->vacancy.slot, &dead->id) && sees_replica(node, heir, &dead->id);
 }
 
@@ -172,9 +199,14 @@ static bool is_filled_by(struct sim *sim, unsigned owner, unsigned slot)
     struct sim_node *node = owner != NOBODY ? &sim->nodes[owner] : NULL;
     if (node == NULL || node->state != NODE_RUNNING) return false;
     node_refresh(sim, node); /* is_ok is not asked: another shard may be without an owner */
-    return node->status.serves &&
-           lease_allows_writes(node->status.lease_until_ms, node_local_ms(sim, node)) &&
-           most_see_owner(sim, node, slot);
+    if (!node->status.serves) return false;
+    if (!lease_allows_writes(node->status.lease_until_ms, node_local_ms(sim, node))) return false;
+    if (most_see_owner(sim, node, slot, false)) return true;
+    /* The bound holds "while a quorum is connected and a replica is eligible"
+     * (docs/internals/guarantees.md), however many other nodes are paused or cut off. */
+    bool is_known_enough = most_see_owner(sim, node, slot, true);
+    COVERAGE_MARK("successor-is-unknown-to-absent-nodes", is_known_enough);
+    return is_known_enough;
 }
 
 static void look_at(struct sim *sim, struct sim_node *dead)

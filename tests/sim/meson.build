@@ -311,6 +311,10 @@ pinned_seeds = [
   [[], '85306975', 'successor-of-primary-is-silent'],
   [[], '88606640', 'successor-of-primary-is-silent'],
   [['--outage'], '89703353', 'successor-of-primary-is-silent'],
+  # A replica takes over at once, while half of the other nodes hang.
+  [[], '91905520', 'successor-is-unknown-to-absent-nodes'],
+  # A winner dies before it tells anybody, and the vote of its primary is needed in another shard.
+  [[], '93001082', 'voter-awaits-failed-candidate'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

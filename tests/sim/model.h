@@ -147,6 +147,8 @@ struct sim_node {
     bool is_foreign;
     bool was_reset; /* by order, after which it stays out until a MEET */
     uint64_t bumped_epoch; /* the config epoch that CLUSTER BUMPEPOCH last gave it; 0: none */
+    time_us got_vote_us;    /* when a classic vote was last sent to it; 0: never */
+    uint32_t stood_against; /* its primary at that time */
     enum node_state state;
     bool is_powered; /* the machine answers for a dead process */
     bool listens;
