@@ -218,6 +218,16 @@ static bool was_calm(const struct sim *sim, const struct sim_node *node)
            sim->now_us - node->disturbed_us > 3 * sim->options.node_timeout_ms * MS;
 }
 
+/* A replica that the planner makes a spare also stops replicating, but has won no election. */
+static bool has_become_spare(struct sim *sim, const struct sim_node *node, uint32_t old_primary)
+{
+    struct group_view view;
+    cluster_group_view(node->core, &view);
+    if (view.metadata == NULL || sim_is_primary(sim, node->index)) return false;
+    return metadata_shard_of(view.metadata, &node->id) !=
+           metadata_shard_of(view.metadata, &sim->nodes[old_primary].id);
+}
+
 /* The winner holds at least what each sibling holds that could as well have stood. */
 void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary)
 {
@@ -226,6 +236,9 @@ void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary
     /* The same if it has restarted, and died again while its replica was taking over by force. */
     bool has_restarted = sim->nodes[old_primary].process != node->data.source_process;
     if (!was_calm(sim, node) || sim->checker.lease_holds == false) return;
+    bool is_spare = has_become_spare(sim, node, old_primary);
+    COVERAGE_MARK("replica-of-dead-primary-becomes-spare", is_spare);
+    if (is_spare) return;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_node *sibling = &sim->nodes[i];
         if (sibling == node || sibling->data.follows != old_primary) continue;

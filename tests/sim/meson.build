@@ -315,6 +315,8 @@ pinned_seeds = [
   [[], '91905520', 'successor-is-unknown-to-absent-nodes'],
   # A winner dies before it tells anybody, and the vote of its primary is needed in another shard.
   [[], '93001082', 'voter-awaits-failed-candidate'],
+  # The planner makes a replica a spare in the moment in which its primary dies.
+  [['--rescue', '--names'], '106100782', 'replica-of-dead-primary-becomes-spare'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]
