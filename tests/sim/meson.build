@@ -317,6 +317,8 @@ pinned_seeds = [
   [[], '93001082', 'voter-awaits-failed-candidate'],
   # The planner makes a replica a spare in the moment in which its primary dies.
   [['--rescue', '--names'], '106100782', 'replica-of-dead-primary-becomes-spare'],
+  # All seeds lose their disks and form a new cluster, while a spare stays in the old one.
+  [['--rescue', '--names'], '106100736', 'spare-outlives-all-seeds'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]
