@@ -233,6 +233,10 @@ static void order_forget(struct sim *sim, const struct fault *fault)
     sim->checker.lease_holds = false;
     sim->checker.forgot_us = sim->now_us;
     sim_disturb(sim, &sim->nodes[fault->b]); /* its replicas may declare it failed */
+    const struct cluster *core = sim->nodes[fault->a].core;
+    ptrdiff_t peer = core != NULL ? cluster_peer_find(core, &order.id) : -1;
+    if (peer > 0 && cluster_peer_slot_count(core, (size_t)peer) > 0)
+        sim->nodes[fault->b].was_forgotten_owner = true;
     sim_order(sim, fault->a, &order, NULL);
 }
 
@@ -743,12 +747,30 @@ static bool has_settled(struct sim *sim)
     return sim->members_may_change ? sim_agrees(sim) : sim_is_healthy(sim);
 }
 
+/* After a downgrade to Valkey, the members may never agree on a forgotten primary. The operator
+ * then does what docs/reference/mixed-clusters.md says. Returns whether there was such a node. */
+static bool empty_forgotten_owners(struct sim *sim)
+{
+    bool has_any = false;
+    for (uint32_t i = 0; i < sim->member_count && sim->group.valkey_us != 0; i++) {
+        if (!sim->nodes[i].was_forgotten_owner) continue;
+        sim_crash(sim, i);
+        back_wiped(sim, &(struct fault){ .a = i });
+        has_any = true;
+    }
+    COVERAGE_MARK("operator-empties-forgotten-owner", has_any);
+    return has_any;
+}
+
 static void judge(const struct history *history, struct sim *sim)
 {
     /* Ten time-outs: FAIL is cleared after two, elections wait their turn, replicas sync. */
     time_ms bound_ms = 10 * history->options.node_timeout_ms + 15000;
     sim->members_may_change = history->members_may_change;
-    if (!sim_run_until(sim, has_settled, bound_ms))
+    bool is_settled = sim_run_until(sim, has_settled, bound_ms);
+    if (!is_settled && sim->violation == NULL && !sim_agrees(sim) && empty_forgotten_owners(sim))
+        is_settled = sim_run_until(sim, has_settled, bound_ms);
+    if (!is_settled)
         sim_fail(sim, "convergence", "no agreement %lld ms after everything was healed: %s",
                  (long long)bound_ms, sim->complaint);
     if (sim->violation != NULL) return;

@@ -319,6 +319,11 @@ pinned_seeds = [
   [['--rescue', '--names'], '106100782', 'replica-of-dead-primary-becomes-spare'],
   # All seeds lose their disks and form a new cluster, while a spare stays in the old one.
   [['--rescue', '--names'], '106100736', 'spare-outlives-all-seeds'],
+  # The last node of a shard is forgotten, and a member that runs Valkey takes its old claim.
+  [[], '86400809', 'operator-empties-forgotten-owner'],
+  # A member loses the cluster id under Valkey, forgets its only peer, and then refuses it.
+  [[], '95002981', 'operator-empties-forgotten-owner'],
+  [[], '94006543', 'operator-empties-forgotten-owner'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]
