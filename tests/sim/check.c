@@ -295,19 +295,27 @@ static void keep_disturbed(struct sim *sim)
 }
 
 /* "If all seeds lose their disks at once, they form a new, empty cluster"
- * (docs/internals/membership.md). A spare is no seed, and may be left in the old one. */
+ * (docs/internals/membership.md). A spare is no seed. It keeps the old cluster alive, and a seed
+ * that is wiped again may join that one. */
 void check_wiped(struct sim *sim, struct sim_node *node)
 {
     node->status.cluster_id = 0;
-    node->has_outlived_seeds = false;
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (sim->nodes[i].status.cluster_id != 0) return;
     COVERAGE_MARK("all-unnamed-nodes-are-wiped",
                   sim->checker.formed_id != 0 && !sim->options.has_names);
     for (uint32_t i = sim->member_count; i < sim->node_count; i++)
-        sim->nodes[i].has_outlived_seeds |= sim->nodes[i].status.cluster_id != 0;
+        if (sim->nodes[i].status.cluster_id != 0)
+            sim->nodes[i].outlived_id = sim->nodes[i].status.cluster_id;
     sim->checker.formed_id = 0;
     sim->checker.lease_holds = false;
+}
+
+bool check_is_left_behind(const struct sim *sim, const struct sim_node *node)
+{
+    for (uint32_t i = sim->member_count; i < sim->node_count && node->status.cluster_id != 0; i++)
+        if (sim->nodes[i].outlived_id == node->status.cluster_id) return true;
+    return false;
 }
 
 static void check_formation(struct sim *sim, struct sim_node *node)
@@ -316,7 +324,7 @@ static void check_formation(struct sim *sim, struct sim_node *node)
     if (!status->serves || status->cluster_id == 0 || !status->is_primary) return;
     if (node->is_foreign) return;
     uint64_t *formed = &sim->checker.formed_id;
-    bool is_left_behind = node->has_outlived_seeds && *formed != status->cluster_id;
+    bool is_left_behind = check_is_left_behind(sim, node);
     COVERAGE_MARK("spare-outlives-all-seeds", is_left_behind && *formed != 0);
     if (is_left_behind) return;
     if (*formed == 0) *formed = status->cluster_id;

@@ -747,18 +747,20 @@ static bool has_settled(struct sim *sim)
     return sim->members_may_change ? sim_agrees(sim) : sim_is_healthy(sim);
 }
 
-/* After a downgrade to Valkey, the members may never agree on a forgotten primary. The operator
- * then does what docs/reference/mixed-clusters.md says. Returns whether there was such a node. */
-static bool empty_forgotten_owners(struct sim *sim)
+/* The members may never agree on a primary that was forgotten beside a downgrade to Valkey
+ * (docs/reference/mixed-clusters.md), nor with the rest of a cluster whose seeds were all wiped.
+ * The operator starts such nodes on empty directories. Returns whether there was one. */
+static bool empty_refused_nodes(struct sim *sim)
 {
     bool has_any = false;
-    for (uint32_t i = 0; i < sim->member_count && sim->group.valkey_us != 0; i++) {
-        if (!sim->nodes[i].was_forgotten_owner) continue;
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        bool is_forgotten = sim->nodes[i].was_forgotten_owner && sim->group.valkey_us != 0;
+        COVERAGE_MARK("operator-empties-forgotten-owner", is_forgotten);
+        if (!is_forgotten && !check_is_left_behind(sim, &sim->nodes[i])) continue;
         sim_crash(sim, i);
         back_wiped(sim, &(struct fault){ .a = i });
         has_any = true;
     }
-    COVERAGE_MARK("operator-empties-forgotten-owner", has_any);
     return has_any;
 }
 
@@ -768,7 +770,7 @@ static void judge(const struct history *history, struct sim *sim)
     time_ms bound_ms = 10 * history->options.node_timeout_ms + 15000;
     sim->members_may_change = history->members_may_change;
     bool is_settled = sim_run_until(sim, has_settled, bound_ms);
-    if (!is_settled && sim->violation == NULL && !sim_agrees(sim) && empty_forgotten_owners(sim))
+    if (!is_settled && sim->violation == NULL && !sim_agrees(sim) && empty_refused_nodes(sim))
         is_settled = sim_run_until(sim, has_settled, bound_ms);
     if (!is_settled)
         sim_fail(sim, "convergence", "no agreement %lld ms after everything was healed: %s",

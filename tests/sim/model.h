@@ -147,7 +147,7 @@ struct sim_node {
     bool is_foreign;
     bool was_reset; /* by order, after which it stays out until a MEET */
     bool was_forgotten_owner; /* another node got CLUSTER FORGET for it, and saw it with slots */
-    bool has_outlived_seeds; /* it has kept its disk while all seeds lost theirs */
+    uint64_t outlived_id; /* its cluster id when all seeds lost their disks; 0: none */
     uint64_t bumped_epoch; /* the config epoch that CLUSTER BUMPEPOCH last gave it; 0: none */
     time_us got_vote_us;    /* when a classic vote was last sent to it; 0: never */
     uint32_t stood_against; /* its primary at that time */

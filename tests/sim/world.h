@@ -117,6 +117,8 @@ void check_started(struct sim *sim, struct sim_node *node);
 /* From now on the metadata keep its config epoch, not nodes.conf; without slots it becomes 0. */
 void check_entered_group(struct sim *sim, struct sim_node *node);
 void check_wiped(struct sim *sim, struct sim_node *node);
+/* Whether the node belongs to a cluster whose seeds have all lost their disks at once. */
+bool check_is_left_behind(const struct sim *sim, const struct sim_node *node);
 void check_forgiven(struct sim *sim, struct sim_node *node); /* its disk or id is gone */
 void check_write(struct sim *sim, struct sim_node *node, unsigned sample, uint64_t epoch);
 void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary);
