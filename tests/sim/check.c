@@ -26,7 +26,7 @@ static struct id_record *record_of(struct sim *sim, const struct node_id *id)
 
 void check_init(struct sim *sim)
 {
-    sim->checker.lease_holds = sim->options.classic == 0;
+    sim->checker.lease_holds = !exempt_if(EXEMPT_VALKEY_MEMBERS, sim->options.classic > 0);
 }
 
 void check_fini(struct sim *sim)
@@ -36,10 +36,16 @@ void check_fini(struct sim *sim)
     memory_free(sim->checker.votes);
 }
 
+void check_void_lease(struct sim *sim, enum exemption why)
+{
+    exempt(why);
+    sim->checker.lease_holds = false;
+}
+
 void check_forgiven(struct sim *sim, struct sim_node *node)
 {
     record_of(sim, &node->id)->is_void = true;
-    sim->checker.lease_holds = false;
+    check_void_lease(sim, EXEMPT_LOST_PROMISES);
 }
 
 /* A number on the vars line of the node's durable text; 0 when there is none. */
@@ -109,7 +115,8 @@ static void check_fail(struct sim *sim, struct sim_node *from,
         if (!node_id_equal(&subject->id, &message->subject)) continue;
         if (subject->is_foreign != from->is_foreign) continue; /* they do not talk */
         /* Where consensus mode is required, a primary that was downgraded counts as failed. */
-        if (subject->is_classic && from->group.mode == MODE_CONSENSUS) continue;
+        bool is_downgraded = subject->is_classic && from->group.mode == MODE_CONSENSUS;
+        if (exempt_if(EXEMPT_DOWNGRADED_MEMBER_FAILS, is_downgraded)) continue;
         time_us well_us = sim->now_us - subject->disturbed_us;
         bool was_well = subject->state == NODE_RUNNING &&
                         well_us > 5 * sim->options.node_timeout_ms * MS &&
@@ -134,8 +141,10 @@ static void check_epoch_shown(struct sim *sim, struct sim_node *from,
     if (!(message->flags & NODE_PRIMARY)) return;
     struct id_record *record = record_of(sim, &message->sender);
     if (record->is_void) return;
-    COVERAGE_MARK("epoch-falls-unseen-in-group",
-                  from->group.mode == MODE_CLASSIC && message->config_epoch < record->entry_epoch);
+    bool has_fallen =
+        from->group.mode == MODE_CLASSIC && message->config_epoch < record->entry_epoch;
+    COVERAGE_MARK("epoch-falls-unseen-in-group", has_fallen);
+    exempt_if(EXEMPT_EPOCH_FROM_METADATA, has_fallen);
     record->entry_epoch = 0;
     if (from->group.mode != MODE_CLASSIC) return;
     if (message->config_epoch < record->config_epoch)
@@ -193,7 +202,8 @@ void check_write(struct sim *sim, struct sim_node *node, unsigned sample, uint64
     bool is_same = node_id_equal(&watch->owner, &node->id);
     bool follows_bump = !is_same && watch->is_bumped && epoch == watch->epoch;
     COVERAGE_MARK("successor-has-bumped-epoch", follows_bump);
-    bool is_later = epoch > watch->epoch || follows_bump;
+    bool is_later =
+        epoch > watch->epoch || exempt_if(EXEMPT_SUCCESSOR_HAS_BUMPED_EPOCH, follows_bump);
     bool is_stale = !is_same && !node_id_is_none(&watch->owner) && !is_later;
     if (is_stale && sim->checker.lease_holds) {
         sim_fail(sim, "one-writer",
@@ -231,28 +241,35 @@ static bool has_become_spare(struct sim *sim, const struct sim_node *node, uint3
 /* The winner holds at least what each sibling holds that could as well have stood. */
 void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary)
 {
-    if (old_primary == NOBODY || node->is_classic || sim->options.classic > 0) return;
+    if (old_primary == NOBODY || node->is_classic) return;
     if (sim->nodes[old_primary].state == NODE_RUNNING) return; /* handed over, or by force */
     /* The same if it has restarted, and died again while its replica was taking over by force. */
     bool has_restarted = sim->nodes[old_primary].process != node->data.source_process;
-    if (!was_calm(sim, node) || sim->checker.lease_holds == false) return;
+    if (!sim->checker.lease_holds) return;
     bool is_spare = has_become_spare(sim, node, old_primary);
     COVERAGE_MARK("replica-of-dead-primary-becomes-spare", is_spare);
-    if (is_spare) return;
+    if (exempt_if(EXEMPT_NEW_SPARE, is_spare)) return;
     for (uint32_t i = 0; i < sim->node_count; i++) {
         const struct sim_node *sibling = &sim->nodes[i];
         if (sibling == node || sibling->data.follows != old_primary) continue;
-        if (!was_calm(sim, sibling) || !sibling->data.has_synced) continue;
-        if (sibling->core != NULL && cluster_awaits_in_sync(sibling->core)) continue;
+        if (sibling->state != NODE_RUNNING || !sibling->data.has_synced) continue;
         if (memcmp(&sibling->data.replid, &node->data.replid, sizeof(struct replid)) != 0) continue;
-        COVERAGE_MARK("forced-winner-has-less",
-                      has_restarted && sibling->data.offset > node->data.offset);
-        if (!has_restarted && sibling->data.offset > node->data.offset)
-            sim_fail(sim, "best-replica-wins",
-                     "node %u wins with offset %llu, but node %u has %llu", node->index,
-                     (unsigned long long)node->data.offset, i,
-                     (unsigned long long)sibling->data.offset);
+        if (sibling->data.offset <= node->data.offset) continue;
+        bool were_calm = was_calm(sim, node) && was_calm(sim, sibling);
+        if (exempt_if(EXEMPT_DISTURBED_REPLICA, !were_calm)) continue;
+        if (exempt_if(EXEMPT_SIBLING_OUTSIDE_SET, cluster_awaits_in_sync(sibling->core))) continue;
+        COVERAGE_MARK("forced-winner-has-less", has_restarted);
+        if (exempt_if(EXEMPT_FORCED_WINNER, has_restarted)) continue;
+        sim_fail(sim, "best-replica-wins", "node %u wins with offset %llu, but node %u has %llu",
+                 node->index, (unsigned long long)node->data.offset, i,
+                 (unsigned long long)sibling->data.offset);
     }
+}
+
+void check_accept_empty(struct sim_node *node, enum exemption why)
+{
+    exempt_if(why, node->data.was_emptied);
+    node->data.was_emptied = false;
 }
 
 /* What a shard holds must not end with the data of a primary that came back empty. */
@@ -265,9 +282,9 @@ void check_synced(struct sim *sim, const struct sim_node *node, const struct sim
     if (!node->data.has_synced || !node->data.has_keys || !sim->checker.lease_holds) return;
     if (node->data.offset <= source->data.offset) return;
     const char *mine = node->data.epoch.shard_id, *its = source->data.epoch.shard_id;
-    COVERAGE_MARK("replica-moves-to-emptied-primary",
-                  mine[0] != 0 && its[0] != 0 && memcmp(mine, its, NODE_ID_SIZE) != 0);
-    if (mine[0] != 0 && its[0] != 0 && memcmp(mine, its, NODE_ID_SIZE) != 0) return; /* it moves */
+    bool moves = mine[0] != 0 && its[0] != 0 && memcmp(mine, its, NODE_ID_SIZE) != 0;
+    COVERAGE_MARK("replica-moves-to-emptied-primary", moves);
+    if (exempt_if(EXEMPT_REPLICA_CHANGES_SHARD, moves)) return;
     sim_fail(sim, "no-sync-from-empty",
              "node %u drops its data at offset %llu for those of node %u, which came back empty",
              node->index, (unsigned long long)node->data.offset, source->index);
@@ -286,7 +303,7 @@ static void keep_disturbed(struct sim *sim)
         COVERAGE_MARK("primary-falls-mute-long-after-start",
                       is_mute &&
                           sim->now_us - node->disturbed_us > 3 * sim->options.node_timeout_ms * MS);
-        is_bad |= is_mute;
+        is_bad |= exempt_if(EXEMPT_MUTE_PRIMARY, is_mute);
         is_bad |= sim->now_us < sim->lag.until_us + 100 * sim->lag.first_us + 1000 * MS;
         for (uint32_t j = 0; j < sim->node_count && !is_bad && sim->has_cuts; j++)
             is_bad = !net_reaches(sim, i, j) || !net_reaches(sim, j, i);
@@ -308,7 +325,7 @@ void check_wiped(struct sim *sim, struct sim_node *node)
         if (sim->nodes[i].status.cluster_id != 0)
             sim->nodes[i].outlived_id = sim->nodes[i].status.cluster_id;
     sim->checker.formed_id = 0;
-    sim->checker.lease_holds = false;
+    check_void_lease(sim, EXEMPT_ALL_SEEDS_WIPED);
 }
 
 bool check_is_left_behind(const struct sim *sim, const struct sim_node *node)
@@ -326,7 +343,7 @@ static void check_formation(struct sim *sim, struct sim_node *node)
     uint64_t *formed = &sim->checker.formed_id;
     bool is_left_behind = check_is_left_behind(sim, node);
     COVERAGE_MARK("spare-outlives-all-seeds", is_left_behind && *formed != 0);
-    if (is_left_behind) return;
+    if (exempt_if(EXEMPT_SPARE_OUTLIVES_SEEDS, is_left_behind)) return;
     if (*formed == 0) *formed = status->cluster_id;
     if (*formed != status->cluster_id)
         sim_fail(sim, "one-cluster", "node %u serves cluster %llx beside cluster %llx", node->index,
@@ -399,7 +416,7 @@ static bool same_owner(const struct sim *sim, const struct node_id *a, const str
     if (a != NULL && b != NULL && node_id_equal(a, b)) return true;
     bool a_lives = a != NULL && is_alive(sim, a);
     bool b_lives = b != NULL && is_alive(sim, b);
-    return !a_lives && !b_lives;
+    return a == b || exempt_if(EXEMPT_DEAD_OWNER, !a_lives && !b_lives);
 }
 
 /* The first slot whose owner the two see differently; SLOT_COUNT: none. */

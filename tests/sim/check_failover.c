@@ -105,6 +105,7 @@ void check_died(struct sim *sim, struct sim_node *node, bool is_silent)
         if (owners[sim->nodes[i].vacancy.slot] == 0) sim->nodes[i].vacancy.is_open = false;
     vacancy->is_open = most_see_owner(sim, node, vacancy->slot, false);
     COVERAGE_MARK("owner-dies-unannounced", !vacancy->is_open);
+    exempt_if(EXEMPT_UNANNOUNCED_OWNER, !vacancy->is_open);
     vacancy->since_us = TIME_NEVER;
 }
 
@@ -151,10 +152,10 @@ static bool can_vote(struct sim *sim, const struct sim_node *node, const struct 
     if (sim_is_primary(sim, heir->index)) return true;
     bool is_paused = node_local_ms(sim, node) < node->data.paused_until_ms;
     COVERAGE_MARK("late-order-pauses-voter", is_paused);
-    if (is_paused) return false;
+    if (exempt_if(EXEMPT_PAUSED_VOTER, is_paused)) return false;
     bool is_barred = has_failed_candidate(sim, node);
     COVERAGE_MARK("voter-awaits-failed-candidate", is_barred);
-    if (is_barred) return false;
+    if (exempt_if(EXEMPT_FAILED_CANDIDATE, is_barred)) return false;
     return sees_owner(node, dead->vacancy.slot, &dead->id) && sees_replica(node, heir, &dead->id);
 }
 
@@ -181,7 +182,8 @@ static bool can_be_filled(struct sim *sim, const struct sim_node *dead, unsigned
     COVERAGE_MARK("vacancy-outlasts-forget",
                   forgot_us != 0 && sim->now_us - forgot_us < FORGOTTEN_US &&
                       sim->now_us - dead->down_us > (HARD_MS + EVIDENCE_MS) * MS);
-    if (forgot_us != 0 && sim->now_us - forgot_us < FORGOTTEN_US) return false;
+    bool is_recent = forgot_us != 0 && sim->now_us - forgot_us < FORGOTTEN_US;
+    if (exempt_if(EXEMPT_RECENT_FORGET, is_recent)) return false;
     if (owner != NOBODY) {
         const struct sim_node *heir = &sim->nodes[owner];
         return is_able(sim, heir) && has_quorum(sim, heir, dead);
@@ -206,7 +208,7 @@ static bool is_filled_by(struct sim *sim, unsigned owner, unsigned slot)
      * (docs/internals/guarantees.md), however many other nodes are paused or cut off. */
     bool is_known_enough = most_see_owner(sim, node, slot, true);
     COVERAGE_MARK("successor-is-unknown-to-absent-nodes", is_known_enough);
-    return is_known_enough;
+    return exempt_if(EXEMPT_ABSENT_NODES_KNOW_NOTHING, is_known_enough);
 }
 
 static void look_at(struct sim *sim, struct sim_node *dead)
@@ -222,7 +224,7 @@ static void look_at(struct sim *sim, struct sim_node *dead)
         sim->checker.replaced_by_silence += was_due && !vacancy->is_hard;
         return;
     }
-    if (!can_be_filled(sim, dead, owner)) {
+    if (exempt_if(EXEMPT_NO_CALM_QUORUM, !can_be_filled(sim, dead, owner))) {
         vacancy->since_us = TIME_NEVER;
         vacancy->is_hard = false;
         return;

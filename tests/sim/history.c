@@ -191,10 +191,11 @@ static void order_failover(struct sim *sim, const struct fault *fault)
     static const enum failover_kind kinds[] = { FAILOVER_PLAIN, FAILOVER_FORCE, FAILOVER_TAKEOVER };
     unsigned kind = fault->kind - FAULT_FAILOVER;
     ensure(kind < COUNT_OF(kinds));
-    if (kinds[kind] == FAILOVER_TAKEOVER) sim->checker.lease_holds = false; /* by order */
+    if (kinds[kind] == FAILOVER_TAKEOVER) check_void_lease(sim, EXEMPT_TAKEOVER);
     bool is_taken = sim_failover(sim, fault->a, kinds[kind]);
     /* An operator who forces an empty replica gives up what others hold, as with SERVE-EMPTY. */
-    if (is_taken && kinds[kind] == FAILOVER_FORCE) sim->nodes[fault->a].data.was_emptied = false;
+    if (is_taken && kinds[kind] == FAILOVER_FORCE)
+        check_accept_empty(&sim->nodes[fault->a], EXEMPT_OPERATOR_ACCEPTS_EMPTY);
 }
 
 static void bump_epoch(struct sim *sim, const struct fault *fault)
@@ -204,7 +205,7 @@ static void bump_epoch(struct sim *sim, const struct fault *fault)
     if (!status.serves) return; /* a node with an epoch is not fresh: it would never form */
     /* group/check_writers.c orders writers by their epochs, and nobody has agreed to this one. */
     if (sim->options.has_consensus && sim->nodes[fault->a].group.mode != MODE_CONSENSUS)
-        sim->checker.lease_holds = false;
+        check_void_lease(sim, EXEMPT_BUMPEPOCH);
     COVERAGE_MARK("cut-off-primary-bumps-epoch",
                   sim->options.has_consensus && sim->nodes[fault->a].group.mode == MODE_CLASSIC &&
                       status.is_owner &&
@@ -229,8 +230,7 @@ static void order_reset(struct sim *sim, const struct fault *fault)
 static void order_forget(struct sim *sim, const struct fault *fault)
 {
     struct cluster_order order = { .type = ORDER_FORGET, .id = sim->nodes[fault->b].id };
-    /* To forget an owner is to forget its epoch, and a replica's data: the operator's choice. */
-    sim->checker.lease_holds = false;
+    check_void_lease(sim, EXEMPT_FORGET);
     sim->checker.forgot_us = sim->now_us;
     sim_disturb(sim, &sim->nodes[fault->b]); /* its replicas may declare it failed */
     const struct cluster *core = sim->nodes[fault->a].core;
@@ -244,7 +244,7 @@ static void serve_empty(struct sim *sim, const struct fault *fault)
 {
     struct cluster_order order = { .type = ORDER_SERVE_EMPTY };
     if (!sim_order(sim, fault->a, &order, NULL)) return; /* it serves already */
-    sim->nodes[fault->a].data.was_emptied = false;       /* whatever others hold may go */
+    check_accept_empty(&sim->nodes[fault->a], EXEMPT_OPERATOR_ACCEPTS_EMPTY);
 }
 
 static void meet_foreign(struct sim *sim, const struct fault *fault)
@@ -656,6 +656,7 @@ static void introduce_the_lonely(struct sim *sim)
         if (sim->options.by_formation && !node->was_reset) continue; /* it has its seeds */
         if (node->core == NULL || cluster_peer_count(node->core) > 1) continue;
         COVERAGE_MARK("reset-node-is-introduced-again", node->was_reset);
+        exempt(EXEMPT_OPERATOR_MEETS);
         introduce(sim, i);
     }
 }
@@ -670,7 +671,8 @@ static void invite_the_forgotten(struct sim *sim)
                (host == i || sim->nodes[host].core == NULL ||
                 cluster_peer_find(sim->nodes[host].core, &sim->nodes[i].id) >= 0))
             host++;
-        if (host < sim->member_count && sim->nodes[i].core != NULL) sim_meet(sim, host, i);
+        bool is_unknown = host < sim->member_count && sim->nodes[i].core != NULL;
+        if (exempt_if(EXEMPT_OPERATOR_MEETS, is_unknown)) sim_meet(sim, host, i);
     }
 }
 
@@ -699,6 +701,7 @@ static void help_valkey_replicas(struct sim *sim, uint32_t owner)
     if (best == NULL || best->data.offset <= eir_offset) return;
     COVERAGE_MARK("restarted-valkey-replica-has-most", eir_offset > 0);
     COVERAGE_MARK("operator-forces-restarted-valkey-replica", true);
+    exempt(EXEMPT_OPERATOR_FORCES_VALKEY);
     node_refresh(sim, best);
     if (!best->status.manual_failover_runs) sim_failover(sim, best->index, FAILOVER_FORCE);
 }
@@ -714,7 +717,7 @@ static void promote_valkey_heir(struct sim *sim, struct sim_node *node)
     if (answering > sim->options.primaries / 2) return;
     COVERAGE_MARK("operator-promotes-valkey-replica", true);
     COVERAGE_MARK("mute-primaries-leave-no-majority", sim->options.primaries >= 3);
-    sim->checker.lease_holds = false;
+    check_void_lease(sim, EXEMPT_OPERATOR_PROMOTES_VALKEY);
     sim_failover(sim, node->index, FAILOVER_TAKEOVER);
 }
 
@@ -744,7 +747,8 @@ static bool has_settled(struct sim *sim)
         COVERAGE_MARK("forget-outlasts-healing", sim->checker.forgot_us != 0 && sim_agrees(sim));
         return false; /* it may yet remove a node */
     }
-    return sim->members_may_change ? sim_agrees(sim) : sim_is_healthy(sim);
+    if (exempt_if(EXEMPT_MEMBERS_CHANGE, sim->members_may_change)) return sim_agrees(sim);
+    return sim_is_healthy(sim);
 }
 
 /* The members may never agree on a primary that was forgotten beside a downgrade to Valkey
@@ -757,6 +761,7 @@ static bool empty_refused_nodes(struct sim *sim)
         bool is_forgotten = sim->nodes[i].was_forgotten_owner && sim->group.valkey_us != 0;
         COVERAGE_MARK("operator-empties-forgotten-owner", is_forgotten);
         if (!is_forgotten && !check_is_left_behind(sim, &sim->nodes[i])) continue;
+        exempt(is_forgotten ? EXEMPT_FORGET_BESIDE_VALKEY : EXEMPT_SPARE_OUTLIVES_SEEDS);
         sim_crash(sim, i);
         back_wiped(sim, &(struct fault){ .a = i });
         has_any = true;

@@ -27,6 +27,7 @@
 #include "base/ensure.h"
 #include "base/number.h"
 #include "hooks/marks.h"
+#include "sim/exemptions.h"
 #include "sim/history.h"
 
 #include <stdio.h>
@@ -226,7 +227,9 @@ static bool is_catch(const struct history *history, const struct verdict *verdic
 /* Runs the history, and returns whether it has reached the mark, which may be NULL. */
 static bool run_and_reach(const struct history *history, struct verdict *verdict, const char *mark)
 {
+    exemptions_begin_history();
     history_run(history, verdict);
+    exemptions_end_history();
     if (mark == NULL || !marks_was_reached(mark)) return false;
     printf("REACHED %s: seed %llu\n", mark, (unsigned long long)history->seed);
     return true;
@@ -292,6 +295,7 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &end);
     double seconds =
         (double)(end.tv_sec - start.tv_sec) + (double)(end.tv_nsec - start.tv_nsec) / 1e9;
+    exemptions_print(SIMULATOR_WIDE);
     printf("digest %016llx, %llu commits, %llu barriers, %llu recoveries\n",
            (unsigned long long)digest, (unsigned long long)commits, (unsigned long long)barriers,
            (unsigned long long)recoveries);

@@ -1,9 +1,9 @@
-# The check of liveness, for both simulators.
-sim_outage = files('outage/check.c', 'outage/knowledge.c', 'outage/oracle.c', 'outage/outage.c',
-  'outage/recover.c', 'outage/truth.c')
+# What both simulators share: the table of exemptions, and the check of liveness.
+sim_shared = files('exemptions.c', 'outage/check.c', 'outage/knowledge.c', 'outage/oracle.c',
+  'outage/outage.c', 'outage/recover.c', 'outage/truth.c')
 
 # The simulated world. `sim` runs histories of any number; the tests tell stories.
-sim_world = static_library('sim_world', sim_outage,
+sim_world = static_library('sim_world', sim_shared,
   files(
     'check.c',
     'check_failover.c',
@@ -334,6 +334,8 @@ foreach pinned : pinned_seeds
 endforeach
 
 test('sim/reach', python, args: [files('test_reach.py'), sim_program], suite: 'sim', timeout: 120)
+test('sim/exemptions', python, args: [files('test_exemptions.py'), sim_program], suite: 'sim',
+  timeout: 120)
 
 sim_huge = executable('sim_huge', 'test_huge.c',
   include_directories: [src_inc, tests_inc], link_with: sim_world, link_args: test_link_args,

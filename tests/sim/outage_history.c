@@ -98,9 +98,7 @@ static void start(struct sim *sim, struct sim_node *node, enum sim_restart how)
         node->loaded_us =
             sim->now_us + prng_between(&sim->prng, 1, 2 * sim->options.node_timeout_ms) * MS;
     sim_restart(sim, node->index, how);
-    /* Turn off the check that no replica syncs from a primary that restarted empty. In a simulated
-     * outage, the invariant waits-for-data checks instead when the node may serve. */
-    node->data.was_emptied = false;
+    check_accept_empty(node, EXEMPT_EMPTY_START_IN_OUTAGE);
 }
 
 static void order(struct sim *sim, unsigned who, enum cluster_order_type type)

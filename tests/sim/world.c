@@ -28,7 +28,7 @@ void sim_put(struct sim *sim, enum sim_event_type type, uint32_t node, time_us a
 void sim_fail(struct sim *sim, const char *invariant, const char *format, ...)
 {
     if (sim->violation != NULL) return; /* the first one is the cause */
-    if (late_excuses(sim, invariant)) return;
+    if (exempt_if(EXEMPT_LATE_TIMERS, late_excuses(sim, invariant))) return;
     char text[1024];
     va_list arguments;
     va_start(arguments, format);

@@ -15,6 +15,7 @@
 #ifndef EIR_TESTS_SIM_WORLD_H
 #define EIR_TESTS_SIM_WORLD_H
 
+#include "sim/exemptions.h"
 #include "sim/group/group.h"
 #include "sim/shape/shape.h"
 
@@ -119,6 +120,10 @@ void check_entered_group(struct sim *sim, struct sim_node *node);
 void check_wiped(struct sim *sim, struct sim_node *node);
 /* Whether the node belongs to a cluster whose seeds have all lost their disks at once. */
 bool check_is_left_behind(const struct sim *sim, const struct sim_node *node);
+/* Ends the checks that rely on leases, for the rest of the history. */
+void check_void_lease(struct sim *sim, enum exemption why);
+/* Allows replicas to drop their data for those of this node, although it came back empty. */
+void check_accept_empty(struct sim_node *node, enum exemption why);
 void check_forgiven(struct sim *sim, struct sim_node *node); /* its disk or id is gone */
 void check_write(struct sim *sim, struct sim_node *node, unsigned sample, uint64_t epoch);
 void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary);

@@ -92,14 +92,11 @@ static void audit_read(struct deep *deep, const struct read *read)
         const struct write *write = ledger_write_at(ledger, number);
         if (write->end == 0 || write->state == WRITE_GONE) continue;
         if (write->acknowledged_ms >= read->sent_ms) continue;
-        /* Tolerate a read that lacks this write, if the write was allowed to be lost and a later
-         * primary answered the read. One failover may have lost the write, and the next may have
-         * brought it back. */
-        if (may_be_lost(ledger, write) && write->author.config_epoch < read->author.config_epoch)
-            continue;
-        if (write->given_up != 0 && write->author.config_epoch <= read->author.config_epoch &&
-            read->sent_ms >= write->given_up_ms)
-            continue;
+        bool was_lost =
+            may_be_lost(ledger, write) && write->author.config_epoch < read->author.config_epoch;
+        was_lost |= write->given_up != 0 && read->sent_ms >= write->given_up_ms &&
+                    write->author.config_epoch <= read->author.config_epoch;
+        if (exempt_if(EXEMPT_LOST_WRITE_RETURNS, was_lost)) continue;
         deep_violate(deep, "stale read: %s at n%u at %lld ms lacks write %u, by n%u at %lld ms",
                      name, read->author.who, shown_ms(read->sent_ms), number, write->author.who,
                      shown_ms(write->acknowledged_ms));
@@ -127,7 +124,9 @@ static void audit_missing(struct deep *deep, unsigned number)
 {
     struct ledger *ledger = deep->ledger;
     const struct write *write = ledger_write_at(ledger, number);
-    if (write->key / KEYS_A_GROUP == ledger->forced_group) return;
+    unsigned group = write->key / KEYS_A_GROUP;
+    node_set unawaited = ledger->unawaited[group];
+    if (exempt_if(EXEMPT_SLOT_TAKEN_BY_FORCE, group == ledger->forced_group)) return;
     bool was_kept = write->state >= WRITE_ACKNOWLEDGED && write->state != WRITE_GONE;
     if (ledger->is_rolling && was_kept) report_loss(deep, number, "write in a rolling restart");
     switch (write->state) {
@@ -135,23 +134,24 @@ static void audit_missing(struct deep *deep, unsigned number)
     case WRITE_REFUSED:
     case WRITE_GONE: break;
     case WRITE_ACKNOWLEDGED:
-        if (may_be_lost(ledger, write)) ledger->counts.lost_unconfirmed++;
+        if (exempt_if(EXEMPT_UNCONFIRMED_WRITE, may_be_lost(ledger, write)))
+            ledger->counts.lost_unconfirmed++;
         /* Tolerate the loss of a write that no node is expected to hold any more: its slot moved,
          * and all nodes of the new shard restarted. */
-        else if (write->holders == 0)
+        else if (exempt_if(EXEMPT_ALL_HOLDERS_RESTARTED, write->holders == 0))
             ledger->counts.lost_in_restarts++;
         else
             report_loss(deep, number, "acknowledged write of a primary that did not fail");
         break;
     case WRITE_CONFIRMED:
     case WRITE_OLD:
-        if (write->holders == 0)
+        if (exempt_if(EXEMPT_ALL_HOLDERS_RESTARTED, write->holders == 0))
             ledger->counts.lost_in_restarts++;
-        else if ((write->holders & ~write->given_up) == 0)
+        else if (exempt_if(EXEMPT_HOLDERS_GIVEN_UP, (write->holders & ~write->given_up) == 0))
             ledger->counts.lost_given_up++;
         else if (write->is_moved)
             report_loss(deep, number, "moved key");
-        else if ((write->holders & ~ledger->unawaited[write->key / KEYS_A_GROUP]) == 0)
+        else if (exempt_if(EXEMPT_HOLDERS_OUTSIDE_SET, (write->holders & ~unawaited) == 0))
             ledger->counts.lost_in_restarts++;
         else
             report_loss(deep, number, write->state == WRITE_OLD ? "older key" : "confirmed write");
@@ -172,7 +172,8 @@ static void audit_writes(struct deep *deep)
          * reloaded from files: a file saved between their arrivals has only the first key. */
         const struct write *missing = &write[write[0].found != 0];
         bool is_of_files = missing->state >= WRITE_OLD && missing->holders == 0;
-        if (!is_of_files || !ledger->was_split[write->key / KEYS_A_GROUP])
+        bool was_split = ledger->was_split[write->key / KEYS_A_GROUP];
+        if (!exempt_if(EXEMPT_MOVE_BY_KEYS, is_of_files && was_split))
             deep_violate(deep, "half a transaction or script: of writes %u and %u to %s and %s", i,
                          i + 1, ledger->keys[write[0].key], ledger->keys[write[1].key]);
     }
@@ -194,7 +195,8 @@ static void close_period(struct deep *deep)
          * node. It may not have reached the AOF yet, so killing the node may still lose it. */
         bool is_unwritten = write->state == WRITE_SENT && deep->options.has_aof &&
                             deep->now_ms - write->sent_ms < slow_disk_ms;
-        if (write->found != 0 && is_unwritten) continue;
+        if (write->found != 0 && exempt_if(EXEMPT_UNANSWERED_WRITE_NOT_IN_AOF, is_unwritten))
+            continue;
         if (write->found != 0)
             write->state = WRITE_OLD;
         else if (write->state != WRITE_REFUSED)

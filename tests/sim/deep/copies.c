@@ -161,7 +161,7 @@ void copies_note_end(struct deep *deep)
     for (unsigned group = 0; deep->copies != NULL && group < GROUP_COUNT; group++)
         if (deep->copies->sets[group].count > 0 && copies_living(deep, group) == 0 &&
             with_disk(deep, group) == 0)
-            linear_excuse(deep, group, "no member of the in-sync set has kept its copy");
+            linear_excuse(deep, group, EXEMPT_NO_SET_MEMBER_KEPT_DATA);
 }
 
 void copies_note_lost_disk(struct deep *deep, unsigned who)

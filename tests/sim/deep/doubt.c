@@ -137,7 +137,7 @@ void fault_forced_move(struct deep *deep, struct episode *episode)
         operator_replicate(deep, replica, target);
     }
     deep->ledger->forced_group = episode->group;
-    linear_excuse(deep, episode->group, "an operator moves it without its keys");
+    linear_excuse(deep, episode->group, EXEMPT_SYNC_SLOT_WITHOUT_KEYS);
     clients_hurry(deep, 1500);
     operator_call(deep, target, "CLUSTER SETSLOT %u NODE %.40s", episode->slot,
                   ID_OF(deep, target));

@@ -18,6 +18,7 @@ static void void_leases(struct deep *deep)
 {
     ledger_excuse(deep, ALL_NODES);
     deep->ledger->has_void_leases = true;
+    exempt(EXEMPT_FALSE_CLOCKS);
 }
 
 static void cut_between(struct deep *deep, node_set one, node_set other, unsigned what)

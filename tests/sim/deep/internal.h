@@ -10,6 +10,7 @@
 #include "cluster/consensus/value.h"
 #include "deep.h"
 #include "node/bus/heartbeat_links.h"
+#include "sim/exemptions.h"
 
 /* Who is at the end of a wire: a node, or a client (behind the nodes in number). */
 #define DEEP_CLIENT(i) (DEEP_NODES_MAX + (i))

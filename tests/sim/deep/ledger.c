@@ -104,7 +104,7 @@ void ledger_acknowledged(struct deep *deep, unsigned number, struct author autho
      * its reply was on the way. */
     bool is_gone = is_missing_at_any(deep, write, NODE_BIT(author.who) & write->lacking);
     COVERAGE_MARK("reply-outlives-its-author", is_gone);
-    if (!is_gone) write->holders |= NODE_BIT(author.who);
+    if (!exempt_if(EXEMPT_REPLY_OUTLIVES_AUTHOR, is_gone)) write->holders |= NODE_BIT(author.who);
     deep->ledger->counts.acknowledged++;
 }
 
@@ -124,7 +124,8 @@ void ledger_read(struct deep *deep, unsigned key, struct author author, time_ms 
 {
     struct ledger *ledger = deep->ledger;
     ledger->counts.reads++;
-    if (!author.has_lease_guarantee || deep->options.reads_when_down) return;
+    if (exempt_if(EXEMPT_NO_LEASE_GUARANTEE, !author.has_lease_guarantee)) return;
+    if (exempt_if(EXEMPT_READS_WHEN_DOWN, deep->options.reads_when_down)) return;
     struct read read = { .key = key,
                          .author = author,
                          .sent_ms = sent_ms,
@@ -147,13 +148,14 @@ void ledger_served(struct deep *deep, unsigned group, struct author author, time
     bool is_of_old_owner = is_newer && author.config_epoch != sent_epoch &&
                            look_owner(deep, ledger->slots[group]) != author.who;
     COVERAGE_MARK("late-reply-follows-next-owner", is_of_old_owner && author.who != latest.who);
-    if (is_newer && !is_of_old_owner) {
+    if (is_newer && !exempt_if(EXEMPT_LATE_REPLY_OF_OLD_OWNER, is_of_old_owner)) {
         ledger->writers[group].author = author;
         ledger->writers[group].since_ms = deep->now_ms;
     }
-    if (!is_write && deep->options.reads_when_down) return;
+    if (!is_write && exempt_if(EXEMPT_READS_WHEN_DOWN, deep->options.reads_when_down)) return;
     bool is_replaced = author.who != latest.who && author.config_epoch < latest.config_epoch;
-    if (!is_replaced || sent_ms <= since_ms || !author.has_lease_guarantee) return;
+    if (!is_replaced || sent_ms <= since_ms) return;
+    if (exempt_if(EXEMPT_NO_LEASE_GUARANTEE, !author.has_lease_guarantee)) return;
     deep_violate(deep, "%s: n%u (epoch %llu) served slot %u, %lld ms after n%u (epoch %llu) wrote",
                  is_write ? "two writers" : "stale read", author.who,
                  (unsigned long long)author.config_epoch, ledger->slots[group],
@@ -218,7 +220,7 @@ void ledger_group_moved(struct deep *deep, unsigned group, struct author source,
                         node_set shard)
 {
     struct ledger *ledger = deep->ledger;
-    if (ledger->moves_by_keys) return;
+    if (exempt_if(EXEMPT_MOVE_BY_KEYS, ledger->moves_by_keys)) return;
     node_set loaded = loaded_nodes(deep), presumed = shard & ~loaded;
     if (target != DEEP_NOBODY) presumed |= NODE_BIT(target) & ~ledger->ended;
     search(deep, shard & loaded);

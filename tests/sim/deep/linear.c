@@ -220,12 +220,13 @@ void linear_found_empty(struct deep *deep, const struct linear_reply *reply)
 
 /* ---- periods ---- */
 
-void linear_excuse(struct deep *deep, unsigned group, const char *why)
+void linear_excuse(struct deep *deep, unsigned group, enum exemption why)
 {
     if (deep->linear == NULL || deep->linear->is_excused[group]) return;
     if (group == 0 || !deep->linear->is_excused[group - 1])
         trace_note(deep, "no promise for slot %u, and maybe later ones: %s",
-                   deep->ledger->slots[group], why);
+                   deep->ledger->slots[group], exemption_name(why));
+    exempt(why);
     deep->linear->is_excused[group] = true;
 }
 

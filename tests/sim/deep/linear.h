@@ -68,7 +68,7 @@ void linear_found_empty(struct deep *deep, const struct linear_reply *reply);
 
 /* Exempts a group of keys from checks, after an event that the guarantee of linearizability does
  * not cover. The exemption lasts until the next audit, when the group's history begins anew. */
-void linear_excuse(struct deep *deep, unsigned group, const char *why);
+void linear_excuse(struct deep *deep, unsigned group, enum exemption why);
 bool linear_is_excused(const struct deep *deep, unsigned group);
 /* Reads every key and queue a last time, for the linearizability check. The cluster must be at
  * rest. */

@@ -5,6 +5,7 @@
 
 #include "hooks/marks.h"
 #include "os/clock.h"
+#include "sim/exemptions.h"
 #include "standby.h"
 #include <signal.h>
 #include <stddef.h>
@@ -419,7 +420,9 @@ static void run_history(struct run *run, struct history_result *result)
 {
     print_current(run);
     marks_reset();
+    exemptions_begin_history();
     history_run(&run->plan, result);
+    exemptions_end_history();
     if (run->mark != NULL && marks_was_reached(run->mark)) {
         run->reached++;
         printf("%s: reaches %s\n", current, run->mark);
@@ -569,6 +572,7 @@ int main(int count, char **words)
     signal(SIGSEGV, on_crash);
 #endif
     run_seeds(&run);
+    exemptions_print(SIMULATOR_DEEP);
     printf("digest %016llx\n", (unsigned long long)run.digest);
     print_totals(&run);
     if (run.mark != NULL && run.reached == 0) {

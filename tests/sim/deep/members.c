@@ -160,7 +160,8 @@ void fault_fresh_nodes(struct deep *deep, struct episode *episode)
          * tolerated if they have joined the existing cluster: as a majority of its members, they
          * may have made it add shards through their options. */
         bool has_joined = commits_are_on(deep) && look_is_known(deep, who);
-        if (owners & NODE_BIT(who) && (look_shard(deep, who) & ~fresh) == 0 && !has_joined)
+        if (owners & NODE_BIT(who) && (look_shard(deep, who) & ~fresh) == 0 &&
+            !exempt_if(EXEMPT_NEWCOMERS_GET_SLOTS, has_joined))
             deep_violate(deep, "second cluster: the fresh node n%u has given itself slots", who);
         if (look_is_known(deep, who)) deep->nodes[who].membership = MEMBER;
     }

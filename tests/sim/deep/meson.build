@@ -1,5 +1,5 @@
 # The deep simulation: whole nodes. `deep --help` lists its options and the kinds of fault.
-deep_program = executable('deep', sim_outage,
+deep_program = executable('deep', sim_shared,
   files('audit.c', 'backup.c', 'bounds.c', 'client.c', 'commits.c', 'copies.c', 'doubt.c',
     'faults.c', 'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'ledger.c',
     'linear.c', 'listeners.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',

@@ -214,7 +214,7 @@ static void accept_sync_loss(struct deep *deep, unsigned group)
     if (best == DEEP_NOBODY) return;
     for (unsigned other = 0; other < GROUP_COUNT && deep->ledger->has_lost_voters; other++)
         if (commits_shard(deep, other) & NODE_BIT(best))
-            linear_excuse(deep, other, "an operator accepts a loss after a rescue");
+            linear_excuse(deep, other, EXEMPT_SYNC_LOSS_ACCEPTED);
     if (linear_is_excused(deep, group)) operator_ask(deep, best, "CLUSTER SERVE-EMPTY");
 }
 
@@ -227,8 +227,8 @@ static void accept_known_loss(struct deep *deep, unsigned who)
     bool may_wait = options->saves || options->has_aof || options->accept_loss == LOSS_NO;
     if (!options->has_names || !may_wait || !deep_is_up(deep, who)) return;
     const struct cluster *cluster = deep->nodes[who].node->cluster;
-    if (cluster_recovery_wait(cluster).reason == RECOVERY_DATA_LOST &&
-        !look_has_in_sync_set(deep, who))
+    if (cluster_recovery_wait(cluster).reason != RECOVERY_DATA_LOST) return;
+    if (exempt_if(EXEMPT_OPERATOR_SERVES_EMPTY, !look_has_in_sync_set(deep, who)))
         operator_ask(deep, who, "CLUSTER SERVE-EMPTY");
 }
 
@@ -249,7 +249,7 @@ void operator_abandon(struct deep *deep)
 {
     commits_note_abandonment(deep);
     for (unsigned group = 0; group < GROUP_COUNT; group++)
-        linear_excuse(deep, group, "an operator abandons the group");
+        linear_excuse(deep, group, EXEMPT_OPERATOR_ABANDONS);
     for (unsigned who = 0; who < deep->node_count; who++)
         operator_ask(deep, who, "CLUSTER ABANDON");
 }

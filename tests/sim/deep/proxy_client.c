@@ -415,7 +415,8 @@ static bool take_error(struct deep *deep, struct proxy_client *client,
      * can the client's later requests run before this one is answered. */
     bool spares_later = resp_value_is_error(error, "UNCONFIRMED") &&
                         runs_are_split(deep, client->target, request->key);
-    bool may_have_run = resp_value_is_error(error, "IOERR") || spares_later;
+    bool may_have_run =
+        resp_value_is_error(error, "IOERR") || exempt_if(EXEMPT_PROXY_UNCONFIRMED, spares_later);
     deep->proxy_clients->pushes_in_doubt += spares_later && request->type == PUSH;
     deep->ledger->counts.proxy_timeouts += has_timed_out;
     for (unsigned i = 0; i < write_counts[request->type]; i++)

@@ -196,7 +196,8 @@ static void check_open_node(struct deep *deep, unsigned who)
         if (!deep->restoring->is_committed[run])
             deep_violate(deep, "partial restore: n%u is open with keys of unfinished run %llu", who,
                          (unsigned long long)run);
-        else if (count < KEYS_A_GROUP && !deep->ledger->moves_by_keys)
+        else if (count < KEYS_A_GROUP &&
+                 !exempt_if(EXEMPT_MOVE_BY_KEYS, deep->ledger->moves_by_keys))
             deep_violate(deep, "partial restore: n%u is open with %u keys of slot %u", who, count,
                          deep->ledger->slots[group]);
     }
@@ -239,7 +240,8 @@ static void check_copies(struct deep *deep, const struct target *target)
         if (index <= 0 || cluster_peer_primary(cluster, (size_t)index) != 0) continue;
         struct cluster_peer_view view;
         cluster_peer_view(cluster, (size_t)index, &view);
-        if (!(view.flags & NODE_FAIL)) check_complete(deep, who, &target->slots);
+        if (!exempt_if(EXEMPT_FAILED_REPLICA_IN_RESTORE, view.flags & NODE_FAIL))
+            check_complete(deep, who, &target->slots);
     }
 }
 
@@ -488,7 +490,8 @@ void restoring_audit(struct deep *deep)
     await_rest(deep);
     /* Do not check the restored data if an operator has reassigned a slot by force, because that
      * loses the slot's keys. */
-    bool was_forced = deep->ledger->forced_group != GROUP_COUNT;
+    bool was_forced =
+        exempt_if(EXEMPT_SLOT_TAKEN_BY_FORCE, deep->ledger->forced_group != GROUP_COUNT);
     deep->ledger->forced_group = GROUP_COUNT;
     if (deep_violation(deep) != NULL || (!was_forced && check_marked_shards(deep))) return;
     deep->restoring->wanted = 1;

@@ -40,10 +40,9 @@ static uint64_t mark_of(struct deep *deep, unsigned key)
     if (owner == DEEP_NOBODY || !deep->nodes[owner].has_loaded) return 0;
     struct bytes value = look_value(deep, owner, name_of(deep, key, name));
     if (value.size == 0) return 0;
-    /* Do not require SCAN to return a key that no audit has yet found on its whole shard: such a
-     * key may be lost in one failover, and restored by the next. */
     unsigned first = key < KEY_COUNT ? ledger_token(deep->ledger, key, value, 0) : UINT32_MAX;
-    if (first != UINT32_MAX && ledger_write_at(deep->ledger, first)->state != WRITE_OLD) return 0;
+    bool is_new = first != UINT32_MAX && ledger_write_at(deep->ledger, first)->state != WRITE_OLD;
+    if (exempt_if(EXEMPT_SCAN_OF_NEW_KEY, is_new)) return 0;
     return (uint64_t)first + 1;
 }
 

@@ -274,7 +274,8 @@ static void check_record(struct deep *deep, const char *text, unsigned index, ui
     if (record->result == REFUSED && is_applied)
         deep_violate(deep, "shared although refused: change %u", number);
     bool is_due = record->group_number == group_number || record->group_number == 0;
-    if (record->result == ACKNOWLEDGED && is_due && !is_kept)
+    if (record->result == ACKNOWLEDGED && !is_kept &&
+        !exempt_if(EXEMPT_SHARED_IN_EARLIER_GROUP, !is_due))
         deep_violate(deep, "shared change lost: %u", number);
 }
 

@@ -172,7 +172,7 @@ static void note_run(struct sites *sites, unsigned who, unsigned number, unsigne
         before->transactions_size + (write->is_transaction ? NUMBER_SIZE : 0);
     write->last_transaction = write->is_transaction ? number : before->last_transaction;
     write->last_expiring = write->ttl_ms > 0 ? number : before->last_expiring;
-    if (write->site != sites->active && !sites->is_promoted)
+    if (write->site != sites->active && !exempt_if(EXEMPT_PROMOTED_STANDBY, sites->is_promoted))
         deep_violate(sites->deep, "two writers: n%u runs write %u, but the other site is active",
                      who, number);
 }
@@ -198,7 +198,7 @@ static const char *why_no_past_state(struct sites *sites, unsigned who,
 {
     unsigned state = group->seen[who].state;
     const struct sites_write *last = write_at(sites, state);
-    if (state == 0 && !group->may_be_empty) return "no keys";
+    if (state == 0 && !exempt_if(EXEMPT_EMPTY_STANDBY_SLOT, group->may_be_empty)) return "no keys";
     struct bytes value = look_value(sites->deep, who, group->keys[SITES_TRANSACTIONS]);
     if (value.size != last->transactions_size ||
         number_at(value, value.size) != last->last_transaction)
@@ -265,7 +265,7 @@ static void check_saved(struct sites *sites, unsigned who, const struct sites_gr
     bool is_own = sites->is_promoted && write_at(sites, state)->site == site;
     bool is_lost = state < sites->writes_before_loss &&
                    (sites->has_old_disks || has_recorded_loss(sites, group->slot));
-    if (!is_own && !is_lost) return;
+    if (exempt_if(EXEMPT_STANDBY_AHEAD_OF_WINNER, !is_own && !is_lost)) return;
     struct search search = { .sites = sites, .key = group->keys[SITES_LOG], .state = state };
     NODES_EACH(sites->nodes[site], other)
     {

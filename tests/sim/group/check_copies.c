@@ -43,8 +43,9 @@ bool copies_has_process(const struct metadata *metadata, const struct sim_node *
     return in_sync_set_has(metadata, &process);
 }
 
-static void excuse(struct sim *sim, unsigned sample)
+static void excuse(struct sim *sim, unsigned sample, enum exemption why)
 {
+    exempt_if(why, sim->sync.shown[sample] > sim->sync.excused[sample]);
     sim->sync.excused[sample] = sim->group.writes[sample];
 }
 
@@ -86,7 +87,7 @@ void check_barrier(struct sim *sim, struct sim_node *node)
         sim->sync.shown[sample] = MAX(sim->sync.shown[sample], write);
         /* Synchronous writes were turned off and this primary has not heard so yet, so the write
          * may be lost. */
-        if (sim_copies(sim) == 0) excuse(sim, sample);
+        if (sim_copies(sim) == 0) excuse(sim, sample, EXEMPT_NO_SYNC_COPIES);
     }
     check_members(sim, record->metadata);
 }
@@ -164,17 +165,20 @@ void check_copies_commit(struct sim *sim, const struct metadata *before,
     if (sim->options.sync_copies == 0 || after->group.number < sim->sync.group_number) return;
     bool is_new = before == NULL || after->group.number != sim->sync.group_number;
     sim->sync.group_number = after->group.number;
-    for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample++)
-        if (is_new || metadata_sync_copies(after) == 0 ||
-            !has_kept_keys(before, after, sample * SAMPLE_STRIDE))
-            excuse(sim, sample);
+    for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample++) {
+        if (is_new || metadata_sync_copies(after) == 0)
+            excuse(sim, sample, EXEMPT_NO_SYNC_COPIES);
+        else if (!has_kept_keys(before, after, sample * SAMPLE_STRIDE))
+            excuse(sim, sample, EXEMPT_SYNC_SLOT_WITHOUT_KEYS);
+    }
     if (is_new || find_record(sim) == NULL) return;
     for (size_t i = 0; i < after->shard_count; i++) {
         const struct metadata_shard *old = metadata_find_shard(before, &after->shards[i].id);
         if (is_rescue || old == NULL || !check_promotion(sim, before, old, &after->shards[i]))
             continue;
         for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample++)
-            if (after->owners[sample * SAMPLE_STRIDE] == i) excuse(sim, sample);
+            if (after->owners[sample * SAMPLE_STRIDE] == i)
+                excuse(sim, sample, EXEMPT_SYNC_LOSS_ACCEPTED);
     }
     if (!is_rescue) check_leaving(sim, before, after);
     check_members(sim, after);
@@ -189,7 +193,8 @@ void check_copy_died(struct sim_node *node)
     cluster_in_sync_view(node->core, &view);
     struct process process = cluster_process(node->core);
     bool is_safe = (node->options.syncs_every_write || node->sync.has_stopped_cleanly) &&
-                   !node->is_classic && !node->disk_fails && node->wall_offset_ms == 0;
+                   !node->is_classic && !node->disk_fails &&
+                   !exempt_if(EXEMPT_WALL_CLOCK_JUMP, node->wall_offset_ms != 0);
     bool has_noted = node->state == NODE_RUNNING && view.copies > 0;
     if (!is_safe)
         copy->incarnation = 0;
@@ -207,7 +212,8 @@ void check_consent_needed(struct sim *sim, const struct sim_node *node)
         const struct sim_node *other = &sim->nodes[i];
         struct process process = { other->id, other->sync.copy.incarnation };
         if (metadata_shard_of(record->metadata, &other->id) != shard) continue;
-        if (other->wall_offset_ms == 0 && in_sync_set_has(record->metadata, &process))
+        if (!in_sync_set_has(record->metadata, &process)) continue;
+        if (!exempt_if(EXEMPT_WALL_CLOCK_JUMP, other->wall_offset_ms != 0))
             sim_fail(sim, "heals-by-itself", "node %u asks for consent, but node %u has all",
                      node->index, i);
     }

@@ -73,7 +73,8 @@ static bool has_final_value(struct sim *sim, struct sim_node *node, const struct
     if (stamp_compare(view->store->accepted->stamp, view->store->committed->stamp) != 0)
         return complain(sim, node, "a proposal is not committed");
     bool is_at_floor = view->voter_count == 3 && count_candidates(sim, view->metadata) < 3;
-    if (view->voters_reachable != view->voter_count && !is_at_floor)
+    if (view->voters_reachable != view->voter_count &&
+        !exempt_if(EXEMPT_ABSENT_THIRD_VOTER, is_at_floor))
         return complain(sim, node, "it does not reach all voters");
     if (view->voter_count % 2 == 0) return complain(sim, node, "the number of voters is even");
     for (size_t i = 0; i < view->metadata->shard_count && !sim->members_may_change; i++)

@@ -95,7 +95,7 @@ static bool is_fit(const struct sim *sim, const struct sim_node *node, unsigned 
         COVERAGE_MARK("last-writer-is-deposed", is_deposed &&
                                                     sim->now_us - writer->at_us > 10000 * MS &&
                                                     writer->process == node->process);
-        return writer->process == node->process && !is_deposed;
+        return writer->process == node->process && !exempt_if(EXEMPT_DEPOSED_WRITER, is_deposed);
     }
     if (node->group.gets_no_writes) return false;
     const struct sim_data *data = &node->data;
@@ -182,7 +182,7 @@ void check_service(struct sim *sim)
     struct group_world *world = &sim->group;
     const struct group_record *record = group_in_force(sim);
     bool is_due = record != NULL && sim->node_count <= NODES_MAX && !world->was_rolled_back &&
-                  !is_slow_anywhere(sim);
+                  !exempt_if(EXEMPT_SLOW_WORLD, is_slow_anywhere(sim));
     uint64_t served = is_due ? served_slots(sim) : UINT64_MAX;
     /* Checking every fourth sample slot still covers every shard, and costs less. */
     for (unsigned sample = 0; sample < SAMPLE_SLOTS; sample += 4) {

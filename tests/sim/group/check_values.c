@@ -98,7 +98,7 @@ static void note_lost_majorities(struct sim *sim)
         struct group_record *record = &sim->group.groups[i];
         if (group_has_ended(&record->group) || record->may_be_abandoned) continue;
         record->may_be_abandoned = group_has_lost_majority(sim, record);
-        if (record->may_be_abandoned) sim->checker.lease_holds = false;
+        if (record->may_be_abandoned) check_void_lease(sim, EXEMPT_LOST_MAJORITY);
     }
 }
 
@@ -113,7 +113,7 @@ void check_store_lost(struct sim *sim, struct sim_node *node)
 
 void check_abandon_ordered(struct sim *sim)
 {
-    sim->checker.lease_holds = false;
+    check_void_lease(sim, EXEMPT_ABANDON);
     for (size_t i = 0; i < sim->group.group_count; i++)
         sim->group.groups[i].may_be_abandoned = sim->group.groups[i].is_abandon_ordered = true;
 }
@@ -161,10 +161,11 @@ static void check_on_disk(struct sim *sim, const struct group_record *record,
     }
     if (holders >= voter_config_majority(&value->config)) return;
     for (uint32_t i = 0; i < sim->node_count && !needs_majority; i++)
-        if (has_on_disk(&sim->nodes[i], value)) return;
+        if (exempt_if(EXEMPT_ONE_SAVE_COMMITS, has_on_disk(&sim->nodes[i], value))) return;
     holders += leavers;
-    COVERAGE_MARK("voter-leaves-after-accepting", holders >= voter_config_majority(&value->config));
-    if (holders >= voter_config_majority(&value->config)) return;
+    bool has_majority = holders >= voter_config_majority(&value->config);
+    COVERAGE_MARK("voter-leaves-after-accepting", has_majority);
+    if (exempt_if(EXEMPT_VOTER_HAS_LEFT, has_majority)) return;
     sim_fail(sim, "commit-on-disk",
              "node %u applies version %llu, which %u of %u voters have saved", node->index,
              (unsigned long long)value->stamp.version, holders, value->config.count);
@@ -187,7 +188,7 @@ static void note_last_value(struct sim *sim, struct group_record *record, struct
     const struct consensus_value *last = group_last_value(record);
     bool is_rescue = last != NULL && last->stamp.version < record->rescue_ballot &&
                      value->stamp.version >= record->rescue_ballot;
-    if (is_rescue)
+    if (exempt_if(EXEMPT_RESCUE, is_rescue))
         record->may_be_abandoned = record->is_abandon_ordered || has_any_left(sim, record);
     struct metadata *metadata;
     ensure(metadata_read(consensus_value_bytes(value), &metadata) == ERR_NONE);
@@ -348,7 +349,8 @@ void check_group_step(struct sim *sim, struct sim_node *node)
 void check_classic_election(struct sim *sim, struct sim_node *winner)
 {
     if (winner->group.mode != MODE_CLASSIC || !is_member_in_force(sim, winner)) return;
-    if (sim->group.valkey_us != 0 || !sim_is_primary(sim, winner->index)) return;
+    if (!sim_is_primary(sim, winner->index)) return;
+    if (exempt_if(EXEMPT_ELECTION_AFTER_VALKEY, sim->group.valkey_us != 0)) return;
     sim_fail(sim, "no-classic-election", "node %u wins a classic election while a group is on",
              winner->index);
 }

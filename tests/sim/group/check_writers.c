@@ -61,9 +61,9 @@ static bool is_promised(const struct sim *sim, const struct writer_record *a,
     bool is_forgetful = a->group_number == 0 && b->group_number != 0 && forgetful_us != 0 &&
                         sim->now_us - forgetful_us < sim->options.node_timeout_ms * MS;
     COVERAGE_MARK("two-primaries-forget-group", is_forgetful);
-    if (is_forgetful) return false;
+    if (exempt_if(EXEMPT_TWO_DOWNGRADED_PRIMARIES, is_forgetful)) return false;
     bool has_valkey = world->valkey_us != 0 && sim->now_us - world->valkey_us < VALKEY_LASTS_US;
-    return sim->checker.lease_holds && !has_valkey;
+    return sim->checker.lease_holds && !exempt_if(EXEMPT_RECENT_VALKEY, has_valkey);
 }
 
 static void fail_two_writers(struct sim *sim, unsigned sample, const struct writer_record *stale,
@@ -140,14 +140,14 @@ void check_moved_slots(struct sim *sim, const struct metadata *before, const str
         const struct writer_record *writer = &sim->group.writers[sample];
         const struct sim_node *node = &sim->nodes[writer->node];
         if (!writer->is_set || node->process != writer->process) continue;
-        /* A node that is down may have lost its last second of writes, which can bring deleted keys
-         * back. */
-        if (node->state == NODE_DOWN && sim->options.sync_copies > 0) continue;
-        if (now->state != SHARD_SERVING || !node_id_equal(&now->primary.node, &node->id)) continue;
         bool is_exported = sim->shape.exported >> sample & 1 &&
                            sim->shape.exported_writes[sample] == node->data.keys.writes[sample];
-        if (is_exported) continue;
-        if (node->data.keys.filled >> sample & 1 && !sim->group.was_rolled_back)
+        if (is_exported || !(node->data.keys.filled >> sample & 1)) continue;
+        bool is_owner = now->state == SHARD_SERVING && node_id_equal(&now->primary.node, &node->id);
+        if (exempt_if(EXEMPT_SLOT_OF_FAILED_OWNER, !is_owner)) continue;
+        bool may_be_unsynced = node->state == NODE_DOWN && sim->options.sync_copies > 0;
+        if (exempt_if(EXEMPT_UNSYNCED_DELETION, may_be_unsynced)) continue;
+        if (!sim->group.was_rolled_back)
             sim_fail(sim, "move-keeps-keys", "slot %u leaves node %u, which has keys in it", slot,
                      node->index);
     }

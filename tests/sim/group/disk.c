@@ -76,6 +76,7 @@ void disk_lose_metadata(struct sim *sim, struct sim_node *node, bool is_damaged)
 void disk_roll_back_metadata(struct sim *sim, struct sim_node *node)
 {
     sim->group.was_rolled_back = true;
+    exempt(EXEMPT_OLDER_STORE);
     if (node->group.file_older.size == 0) return;
     buffer_clear(&node->group.file);
     buffer_append(&node->group.file, buffer_bytes(&node->group.file_older));

@@ -248,6 +248,7 @@ static void assign_slots_of_reset_owner(struct sim *sim)
             continue;
         if (!node->status.is_primary || node->status.slots_assigned > 0) continue;
         COVERAGE_MARK("operator-restores-reset-owner", true);
+        exempt(EXEMPT_OPERATOR_RESTORES_SLOTS);
         struct slot_set slots = *cluster_peer_slots(core, (size_t)owner);
         sim_order(sim, node->index,
                   &(struct cluster_order){ .type = ORDER_ADD_SLOTS, .slots = &slots }, NULL);
@@ -282,6 +283,7 @@ static void assign_free_slots(struct sim *sim)
          * move. It then still lists the old owner, so ADDSLOTS needs a DELSLOTS first. */
         bool names_source = cluster_slot_owners(node->core)[slot] > 0;
         COVERAGE_MARK("operator-completes-move-to-downgraded-node", names_source);
+        exempt(EXEMPT_OPERATOR_RESTORES_SLOTS);
         if (names_source) sim_order_slot(sim, node->index, ORDER_DEL_SLOTS, slot);
         sim_order_slot(sim, node->index, ORDER_ADD_SLOTS, slot);
     }
@@ -335,8 +337,8 @@ static void introduce(struct sim *sim, struct sim_node *node)
                           cluster_peer_find(node->core, &sim->nodes[sim->member_count].id) >= 0);
         COVERAGE_MARK("members-know-only-each-other",
                       stays_out && peer.is_connected && sim_owner_of(sim, 1) != NOBODY);
-        if (!peer.is_connected && ((have_moved && at >= 0) || stays_out))
-            sim_meet(sim, node->index, i);
+        bool needs_meet = !peer.is_connected && ((have_moved && at >= 0) || stays_out);
+        if (exempt_if(EXEMPT_OPERATOR_MEETS, needs_meet)) sim_meet(sim, node->index, i);
     }
 }
 
@@ -399,7 +401,7 @@ static void consent_to_loss(struct sim *sim, struct sim_node *node)
     check_consent_needed(sim, node);
     if (node->group.orders_pending > 0) return;
     if (sim_order(sim, node->index, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL))
-        node->data.was_emptied = false;
+        check_accept_empty(node, EXEMPT_OPERATOR_ACCEPTS_EMPTY);
 }
 
 /* A slot owner that was forgotten, and has also lost its metadata by a downgrade, claims slots
@@ -413,13 +415,14 @@ static void reset_forgotten_owner(struct sim *sim, struct sim_node *node)
     if (node->index >= sim->member_count || node->group.mode != MODE_CLASSIC) return;
     if (!node->status.is_owner || metadata_find_member(record->metadata, &node->id) != NULL) return;
     COVERAGE_MARK("operator-resets-forgotten-owner", true);
+    exempt(EXEMPT_FORGOTTEN_OWNER_CANNOT_JOIN);
     sim_restart(sim, node->index, RESTART_WIPED);
 }
 
 void group_history_operate(struct sim *sim)
 {
     if (sim->group.operated_us == 0) sim->group.operated_us = sim->now_us;
-    sim->members_may_change |= is_succession_impossible(sim);
+    sim->members_may_change |= exempt_if(EXEMPT_NO_SUCCESSION, is_succession_impossible(sim));
     /* If a member requires consensus mode, upgrade the downgraded members again, since they cannot
      * run in that mode. */
     for (uint32_t i = 0; i < sim->member_count; i++)
@@ -438,8 +441,9 @@ void group_history_operate(struct sim *sim)
         bool may_wait = sim->options.has_names || sim->members_may_change;
         if (may_wait && node->status.needs_operator && node->group.orders_pending == 0 &&
             node->group.mode == MODE_CONSENSUS && has_lost_all(sim, node)) {
+            exempt(EXEMPT_OPERATOR_SERVES_EMPTY);
             sim_order(sim, i, &(struct cluster_order){ .type = ORDER_SERVE_EMPTY }, NULL);
-            node->data.was_emptied = false;
+            check_accept_empty(node, EXEMPT_OPERATOR_ACCEPTS_EMPTY);
         }
         /* Abandon a group that is stuck without a majority. Voters that have come back with new
          * identities will never vote in it again. */
@@ -448,7 +452,8 @@ void group_history_operate(struct sim *sim)
                         group_is_without_majority(sim, node->group.group_number);
         COVERAGE_MARK("operator-abandons-group-with-copies",
                       is_stuck && !sim->members_may_change && sim->group.valkey_us == 0);
-        if (is_stuck) sim_order(sim, i, &(struct cluster_order){ .type = ORDER_ABANDON }, NULL);
+        if (exempt_if(EXEMPT_OPERATOR_ABANDONS, is_stuck))
+            sim_order(sim, i, &(struct cluster_order){ .type = ORDER_ABANDON }, NULL);
     }
     assign_free_slots(sim);
 }
@@ -459,7 +464,7 @@ void group_history_operate(struct sim *sim)
  * or either mode if the outcome depends on earlier events. */
 static sim_condition final_condition(const struct sim *sim)
 {
-    if (sim->members_may_change) return sim_is_at_rest;
+    if (exempt_if(EXEMPT_MEMBERS_CHANGE, sim->members_may_change)) return sim_is_at_rest;
     unsigned yes = count_saying(sim, CONSENSUS_YES), no = count_saying(sim, CONSENSUS_NO);
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (sim->nodes[i].is_classic) return sim_is_at_rest;

@@ -106,7 +106,8 @@ void check_reads(struct sim *sim)
     struct group_world *world = &sim->group;
     if (world->readers == 0) return;
     const struct group_record *record = group_in_force(sim);
-    if (world->changed_us != world->stall_us || record == NULL || are_voters_changing(sim, record))
+    if (world->changed_us != world->stall_us || record == NULL ||
+        exempt_if(EXEMPT_VOTERS_CHANGE_IN_STALL, are_voters_changing(sim, record)))
         world->readers = 0;
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (world->readers >> i & 1 && !data_may_write(sim, &sim->nodes[i]))

@@ -88,8 +88,8 @@ static void check_deadline(struct outage *outage, struct outage_shard *shard, bo
      * docs/internals/guarantees.md names this limitation. */
     bool lacks_voters = needs_election(outage, shard) && lacks_voters_with_lease(outage);
     if (lacks_voters && facts.primary == ORACLE_HEARD) shard->unelected_ms += OUTAGE_POLL_MS;
-    if (lacks_voters || (facts.primary == ORACLE_HEARD && truth_awaits_candidate(outage, shard)))
-        due.wait_ms = TIME_NEVER;
+    bool lacks_lease = facts.primary == ORACLE_HEARD && truth_awaits_candidate(outage, shard);
+    if (exempt_if(EXEMPT_FAILED_CANDIDATE, lacks_voters || lacks_lease)) due.wait_ms = TIME_NEVER;
     if (shard->is_served || due.row != shard->due.row || due.wait_ms != shard->due.wait_ms) {
         char text[96];
         snprintf(text, sizeof(text), "slot %u is in row %u%s", shard->slot, due.row,
@@ -108,7 +108,11 @@ static void check_deadline(struct outage *outage, struct outage_shard *shard, bo
     /* Double the shard's recovery deadline once for each node that has crashed while loading. Each
      * restart of a voter costs an election, and perhaps a wait for the old primary's lease to
      * end. */
-    NODES_EACH(outage, node) if (knowledge_has_crashed_load(outage, node, false)) bound_ms *= 2;
+    NODES_EACH(outage, node)
+    {
+        bool has_crashed = knowledge_has_crashed_load(outage, node, false);
+        if (exempt_if(EXEMPT_REPEATED_CRASH_IN_LOAD, has_crashed)) bound_ms *= 2;
+    }
     time_ms since_ms = MAX(shard->due_since_ms, outage->changed_ms);
     NODES_EACH(outage, node) if (node->is_heard) since_ms = MAX(since_ms, node->doubted_until_ms);
     if (outage->now_ms - since_ms > bound_ms)
@@ -153,9 +157,10 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
     /* In classic mode, nodes count a hung voter towards the quorum until they suspect it. So the
      * shard's waiting time keeps running for a node timeout after the quorum is really lost. */
     if (has_quorum) shard->quorum_ms = outage->now_ms;
-    is_timed |= !settings->has_consensus && shard->quorum_ms != 0 &&
-                outage->now_ms - shard->quorum_ms <= settings->node_timeout_ms;
-    if (is_timed) shard->waited_ms += OUTAGE_POLL_MS;
+    bool had_quorum = !settings->has_consensus && shard->quorum_ms != 0 &&
+                      outage->now_ms - shard->quorum_ms <= settings->node_timeout_ms;
+    if (is_timed || exempt_if(EXEMPT_HUNG_VOTER_COUNTS, had_quorum))
+        shard->waited_ms += OUTAGE_POLL_MS;
     /* Count the shard's downtime even while there is no quorum. The fallback rule of recovery
      * (TABLE_OTHER) waits for one minute, and time without a quorum counts towards that minute. */
     shard->unserved_ms += OUTAGE_POLL_MS;
@@ -193,11 +198,13 @@ static bool was_heard_in_time(struct outage *outage, const struct outage_node *n
     {
         bool was_ignored =
             other->doubted_until_ms > MAX(other->heard_ms, winner->process.allowed_ms);
-        if (other->is_heard && was_ignored && winner->process.tenure != 0) return false;
+        bool is_missed = other->is_heard && was_ignored && winner->process.tenure != 0;
+        if (exempt_if(EXEMPT_SUSPECTED_DUPLICATE, is_missed)) return false;
     }
     /* Tolerate a restarted primary that serves although a replica has more data, once it has asked
      * that replica in vain for a minute to take over. */
-    if (winner->shard->unelected_ms >= ORACLE_MINUTE_MS && !winner->process.was_replica)
+    bool has_asked = winner->shard->unelected_ms >= ORACLE_MINUTE_MS;
+    if (exempt_if(EXEMPT_UNELECTED_REPLICA, has_asked && !winner->process.was_replica))
         return false;
     bool was_awaited = winner->process.allowed_row == TABLE_ALL_HEARD;
     time_ms heard_ms = node->heard_ms;
@@ -217,19 +224,19 @@ static void check_winner(struct outage *outage, struct outage_node *winner)
      * stopping primary is exempt: its successor may have begun to replicate from it since the
      * checker last looked. */
     if (server != NULL && server->is_heard && server->heard_ms <= shard->began_ms &&
-        !server->process.is_stopping &&
-        data_epoch_compare(&winner->copy.epoch, &shard->served.epoch) < 0)
+        data_epoch_compare(&winner->copy.epoch, &shard->served.epoch) < 0 &&
+        !exempt_if(EXEMPT_STOPPING_PRIMARY, server->process.is_stopping))
         outage_fail(outage, "best-copy-serves", "node %u deposes node %u with an older history",
                     winner->who, server->who);
     /* Check that no node with more data than the new primary was passed over too early. Skip a
      * shard with an in-sync set, which the checks of synchronous writes cover. */
-    if (shard->has_in_sync_set) return;
+    if (exempt_if(EXEMPT_IN_SYNC_WINS, shard->has_in_sync_set)) return;
     NODES_EACH(outage, node)
     {
         if (node->shard != shard || !truth_has_more(&node->copy, &winner->copy)) continue;
         bool has_synced = truth_has_synced_from(node, winner);
         COVERAGE_MARK("replica-syncs-before-winner-is-polled", has_synced);
-        if (has_synced) continue;
+        if (exempt_if(EXEMPT_SYNCED_BEFORE_POLL, has_synced)) continue;
         if (winner->process.allowed_ms == 0)
             outage_fail(outage, "waits-for-data",
                         "row %u: node %u serves after %lld ms, and gives up node %u",
@@ -243,7 +250,7 @@ static void check_winner(struct outage *outage, struct outage_node *winner)
 static void note_winner(struct outage *outage, struct outage_node *winner)
 {
     const struct outage_world *world = outage->world;
-    if (!outage->is_operated) check_winner(outage, winner);
+    if (!exempt_if(EXEMPT_RECOVERED_BY_HAND, outage->is_operated)) check_winner(outage, winner);
     NODES_EACH(outage, node)
     {
         bool is_given_up = winner->process.unheard >> node->who & 1 ||
@@ -284,8 +291,9 @@ static void check_shard(struct outage *outage, struct outage_shard *shard)
 static void check_voters(struct outage *outage)
 {
     if (outage->voters.count != 1 || outage->settings->node_count < 3) return;
-    if (outage->is_operated || outage->actions & 1u << OUTAGE_START_WIPED) return;
-    if (outage->shard_count > 1 || !(outage->actions & 1u << OUTAGE_STOP))
+    bool may_be_rescued = outage->is_operated || outage->actions & 1u << OUTAGE_START_WIPED;
+    bool has_stopped = outage->shard_count == 1 && outage->actions & 1u << OUTAGE_STOP;
+    if (!exempt_if(EXEMPT_SOLE_VOTER, may_be_rescued || has_stopped))
         outage_fail(outage, "three-voters", "%u members have a sole voter",
                     outage->settings->node_count);
 }

@@ -6,6 +6,7 @@
 #include "base/ensure.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
+#include "sim/exemptions.h"
 #include "sim/outage/oracle.h"
 
 #define OUTAGE_POLL_MS  20

@@ -3,6 +3,7 @@
 #include "sim/outage/oracle.h"
 
 #include "base/test_hooks.h"
+#include "sim/exemptions.h"
 
 static enum outage_row row_of(const struct outage_settings *settings,
                               const struct oracle_shard *shard)
@@ -12,7 +13,8 @@ static enum outage_row row_of(const struct outage_settings *settings,
      * writes that the survivors lack. */
     bool is_set_emptied = shard->in_sync.exists && !shard->in_sync.has_process;
     COVERAGE_MARK("rescue-doubts-running-primary", shard->has_same_primary && is_set_emptied);
-    if (shard->has_same_primary && !is_set_emptied) return TABLE_SAME_PRIMARY;
+    if (shard->has_same_primary && !exempt_if(EXEMPT_RESCUE_EMPTIES_SET, is_set_emptied))
+        return TABLE_SAME_PRIMARY;
     if (!shard->has_heard) return TABLE_OTHER;
     if (shard->in_sync.exists) return TABLE_IN_SYNC;
     if (!shard->has_unheard) return shard->has_copy ? TABLE_ALL_HEARD : TABLE_ALL_EMPTY;

@@ -217,7 +217,8 @@ void truth_note_service(struct outage *outage, struct outage_node *server)
                         node->process.hung_link_ms == node->core->facts.link_active_ms;
         COVERAGE_MARK("resumed-replica-has-no-stream-yet",
                       is_stale && outage->now_ms - node->process.streamed_ms > ORACLE_MINUTE_MS);
-        if (!is_stale) node->process.streamed_ms = outage->now_ms;
+        if (!exempt_if(EXEMPT_RESUMED_WITHOUT_STREAM, is_stale))
+            node->process.streamed_ms = outage->now_ms;
         node->process.tenure = node != server ? shard->tenure : 0;
     }
 }
@@ -308,7 +309,8 @@ static void add_primary(const struct outage *outage, const struct outage_node *n
     /* "A replica that is ahead of its primary disproves row 3" (docs/internals/elections.md). */
     bool is_disproved = has_all && is_synced && !at_best && shard->has_replica_ahead;
     COVERAGE_MARK("replica-disproves-complete-primary", is_disproved);
-    facts->is_primary_complete = has_all && is_synced && !is_disproved;
+    facts->is_primary_complete =
+        has_all && is_synced && !exempt_if(EXEMPT_REPLICA_DISPROVES_PRIMARY, is_disproved);
 }
 
 static void add_replica(struct outage *outage, const struct outage_node *node, bool at_best,
@@ -390,10 +392,11 @@ static void add_successor(const struct outage_node *successor, const struct outa
                           struct oracle_shard *facts)
 {
     COVERAGE_MARK("successor-of-set-member-is-absent", shard->has_wiped_member);
-    facts->in_sync.has_unheard |= shard->has_wiped_member;
+    facts->in_sync.has_unheard |=
+        exempt_if(EXEMPT_WIPED_MEMBER_SEEMS_ABSENT, shard->has_wiped_member);
     bool is_silent = shard->has_wiped_primary && (successor->hangs || successor->is_powered_off);
     COVERAGE_MARK("successor-of-primary-is-silent", is_silent);
-    if (is_silent) facts->primary = ORACLE_UNHEARD;
+    if (exempt_if(EXEMPT_WIPED_MEMBER_SEEMS_ABSENT, is_silent)) facts->primary = ORACLE_UNHEARD;
 }
 
 struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_shard *shard,

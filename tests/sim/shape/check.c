@@ -49,7 +49,8 @@ static void check_not_paused(struct sim *sim, const struct sim_node *node)
 static bool is_well_known(const struct sim *sim, const struct sim_node *node)
 {
     time_us since_us = MAX(node->disturbed_us, sim->shape.load_changed_us);
-    return node->state == NODE_RUNNING && sim->now_us - since_us > REPORT_AGE_US;
+    return node->state == NODE_RUNNING &&
+           !exempt_if(EXEMPT_OLD_REPORT, sim->now_us - since_us <= REPORT_AGE_US);
 }
 
 static void check_replica_fits(struct sim *sim, const struct sim_node *replica,
@@ -148,7 +149,8 @@ static void check_planned_move(struct sim *sim, unsigned slot, const struct shap
     world->slots_moved++;
     if (!source->has_granted_for_balance) {
         if (source->granted_goal != world->goal) return;
-        if (slot_set_has(&world->moved, slot) && !world->was_hindered)
+        if (slot_set_has(&world->moved, slot) &&
+            !exempt_if(EXEMPT_HINDERED_PLAN, world->was_hindered))
             sim_fail(sim, "slots-move-once", "slot %u moves again", slot);
         slot_set_add(&world->moved, slot);
         return;
@@ -196,8 +198,8 @@ static bool has_synced_replica(const struct sim *sim, const struct metadata *met
         const struct sim_node *node = sim_find_node(sim, &member->identity.node);
         if (member->shard != shard - metadata->shards || node == primary) continue;
         if (primary == NULL || node == NULL) return true;
-        if (sim->now_us - MAX(node->disturbed_us, primary->disturbed_us) < REPORT_AGE_US)
-            return true;
+        time_us calm_us = sim->now_us - MAX(node->disturbed_us, primary->disturbed_us);
+        if (exempt_if(EXEMPT_OLD_REPORT, calm_us < REPORT_AGE_US)) return true;
         if (node->data.follows == primary->index && node->data.stream == STREAM_FLOWING)
             return true;
     }

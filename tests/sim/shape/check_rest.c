@@ -169,8 +169,9 @@ bool sim_is_even(struct sim *sim)
         if (sim->options.rebalances && share.bytes > most)
             return complain(sim, "a shard has %llu bytes, the mean is %llu",
                             (unsigned long long)share.bytes, (unsigned long long)mean);
-        if (sim->options.rebalances || sim->shape.was_hindered || share.slots == 0) continue;
-        if (share.slots < SLOT_COUNT / shards || share.slots > SLOT_COUNT / shards + 1)
+        if (sim->options.rebalances || share.slots == 0) continue;
+        if (share.slots >= SLOT_COUNT / shards && share.slots <= SLOT_COUNT / shards + 1) continue;
+        if (!exempt_if(EXEMPT_HINDERED_PLAN, sim->shape.was_hindered))
             return complain(sim, "one of %u shards has %u slots", shards, share.slots);
     }
     return true;

@@ -219,7 +219,8 @@ void shape_history_judge(const struct history *history, struct sim *sim, sim_con
     await(sim, has_planner_ended, "planner-ends");
     /* Do not expect the wanted numbers of shards and replicas after destructive faults: shards may
      * have lost all their nodes or data, which only an operator can repair. */
-    if (sim->violation != NULL || history->members_may_change) return;
+    if (sim->violation != NULL) return;
+    if (exempt_if(EXEMPT_MEMBERS_CHANGE, history->members_may_change)) return;
     for (uint32_t i = 0; i < sim->node_count; i++) load_set_limit(sim, &sim->nodes[i], 0);
     await(sim, has_reached_shape, "reaches-shape");
     const struct metadata *metadata = shape_leaders_metadata(sim);
