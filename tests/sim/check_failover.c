@@ -104,8 +104,11 @@ void check_died(struct sim *sim, struct sim_node *node, bool is_silent)
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (owners[sim->nodes[i].vacancy.slot] == 0) sim->nodes[i].vacancy.is_open = false;
     vacancy->is_open = most_see_owner(sim, node, vacancy->slot, false);
-    COVERAGE_MARK("owner-dies-unannounced", !vacancy->is_open);
-    exempt_if(EXEMPT_UNANNOUNCED_OWNER, !vacancy->is_open);
+    bool is_last = true; /* as at the end of each history, where nobody is left to know */
+    for (uint32_t i = 0; i < sim->member_count; i++)
+        is_last &= i == node->index || sim->nodes[i].core == NULL;
+    COVERAGE_MARK("owner-dies-unannounced", !vacancy->is_open && !is_last);
+    exempt_if(EXEMPT_UNANNOUNCED_OWNER, !vacancy->is_open && !is_last);
     vacancy->since_us = TIME_NEVER;
 }
 
