@@ -4,8 +4,9 @@
 #   systemctl VERB [--now] UNIT...        by a link of that name, in place of systemd
 #
 # It runs inside the namespaces of test_docs.py. The host gets its own /etc, /var/lib and /opt in a
-# further mount namespace, so nothing of this machine changes. Services start as the package's units
-# say: user, directories, environment and commands. Their sandbox is not applied.
+# further mount namespace, and its own host name, so nothing of this machine changes. Services start
+# as the package's units say: user, directories, environment and commands. Their sandbox is not
+# applied.
 set -eo pipefail
 
 install_package() { # directory of the host
@@ -30,11 +31,13 @@ enter() { # host, script
     umask 022
     [ -d "$host" ] || install_package "$host"
     # shellcheck disable=SC2016
-    exec nsenter --net="/run/netns/$1" unshare --mount bash -ec '
+    exec nsenter --net="/run/netns/$1" unshare --mount --uts bash -ec '
+        hostname "$3"
         cd "$1"
         mount --bind opt /opt; mount --bind lib /var/lib; mount --bind etc /etc
         cd /
-        PATH=/opt/bin:/usr/sbin:/usr/bin:/sbin:/bin exec bash -eo pipefail -c "$2"' - "$host" "$2"
+        PATH=/opt/bin:/usr/sbin:/usr/bin:/sbin:/bin exec bash -eo pipefail -c "$2"' \
+        - "$host" "$2" "$1"
 }
 
 setting() { # unit, key
