@@ -7,11 +7,12 @@ import unittest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 
-from chaoslib.beside.comparison import summarize  # noqa: E402
+from chaoslib.beside.comparison import summarize, table_of  # noqa: E402
 from chaoslib.beside.judgement import Case, judge  # noqa: E402
 from chaoslib.beside.outcome import Acknowledged, Outcome  # noqa: E402
 from chaoslib.beside.schedule import (AOF, CRASH, CUT, FIRST_TICK, HANG, NO_FILES,  # noqa: E402
                                       PERSISTENCE, POWER, STOP, STORIES, Hit, Role, Round, round_of)
+from chaoslib.beside.service import seconds_by_reason  # noqa: E402
 
 PRIMARY, FIRST, SECOND = SHARD = [Role(0, rank) for rank in range(3)]
 
@@ -44,9 +45,57 @@ class Schedule(unittest.TestCase):
                 for hit in plan.hits:
                     self.assertTrue(hit.start >= FIRST_TICK and hit.lasts_at(hit.start), hit)
 
+    def test_the_faults_decide_the_class_of_a_round(self):
+        emptied, back = Hit(FIRST, POWER, 20, 30, is_emptied=True), Hit(FIRST, POWER, 20, 30)
+        for name, host_count, hits in (
+                ("single_faults", 3, [back]), ("single_faults", 3, [gone(PRIMARY)]),
+                ("overlaps", 3, [gone(PRIMARY), back]),
+                ("overlaps", 3, [back._replace(role=role) for role in SHARD]),
+                ("overlaps", 6, [gone(PRIMARY), emptied]),
+                ("lost_quorums", 3, [gone(PRIMARY), emptied]),
+                ("lost_quorums", 6, [gone(Role(shard, 1)) for shard in range(3)])):
+            self.assertEqual(Round(1, "story", AOF, hits).class_among(host_count), name, hits)
 
-def wrote(node, start, end, is_kept=True):
-    return [Acknowledged(node.shard, tick, node, is_kept) for tick in range(start, end)]
+
+def wrote(node, start, end, is_kept=True, oldest=0):
+    return [Acknowledged(node.shard, tick, node, is_kept, oldest) for tick in range(start, end)]
+
+
+class Service(unittest.TestCase):
+    def expect(self, writes, shards=1, times=range(41), **seconds):
+        """Checks the seconds without service in 40 ticks, which take a second each by default."""
+        self.assertEqual(seconds_by_reason(writes, shards, list(times)),
+                         {"no_writer": 0, "two_writers": 0, "emptied": 0, **seconds})
+
+    def test_a_tick_without_a_write_counts_by_the_clock(self):
+        writes = wrote(PRIMARY, 0, 20) + wrote(FIRST, 25, 40)
+        self.expect(writes, no_writer=5)
+        self.expect(writes, times=[*range(21), *range(31, 51)], no_writer=15)
+
+    def test_a_hand_over_within_a_tick_is_service(self):
+        self.expect(wrote(PRIMARY, 0, 21) + wrote(FIRST, 20, 40))
+
+    def test_a_second_writer_is_no_service(self):
+        self.expect(wrote(PRIMARY, 0, 30) + wrote(FIRST, 20, 40), two_writers=10)
+        self.expect(wrote(PRIMARY, 0, 22) + wrote(FIRST, 20, 40), two_writers=2)
+
+    def test_one_write_of_a_primary_that_wakes_up_is_a_second_writer(self):
+        self.expect(wrote(PRIMARY, 0, 20) + wrote(FIRST, 20, 40) + wrote(PRIMARY, 30, 31),
+                    two_writers=1)
+
+    def test_an_emptied_shard_is_no_service_until_its_data_are_back(self):
+        writes = wrote(PRIMARY, 0, FIRST_TICK) + wrote(PRIMARY, FIRST_TICK, 30, oldest=FIRST_TICK)
+        self.expect(writes + wrote(PRIMARY, 30, 40, oldest=FIRST_TICK), emptied=40 - FIRST_TICK)
+        self.expect(writes + wrote(FIRST, 30, 40), emptied=30 - FIRST_TICK)
+
+    def test_lost_writes_and_an_unanswered_read_do_not_make_a_shard_emptied(self):
+        self.expect(wrote(PRIMARY, 0, 6) + wrote(PRIMARY, 6, 20, False) + wrote(FIRST, 20, 40))
+        self.expect(wrote(PRIMARY, 0, 40, oldest=None))
+
+    def test_a_tick_counts_once_for_all_shards_and_reasons(self):
+        writes = wrote(PRIMARY, 0, 20) + wrote(PRIMARY, 20, 40, oldest=20) + wrote(FIRST, 22, 30)
+        other = wrote(Role(1, 0), 0, 15) + wrote(Role(1, 1), 25, 40)
+        self.expect(writes + other, shards=2, no_writer=10, two_writers=5, emptied=10)
 
 
 def case_of(hits, eir, valkey=None, shards=1, persistence=AOF):
@@ -83,6 +132,11 @@ class StaysDown(Judged):
         self.expect(self.down(gone(FIRST), gone(SECOND)), "two nodes of three")
         self.expect(self.down(gone(FIRST), Hit(SECOND, POWER, 20, 90)), None)
         self.expect(self.down(gone(FIRST), gone(SECOND), voters=[PRIMARY]), None)
+
+    def test_voters_that_return_empty_are_no_price_if_every_host_returns(self):
+        emptied = [Hit(role, POWER, 20, 30, is_emptied=True) for role in (FIRST, SECOND)]
+        self.expect(self.down(*emptied), None)
+        self.expect(self.down(emptied[0], gone(SECOND)), "two nodes of three")
 
     def test_a_sole_voter_needs_a_hand_over(self):
         hits = Hit(FIRST, STOP, 10, 50), gone(PRIMARY)
@@ -228,6 +282,22 @@ class Totals(unittest.TestCase):
                               ("seconds_where_both_healed", (2, 7)),
                               ("writes_lost_where_both_healed", (3, 0))):
             self.assertEqual((result["eir"][name], result["valkey"][name]), figures, name)
+
+    def test_each_class_has_totals_of_its_own(self):
+        emptied = Outcome(False, 9, wrote(PRIMARY, 20, 30, oldest=20),
+                          seconds_by_reason={"no_writer": 2, "two_writers": 3, "emptied": 4})
+        result = summarize([case_of([gone(PRIMARY)], Outcome(False, 2), emptied),
+                            case_of([gone(FIRST)], Outcome(False, 1), Outcome()),
+                            case_of([gone(FIRST), gone(SECOND)], Outcome(True, 80), emptied)], [])
+        self.assertEqual({name: part["rounds"] for name, part in result["classes"].items()},
+                         {"single_faults": 2, "overlaps": 0, "lost_quorums": 1})
+        rows = [" ".join(line.split()) for line in table_of(result)]
+        for row in ("all (3) single faults (2) overlaps (0) lost quorums (1)",
+                    "rounds with an emptied shard 0 2 0 1 0 0 0 1",
+                    "seconds without service 83 18 3 9 0 0 80 9",
+                    "seconds with two writers 0 6 0 3 0 0 0 3",
+                    "seconds with an emptied shard 0 8 0 4 0 0 0 4"):
+            self.assertIn(row, rows)
 
     def test_a_round_that_did_not_run_is_no_pass(self):
         self.assertFalse(summarize([], ["the cluster did not form"])["passed"])

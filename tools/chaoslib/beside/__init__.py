@@ -5,6 +5,7 @@
     writers     a client for each node
     trial       one round on one server, in a cluster of its own
     outcome     what a trial recorded: plain data
+    service     when a shard gave no service; pure
     judgement   where Eir did worse, and whether that is a documented price; pure
     comparison  runs the trials side by side, and prints the result
 """

@@ -19,7 +19,8 @@ from ..nodes import NOT_NOW
 from .hosts import Setup
 from .judgement import Case, judge
 from .outcome import Outcome
-from .schedule import Round
+from .schedule import CLASSES, Round
+from .service import EMPTIED, TWO_WRITERS, is_emptied
 from .trial import run_trial
 
 PR_SET_PDEATHSIG = 1
@@ -118,19 +119,31 @@ def compare(eir: Setup, valkey: Setup, plans: list[Round], jobs: int, directory:
 
 
 def totals(pairs: list[tuple[Outcome, Outcome]]) -> dict[str, int]:
-    """Returns one server's totals over all rounds. Each pair has that server's outcome of a round
+    """Returns one server's totals over some rounds. Each pair has that server's outcome of a round
     first, and then the outcome of the server that it is compared with."""
     every = [one for one, _ in pairs]
     healed = [one for one in every if not one.needs_operator]
     both = [one for one, other in pairs if not one.needs_operator and not other.needs_operator]
+
+    def seconds_of(reason: str) -> int:
+        return round(sum(one.seconds_by_reason.get(reason, 0) for one in every))
     return {
         "rounds_that_needed_an_operator": len(every) - len(healed),
         "rounds_with_two_writers": sum("two_writers" in one.anomalies for one in every),
+        "rounds_with_an_emptied_shard": sum(any(map(is_emptied, one.writes)) for one in every),
         "seconds_without_service": round(sum(one.seconds_without_service for one in every)),
+        "seconds_with_two_writers": seconds_of(TWO_WRITERS),
+        "seconds_with_an_emptied_shard": seconds_of(EMPTIED),
         "seconds_where_both_healed": round(sum(one.seconds_without_service for one in both)),
         "writes_acknowledged": sum(len(one.writes) for one in every),
         "writes_lost": sum(len(one.lost()) for one in every),
         "writes_lost_where_both_healed": sum(len(one.lost()) for one in both)}
+
+
+def totals_of_both(cases: list[Case]) -> Result:
+    return {"rounds": len(cases),
+            "eir": totals([(case.eir, case.valkey) for case in cases]),
+            "valkey": totals([(case.valkey, case.eir) for case in cases])}
 
 
 def summarize(cases: list[Case], troubles: list[str]) -> Result:
@@ -138,17 +151,27 @@ def summarize(cases: list[Case], troubles: list[str]) -> Result:
                  "faults": list(map(str, case.plan.hits)), **finding._asdict()}
                 for case in cases for finding in judge(case)]
     violations = sum(finding["price"] is None for finding in findings)
-    return {"rounds": len(cases), "not_run": troubles, "findings": findings,
-            "eir": totals([(case.eir, case.valkey) for case in cases]),
-            "valkey": totals([(case.valkey, case.eir) for case in cases]),
+    classes = {name: totals_of_both([case for case in cases
+                                     if case.plan.class_among(case.host_count) == name])
+               for name in CLASSES}
+    return {**totals_of_both(cases), "classes": classes, "not_run": troubles, "findings": findings,
             "violations": violations, "passed": not violations and not troubles}
+
+
+def table_of(result: Result) -> Iterator[str]:
+    """Yields the totals as a table, with a pair of columns for all rounds and for each class."""
+    parts = {"all": result, **result["classes"]}
+    yield " " * 32 + "".join("%20s" % ("%s (%d)" % (name.replace("_", " "), part["rounds"]))
+                             for name, part in parts.items())
+    yield " " * 32 + "%12s%8s" % ("Eir", "Valkey") * len(parts)
+    for name in result["eir"]:
+        yield "%-32s" % name.replace("_", " ") + "".join(
+            "%12d%8d" % (part["eir"][name], part["valkey"][name]) for part in parts.values())
 
 
 def text_of(result: Result) -> Iterator[str]:
     yield "Seed %(seed)d, %(rounds)d rounds, node timeout %(node_timeout)d s" % result
-    yield "%-32s %8s %8s" % ("", "Eir", "Valkey")
-    for name, figure in result["eir"].items():
-        yield "%-32s %8d %8d" % (name.replace("_", " "), figure, result["valkey"][name])
+    yield from table_of(result)
     for finding in result["findings"]:
         yield "\n#%d, %s: %s: %s" % (finding["round"], finding["persistence"],
                                      finding["kind"].replace("_", " "), finding["text"])

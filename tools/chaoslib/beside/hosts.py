@@ -60,7 +60,8 @@ def command_of(setup: Setup, persistence: str, index: int) -> list[str]:
     if setup.is_eir:
         seeds = ["%s:%d" % (address_of(seed), PORT) for seed in range(setup.host_count)]
         words += ["--cluster-seeds", *seeds, "--cluster-shards", str(setup.shards),
-                  "--cluster-replicas-per-shard", str(setup.replicas)]
+                  "--cluster-replicas-per-shard", str(setup.replicas),
+                  "--cluster-member-name", "host-%d" % index]
     return [setup.program, *words, *setup.options]
 
 

@@ -38,6 +38,10 @@ class Case(NamedTuple):
     eir: Outcome
     valkey: Outcome
 
+    @property
+    def host_count(self) -> int:
+        return self.shards * (1 + self.replicas)
+
     def hit_of(self, role: Role) -> Hit | None:
         return next((hit for hit in self.plan.hits if hit.role == role), None)
 
@@ -51,7 +55,7 @@ class Case(NamedTuple):
         Half of the hosts may hold most of the voters, so cutting them off together amounts to
         isolating the remaining hosts."""
         cuts = [hit for hit in self.plan.hits if hit.kind == CUT and hit.role != role]
-        is_half = 2 * len(cuts) >= self.shards * (1 + self.replicas)
+        is_half = 2 * len(cuts) >= self.host_count
         return cuts[0] if is_half and cuts[0].start == cuts[-1].start else None
 
     def lost_nodes(self) -> set[Role]:
@@ -70,8 +74,11 @@ class Case(NamedTuple):
             if hit.role.shard == stop.role.shard and 0 < hit.start - stop.start <= SYNC_TICKS}
 
     def lacks_quorum(self) -> bool:
+        """Whether most voters are lost, and no rescue can replace them. Nodes that return empty
+        have their names, so a rescue fails only if some host never returns."""
         voters = self.eir.voters
-        return 0 < len(voters) <= 2 * len(self.lost_nodes().intersection(voters))
+        return (0 < len(voters) <= 2 * len(self.lost_nodes().intersection(voters))
+                and any(hit.end is None for hit in self.plan.hits))
 
 
 # --- Eir stays down ---
@@ -125,7 +132,7 @@ def has_no_witness(case: Case, failure: Hit) -> bool:
               and hit.start <= failure.start + ticks(case.node_timeout + 1)
               and (hit.end is None or hit.end > failure.start - SYNC_TICKS)]
     crashed = [hit for hit in others if hit.kind != STOP and not hit.is_final]
-    return (len(others) + 1 == case.shards * (1 + case.replicas)
+    return (len(others) + 1 == case.host_count
             and 2 * len(crashed) <= len(case.eir.voters))
 
 

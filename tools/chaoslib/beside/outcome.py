@@ -13,12 +13,14 @@ class Acknowledged(NamedTuple):
     node: Role
     # Whether the write survived. None: the cluster stayed down, so nobody can tell.
     is_kept: bool | None
+    # The tick of the oldest write that the node held then. None: the node did not say.
+    oldest_tick: int | None = None
 
 
 @dataclasses.dataclass
 class Outcome:
     needs_operator: bool = False
-    # How long at least one shard accepted no write, counted until an operator intervened.
+    # How long at least one shard gave no service, counted until an operator intervened.
     seconds_without_service: float = 0.0
     # The acknowledged writes, each with the time step (tick) in which it was sent. Writes after an
     # operator's intervention are left out.
@@ -27,6 +29,9 @@ class Outcome:
     anomalies: dict[str, str] = dataclasses.field(default_factory=dict)
     # The start time of each tick, one step of the fault schedule.
     times: list[float] = dataclasses.field(default_factory=list)
+    tick_count: int = 0  # the number of ticks before any operator's command
+    # The parts of seconds_without_service, for each of service.REASONS.
+    seconds_by_reason: dict[str, float] = dataclasses.field(default_factory=dict)
     # The remaining fields are set only if Eir needs an operator.
     voters: list[Role] = dataclasses.field(default_factory=list)
     refusals: list[str] = dataclasses.field(default_factory=list)

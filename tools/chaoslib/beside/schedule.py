@@ -20,6 +20,8 @@ SILENT = POWER, HANG, CUT
 NO_FILES, SNAPSHOTS, AOF, SYNCED_AOF = "no files", "snapshots", "AOF", "synced AOF"
 PERSISTENCE = [NO_FILES, SNAPSHOTS, AOF, SYNCED_AOF]
 
+CLASSES = SINGLE_FAULTS, OVERLAPS, LOST_QUORUMS = "single_faults", "overlaps", "lost_quorums"
+
 
 def ticks(seconds: float) -> int:
     return round(seconds / TICK_SECONDS)
@@ -66,6 +68,14 @@ class Round(NamedTuple):
     @property
     def last_tick(self) -> int:
         return max(hit.end or hit.start for hit in self.hits)
+
+    def class_among(self, host_count: int) -> str:
+        """Returns which of the CLASSES this round belongs to. The faults alone decide, so that both
+        servers are compared on the same rounds. A quorum that comes back is not lost: among three
+        hosts, every overlap interrupts it."""
+        if 2 * sum(hit.is_final for hit in self.hits) >= host_count:
+            return LOST_QUORUMS
+        return SINGLE_FAULTS if len(self.hits) == 1 else OVERLAPS
 
 
 class Dice(random.Random):

@@ -19,6 +19,7 @@ from ..topology import NoRecovery, group_of, view_of
 from .hosts import Host, Setup, cuts_of, form
 from .outcome import Acknowledged, Outcome
 from .schedule import POWER, SNAPSHOT_TICK, SNAPSHOTS, TICK_SECONDS, Role, Round, ticks
+from .service import seconds_by_reason
 from .writers import SentinelWriter, Writer, tick_of
 
 BOUND_SECONDS = 60  # the longest that Eir waits before it recovers a shard by itself
@@ -186,14 +187,16 @@ class Trial:
                 outcome.anomalies.setdefault("crashes", process.crashes[0])
         role_of = {host.index: role for role, host in self.host_of.items()}
         kept = {one.key: set(one.primary) for audit in history.audits for one in audit.copies}
+        oldest_ticks = [writer.oldest_ticks for writer in self.writers]
         outcome.writes = [Acknowledged(self.keys.index(one.key), tick_of(one), role_of[one.node],
-                                       one.value in kept[one.key] if kept else None)
+                                       one.value in kept[one.key] if kept else None,
+                                       oldest_ticks[one.node].get((one.key, one.value)))
                           for one in history.writes
                           if one.outcome == ACKNOWLEDGED and tick_of(one) < tick_count]
-        outcome.times = self.times
-        outcome.seconds_without_service = sum(
-            self.times[tick + 1] - self.times[tick] for tick in range(tick_count - 1)
-            if not all(self.takers[key, tick] for key in self.keys))
+        outcome.times, outcome.tick_count = self.times, tick_count
+        outcome.seconds_by_reason = seconds_by_reason(outcome.writes, len(self.keys),
+                                                      self.times[:tick_count])
+        outcome.seconds_without_service = sum(outcome.seconds_by_reason.values())
 
     def execute(self) -> None:
         setup = self.setup

@@ -1,4 +1,5 @@
-"""One writing client for each node. In each tick it sends its node one write for every shard.
+"""One writing client for each node. In each tick it sends its node one write for every shard,
+and reads the shard's oldest value, which shows whether the shard has been emptied.
 
 No network partition separates a writer from its node. All writers run in one thread, one after
 another. That costs little, and puts the writes to different nodes in a known order, which is needed
@@ -73,6 +74,8 @@ class Writer:
         self.connection = Connection(node.address, PORT)
         self.sent: list[Write] = []
         self.refusals: dict[str, str] = {}  # for each key, the error that refused its last write
+        # For each acknowledged write, by key and value: the tick of the oldest value in that key.
+        self.oldest_ticks: dict[tuple[str, int], int] = {}
 
     def turn(self, tick: int) -> Iterator[Write]:
         """Sends this tick's writes. Yields each write twice: with an unknown outcome when it is
@@ -82,14 +85,15 @@ class Writer:
             return
         value, now = tick * VALUES_PER_TICK + self.node.index, time.monotonic() - self.began
         self.sent = [Write(key, value, self.node.index, now, now, UNKNOWN) for key in self.keys]
-        self.connection.send([*(("RPUSH", key, value) for key in self.keys), ("CLUSTER", "INFO")])
+        self.connection.send([*(("RPUSH", key, value) for key in self.keys),
+                              *(("LINDEX", key, 0) for key in self.keys), ("CLUSTER", "INFO")])
         yield from self.sent
         yield from self.collect(REPLY_SECONDS)
 
     def collect(self, seconds: float) -> Iterator[Write]:
         replies = self.connection.receive(seconds)
         now = time.monotonic() - self.began
-        for write, reply in zip(self.sent, replies):
+        for write, reply, oldest in zip(self.sent, replies, replies[len(self.keys):]):
             if isinstance(reply, ReplyError) and reply.code in REFUSALS:
                 self.refusals[write.key] = str(reply)
                 yield write._replace(end=now, outcome=REFUSED, error=reply.code)
@@ -97,6 +101,8 @@ class Writer:
             self.refusals.pop(write.key, None)
             reply, epoch = self.with_epoch(reply, replies[-1])
             if isinstance(reply, int):
+                if isinstance(oldest, bytes):
+                    self.oldest_ticks[write.key, write.value] = int(oldest) // VALUES_PER_TICK
                 yield Write(write.key, write.value, write.node, write.start, now, position=reply,
                             epoch=epoch)
 
