@@ -130,7 +130,7 @@ static bool is_hopeless(const struct cluster *cluster, enum failover_kind kind,
     enum obstacle found =
         election_obstacle(cluster, kind == FAILOVER_FORCE ? ELECTION_FORCED : ELECTION_PAUSED);
     const char *obstacle = found != OBSTACLE_NONE ? obstacle_text(found) : NULL;
-    if (obstacle == NULL && kind == FAILOVER_PLAIN && cluster->facts.disk_alarms > 0)
+    if (obstacle == NULL && kind == FAILOVER_PLAIN && position_has_failing_disk(cluster))
         obstacle = "this replica cannot write its files";
     if (obstacle == NULL) return false;
     const char *advice = kind == FAILOVER_FORCE && !cluster->facts.is_stopping
@@ -175,7 +175,7 @@ void manual_on_eir(struct cluster *cluster, struct peer *sender,
     if (eir_offset_read(message->payload, &offer)) return;
     if (sender != cluster->me->primary || !node_id_equal(&offer.primary, &sender->id)) return;
     if (manual_is_running(cluster) || !election_is_eligible(cluster)) return;
-    if (cluster->facts.disk_alarms > 0) return; /* it would only hand the slots back */
+    if (position_has_failing_disk(cluster)) return; /* it would only hand the slots back */
     move_to(cluster, MANUAL_ASKED, cluster->now_ms + HAND_OVER_MS);
     cluster->manual.partner = sender->id;
     cluster->manual.is_successor = true;

@@ -145,6 +145,7 @@ struct cluster_facts {
     /* As a primary this node would take no writes: its AOF cannot be written or has no base yet, or
      * a snapshot has failed. */
     bool cannot_persist;
+    bool cannot_save; /* the last save of nodes.conf has failed, so a promotion would hang */
     /* Incremented every 10 s while a disk problem keeps the node from taking writes; otherwise
      * 0. */
     unsigned disk_alarms;

@@ -65,7 +65,7 @@ struct position position_of(const struct cluster *cluster, const struct peer *pe
 /* Describes a node's data for rank_copies. */
 struct ranked_copy ranked_copy_of(struct position position, const struct node_id *id);
 
-/* Whether this node's data belong to the history of its shard. This function and the next seven are
+/* Whether this node's data belong to the history of its shard. This function and the next eight are
  * in shown.c. */
 bool position_exists(const struct cluster *cluster);
 /* Whether this node refuses to be promoted: cluster-replica-no-failover is yes, or it is if-empty
@@ -75,6 +75,8 @@ bool position_refuses_failover(const struct cluster *cluster);
 bool position_is_attached(const struct cluster *cluster);
 /* Returns the replication offset that this node announces in the headers of its bus messages. */
 uint64_t position_offset_shown(const struct cluster *cluster);
+/* Whether this node's disk would keep it from serving, so that it declines a planned failover. */
+bool position_has_failing_disk(const struct cluster *cluster);
 /* Returns this node's failover priority among replicas with equal data. That is
  * cluster-replica-priority, or the worst priority if the node's AOF or disk is failing. */
 uint32_t position_priority(const struct cluster *cluster);

@@ -55,11 +55,16 @@ bool peer_is_outside_in_sync(const struct cluster *cluster, const struct peer *p
            !IS_PLANTED(cluster, PLANT_OUTSIDER_ELECTED);
 }
 
+bool position_has_failing_disk(const struct cluster *cluster)
+{
+    return cluster->facts.disk_alarms > 0 || cluster->facts.cannot_save;
+}
+
 /* A promotion needs the disk, and could hang there. The replica stays eligible all the same:
  * otherwise the voters would see no replica that is up to date, and wait for the node timeout. */
 uint32_t position_priority(const struct cluster *cluster)
 {
-    bool is_failing = cluster->facts.cannot_persist || cluster->facts.disk_alarms > 0;
+    bool is_failing = cluster->facts.cannot_persist || position_has_failing_disk(cluster);
     return is_failing ? UINT32_MAX : cluster->options.replica_priority;
 }
 

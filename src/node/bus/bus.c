@@ -319,6 +319,7 @@ static void bus_collect_facts(const struct node *node, struct cluster_facts *fac
     facts->has_data_files = node->has_data_files;
     facts->is_stopping = node->is_stopping;
     facts->disk_alarms = MAX(aof_alarms(node), snapshots_alarms(node));
+    facts->cannot_save = nodes_conf_error(node) != ERR_NONE;
     facts->maxmemory_bytes = (uint64_t)node->config->maxmemory_bytes;
     services_add_facts(node, facts, &node->bus->facts);
 }

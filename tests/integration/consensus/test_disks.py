@@ -123,6 +123,21 @@ class FailingSnapshots(PlannerCase):
 
 
 class FullDisk(PlannerCase):
+    def test_a_replica_that_cannot_save_its_role_refuses_a_planned_failover(self):
+        cluster = self.form(1, 3)
+        primary = voters.wait_writer(cluster.nodes)
+        replica = cluster.replicas_of(primary)[0]
+        obstacles = fill_disk(replica)
+        primary.call("SET", "k", "v")  # a node saves nodes.conf when it gets its first key
+        wait_until(lambda: voters.info(replica)["eir_cluster_save_status"] == "err")
+        with self.assertRaisesRegex(eirtest.ReplyError, "this replica cannot write its files"):
+            replica.call("CLUSTER", "FAILOVER")
+        for path in obstacles:
+            path.rmdir()
+        wait_until(lambda: voters.info(replica)["eir_cluster_save_status"] == "ok")
+        self.assertEqual(replica.call("CLUSTER", "FAILOVER"), "OK")
+        self.assertEqual(voters.wait_writer([replica]).call("GET", "k"), b"v")
+
     def test_a_record_that_cannot_be_saved_ends_no_node(self):
         cluster = self.new_cluster(1, 3).start()
         voters.wait_voters(cluster, 3)
