@@ -129,8 +129,7 @@ foreach plant : [
   ['empty-shard-waits', '--seed', '41', '--names', slow],
   ['complete-copy-waits', '--seed', '4', '--names', slow],
   ['current-replica-waits', '--seed', '278', '--consensus', slow],
-  ['power-loss-waits', '--seed', '146', '--names', slow],
-  ['old-snapshot-waits', '--seed', '69', '--names', slow],
+  ['old-copy-waits', '--seed', '69', '--names', slow],
   ['restarted-replica-wins', '--seed', '8', '--names', slow],
 ]
   test('sim/plant-' + plant[0], sim_program,
@@ -308,9 +307,9 @@ pinned_seeds = [
   # A member of an in-sync set is wiped, its successor stops, and nothing is committed meanwhile.
   [[], '105011060', 'successor-of-set-member-is-absent'],
   # A primary without files is wiped. Its successor loses power or hangs before it is admitted.
-  [[], '85306975', 'successor-of-primary-is-silent'],
-  [[], '88606640', 'successor-of-primary-is-silent'],
-  [['--outage'], '89703353', 'successor-of-primary-is-silent'],
+  [[], '85306975', 'empty-shard-lacks-primary'],
+  [[], '88606640', 'empty-shard-lacks-primary'],
+  [['--outage'], '89703353', 'empty-shard-lacks-primary'],
   # A replica takes over at once, while half of the other nodes hang.
   [[], '91905520', 'successor-is-unknown-to-absent-nodes'],
   # A winner dies before it tells anybody, and the vote of its primary is needed in another shard.

@@ -178,10 +178,10 @@ class StaysDown(Judged):
         self.expect(self.down(*hits, Hit(SECOND, STOP, 16, 30)), "may have been stopped")
         self.expect(self.down(*hits, Hit(SECOND, CRASH, 20, 30)), None)
 
-    def test_empty_replicas_await_a_silent_primary(self):
+    def test_a_shard_without_files_and_data_may_not_wait_for_ever(self):
         hits = [Hit(role, CRASH, 20, 30) for role in (FIRST, SECOND)]
-        self.expect(self.down(gone(PRIMARY, POWER), *hits, persistence=NO_FILES), "are empty")
-        self.expect(self.down(gone(PRIMARY, CRASH), *hits, persistence=NO_FILES), None)
+        for kind in POWER, CRASH, STOP:
+            self.expect(self.down(gone(PRIMARY, kind), *hits, persistence=NO_FILES), None)
 
     def lose_successor(self, kind):
         case = self.down(Hit(SECOND, STOP, 16, 30), Hit(PRIMARY, STOP, 20, 30),
@@ -258,6 +258,14 @@ class LosesWrites(Judged):
             self.expect(self.lost(5, 20, replica, primary, resumes=262), "bounded wait")
             self.expect(self.lost(5, 20, replica, primary, resumes=200), None)
         self.expect(self.lost(5, 20, replica, gone(PRIMARY, STOP), resumes=262), None)
+
+    def test_a_shard_without_files_and_data_waits_only_a_node_timeout(self):
+        for kind, resumes, persistence, price in (
+                (POWER, 42, NO_FILES, "bounded wait"), (STOP, 42, NO_FILES, "bounded wait"),
+                (POWER, 30, NO_FILES, None), (POWER, 42, AOF, None)):
+            writes = wrote(PRIMARY, 0, 20, False) + wrote(FIRST, resumes, 400, oldest=resumes)
+            self.expect(case_of([Hit(FIRST, CRASH, 5, 22), gone(PRIMARY, kind)],
+                                Outcome(writes=writes), persistence=persistence), price)
 
     def test_the_minute_is_counted_by_the_clock(self):
         case = self.lost(5, 20, Hit(FIRST, CRASH, 5, 22), gone(PRIMARY), resumes=200)

@@ -340,17 +340,12 @@ void election_waive_age(struct cluster *cluster, bool is_waived)
         election_move_to(cluster, ELECTION_WAITING, cluster->now_ms);
 }
 
-void election_note_recent(struct cluster *cluster, bool is_recent)
+void election_note_age(struct cluster *cluster, bool is_recent, bool is_stopped)
 {
-    if (cluster->positions.is_recent == is_recent) return;
-    bool could_stand = election_may_stand(cluster);
+    bool awaits_voters = is_recent && !election_may_stand(cluster);
     cluster->positions.is_recent = is_recent;
     /* A better sibling hears the voters at about the same time, and gets its head start. */
-    if (!could_stand && election_may_stand(cluster)) election_restart_ranks(cluster);
-}
-
-void election_note_stop(struct cluster *cluster, bool is_stopped)
-{
+    if (awaits_voters && election_may_stand(cluster)) election_restart_ranks(cluster);
     cluster->positions.is_behind_stop = is_stopped && !position_has_caught_up(cluster);
 }
 

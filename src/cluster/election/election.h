@@ -103,13 +103,10 @@ bool election_may_stand(const struct cluster *cluster);
 bool election_is_draining(const struct cluster *cluster);
 /* The recovery has chosen a replica whose data are too old for that: age counts no more. */
 void election_waive_age(struct cluster *cluster, bool is_waived);
-/* The age that cluster-replica-validity-factor allows; TIME_NEVER: any. */
-time_ms election_age_max_ms(const struct cluster *cluster);
-/* The voters have counted an age within that. It replaces this replica's own count, if any. */
-void election_note_recent(struct cluster *cluster, bool is_recent);
-/* The primary was stopped, and keeps files. A replica that has not caught up since its own start
- * then counts as restarted: otherwise a mere series of stops and starts would lose writes. */
-void election_note_stop(struct cluster *cluster, bool is_stopped);
+/* `is_recent`: the voters have counted an age within the limit, which replaces the replica's own.
+ * `is_stopped`: the primary was stopped, and keeps files. A replica that has never caught up then
+ * counts as restarted: otherwise a mere series of stops and starts would lose writes. */
+void election_note_age(struct cluster *cluster, bool is_recent, bool is_stopped);
 /* The mode has changed, or an obstacle has arisen: a running election looks at its rules anew. */
 void election_hold_back(struct cluster *cluster);
 enum takeover_reason election_takeover_reason(const struct cluster *cluster);

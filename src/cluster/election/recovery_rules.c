@@ -5,13 +5,12 @@
  *   2  the same, and none has data                   not at all, unless a volume may be missing
  *   3  the primary's copy is complete                a moment
  *   4  an eligible replica is up to date             a moment
- *   5  one lags, or the primary has its AOF          the node timeout
- *   6  the primary is heard, and there is an old     a minute
- *      copy; or none, and no node keeps files
- *   7  anything else                                 for ever; a minute if the primary has
+ *   5  one lags; the primary is back, and there is   the node timeout
+ *      a copy; or none, and no node keeps files
+ *   6  anything else                                 for ever; a minute if the primary has
  *                                                    failed, and the best copy is recent
  *
- * Row 7 has no other bound because a node that was stopped may have everything, and its operator
+ * Row 6 has no other bound because a node that was stopped may have everything, and its operator
  * may take any time to start it. A shard with an in-sync set has promised more, and gives up no
  * node of that set. */
 #include "cluster/election/recovery_rules.h"
@@ -139,13 +138,10 @@ static enum recovery_row find_row(const struct recovery_case *shard,
     if (census->eligible != NULL) {
         bool is_current =
             census->eligible->is_up_to_date && !HAS_PLANT(shard, PLANT_CURRENT_REPLICA_WAITS);
-        return is_current ? ROW_CURRENT_REPLICA : ROW_RECENT_COPY;
+        return is_current ? ROW_CURRENT_REPLICA : ROW_OLD_COPY;
     }
-    if (is_back && has_data) return primary->has_aof ? ROW_RECENT_COPY : ROW_OLD_COPY;
-    /* Do not count the data of a primary that does not answer as lost, even if it keeps no AOF or
-     * snapshot. It may only be partitioned, with all keys still in memory. */
-    bool is_silent = primary->presence == COPY_UNHEARD && !primary->has_left_address;
-    return !has_data && !shard->keeps_files && !is_silent ? ROW_OLD_COPY : ROW_OTHER;
+    if (has_data) return is_back ? ROW_OLD_COPY : ROW_OTHER;
+    return shard->keeps_files ? ROW_OTHER : ROW_OLD_COPY;
 }
 
 /* Whether the absent primary has crashed, rather than been shut down on purpose. Its absence alone
@@ -194,7 +190,7 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct copy
      * table at the top of this file). The exception is another replica that is still loading. The
      * voters do not know of it, and it may have writes that the eligible replica lacks. */
     if (census->primary->presence != COPY_HEARD && census->eligible != NULL) {
-        bool holds = row == ROW_RECENT_COPY && census->absent->presence == COPY_LOADING &&
+        bool holds = row == ROW_OLD_COPY && census->absent->presence == COPY_LOADING &&
                      shard->can_hold_election && shard->policy != LOSS_YES;
         return holds ? TIME_NEVER : 0;
     }
@@ -202,7 +198,7 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct copy
     if (row == ROW_OTHER && !HAS_PLANT(shard, PLANT_RESTARTED_REPLICA_WINS))
         return has_last_resort(shard, census) ? left_of_minute_ms(shard, census->absent)
                                               : TIME_NEVER;
-    if (row == ROW_RECENT_COPY || row == ROW_OLD_COPY) {
+    if (row == ROW_OLD_COPY) {
         if (census->absent->presence == COPY_LOADING) return TIME_NEVER;
         /* If a replica is eligible for failover, the wait for absent nodes is limited even with
          * cluster-accept-loss no: the best available node has at least the data that an ordinary
@@ -211,15 +207,11 @@ static time_ms find_left_ms(const struct recovery_case *shard, const struct copy
                                                                       census->eligible != NULL &&
                                                                       census->best->is_primary);
         if (shard->policy == LOSS_NO && census->eligible == NULL) return TIME_NEVER;
-        if (HAS_PLANT(shard,
-                      row == ROW_OLD_COPY ? PLANT_OLD_SNAPSHOT_WAITS : PLANT_POWER_LOSS_WAITS))
-            return TIME_NEVER;
+        if (HAS_PLANT(shard, PLANT_OLD_COPY_WAITS)) return TIME_NEVER;
         /* Extend the shard's wait by one node timeout. For that long a replica may mistake a
          * restarted primary for a second process with the same id (gossip/duplicate_id.c). After
          * that the replica still needs time to answer. */
         bound_ms += shard->node_timeout_ms;
-        if (row == ROW_OLD_COPY && shard->policy != LOSS_YES)
-            bound_ms = MAX(bound_ms, LOSS_PATIENCE_MS);
     }
     return MAX(bound_ms - shard->waited_ms, RECOVERY_GRACE_MS - shard->quiet_ms);
 }
@@ -263,7 +255,7 @@ static struct recovery_verdict decide_by_table(const struct recovery_case *shard
 
     const struct copy *winner = census->standing;
     struct recovery_verdict verdict = verdict_of(row, RECOVERY_PROMOTES, winner);
-    verdict.gives_up = row >= ROW_RECENT_COPY;
+    verdict.gives_up = row >= ROW_OLD_COPY;
     if (winner == census->best) return verdict;
     /* Check whether a Valkey replica has more data than the chosen node. This compares offsets, not
      * election ranks: a replica that is not attached to its primary is ranked with offset 0,

@@ -23,7 +23,6 @@ struct copy {
     struct node_id id;
     enum presence presence;
     bool is_primary;
-    bool has_left_address; /* the node refuses connections, or another node now has its address */
     /* The node crashed while loading its data, so recovery treats it as absent even while it
      * answers. */
     bool has_crashed_load;
@@ -39,7 +38,6 @@ struct copy {
     bool is_eligible;    /* the node is a replica that may be a candidate in an ordinary election */
     bool is_up_to_date;  /* the replica's data are recent enough for a fast failover */
     bool is_recent;      /* the node's data are within the age limit, as the voters measure age */
-    bool has_aof;        /* the primary has loaded its AOF */
     bool may_stand;      /* the node can be promoted automatically */
     bool needs_election; /* the node is a Valkey replica: it needs its primary marked FAIL */
 };
@@ -90,7 +88,6 @@ enum recovery_row {
     ROW_NO_DATA,
     ROW_COMPLETE_PRIMARY,
     ROW_CURRENT_REPLICA,
-    ROW_RECENT_COPY,
     ROW_OLD_COPY,
     ROW_OTHER,
     ROW_SET_PROCESS,  /* a member of the in-sync set becomes primary, and that set is kept */

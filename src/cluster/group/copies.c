@@ -400,7 +400,6 @@ static void describe_replica(const struct cluster *cluster, const struct peer *p
 static void describe_me(const struct cluster *cluster, struct copy *copy)
 {
     copy->is_complete = copy->is_primary && lineage_is_complete(cluster);
-    copy->has_aof = cluster->options.has_aof && !cluster->facts.lacks_aof && copy->position.exists;
     copy->is_eligible = !copy->is_primary && election_may_stand(cluster);
     copy->may_stand = copy->is_primary || is_last_resort(cluster, cluster->me);
 }
@@ -408,15 +407,15 @@ static void describe_me(const struct cluster *cluster, struct copy *copy)
 static bool is_recent(const struct cluster *cluster, const struct peer *peer)
 {
     struct voter_answers answers = voter_answers_about(cluster, &peer->id);
-    return answers.count > 0 && answers.age_ms <= election_age_max_ms(cluster);
+    return answers.count > 0 && answers.age_ms <= candidate_age_max_ms(cluster);
 }
 
 void copies_note_age(struct cluster *cluster)
 {
     const struct peer *primary = cluster->me->primary;
-    election_note_recent(cluster, is_recent(cluster, cluster->me));
-    election_note_stop(cluster, primary != NULL && primary->election.files == FILES_KEPT &&
-                                    copies_is_stopped(primary));
+    bool keeps_files = primary != NULL && primary->election.files == FILES_KEPT;
+    election_note_age(cluster, is_recent(cluster, cluster->me),
+                      keeps_files && copies_is_stopped(primary));
 }
 
 /* --- with or without an in-sync set --- */
@@ -442,7 +441,6 @@ static struct copy describe(const struct cluster *cluster, const struct peer *pe
     if (copy.has_crashed_load && copy.presence == COPY_LOADING) copy.presence = COPY_UNHEARD;
     copy.is_recent = is_recent(cluster, peer);
     if (copy.presence == COPY_UNHEARD && copies_is_gone(cluster, peer)) copy.presence = COPY_GONE;
-    copy.has_left_address = peer->evidence.refused_first_ms != 0 || (peer->flags & NODE_NOADDR);
     copy.is_up_to_date = is_up_to_date(cluster, &copy.position);
     /* Being in the in-sync set lets this replica stand for election, even if it has never
      * replicated from the current primary. That does not make it up to date: it must also have

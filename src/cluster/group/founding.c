@@ -53,8 +53,7 @@ static const char *why_not(struct cluster *cluster)
         if (is_excused) continue;
         if (objection != NULL) return objection;
         count++;
-        if (peer != cluster->me && (!peer_is_connected(peer) || !peer_is_healthy(peer)))
-            reason = "a node cannot be reached";
+        if (peer != cluster->me && !peer_is_reachable(peer)) reason = "a node cannot be reached";
     }
     if (count < 2) return "the cluster has only one node";
     if (!is_wanted(cluster)) return "no node has cluster-consensus yes";

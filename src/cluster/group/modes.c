@@ -58,7 +58,7 @@ static void renew_both_leases(struct cluster *cluster)
 static enum obstacle is_switching(const struct cluster *cluster, bool is_automatic)
 {
     ensure(cluster->group->standing == STANDING_PREPARED);
-    return OBSTACLE_SWITCHING;
+    return OBSTACLE_NO_METADATA;
 }
 
 /* --- consensus mode --- */

@@ -188,7 +188,7 @@ static bool has_replica_with_data(const struct cluster *cluster, const struct me
 {
     PEERS_EACH(cluster, peer)
     {
-        if (!peer_is_replica(peer) || !peer_is_connected(peer) || !peer_is_healthy(peer)) continue;
+        if (!peer_is_replica(peer) || !peer_is_reachable(peer)) continue;
         bool has_data = peer->offset > 0 || (peer->eir_flags & EIR_ELIGIBLE);
         if (has_data && metadata_shard_of(group_metadata(cluster), &peer->id) == shard) return true;
     }

@@ -460,8 +460,7 @@ static void finish(struct cluster *cluster)
     if (peer_is_owner(cluster->me)) record_loss(cluster, &cluster->me->id);
     if (recovery->wait.reason != RECOVERY_NONE) cluster_changed(cluster);
     election_waive_age(cluster, false);
-    election_note_recent(cluster, false);
-    election_note_stop(cluster, false);
+    election_note_age(cluster, false, false);
     voter_answers_clear(cluster);
     memory_free(recovery->reports);
     *recovery = (struct recovery){ 0 };

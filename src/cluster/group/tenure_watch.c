@@ -104,7 +104,7 @@ static bool grants_lease(const struct cluster *cluster, const struct peer *prima
 static void count_age(struct cluster *cluster, struct peer *peer, time_ms elapsed_ms)
 {
     uint32_t *age_ms = &peer->group.watch.age_ms;
-    time_ms limit_ms = election_age_max_ms(cluster);
+    time_ms limit_ms = candidate_age_max_ms(cluster);
     bool was_too_old = *age_ms > limit_ms;
     if (peer_is_owner(peer) || has_stream(cluster, peer))
         *age_ms = 0;

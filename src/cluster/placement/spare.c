@@ -55,7 +55,7 @@ bool spare_ask_round(struct cluster *cluster)
     bool has_asked = false;
     PEERS_EACH(cluster, peer)
     {
-        if (peer == cluster->me || !peer_is_connected(peer) || !peer_is_healthy(peer)) continue;
+        if (peer == cluster->me || !peer_is_reachable(peer)) continue;
         bool may_know_more = !peer->is_eir && waited_ms < GOSSIP_ROUNDS_MS;
         if (!is_part_unknown(peer) && !may_know_more) continue;
         if (peer->ping_sent_ms == 0) peer_ping_soon(cluster, peer);
@@ -184,7 +184,7 @@ bool spare_ask_about_imports(struct cluster *cluster, const struct peer *primary
     PEERS_EACH(cluster, peer)
     {
         if (peer == cluster->me || !concerns(primary, peer)) continue;
-        if (!peer_is_connected(peer) || !peer_is_healthy(peer)) continue;
+        if (!peer_is_reachable(peer)) continue;
         if (cluster->now_ms - peer->answered_ms < RECENT_MS) continue;
         if (peer->ping_sent_ms == 0) peer_ping_soon(cluster, peer);
         has_asked = true;

@@ -22,10 +22,12 @@ static const struct {
     /* Whether a replica that may have synced counts as synced. It does where it would be unsafe to
      * overlook a replica that then wins. */
     bool expects_sync;
+    /* Diverged data are better than none, once a failed primary has had time to come back. */
+    bool follows_failure;
 } candidacies[CANDIDACY_COUNT] = {
-    [CANDIDACY_FAILURE] = { AUTOMATIC | ITS_AGE },
+    [CANDIDACY_FAILURE] = { AUTOMATIC | ITS_AGE, .follows_failure = true },
     /* The recovery has already waited for newer data. */
-    [CANDIDACY_ANY_AGE] = { AUTOMATIC },
+    [CANDIDACY_ANY_AGE] = { AUTOMATIC, .follows_failure = true },
     /* The replica catches up first, and cluster-replica-no-failover binds no operator. */
     [CANDIDACY_PLANNED] = { ANY_ELECTION | ITS_DATA },
     /* An operator who forces a failover is trusted to know which data are left. */
@@ -49,14 +51,14 @@ enum obstacle eligibility_decide(const struct candidate *candidate, enum candida
                       (candidate->synced == SYNCED_UNKNOWN && candidacies[candidacy].expects_sync);
     /* A replica in the in-sync set has every synchronous write, however old its data are. */
     bool has_age_limit = candidate->age_max_ms != TIME_NEVER && !candidate->is_in_set;
+    bool is_last_copy = candidacies[candidacy].follows_failure && candidate->is_primary_long_gone;
     const bool applies[] = {
         [OBSTACLE_NO_SLOTS] = candidate->has_primary_without_slots,
         [OBSTACLE_OUTSIDE_SET] = candidate->is_outside_set,
         [OBSTACLE_LOST_SET_DATA] = candidate->is_in_set && (!has_synced || candidate->has_diverged),
         [OBSTACLE_STOPPING] = candidate->is_stopping,
         [OBSTACLE_NOT_SYNCED] = !has_synced,
-        /* Diverged data are better than none, once the primary has had time to come back. */
-        [OBSTACLE_DIVERGED] = candidate->has_diverged && !candidate->is_primary_long_gone,
+        [OBSTACLE_DIVERGED] = candidate->has_diverged && !is_last_copy,
         [OBSTACLE_NO_FAILOVER] = candidate->refuses_failover,
         [OBSTACLE_AGE_UNKNOWN] = has_age_limit && !candidate->has_age,
         [OBSTACLE_TOO_OLD] = has_age_limit && candidate->age_ms > candidate->age_max_ms,
@@ -82,7 +84,6 @@ const char *obstacle_text(enum obstacle obstacle)
             "this replica's data are older than cluster-replica-validity-factor allows",
         [OBSTACLE_NO_METADATA] = "this node does not have the current metadata",
         [OBSTACLE_PAUSED] = "this process has just been paused",
-        [OBSTACLE_SWITCHING] = "the cluster is switching to consensus mode",
         [OBSTACLE_NO_QUORUM] = "no majority of the voters is reachable",
         [OBSTACLE_BEHIND_STOP] = "the primary was stopped before this replica had caught up",
         [OBSTACLE_SIBLING_LOADS] = "another replica loads its files",
@@ -108,12 +109,41 @@ static void describe_peer(const struct cluster *cluster, const struct peer *peer
                                 !peer_speaks_consensus(peer);
 }
 
+time_ms candidate_age_max_ms(const struct cluster *cluster)
+{
+    const struct cluster_options *options = &cluster->options;
+    if (options->replica_validity_factor <= 0) return TIME_NEVER;
+    return options->repl_ping_period_ms +
+           options->node_timeout_ms * options->replica_validity_factor;
+}
+
+/* The age of a replica's data is the time in which it may have missed writes. If the primary has
+ * crashed, that time ends at the crash. */
+static void describe_my_age(const struct cluster *cluster, struct candidate *candidate)
+{
+    const struct peer *primary = cluster->me->primary;
+    time_ms timeout_ms = cluster->options.node_timeout_ms;
+    time_ms current_ms = MAX(cluster->facts.link_active_ms, cluster->positions.handed_over_ms);
+    bool has_crashed = primary != NULL && primary->evidence.has_crashed;
+    time_ms age_ms = (has_crashed ? primary->evidence.closed_ms : cluster->now_ms) - current_ms;
+    /* A primary is silent for a node timeout before it is marked as failed. */
+    if (age_ms > timeout_ms) age_ms -= timeout_ms;
+    if (cluster->positions.is_recent && !IS_PLANTED(cluster, PLANT_AGE_BY_OWN_CLOCK)) age_ms = 0;
+    candidate->has_age = current_ms > 0 && !cluster->positions.is_behind_stop;
+    candidate->age_ms = MAX(age_ms, 0);
+    candidate->age_max_ms = candidate_age_max_ms(cluster);
+    candidate->is_primary_long_gone =
+        primary != NULL &&
+        cluster->now_ms - MAX(primary->data_received_ms, primary->created_ms) >= timeout_ms;
+}
+
 static void describe_me(const struct cluster *cluster, struct candidate *candidate)
 {
     candidate->synced = position_exists(cluster) ? SYNCED_YES : SYNCED_NO;
     candidate->has_diverged = cluster->facts.has_diverged;
     candidate->is_stopping = cluster->facts.is_stopping;
     candidate->refuses_failover = position_refuses_failover(cluster);
+    describe_my_age(cluster, candidate);
 }
 
 struct candidate candidate_of(const struct cluster *cluster, const struct peer *replica)

@@ -25,7 +25,6 @@ enum obstacle {
     OBSTACLE_NO_METADATA,
     /* The replica is eligible, but must wait (election_obstacle). */
     OBSTACLE_PAUSED,
-    OBSTACLE_SWITCHING,
     OBSTACLE_NO_QUORUM,
     OBSTACLE_BEHIND_STOP,
     OBSTACLE_SIBLING_LOADS,
@@ -69,8 +68,11 @@ enum obstacle eligibility_decide(const struct candidate *candidate, enum candida
 /* Returns static text for logs and errors. */
 const char *obstacle_text(enum obstacle obstacle);
 
-/* Gathers what this node knows of a replica, which may be this node, except for the last part. */
+/* Gathers what this node knows of a replica, which may be this node. Only an election finds out
+ * whether the primary has slots. */
 struct candidate candidate_of(const struct cluster *cluster, const struct peer *replica);
+/* The age that cluster-replica-validity-factor allows; TIME_NEVER: any. */
+time_ms candidate_age_max_ms(const struct cluster *cluster);
 /* Whether eligibility_decide finds no obstacle in what candidate_of gathers. */
 bool replica_is_eligible(const struct cluster *cluster, const struct peer *replica,
                          enum candidacy candidacy);

@@ -90,11 +90,8 @@ enum cluster_plant {
     PLANT_COMPLETE_COPY_WAITS,
     /* Test bug in recovery rule 4: an up-to-date replica waits for an absent node. */
     PLANT_CURRENT_REPLICA_WAITS,
-    PLANT_POWER_LOSS_WAITS, /* test bug: recovery (rule 5) waits for ever after a power loss */
-    /* Test bug in recovery rule 6: a shard that should recover from an old snapshot waits for
-     * ever. */
-    PLANT_OLD_SNAPSHOT_WAITS,
-    /* Test bug in recovery rule 7: a restarted replica does not wait for its absent primary. */
+    PLANT_OLD_COPY_WAITS, /* test bug in recovery rule 5: the shard waits for ever */
+    /* Test bug in recovery rule 6: a restarted replica does not wait for its absent primary. */
     PLANT_RESTARTED_REPLICA_WINS,
 
     /* Planted bugs in recovery: in the voters' records of nodes, and after crashes in loading. */

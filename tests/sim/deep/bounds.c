@@ -1,4 +1,4 @@
-/* Measures how long a restarted primary waits for the absent nodes of its shard. When this wait
+/* Measures how long a node waits for the absent nodes of its shard. When this wait
  * ends, only recovery rules 5 and 6 (docs/internals/elections.md) can lose a confirmed write, and
  * only if no replica is eligible for promotion: an eligible replica would have that write. */
 #include "bounds.h"
@@ -33,14 +33,14 @@ void bounds_observe(struct deep *deep, unsigned who)
 {
     struct deep_node *shell = &deep->nodes[who];
     const struct cluster *cluster = shell->node->cluster;
-    if (cluster == NULL || cluster_recovery_wait(cluster).reason == RECOVERY_NONE ||
-        !look_is_primary(deep, who)) {
+    if (cluster == NULL || cluster_recovery_wait(cluster).reason == RECOVERY_NONE) {
         shell->waits_since_ms = 0;
         return;
     }
     if (shell->waits_since_ms == 0) shell->waits_since_ms = deep->now_ms;
     struct outage_settings settings = bounds_settings(deep);
-    struct oracle_shard facts = { .primary = ORACLE_HEARD, .has_heard = true };
+    struct oracle_shard facts = { .has_heard = true };
+    facts.primary = look_is_primary(deep, who) ? ORACLE_HEARD : ORACLE_UNHEARD;
     node_set shard = look_shard(deep, who), unheard = 0;
     for (unsigned other = 0; other < deep->node_count; other++) {
         if (!(shard & NODE_BIT(other))) continue;
@@ -53,7 +53,6 @@ void bounds_observe(struct deep *deep, unsigned who)
     }
     if (unheard == 0 || look_has_in_sync_set(deep, who)) return;
     facts.has_unheard = true;
-    facts.has_primary_aof = settings.has_aof && position_exists(cluster);
     if (deep->now_ms - shell->waits_since_ms >= oracle_ask(&settings, &facts).wait_ms)
         ledger_give_up(deep, unheard);
 }

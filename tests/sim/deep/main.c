@@ -74,7 +74,7 @@ static const struct plant {
     { "no-minimum", NULL, "moved key lost", .cluster_plant = PLANT_NO_MINIMUM },
     { "unstarted-source", NULL, "two writers", .cluster_plant = PLANT_UNSTARTED_SOURCE },
     { "restarted-serves", NULL, "moved key lost", .cluster_plant = PLANT_RESTARTED_SERVES },
-    { "old-snapshot-waits", NULL, "heals-in-time", .cluster_plant = PLANT_OLD_SNAPSHOT_WAITS },
+    { "old-copy-waits", NULL, "heals-in-time", .cluster_plant = PLANT_OLD_COPY_WAITS },
     { "restarted-replica-wins", NULL, "waits-for-data",
       .cluster_plant = PLANT_RESTARTED_REPLICA_WINS },
     { "asynchronous", NULL, "not linearizable",

@@ -60,7 +60,7 @@ deep_runs = {
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
   'a move in an abandoned group': ['--only', 'move-in-doubt', '--point', '5', '--histories', '3'],
-  'finds an endless wait': ['--outage', '--histories', '30', '--plant', 'old-snapshot-waits'],
+  'finds an endless wait': ['--outage', '--histories', '30', '--plant', 'old-copy-waits'],
   'finds a primary that is given up': ['--outage', '--histories', '30', '--plant',
     'restarted-replica-wins'],
   'links that wait for a proof': ['--credential', '--histories', '10'],
@@ -103,7 +103,7 @@ pinned_seeds = [
   ['a replica has a write that its primary had not synced', [], '1798727089816',
     'replica-disproves-complete-primary'],
   ['the successor of a wiped primary loses power', [], '1798727087424',
-    'successor-of-primary-is-silent'],
+    'empty-shard-lacks-primary'],
 ]
 foreach pinned : pinned_seeds
   deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}

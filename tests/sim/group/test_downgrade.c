@@ -62,9 +62,9 @@ START_TEST(a_valkey_replica_that_is_upgraded_late_in_the_wait_gets_a_wait_of_its
     await_valkey_replica(sim, valkey, eir, false);
     sim_cut(sim, valkey, PRIMARY(1));
     sim_cut(sim, valkey, PRIMARY(2));
-    expect_throughout(sim, !sim_is_primary(sim, eir), 55000);
+    expect_throughout(sim, !sim_is_primary(sim, eir), 58000);
     sim_crash(sim, valkey);
-    expect_throughout(sim, !sim_is_primary(sim, eir), 20000);
+    expect_throughout(sim, !sim_is_primary(sim, eir), sim->options.node_timeout_ms + 500);
     sim_heal(sim);
     sim_restart_as(sim, valkey, false);
     expect_within(sim, sim_may_write(sim, valkey), 20000);

@@ -472,15 +472,16 @@ START_TEST(a_replica_replaces_the_sole_voter_whose_load_keeps_crashing)
 }
 END_TEST
 
-/* A restarted primary must serve after waiting one minute in all for its replica. That replica is
- * needed for the quorum, but keeps crashing while it loads its data, each time before the minute is
- * over. */
-START_TEST(a_replica_whose_load_keeps_crashing_holds_its_primary_up_for_a_minute)
+/* A restarted primary must serve after waiting one node timeout in all for its replica. That
+ * replica is needed for the quorum, but keeps crashing while it loads its data, each time before
+ * the wait is over. */
+START_TEST(a_replica_whose_load_keeps_crashing_delays_its_primary_only_once)
 {
     struct sim *sim = world_in_consensus((struct sim_options){ .primaries = 1,
                                                                .replicas = 2,
                                                                .seed = 1,
                                                                .files = SIM_FILES_SNAPSHOTS,
+                                                               .node_timeout_ms = MINUTE_MS,
                                                                .has_outage = true });
     for (unsigned who = 0; who < 3; who++) sim_power_off(sim, who);
     sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
@@ -557,7 +558,7 @@ int main(void)
     tcase_add_loop_test(
         tcase, a_replica_that_was_paused_lets_a_restarted_sibling_with_more_data_win, 0, 6);
     tcase_add_loop_test(tcase, a_replica_replaces_the_sole_voter_whose_load_keeps_crashing, 0, 2);
-    tcase_add_test(tcase, a_replica_whose_load_keeps_crashing_holds_its_primary_up_for_a_minute);
+    tcase_add_test(tcase, a_replica_whose_load_keeps_crashing_delays_its_primary_only_once);
     tcase_add_loop_test(
         tcase, a_replica_whose_load_keeps_crashing_lets_its_sibling_replace_a_dead_primary, 0, 2);
     tcase_add_loop_test(tcase, a_replica_that_wakes_to_an_old_fail_does_not_depose_its_primary, 0,

@@ -181,7 +181,7 @@ static void note_allowed(struct outage *outage, struct outage_shard *shard, bool
     {
         if (node->shard != shard || !node->is_heard || waited_ms < answer.wait_ms) continue;
         if (answer.row == TABLE_SAME_PRIMARY && !node->process.has_streamed) continue;
-        if (answer.row >= TABLE_RECENT) node->process.unheard |= unheard;
+        if (answer.row >= TABLE_OLD) node->process.unheard |= unheard;
         if (node->process.allowed_ms != 0) continue;
         node->process.allowed_ms = outage->now_ms;
         node->process.allowed_row = answer.row;

@@ -94,9 +94,9 @@ struct outage_shard {
         enum sight sights[OUTAGE_NODES_MAX];
     } last; /* the shard's latest tenure in the metadata */
     bool has_in_sync_set;
-    /* The primary, or a member of the in-sync set, has lost its disk, and the cluster has not yet
-     * admitted the fresh node that replaces it. */
-    bool has_wiped_primary, has_wiped_member;
+    /* A member of the in-sync set has lost its disk, and the cluster has not yet admitted the
+     * fresh node that replaces it. */
+    bool has_wiped_member;
     /* Since the shard last served, its primary was back from a crash or a power loss while a
      * replica with a higher offset ran. */
     bool has_replica_ahead;

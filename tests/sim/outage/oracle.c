@@ -20,9 +20,11 @@ static enum outage_row row_of(const struct outage_settings *settings,
     if (!shard->has_unheard) return shard->has_copy ? TABLE_ALL_HEARD : TABLE_ALL_EMPTY;
     if (shard->is_primary_complete) return TABLE_COMPLETE;
     if (shard->has_up_to_date) return TABLE_UP_TO_DATE;
-    if (shard->has_eligible || shard->has_primary_aof) return TABLE_RECENT;
+    if (shard->has_eligible) return TABLE_OLD;
     if (shard->has_copy) return shard->primary == ORACLE_HEARD ? TABLE_OLD : TABLE_OTHER;
-    return shard->primary != ORACLE_UNHEARD && !settings->keeps_files ? TABLE_OLD : TABLE_OTHER;
+    COVERAGE_MARK("empty-shard-lacks-primary",
+                  !settings->keeps_files && shard->primary != ORACLE_HEARD);
+    return settings->keeps_files ? TABLE_OTHER : TABLE_OLD;
 }
 
 static time_ms in_sync_wait_ms(const struct oracle_shard *shard, bool is_cache)
@@ -40,13 +42,12 @@ static time_ms wait_ms_of(const struct outage_settings *settings, const struct o
     if (row == TABLE_IN_SYNC) return in_sync_wait_ms(shard, is_cache);
     if (row == TABLE_ALL_EMPTY && settings->has_names && !is_cache)
         return settings->keeps_files || refuses ? TIME_NEVER : 0;
-    if (row < TABLE_RECENT) return 0;
+    if (row < TABLE_OLD) return 0;
     if (shard->has_loading || !shard->has_heard) return TIME_NEVER;
     bool is_failover =
         shard->primary == ORACLE_HEARD ? shard->is_best_eligible : shard->has_eligible;
     if (refuses && !is_failover) return TIME_NEVER;
-    if (row == TABLE_RECENT) return settings->node_timeout_ms;
-    if (row == TABLE_OLD) return is_cache ? settings->node_timeout_ms : ORACLE_MINUTE_MS;
+    if (row == TABLE_OLD) return settings->node_timeout_ms;
     bool replaces_failed =
         shard->primary != ORACLE_HEARD && shard->has_failed && shard->has_copy && shard->is_recent;
     return is_cache || replaces_failed ? ORACLE_MINUTE_MS : TIME_NEVER;

@@ -7,12 +7,7 @@
 
 #define ORACLE_MINUTE_MS 60000
 
-enum oracle_presence {
-    ORACLE_UNHEARD,
-    ORACLE_REFUSES, /* the node is silent, and its host refuses connections: its process ended */
-    ORACLE_HEARD,
-    ORACLE_GONE
-};
+enum oracle_presence { ORACLE_UNHEARD, ORACLE_HEARD, ORACLE_GONE };
 
 /* The facts that decide the recovery of a shard that no node serves. All fields but `primary`,
  * `has_unheard` and `has_loading` describe only the shard's reachable nodes. */
@@ -25,7 +20,6 @@ struct oracle_shard {
     bool has_heard, has_copy;
     bool has_same_primary; /* the shard's primary is the same process that last served the shard */
     bool is_primary_complete;
-    bool has_primary_aof;
     bool has_eligible, has_up_to_date;
     /* Whether a replica that is eligible for a failover has more data than every restarted node of
      * the shard. */

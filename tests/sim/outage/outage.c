@@ -342,7 +342,7 @@ void outage_counts_add(struct outage_counts *sum, const struct outage_counts *co
 void outage_counts_print(const struct outage_counts *counts)
 {
     if (counts->outages == 0) return;
-    printf("%llu outages, %llu with an operator; shards that healed in rows 1 to 7:",
+    printf("%llu outages, %llu with an operator; shards that healed in rows 1 to 6:",
            (unsigned long long)counts->outages, (unsigned long long)counts->operated);
     for (unsigned row = TABLE_ALL_HEARD; row <= TABLE_OTHER; row++)
         printf(" %llu", (unsigned long long)counts->healed[row]);

@@ -15,7 +15,7 @@
 
 #define OUTAGE_NODES_MAX 32
 
-/* The rows of the recovery table in docs/internals/elections.md. The values 1 to 7 equal the row
+/* The rows of the recovery table in docs/internals/elections.md. The values 1 to 6 equal the row
  * numbers there. */
 enum outage_row {
     TABLE_SAME_PRIMARY,
@@ -23,7 +23,6 @@ enum outage_row {
     TABLE_ALL_EMPTY,
     TABLE_COMPLETE,
     TABLE_UP_TO_DATE,
-    TABLE_RECENT,
     TABLE_OLD,
     TABLE_OTHER,
     TABLE_IN_SYNC,

@@ -91,13 +91,12 @@ static void find_wiped_members(struct outage *outage, const struct metadata *met
     SHARDS_EACH(outage, shard)
     {
         uint16_t index = metadata->owners[shard->slot];
-        shard->has_wiped_primary = shard->has_wiped_member = false;
+        shard->has_wiped_member = false;
         for (size_t i = 0; i < metadata->member_count && index != NO_SHARD; i++) {
             const struct metadata_member *member = &metadata->members[i];
             const struct node_id *id = &member->identity.node;
             if (member->shard != index || member->is_succeeded) continue;
             if (truth_find_node(outage, id) != NULL) continue;
-            shard->has_wiped_primary |= node_id_equal(id, &metadata->shards[index].primary.node);
             shard->has_wiped_member |= member->in_sync_incarnation != 0;
         }
     }
@@ -295,7 +294,6 @@ static void add_primary(const struct outage *outage, const struct outage_node *n
                    data_epoch_equal(&node->copy.epoch, &shard->served.epoch);
     bool is_synced = !node->has_lost_power || settings->syncs_every_write;
     facts->has_same_primary = shard->server == node;
-    facts->has_primary_aof = settings->has_aof && has_files;
     /* It is uncertain whether the primary counts as having all its data. Its AOF may lack
      * unacknowledged writes, and it may have crashed before it recorded which data it has. */
     /* The node counts as having all of the shard's data only if it was the last to serve the shard.
@@ -303,7 +301,7 @@ static void add_primary(const struct outage *outage, const struct outage_node *n
      * replica. */
     has_all &= node_id_equal(&node->id, &shard->server_id);
     if (at_best)
-        has_all = facts->has_primary_aof || !truth_has_more(&shard->served, &node->copy);
+        has_all = (settings->has_aof && has_files) || !truth_has_more(&shard->served, &node->copy);
     else
         has_all &= settings->has_aof || !node->has_crashed;
     /* "A replica that is ahead of its primary disproves row 3" (docs/internals/elections.md). */
@@ -385,20 +383,6 @@ static void add_in_sync(struct outage *outage, const struct outage_node *node, b
         outage->settings->syncs_every_write && !(outage->actions & 1u << OUTAGE_START_EMPTY);
 }
 
-/* The cluster learns that a member was wiped only from the fresh node that replaces it. If that
- * `successor` is absent before it is admitted, "the former member then counts as absent, not as
- * gone" (docs/internals/guarantees.md). */
-static void add_successor(const struct outage_node *successor, const struct outage_shard *shard,
-                          struct oracle_shard *facts)
-{
-    COVERAGE_MARK("successor-of-set-member-is-absent", shard->has_wiped_member);
-    facts->in_sync.has_unheard |=
-        exempt_if(EXEMPT_WIPED_MEMBER_SEEMS_ABSENT, shard->has_wiped_member);
-    bool is_silent = shard->has_wiped_primary && (successor->hangs || successor->is_powered_off);
-    COVERAGE_MARK("successor-of-primary-is-silent", is_silent);
-    if (exempt_if(EXEMPT_WIPED_MEMBER_SEEMS_ABSENT, is_silent)) facts->primary = ORACLE_UNHEARD;
-}
-
 struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_shard *shard,
                                    bool at_best)
 {
@@ -408,7 +392,10 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
                                   .is_recent = !at_best };
     NODES_EACH(outage, node)
     {
-        if (node->was_wiped && !node->is_heard && !at_best) add_successor(node, shard, &facts);
+        /* The cluster learns that a member was wiped only from the fresh node that replaces it. */
+        bool hides_loss = shard->has_wiped_member && node->was_wiped && !node->is_heard && !at_best;
+        COVERAGE_MARK("successor-of-set-member-is-absent", hides_loss);
+        facts.in_sync.has_unheard |= exempt_if(EXEMPT_WIPED_MEMBER_SEEMS_ABSENT, hides_loss);
         if (node->shard != shard) continue;
         /* To check whether a promotion was right, treat the promoted node as the replica that it
          * was. If it counted as the primary, the recovery rules for a returning primary would let
@@ -416,8 +403,6 @@ struct oracle_shard truth_of_shard(struct outage *outage, const struct outage_sh
         bool is_primary =
             node_id_equal(&node->id, &shard->primary) && !(at_best && node->process.was_replica);
         if (is_primary) facts.primary = node->is_heard ? ORACLE_HEARD : ORACLE_UNHEARD;
-        if (is_primary && node->core == NULL && !node->is_powered_off)
-            facts.primary = ORACLE_REFUSES;
         if (node->in_sync_incarnation != 0) add_in_sync(outage, node, at_best, &facts);
         facts.has_unheard |= !node->is_heard;
         facts.has_loading |= !node->is_heard && outage_node_runs(node) &&

@@ -99,4 +99,12 @@ static inline void toy_set_offset(struct toy *toy, int index, uint64_t offset)
     toy_facts(toy, index);
 }
 
+/* Gives the node save points, as the default options do. Its shard then has no bound for the wait
+ * of an empty node. */
+static inline void toy_keep_files(struct toy *toy, int index)
+{
+    toy->nodes[index].options.keeps_files = true;
+    cluster_configure(toy->nodes[index].core, &toy->nodes[index].options);
+}
+
 #endif

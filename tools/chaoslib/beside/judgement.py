@@ -10,6 +10,7 @@ from typing import NamedTuple
 from .outcome import Acknowledged, Outcome
 from .schedule import (CRASH, CUT, ENDING, NO_FILES, SILENT, STOP, TICK_SECONDS, Hit, Role, Round,
                        ticks)
+from .service import is_emptied
 
 STAYS_DOWN, LOSES_WRITES = "stays_down", "loses_writes"
 SUCCESSOR_LOST = "the successor is lost before the former primary has synced"
@@ -18,9 +19,9 @@ HEARTBEAT_TICKS = ticks(0.5)
 SILENCE_TICKS = ticks(2)
 SYNC_TICKS = ticks(1)  # the time that a replica needs to start and attach to its primary
 VOTER_TICKS = ticks(3)  # the time for a replica to start, sync, be seen healthy and become a voter
-# How long after a fault a shard's recovery stops waiting for the primary. The wait is one minute
-# from when the primary was last heard, which is up to two seconds before the fault.
-MINUTE_SECONDS = 58
+MINUTE_SECONDS = 60  # how long a replica that has restarted with data waits for its primary
+# A wait may count from when the primary was last heard, which is up to this long before its fault.
+UNHEARD_SECONDS = 2
 
 
 class Finding(NamedTuple):
@@ -138,16 +139,15 @@ def has_no_witness(case: Case, failure: Hit) -> bool:
 
 def is_awaited_for_ever(case: Case, primary: Role) -> bool:
     """Whether the primary has no live replica, and its shard waits until it returns or an operator
-    acts: the last row of the table in docs/recovery.md."""
+    acts: the last row of the table in docs/recovery.md. A shard without files never does."""
     failure = case.hit_of(primary)
     assert failure
     # The greatest age of a replica's data that still allows a failover, with the default
     # cluster-replica-validity-factor.
     limit = ticks(10 + 10 * case.node_timeout)
     is_too_old = all(hit and failure.start - hit.start > limit for hit in case.others(primary))
-    may_have_only_copy = case.plan.persistence == NO_FILES and failure.kind in SILENT
-    return has_no_live_replica(case, primary) and (
-        failure.kind == STOP or has_no_witness(case, failure) or is_too_old or may_have_only_copy)
+    return case.plan.persistence != NO_FILES and has_no_live_replica(case, primary) and (
+        failure.kind == STOP or has_no_witness(case, failure) or is_too_old)
 
 
 def only_restarted_replicas(case: Case) -> bool:
@@ -169,7 +169,7 @@ def lost_successors(case: Case) -> set[Role]:
 
 
 def files_lost(case: Case) -> bool:
-    return case.plan.persistence != NO_FILES and not case.lacks_quorum() and any(
+    return not case.lacks_quorum() and any(
         hit.is_emptied and is_awaited_for_ever(case, hit.role)
         for hit in case.plan.hits if hit.role in case.possible_primaries())
 
@@ -179,7 +179,7 @@ DOWN_PRICES: dict[str, Callable[[Case], bool]] = {
     "the primary is lost after a hand-over": sole_voter_lost,
     "all replicas are lost, and they were most voters": all_replicas_lost,
     "most voters are lost, but most primaries run": most_voters_lost,
-    "the replicas have restarted, and are empty or too old, or the primary may have been stopped":
+    "the replicas have restarted, and are too old, or the primary may have been stopped":
         only_restarted_replicas,
     "the primary has lost its files, and its replicas their processes": files_lost,
     SUCCESSOR_LOST: lambda case: bool(lost_successors(case)),
@@ -231,8 +231,10 @@ def bound_has_passed(case: Case, write: Acknowledged) -> bool:
                key=lambda other: other.tick)
     failure = case.hit_of(last.node)
     if failure and needs_last_resort(case, failure, successor):
-        return (failure.kind != STOP
-                and case.eir.seconds_between(failure.start, successor.tick) >= MINUTE_SECONDS)
+        waited = case.eir.seconds_between(failure.start, successor.tick) + UNHEARD_SECONDS
+        if case.plan.persistence == NO_FILES and is_emptied(successor):
+            return waited >= case.node_timeout
+        return failure.kind != STOP and waited >= MINUTE_SECONDS
     # Test for a fault one second before the new primary's first write, because that primary is
     # chosen a moment before it writes.
     return successor.tick - last.tick >= ticks(case.node_timeout) and any(

@@ -190,6 +190,7 @@ END_TEST
 START_TEST(a_replica_that_never_synced_does_not_stand)
 {
     struct toy *toy = toy_settled(6, 3, 7);
+    toy_keep_files(toy, 3);
     toy->nodes[3].facts.has_synced = false;
     toy_facts(toy, 3);
     toy_run(toy, 2000);

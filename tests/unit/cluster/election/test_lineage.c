@@ -180,6 +180,8 @@ END_TEST
 START_TEST(it_waits_for_a_replica_that_is_away_until_an_operator_decides)
 {
     struct toy *toy = with_data(6, 3, 4);
+    toy_keep_files(toy, 3);
+    toy_run(toy, 1000);
     toy_crash(toy, 3);
     toy_run(toy, 4000);
     toy_crash(toy, 0);
@@ -196,6 +198,8 @@ END_TEST
 START_TEST(the_replica_that_was_away_takes_over_when_it_returns)
 {
     struct toy *toy = with_data(6, 3, 5);
+    toy_keep_files(toy, 3);
+    toy_run(toy, 1000);
     toy_crash(toy, 3);
     toy_run(toy, 4000);
     toy_crash(toy, 0);
@@ -249,6 +253,7 @@ END_TEST
 START_TEST(the_old_primary_that_is_dead_may_hold_the_only_copy)
 {
     struct toy *toy = with_data(6, 3, 9);
+    toy_keep_files(toy, 0);
     toy->nodes[3].facts.has_keys = true;
     toy_set_offset(toy, 3, 1000);
     toy_run(toy, 2000);
@@ -307,9 +312,9 @@ START_TEST(a_valkey_replica_that_lacks_known_writes_does_not_shorten_the_wait)
     toy_crash(toy, 0);
     toy->nodes[0].facts.offset = 500;
     toy_restart(toy, 0);
-    toy_watch(toy, 40000);
+    toy_watch(toy, 2500); /* more than the node timeout */
     ck_assert(!toy_status(toy, 0).serves);
-    toy_watch(toy, 25000);
+    toy_watch(toy, 2500);
     ck_assert(toy_status(toy, 0).serves);
     ck_assert(toy_trace_has(toy, 0, "serves again without waiting"));
     toy_destroy(toy);

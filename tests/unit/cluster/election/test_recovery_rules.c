@@ -11,8 +11,8 @@
 #define AWAITS     RECOVERY_AWAITS_NODE
 
 /* A word for each node, the primary first: ? unheard, L loading, X gone, or its offset (0: no
- * data). Then: c complete, e eligible, u up to date, a AOF, n may not stand, m below the minimum,
- * s in the in-sync set, p as this process, r its address refuses, t recent by the voters' count,
+ * data). Then: c complete, e eligible, u up to date, n may not stand, m below the minimum,
+ * s in the in-sync set, p as this process, t recent by the voters' count,
  * k its load has crashed, h of another history, V runs Valkey.
  *
  * Settings: f keeps files, v misses its volume, S has an in-sync set, q no quorum, F a voter has
@@ -57,28 +57,26 @@ static const struct {
     { "? 5eu ?",    "",    ROW_CURRENT_REPLICA, SERVES, 1, NEVER },
     { "? 5 5eu",    "f",   ROW_CURRENT_REPLICA, SERVES, 2, NEVER },
 
-    { "0 5e ?",     "N",   ROW_RECENT_COPY, AWAITS, 2, ROW_5_MS, 1, true },
-    { "? 5e 7",     "f",   ROW_RECENT_COPY, SERVES, 2, NEVER, 0, true },
-    { "? 5e L",     "f",   ROW_RECENT_COPY, RECOVERY_AWAITS_LOADING, 2, NEVER },
-    { "? 5e L",     "fY",  ROW_RECENT_COPY, SERVES, 1, NEVER, 0, true },
+    { "0 5e ?",     "N",   ROW_OLD_COPY, AWAITS, 2, ROW_5_MS, 1, true },
+    { "? 5e 7",     "f",   ROW_OLD_COPY, SERVES, 2, NEVER, 0, true },
+    { "? 5e L",     "f",   ROW_OLD_COPY, RECOVERY_AWAITS_LOADING, 2, NEVER },
+    { "? 5e L",     "fY",  ROW_OLD_COPY, SERVES, 1, NEVER, 0, true },
     { "? 5eu L",    "f",   ROW_CURRENT_REPLICA, SERVES, 1, NEVER },
-    { "5a ?",       "f",   ROW_RECENT_COPY, AWAITS, 1, ROW_5_MS, 0, true },
-    { "5a ?",       "fN",  ROW_RECENT_COPY, AWAITS, 1, NEVER },
-    { "5a ? L",     "f",   ROW_RECENT_COPY, RECOVERY_AWAITS_LOADING, 2, NEVER },
-
-    { "5 ?",        "f",   ROW_OLD_COPY, AWAITS, 1, 60000, 0, true },
-    { "0 5 ?",      "f",   ROW_OLD_COPY, AWAITS, 2, 60000, 1, true },
-    { "0 ?",        "v",   ROW_OLD_COPY, AWAITS, 1, 60000, 0, true },
-    { "?r 0",       "",    ROW_OLD_COPY, AWAITS, 0, 60000, 1, true },
-    { "X 0 ?",      "",    ROW_OLD_COPY, AWAITS, 2, 60000, 1, true },
+    { "5 ? L",      "f",   ROW_OLD_COPY, RECOVERY_AWAITS_LOADING, 2, NEVER },
+    { "5 ?",        "f",   ROW_OLD_COPY, AWAITS, 1, ROW_5_MS, 0, true },
+    { "0 5 ?",      "f",   ROW_OLD_COPY, AWAITS, 2, ROW_5_MS, 1, true },
+    { "0 ?",        "v",   ROW_OLD_COPY, AWAITS, 1, ROW_5_MS, 0, true },
+    { "? 5em",      "",    ROW_OLD_COPY, AWAITS, 0, ROW_5_MS, 1, true },
+    { "? 0",        "N",   ROW_OLD_COPY, AWAITS, 0, NEVER },
+    { "? 0",        "",    ROW_OLD_COPY, AWAITS, 0, ROW_5_MS, 1, true },
+    { "X 0 ?",      "",    ROW_OLD_COPY, AWAITS, 2, ROW_5_MS, 1, true },
     { "5 ?",        "fY",  ROW_OLD_COPY, AWAITS, 1, ROW_5_MS, 0, true },
     { "5 ?",        "fN",  ROW_OLD_COPY, AWAITS, 1, NEVER },
     { "5 L",        "fY",  ROW_OLD_COPY, RECOVERY_AWAITS_LOADING, 1, NEVER },
 
     { "? 5 ?",      "f",   ROW_OTHER, AWAITS, 0, NEVER },
-    { "? 0",        "",    ROW_OTHER, AWAITS, 0, NEVER },
-    { "?r 0",       "f",   ROW_OTHER, AWAITS, 0, NEVER },
-    { "? 5em",      "",    ROW_OTHER, AWAITS, 0, NEVER },
+    { "? 0",        "f",   ROW_OTHER, AWAITS, 0, NEVER },
+    { "? 5em",      "f",   ROW_OTHER, AWAITS, 0, NEVER },
     { "0 ?",        "f",   ROW_OTHER, AWAITS, 1, NEVER },
     { "? 5 7",      "fY",  ROW_OTHER, AWAITS, 0, 60000, 2, true },
     { "? 5 7n",     "fY",  ROW_OTHER, AWAITS, 0, 60000, 1, true },
@@ -128,7 +126,6 @@ static struct copy copy_of(const char *word, size_t index)
                                       : has(word, 'X') ? COPY_GONE
                                                        : COPY_HEARD,
                           .is_primary = index == 0,
-                          .has_left_address = has(word, 'r'),
                           .is_in_set = has(word, 's'),
                           .is_set_process = has(word, 'p'),
                           .has_crashed_load = has(word, 'k'),
@@ -144,7 +141,6 @@ static struct copy copy_of(const char *word, size_t index)
                           .is_complete = has(word, 'c'),
                           .is_eligible = has(word, 'e'),
                           .is_up_to_date = has(word, 'u'),
-                          .has_aof = has(word, 'a'),
                           .may_stand = !has(word, 'n') };
 }
 

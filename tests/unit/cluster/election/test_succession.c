@@ -86,6 +86,7 @@ TEST(a_restarted_replica_does_not_take_over_while_another_one_is_absent)
     toy->nodes[FIRST].facts.link_is_up = false;
     toy->nodes[FIRST].facts.link_active_ms = 0;
     toy->nodes[0].facts = (struct cluster_facts){ 0 };
+    toy->nodes[0].options.node_timeout_ms = 15000; /* the bound of its wait */
     toy_restart(toy, 0);
     toy_restart(toy, FIRST);
     ck_assert_int_eq(toy_await(toy, FIRST, 0, 10000), -1);

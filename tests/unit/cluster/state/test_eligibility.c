@@ -42,13 +42,12 @@ static const struct {
     { "e",   "xxx.xxx..", OBSTACLE_NOT_SYNCED },
     { "?",   "xxx..x...", OBSTACLE_NOT_SYNCED },
     { "d",   "xxx.xxx.x", OBSTACLE_DIVERGED },
-    { "dg",  ".........", OBSTACLE_NONE },
+    { "dg",  "..x.xxx.x", OBSTACLE_DIVERGED },
     { "n",   "xx..xxxx.", OBSTACLE_NO_FAILOVER },
     { "r",   "x........", OBSTACLE_AGE_UNKNOWN },
     { "a",   "x........", OBSTACLE_TOO_OLD },
     { "rau", ".........", OBSTACLE_NONE },
     { "rai", ".........", OBSTACLE_NONE },
-    { "dgi", "xxxx.....", OBSTACLE_LOST_SET_DATA },
     { "m",   "....x....", OBSTACLE_NO_METADATA },
     /* clang-format on */
 };
@@ -72,6 +71,7 @@ static const struct {
 } texts[] = {
     /* clang-format off */
     { "ie",   CANDIDACY_FORCED,  "this replica has lost data since it joined the in-sync set" },
+    { "idg",  CANDIDACY_FAILURE, "this replica has lost data since it joined the in-sync set" },
     { "sena", CANDIDACY_FAILURE, "this node is shutting down" },
     { "ena",  CANDIDACY_FAILURE, "this replica has not completed a sync in this shard" },
     { "na",   CANDIDACY_FAILURE, "cluster-replica-no-failover is set" },

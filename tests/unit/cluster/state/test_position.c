@@ -59,6 +59,7 @@ TEST_LOOP(a_replica_from_another_shard_is_no_successor, 0, 6)
 TEST(a_replica_from_another_shard_takes_over_only_by_force)
 {
     struct toy *toy = toy_settled(6, 3, 1);
+    toy_keep_files(toy, OF_ANOTHER_SHARD);
     move_to_first_shard(toy, OF_ANOTHER_SHARD);
     struct cluster_order order = { .type = ORDER_FAILOVER, .failover = FAILOVER_PLAIN };
     ck_assert_str_eq(toy_do(toy, OF_ANOTHER_SHARD, order),
@@ -160,7 +161,7 @@ TEST(a_restart_from_a_snapshot_that_writes_have_passed_waits_for_the_replica)
     toy_crash(toy, 0);
     toy->nodes[0].facts = snapshot;
     toy_restart(toy, 0);
-    ck_assert_int_eq(toy_await(toy, 0, 0, 10000), -1);
+    ck_assert_int_eq(toy_await(toy, 0, 0, 2000), -1); /* the node timeout */
     toy_restart(toy, FIRST);
     ck_assert_int_ge(toy_await(toy, FIRST, 0, 3000), 0);
     toy_destroy(toy);
@@ -185,7 +186,7 @@ TEST(keys_that_follow_a_flush_are_recorded_at_once)
     toy_crash(toy, 0);
     *facts = (struct cluster_facts){ 0 };
     toy_restart(toy, 0);
-    ck_assert_int_eq(toy_await(toy, 0, 0, 10000), -1);
+    ck_assert_int_eq(toy_await(toy, 0, 0, 2000), -1); /* the node timeout */
     toy_restart(toy, FIRST);
     ck_assert_int_ge(toy_await(toy, FIRST, 0, 3000), 0);
     toy_destroy(toy);
