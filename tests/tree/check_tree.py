@@ -640,8 +640,49 @@ def check_design(tree: Tree) -> Iterator[Problem]:
                               "%s has no section %s" % (DESIGN, match.group(1)))
 
 
+# --- The rules of a failover ---
+
+FAILOVER_DIRECTORIES = ["src/cluster/election/", "src/cluster/group/", "src/cluster/liveness/",
+                        "src/node/bus/"]
+ELIGIBILITY = "src/cluster/state/eligibility.h"
+RECOVERY_RULES = "src/cluster/election/recovery_rules.h"
+# A fault is first a question to the existing rules. Lower a limit when a rule goes; raise none.
+TIMES_MAX = 108
+OBSTACLES_MAX = 15
+RECOVERY_INPUTS_MAX = 32
+
+
+def body_of(tree: Tree, path: str, declaration: str) -> str:
+    """The code between the braces of a struct or enum, or "" in a tree without that file."""
+    if path not in tree.by_path:
+        return ""
+    code = tree.by_path[path].code
+    start = code.index(declaration + " {")
+    return code[code.index("{", start) + 1:code.index("}", start)]
+
+
+def failover_counts(tree: Tree) -> list[tuple[str, str, int, int]]:
+    """(where, what, count, limit) for each thing that makes a failover hard to predict."""
+    times = sum(len(re.findall(r"^#define +\w+_MS\b", file.code, re.M))
+                for file in tree.sources if may(file.path, FAILOVER_DIRECTORIES))
+    obstacles = set(re.findall(r"\w+", body_of(tree, ELIGIBILITY, "enum obstacle")))
+    obstacles -= {"OBSTACLE_NONE", "OBSTACLE_COUNT"}
+    inputs = sum(len(re.findall("[,;]", body_of(tree, RECOVERY_RULES, name)))
+                 for name in ("struct copy", "struct recovery_case"))
+    return [(FAILOVER_DIRECTORIES[0], "_MS constants in " + ", ".join(FAILOVER_DIRECTORIES), times,
+             TIMES_MAX),
+            (ELIGIBILITY, "reasons why a replica does not stand", len(obstacles), OBSTACLES_MAX),
+            (RECOVERY_RULES, "inputs of recovery_decide", inputs, RECOVERY_INPUTS_MAX)]
+
+
+def check_failover_rules(tree: Tree) -> Iterator[Problem]:
+    for path, what, count, limit in failover_counts(tree):
+        if count > limit:
+            yield Problem(path, 1, "%d %s, the limit is %d" % (count, what, limit))
+
+
 CHECKS = [check_layers, check_sublayers, check_circles, check_sizes, check_doors, check_globals,
-          check_struct_names, check_purposes, check_tour, check_design]
+          check_struct_names, check_purposes, check_tour, check_design, check_failover_rules]
 
 
 def check(root):

@@ -30,6 +30,29 @@ class Rules(unittest.TestCase):
     def expect_none(self, files):
         self.assertEqual(self.problems(files), [])
 
+    def test_the_rules_of_a_failover_have_limits(self):
+        def names(pattern, count):
+            return "".join(pattern % number for number in range(count))
+
+        def files(times=0, obstacles=0, inputs=0):
+            return {
+                "src/node/bus/a.h": "/* A. */\n" + names("#define A%d_MS 1\n",
+                                                         check_tree.TIMES_MAX + times),
+                check_tree.ELIGIBILITY: "/* A. */\nenum obstacle {\nOBSTACLE_NONE,\n%s};\n" % names(
+                    "OBSTACLE_%d, /* a, b */\n", check_tree.OBSTACLES_MAX + obstacles),
+                check_tree.RECOVERY_RULES:
+                    "/* A. */\nstruct copy {\nbool a, b;\n};\nstruct recovery_case {\n%s};\n"
+                    % names("bool a%d;\n", check_tree.RECOVERY_INPUTS_MAX - 2 + inputs)}
+        self.expect_none(files())
+        self.expect(files(times=1), "_MS constants")
+        self.expect(files(obstacles=1), "reasons why a replica does not stand")
+        self.expect(files(inputs=1), "inputs of recovery_decide")
+
+    def test_the_limits_of_those_rules_leave_no_room_for_another(self):
+        root = os.path.join(os.path.dirname(os.path.abspath(check_tree.__file__)), "..", "..")
+        for _, what, count, limit in check_tree.failover_counts(check_tree.Tree(root)):
+            self.assertEqual(count, limit, what)
+
     def test_an_arrow_that_points_up_is_a_breach(self):
         files = {"src/base/a.h": OPENING, "src/resp/b.h": OPENING + '#include "base/a.h"\n'}
         self.expect_none(files)
