@@ -73,6 +73,9 @@ static const struct {
         "The other nodes do not admit node %n",
         "Give it their password or cluster-secret. If it was removed, start it with an empty "
         "directory" },
+    [PROBLEM_DUPLICATE] = { "duplicate", WEIGHT_CAUSE,
+        "The other nodes refuse node %n: another process has its id",
+        "Stop it for good, or start it with an empty directory to let it join as a new node" },
     [PROBLEM_NO_QUORUM] = { "no-quorum", WEIGHT_CAUSE,
         "No quorum: a majority of the voters is not reachable", start_voters },
     [PROBLEM_UNASSIGNED] = { "unassigned", WEIGHT_CAUSE, "Some slots have no owner",
@@ -401,9 +404,9 @@ static int compare_problems(const void *one, const void *other)
     return memcmp(a->node.id, b->node.id, NODE_ID_SIZE);
 }
 
-/* Reports as the only problem that this node was removed or not admitted. The members tell such a
- * node nothing, so its other findings would be wrong: it would see no quorum, and advise recovering
- * a healthy cluster. */
+/* Reports as the only problem that the members shut this node out. They tell such a node nothing,
+ * so its other findings would be wrong: it would see no quorum, and advise recovering a healthy
+ * cluster. */
 static void judge_exclusion(const struct health_facts *facts, struct health *health)
 {
     ensure(facts->nodes->report != NULL);

@@ -28,6 +28,7 @@ static bool lacks_quorum(const struct cluster *cluster)
 static enum problem_kind exclusion_of(const struct cluster_status *status)
 {
     if (status->serves) return PROBLEM_NONE;
+    if (strcmp(status->why_not, why_duplicate_id) == 0) return PROBLEM_DUPLICATE;
     if (strcmp(status->why_not, why_removed) == 0) return PROBLEM_REMOVED;
     return strcmp(status->why_not, why_not_admitted) == 0 ? PROBLEM_NOT_ADMITTED : PROBLEM_NONE;
 }

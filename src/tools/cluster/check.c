@@ -319,7 +319,8 @@ static void report_problem(struct view *view, const struct resp_value *problem, 
 bool check_is_exclusion(const struct resp_value *problem)
 {
     const char *kind = field_text(problem, "kind");
-    return strcmp(kind, "removed") == 0 || strcmp(kind, "not-admitted") == 0;
+    return strcmp(kind, "removed") == 0 || strcmp(kind, "not-admitted") == 0 ||
+           strcmp(kind, "duplicate") == 0;
 }
 
 void check_warn_if_excluded(struct console *console, struct remote_node *server)
