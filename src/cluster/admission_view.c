@@ -1,6 +1,7 @@
 /* What the cluster knows of the node at the other end of a link. */
 #include "cluster/admission_view.h"
 
+#include "cluster/gossip/rules.h"
 #include "cluster/group/internal.h"
 
 struct acquaintance cluster_acquaintance(const struct cluster *cluster, link_number link,
@@ -41,4 +42,18 @@ bool cluster_has_host(const struct cluster *cluster, const char *ip)
     PEERS_EACH(cluster, peer)
     if (peer_is_placed(peer) && strcmp(peer->address.ip, ip) == 0) return true;
     return false;
+}
+
+bool cluster_refuses_process(const struct cluster *cluster, const struct node_id *id,
+                             uint64_t incarnation)
+{
+    const struct peer *peer = peers_find(cluster, id);
+    if (peer == NULL) return ban_has(cluster, id);
+    if (peer == cluster->me || peer->group.is_succeeded) return true;
+    return incarnation != 0 && peer->incarnation != 0 && incarnation != peer->incarnation;
+}
+
+bool cluster_is_duplicate(const struct cluster *cluster)
+{
+    return duplicate_id_is_out(cluster);
 }

@@ -1,4 +1,4 @@
-/* What the cluster knows of the node at the other end of a link, for node/auth/admission.c. */
+/* What the cluster knows of the node at the other end of a link, for those who admit it. */
 #ifndef EIR_CLUSTER_ADMISSION_VIEW_H
 #define EIR_CLUSTER_ADMISSION_VIEW_H
 
@@ -23,5 +23,11 @@ bool cluster_is_new(const struct cluster *cluster);
 bool cluster_is_classic_for_good(const struct cluster *cluster);
 /* Whether any known node has the address `ip`. */
 bool cluster_has_host(const struct cluster *cluster, const char *ip);
+/* Whether the cluster shuts out this process of the node `id`: the node was removed or succeeded,
+ * or another process is accepted under its id. An `incarnation` of 0 is not compared. */
+bool cluster_refuses_process(const struct cluster *cluster, const struct node_id *id,
+                             uint64_t incarnation);
+/* Whether this process has withdrawn, because another one is accepted under its id. */
+bool cluster_is_duplicate(const struct cluster *cluster);
 
 #endif

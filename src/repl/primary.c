@@ -454,29 +454,43 @@ static bool counts(const struct primary *primary, const struct follower *followe
     return !follower_is_standby(follower) || TEST_HOOK(primary->options.counts_standby);
 }
 
-static bool is_online(const struct primary *primary, const struct follower *follower)
+enum mark { MARK_ACKED, MARK_DURABLE, MARK_HEARD };
+
+static bool has_reached(const struct primary *primary, const struct follower *follower,
+                        enum mark mark, int64_t least)
 {
-    return follower->state == FOLLOWER_ONLINE && counts(primary, follower);
+    if (follower->state != FOLLOWER_ONLINE || !counts(primary, follower)) return false;
+    if (mark == MARK_HEARD) return follower->acked_ms >= least;
+    return (mark == MARK_DURABLE ? follower->durable_offset : follower->acked_offset) >= least;
+}
+
+/* A node has two links if it has reconnected before its old link has timed out, or if a copy of it
+ * runs. It counts once. Replicas that have named no node id cannot be told apart, and all count. */
+static unsigned count_nodes(const struct primary *primary, enum mark mark, int64_t least)
+{
+    unsigned count = 0;
+    LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
+    {
+        bool is_new = has_reached(primary, follower, mark, least);
+        LIST_EACH(&primary->followers, const struct follower, earlier, in_followers)
+        {
+            if (earlier == follower || !is_new || follower->node_id[0] == 0) break;
+            is_new = strcmp(earlier->node_id, follower->node_id) != 0 ||
+                     !has_reached(primary, earlier, mark, least);
+        }
+        count += is_new;
+    }
+    return count;
 }
 
 unsigned primary_count_acked(const struct primary *primary, int64_t offset)
 {
-    unsigned count = 0;
-    LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
-    {
-        count += is_online(primary, follower) && follower->acked_offset >= offset;
-    }
-    return count;
+    return count_nodes(primary, MARK_ACKED, offset);
 }
 
 unsigned primary_count_durable(const struct primary *primary, int64_t offset)
 {
-    unsigned count = 0;
-    LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
-    {
-        count += is_online(primary, follower) && follower->durable_offset >= offset;
-    }
-    return count;
+    return count_nodes(primary, MARK_DURABLE, offset);
 }
 
 bool primary_knew_old_replica(const struct primary *primary)
@@ -491,13 +505,7 @@ unsigned primary_count_online(const struct primary *primary)
 
 unsigned primary_count_good(const struct primary *primary, time_ms now_ms)
 {
-    unsigned count = 0;
-    LIST_EACH(&primary->followers, const struct follower, follower, in_followers)
-    {
-        count += is_online(primary, follower) &&
-                 now_ms - follower->acked_ms <= primary->options.lag_max_ms;
-    }
-    return count;
+    return count_nodes(primary, MARK_HEARD, now_ms - primary->options.lag_max_ms);
 }
 
 bool primary_may_write(const struct primary *primary, time_ms now_ms)

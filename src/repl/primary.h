@@ -131,7 +131,8 @@ void primary_ask_acks(struct primary *primary);
 /* Appends a barrier now, unless there is no replica; the stream must not be paused. A replica that
  * acknowledges the offset which is returned has done so after this call. */
 int64_t primary_write_barrier(struct primary *primary);
-/* Online replicas that hold everything up to this offset; in memory, or in their append log. */
+/* Online replicas that hold everything up to this offset; in memory, or in their append log. In
+ * all four counts, links that name the same node id are one replica. */
 unsigned primary_count_acked(const struct primary *primary, int64_t offset);
 unsigned primary_count_durable(const struct primary *primary, int64_t offset);
 unsigned primary_count_online(const struct primary *primary);

@@ -113,6 +113,8 @@ bool duplicate_id_on_message(struct cluster *cluster, struct link *link, struct 
     if (first == NULL) { /* the id's earlier process is gone, so the sender is accepted */
         link->incarnation = incarnation;
         contest_end(cluster, sender, link);
+        /* The earlier process may still have a replication link, which this node must close. */
+        if (sender->primary == cluster->me) cluster_changed(cluster);
         return false;
     }
     if (sender->contest == NULL || sender->contest->incarnation != incarnation) {

@@ -24,10 +24,13 @@ static struct banned *ban_find(struct cluster *cluster, const struct node_id *id
     return NULL;
 }
 
-bool ban_has(struct cluster *cluster, const struct node_id *id)
+bool ban_has(const struct cluster *cluster, const struct node_id *id)
 {
     ensure(!node_id_is_none(id));
-    return cluster->banned_count > 0 && ban_find(cluster, id) != NULL;
+    for (uint32_t i = 0; i < cluster->banned_count; i++)
+        if (node_id_equal(&cluster->banned[i].id, id))
+            return cluster->banned[i].until_ms > cluster->now_ms;
+    return false;
 }
 
 void ban_add(struct cluster *cluster, const struct node_id *id, time_ms ttl_ms)

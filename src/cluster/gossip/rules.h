@@ -73,7 +73,7 @@ void extensions_on_message(struct cluster *cluster, struct peer *sender,
 void extensions_of_options(struct cluster *cluster);
 /* The blacklist: forgotten nodes that gossip must not add again. */
 void ban_add(struct cluster *cluster, const struct node_id *id, time_ms ttl_ms);
-bool ban_has(struct cluster *cluster, const struct node_id *id);
+bool ban_has(const struct cluster *cluster, const struct node_id *id);
 void ban_remove(struct cluster *cluster, const struct node_id *id);
 void ban_expire(struct cluster *cluster);
 

@@ -2,6 +2,7 @@
 #include "node/repl/feed.h"
 
 #include "base/memory.h"
+#include "cluster/admission_view.h"
 #include "cluster/view.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
@@ -28,31 +29,36 @@ void feed_closed(struct node *node, struct link *link)
     link->follower = NULL;
 }
 
-static bool is_forgotten(const struct node *node, const struct follower_view *view)
+static const char *why_refused(const struct node *node, const struct follower_view *view)
 {
     struct node_id id;
-    return node->cluster != NULL && node_id_parse(bytes_text(view->node_id), &id) &&
-           cluster_is_forgotten(node->cluster, &id);
+    if (node->cluster == NULL || !node_id_parse(bytes_text(view->node_id), &id)) return NULL;
+    if (cluster_is_forgotten(node->cluster, &id))
+        return "NOMASTERLINK Can't SYNC: the replica was removed from the cluster by CLUSTER "
+               "FORGET. Stop it, or add it again with CLUSTER MEET";
+    if (cluster_refuses_process(node->cluster, &id, view->incarnation))
+        return "NOMASTERLINK Can't SYNC: the replica was removed from the cluster, or another "
+               "process has taken its place";
+    return NULL;
 }
 
-bool feed_is_forgotten(const struct node *node, const struct follower *follower)
+const char *feed_why_refused(const struct node *node, const struct follower *follower)
 {
     struct follower_view view;
     follower_look(follower, node->clock.now_ms, &view);
-    return is_forgotten(node, &view);
+    return why_refused(node, &view);
 }
 
-static void drop_if_forgotten(void *context, const struct follower_view *view)
+static void drop_if_refused(void *context, const struct follower_view *view)
 {
     struct node *node = context;
-    struct link *link = is_forgotten(node, view) ? node_link_find(node, view->link) : NULL;
+    struct link *link = why_refused(node, view) != NULL ? node_link_find(node, view->link) : NULL;
     if (link != NULL) session_close(node->engine, link->session, SESSION_CLOSES_NOW);
 }
 
-void feed_drop_forgotten(struct node *node, struct permit *permit)
+void feed_drop_refused(struct node *node)
 {
-    (void)permit;
-    primary_each(node->primary, node->clock.now_ms, drop_if_forgotten, node);
+    primary_each(node->primary, node->clock.now_ms, drop_if_refused, node);
 }
 
 /* A replica of a cluster says who it is. Who leads at the address of its primary under another id,

@@ -8,14 +8,14 @@ struct cluster_facts;
 struct follower;
 struct link;
 struct node;
-struct permit;
 struct session;
 
 struct follower *feed_follower(struct node *node, struct session *session);
-/* A replica that CLUSTER FORGET has removed can never be elected, so WAIT must not count it. It is
- * refused, and disconnected when the cluster view changes. */
-bool feed_is_forgotten(const struct node *node, const struct follower *follower);
-void feed_drop_forgotten(struct node *node, struct permit *permit);
+/* A replica that the cluster shuts out can never be elected, so nothing may count it as a copy. Its
+ * PSYNC gets the error that the first function returns, which is NULL for any other replica. The
+ * second closes the links of such replicas, and is called when the cluster view changes. */
+const char *feed_why_refused(const struct node *node, const struct follower *follower);
+void feed_drop_refused(struct node *node);
 /* Whether this node may serve the replica. False if the replica expects to find another node at
  * this node's address. */
 bool feed_may_serve(const struct node *node, const struct follower *follower);

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "cluster/admission_view.h"
 #include "cluster/group/pair_record.h"
 #include "cluster/in_sync_view.h"
 #include "cluster/view.h"
@@ -331,8 +332,18 @@ static bool standby_may_load(struct node *node, const struct snapshot_result *re
     return why == NULL && !follow->incoming_waits;
 }
 
+/* The primary may be among the few that accept this process, or of a release that does not look. No
+ * new link gets past the check of the primary, because a duplicate has left the bus. */
+static void withdraw_if_duplicate(struct node *node)
+{
+    if (node->cluster == NULL || !cluster_is_duplicate(node->cluster)) return;
+    struct link *link = node_link_find(node, node->follow->primary_link);
+    if (link != NULL && link->is_up && !node->follow->is_unchecked) follow_cut(node, link);
+}
+
 void follow_timer(struct node *node)
 {
+    withdraw_if_duplicate(node);
     begin_handshake_if_checked(node);
     if (node->follow->incoming != NULL) {
         (void)standby_may_load(node, NULL);

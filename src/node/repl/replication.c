@@ -188,7 +188,8 @@ static const struct connection_handler primary_connections = {
 
 static void repl_slots_changed(struct node *node, struct permit *permit)
 {
-    feed_drop_forgotten(node, permit);
+    (void)permit;
+    feed_drop_refused(node);
     pinned_review_shards(node);
 }
 

@@ -65,9 +65,9 @@ static bool has_expiring_fields(const struct node *node)
 static bool admit_replica(struct call *call, struct follower *follower)
 {
     struct node *node = node_of(call);
-    if (feed_is_forgotten(node, follower)) {
-        reply_error(call, "NOMASTERLINK Can't SYNC: the replica was removed from the cluster by "
-                          "CLUSTER FORGET. Stop it, or add it again with CLUSTER MEET");
+    const char *refusal = feed_why_refused(node, follower);
+    if (refusal != NULL) {
+        reply_error(call, refusal);
         return false;
     }
     if (!feed_may_serve(node, follower)) {

@@ -3,6 +3,8 @@ import os
 import shutil
 
 import eirtest
+import outages
+import voters
 from eirtest import wait_until
 
 
@@ -67,6 +69,53 @@ class Identity(eirtest.TestCase):
         copy.restart()
         cluster.nodes[cluster.nodes.index(first)] = copy
         cluster.wait_ok()
+
+    def test_a_replica_that_a_copy_has_replaced_counts_for_nothing(self):
+        cluster = self.start_cluster(node_timeout_ms=2000, repl_diskless_sync_delay=0)
+        primary = cluster.primary_of(0)
+        first, = cluster.replicas_of(primary)
+        key = eirtest.key_in_slot(0)
+        copy = self.new_server(cluster_enabled="yes", cluster_node_timeout=2000)
+        with outages.stopped(first):
+            for name in os.listdir(first.folder):
+                if name.startswith("nodes.conf") and not name.endswith((".lock", ".later")):
+                    shutil.copy(os.path.join(first.folder, name), copy.folder)
+            voters.wait_follows(copy.start(), primary)
+            for node in set(cluster.nodes) - {first}:
+                wait_until(lambda node=node: ":%d@" % copy.port in
+                           node.client().text("CLUSTER", "NODES"), 20)
+            self.assertEqual(primary.client().info("replication")["connected_slaves"], "1")
+        wait_until(lambda: "duplicate" in str(first.call("CLUSTER", "HEALTH")), 20)
+        self.assertNotIn("recover", str(first.call("CLUSTER", "HEALTH")))
+        plain = self.start_server(replicaof=("127.0.0.1", primary.port))
+        voters.wait_follows(plain, primary)
+        with primary.client() as client:
+            client.call("SET", key, "two copies")
+            self.assertEqual(client.call("WAIT", 2, 0), 2)
+            self.assertEqual(client.call("WAIT", 3, 300), 2)
+            plain.kill()
+            copy.kill()
+            client.call("SET", key, "no copy")
+            self.assertEqual(client.call("WAIT", 1, 300), 0)
+            client.call("CONFIG", "SET", "min-replicas-to-write", 1)
+            self.assertEqual(client.ask("SET", key, "refused").code, "NOREPLICAS")
+
+    def test_two_links_with_one_node_id_are_one_replica(self):
+        cluster = self.start_cluster(repl_diskless_sync_delay=0)
+        primary = cluster.primary_of(0)
+        replica, = cluster.replicas_of(primary)
+        with primary.client() as client, primary.client() as twin:
+            client.call("SET", eirtest.key_in_slot(0), "value")
+            fields = client.info("replication")
+            offset = int(fields["master_repl_offset"])
+            # Like Valkey, the second link names a node and no process.
+            twin.call("REPLCONF", "capa", "psync2", "set-cluster-node-id", replica.id)
+            self.assertIn("CONTINUE", twin.call("PSYNC", fields["master_replid"], offset + 1))
+            twin.send("REPLCONF", "ACK", offset)
+            wait_until(lambda: "offset=%d," % offset in str(client.info("replication")["slave1"]))
+            self.assertEqual(client.call("WAIT", 2, 300), 1)
+            client.call("CONFIG", "SET", "min-replicas-to-write", 2)
+            self.assertEqual(client.ask("SET", eirtest.key_in_slot(0), "no").code, "NOREPLICAS")
 
 
 if __name__ == "__main__":
