@@ -8,6 +8,7 @@
 #include "node/bus/health_watch.h"
 
 #include "base/memory.h"
+#include "cluster/admission_view.h"
 #include "cluster/codec/eir_messages.h"
 #include "cluster/group_view.h"
 #include "cluster/health_view.h"
@@ -54,6 +55,7 @@ struct health_watch {
     time_ms timeout_ms, quorum_ms, assigned_ms;
     bool wants_replicas, lacks_quorum, was_ok, has_been_ok;
     bool has_logged_ok;
+    bool is_new;          /* the cluster had not formed when `own` was last updated */
     struct buffer logged; /* the description of the last logged outage; empty once that is over */
 };
 
@@ -92,6 +94,11 @@ static void update_own_report(const struct node *node, struct health_watch *watc
     watch->own.unacked = unacked;
     bool goes_on = before == watch->own.kind ||
                    (problem_kind_refuses(before) && problem_kind_refuses(watch->own.kind));
+    /* The wait for the other seeds is no outage. If it counted, the moment in which a new cluster
+     * elects its voters would be logged as one. */
+    bool was_new = watch->is_new;
+    watch->is_new = cluster_is_new(node->cluster);
+    if (was_new && !watch->is_new) goes_on = false;
     watch->own.since_ms = goes_on ? since_ms : node->clock.now_ms;
 }
 

@@ -239,6 +239,18 @@ class Health(VotersCase):
         # A primary without a replica is marked FAIL only after the node timeout.
         self.assertGreater(found["health"]["since"], blamed["down_since"] + 1000)
 
+    def test_a_first_start_with_a_late_node_is_no_outage(self):
+        cluster = self.new_cluster(3, 2)
+        first, *others, late = cluster.nodes
+        for node in first, *others:
+            node.start()
+        # An outage is logged once it has lasted for cluster-silence-timeout.
+        wait_until(lambda: int(others[-1].client().info()["uptime_in_seconds"]) > 3)
+        late.start()
+        self.settle(cluster)
+        for node in cluster.nodes:
+            self.assertNotIn(RECOVER, node.log())
+
     def test_a_deleted_replica_is_missed_and_says_how_it_can_return(self):
         cluster = self.start(2, 2)
         primary = cluster.primary_of(0)
