@@ -88,6 +88,9 @@ static void rules_init(struct cluster *cluster)
     migration_init(cluster);
     transfer_init(cluster);
     lineage_init(cluster);
+    const struct lineage *lineage = &cluster->lineage;
+    losses_init(cluster, lineage->record.offset, &lineage->record.epoch,
+                lineage->boot_id != cluster->options.boot_id);
     formation_init(cluster);
 }
 
@@ -252,6 +255,7 @@ static void on_facts(struct cluster *cluster, const struct cluster_event *event)
     bool was_eligible = election_is_eligible(cluster);
     bool was_attached = position_is_attached(cluster);
     cluster->facts = *event->facts;
+    if (!cluster->positions.has_facts && !cluster->facts.is_loading) losses_on_loaded(cluster);
     position_on_facts(cluster);
     /* Voters, and a primary that stops, look for a successor: neither can wait for the next
      * scheduled ping to hear of one. */

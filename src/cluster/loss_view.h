@@ -1,5 +1,5 @@
-/* The losses of data to show to an operator: those of the last day that ORDER_ACKNOWLEDGE_LOSS has
- * not acknowledged on any node. */
+/* The losses of data to show to an operator: those of the last day that are neither acknowledged
+ * nor disproved. */
 #ifndef EIR_CLUSTER_LOSS_VIEW_H
 #define EIR_CLUSTER_LOSS_VIEW_H
 

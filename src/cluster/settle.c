@@ -237,7 +237,7 @@ void step_end(struct cluster *cluster, bool is_order)
 {
     settle(cluster);
     first_slot_review(cluster);
-    losses_review(cluster);
+    losses_review(cluster, lineage_is_complete(cluster));
     primary_check_review(cluster);
     if (cluster->pong_to_all || cluster->pong_to_voters || cluster->pong_to_shard)
         gossip_broadcast_pong(cluster);

@@ -28,7 +28,8 @@ struct loss_record {
      * only from 0 to 1. */
     bool is_acknowledged;
     /* One bit for each node whose data the shard has given up (`given_up`). It is set when that
-     * node has come back, and has no data left to save in a separate file. */
+     * node has come back, and has no data left to save in a separate file. On the bus, the unused
+     * bits carry the evidence against the loss (gossip/losses.c). */
     uint16_t returned;
 };
 

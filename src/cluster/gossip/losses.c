@@ -7,6 +7,12 @@
  * replica syncs only after a PONG of its primary (election/primary_check.c), so it knows by then
  * whether it was given up.
  *
+ * A loss is disproved when the last primary is among the nodes that the record names, and all of
+ * them are back with nothing more. Each can only speak for itself, so the evidence is merged too,
+ * in the high byte of `returned`. Releases 0.4 and 0.5 pass that byte on, and set nothing in it.
+ * The evidence is not saved. The result is, as an acknowledgement, which every release obeys.
+ *
+ *   returned    | names the last primary 1 bit | has nothing more 7 bits | has returned 8 bits |
  *   EIR_LOSSES  | version 4 | records |      the confirmation: | version 4 |
  */
 #include "cluster/gossip/losses.h"
@@ -15,6 +21,10 @@
 #include "cluster/state/rules.h"
 
 #define SHOWN_MS ((time_ms)24 * 60 * 60 * 1000)
+
+#define EVIDENCE_SHIFT     8
+#define EVIDENCE_NODES_MAX 7 /* a record that names more nodes has no room for evidence */
+#define NAMES_LAST_PRIMARY 0x8000
 
 bool losses_is_shown(const struct cluster *cluster, const struct loss_record *record)
 {
@@ -33,6 +43,44 @@ static uint16_t bit_of(const struct loss_record *record, const struct node_id *n
 static bool awaits(const struct loss_record *record, const struct node_id *node)
 {
     return (bit_of(record, node) & ~record->returned) != 0;
+}
+
+static uint16_t bits_of_all(const struct loss_record *record)
+{
+    return (uint16_t)((1u << record->given_up_count) - 1);
+}
+
+/* Without the last primary's word, writes that no named node has ever had may be lost. */
+static bool can_be_disproved(const struct loss_record *record)
+{
+    return record->given_up_count > 0 && record->given_up_count <= EVIDENCE_NODES_MAX &&
+           (record->returned & NAMES_LAST_PRIMARY);
+}
+
+bool losses_has_nothing_more(const struct loss_record *record, const struct node_id *node)
+{
+    return can_be_disproved(record) && (record->returned >> EVIDENCE_SHIFT & bit_of(record, node));
+}
+
+static bool is_disproved(const struct loss_record *record)
+{
+    return can_be_disproved(record) &&
+           (bits_of_all(record) & ~(record->returned >> EVIDENCE_SHIFT)) == 0;
+}
+
+static void end_report(struct cluster *cluster, struct loss_record *record, const char *cause)
+{
+    if (losses_is_shown(cluster, record))
+        cluster_emit(cluster, EVENT_LOSS_DISPROVED, .slots = event_slot_set(&record->slots),
+                     .cause = cause);
+    record->is_acknowledged = true;
+}
+
+static void add_flags(struct cluster *cluster, struct loss_record *record, uint16_t returned)
+{
+    record->returned |= returned;
+    if (is_disproved(record))
+        end_report(cluster, record, "every node that was given up is back with nothing more");
 }
 
 /* --- the set of records --- */
@@ -78,8 +126,8 @@ static enum merge merge(struct cluster *cluster, const struct loss_record *recor
         struct loss_record *known = &records->items[at];
         bool is_news = (record->is_acknowledged && !known->is_acknowledged) ||
                        (record->returned & ~known->returned) != 0;
+        add_flags(cluster, known, record->returned);
         known->is_acknowledged |= record->is_acknowledged;
-        known->returned |= record->returned;
         return is_news ? MERGE_FLAGS : MERGE_NOTHING;
     }
     records->items = memory_realloc(records->items, (records->count + 1) * sizeof(*record));
@@ -185,8 +233,9 @@ void losses_on_eir(struct cluster *cluster, struct link *link,
 
 /* --- changes that this node makes --- */
 
-void losses_record_shard(struct cluster *cluster, struct peer *primary,
-                         const struct node_id *given_up, size_t count, bool is_acknowledged)
+static void add_record(struct cluster *cluster, struct peer *primary,
+                       const struct node_id *last_primary, const struct node_id *given_up,
+                       size_t count, bool is_acknowledged)
 {
     ensure(count <= LOSS_NODES_MAX);
     ensure(peer_is_primary(primary));
@@ -197,6 +246,8 @@ void losses_record_shard(struct cluster *cluster, struct peer *primary,
                                   .slots = *peer_slots(cluster, primary),
                                   .given_up_count = (uint32_t)count };
     for (size_t i = 0; i < count; i++) record.given_up[i] = given_up[i];
+    if (count > 0 && count <= EVIDENCE_NODES_MAX && node_id_equal(given_up, last_primary))
+        record.returned = NAMES_LAST_PRIMARY;
     struct bytes history_id = bytes_of(facts->history_id, sizeof(facts->history_id));
     if (position_exists(cluster) && !facts->has_diverged &&
         node_id_parse(history_id, &record.history_id))
@@ -211,9 +262,16 @@ void losses_record_shard(struct cluster *cluster, struct peer *primary,
     broadcast(cluster);
 }
 
-void losses_record(struct cluster *cluster, const struct node_id *given_up, size_t count)
+void losses_record_shard(struct cluster *cluster, struct peer *primary,
+                         const struct node_id *given_up, size_t count, bool is_acknowledged)
 {
-    losses_record_shard(cluster, cluster->me, given_up, count, false);
+    add_record(cluster, primary, &primary->id, given_up, count, is_acknowledged);
+}
+
+void losses_record(struct cluster *cluster, const struct node_id *last_primary,
+                   const struct node_id *given_up, size_t count)
+{
+    add_record(cluster, cluster->me, last_primary, given_up, count, false);
 }
 
 void losses_acknowledge(struct cluster *cluster)
@@ -226,6 +284,29 @@ void losses_acknowledge(struct cluster *cluster)
     broadcast(cluster);
 }
 
+static bool are_all_mine(struct cluster *cluster, const struct slot_set *slots)
+{
+    const struct slot_set *mine = peer_slots(cluster, cluster->me);
+    for (size_t at = 0; at < sizeof(slots->bits); at++)
+        if (slots->bits[at] & ~mine->bits[at]) return false;
+    return true;
+}
+
+void losses_on_copied(struct cluster *cluster, time_ms since_wall_ms)
+{
+    const struct loss_records *records = &cluster->losses.records;
+    for (uint32_t i = 0; i < records->count; i++) {
+        struct loss_record *record = &records->items[i];
+        if (!losses_is_shown(cluster, record) || record->wall_ms < since_wall_ms) continue;
+        if (!are_all_mine(cluster, &record->slots)) continue;
+        end_report(cluster, record, "the data have been copied again from where they came");
+        note_change(cluster);
+        broadcast(cluster);
+    }
+}
+
+/* --- a node that was given up returns --- */
+
 /* Whether this node may have writes that its shard has lost. Offsets are comparable only within one
  * replication history. Data of any other history may hold such writes, even if their epoch is
  * older. PINGs do not count: a primary that hung or was cut off has gone on sending them, which
@@ -236,20 +317,73 @@ static bool may_have_more(const struct cluster_facts *facts, const struct loss_r
                            memcmp(facts->history_id, record->history_id.hex, NODE_ID_SIZE) == 0;
     ensure(facts->control_size <= facts->offset);
     uint64_t written_offset = facts->offset - facts->control_size;
-    return facts->has_keys && (!is_same_history || written_offset > record->offset);
+    return !is_same_history || written_offset > record->offset;
 }
 
 static bool has_data_to_save(const struct cluster *cluster)
 {
     const struct loss_records *records = &cluster->losses.records;
-    for (uint32_t i = 0; i < records->count; i++) {
+    for (uint32_t i = 0; i < records->count && cluster->facts.has_keys; i++) {
         const struct loss_record *record = &records->items[i];
         if (awaits(record, &cluster->me->id) && may_have_more(&cluster->facts, record)) return true;
     }
     return false;
 }
 
-void losses_review(struct cluster *cluster)
+/* The restart check cannot answer for the files: it is skipped if the node learns of its successor
+ * while it loads, and the lineage record is then cleared. */
+void losses_init(struct cluster *cluster, uint64_t recorded_offset,
+                 const struct data_epoch *recorded_epoch, bool is_in_doubt)
+{
+    cluster->losses.recorded_offset = recorded_offset;
+    cluster->losses.recorded_epoch = *recorded_epoch;
+    cluster->losses.has_own_writes = peer_is_owner(cluster->me) && !is_in_doubt;
+}
+
+void losses_on_loaded(struct cluster *cluster)
+{
+    const struct cluster_facts *facts = &cluster->facts;
+    struct losses *losses = &cluster->losses;
+    losses->has_loaded_less = facts->offset < losses->recorded_offset || facts->lost_lineage ||
+                              data_epoch_compare(&facts->epoch, &losses->recorded_epoch) < 0 ||
+                              (cluster->options.has_aof && facts->lacks_aof);
+    if (losses->has_loaded_less) losses->has_own_writes = false;
+}
+
+/* What this process has written or synced itself is whole, whatever it started with. */
+static void note_own_writes(struct cluster *cluster, bool is_complete)
+{
+    const struct cluster_facts *facts = &cluster->facts;
+    struct losses *losses = &cluster->losses;
+    if (!cluster->positions.has_facts) return;
+    bool is_own_history = memcmp(facts->history_id, facts->replication_id, NODE_ID_SIZE) == 0;
+    if (cluster->shown.is_data_lost)
+        losses->has_own_writes &= is_complete;
+    else if (peer_is_owner(cluster->me) && is_own_history)
+        losses->has_own_writes = true;
+    if (losses->has_own_writes || facts->link_is_up) losses->has_loaded_less = false;
+}
+
+/* A node speaks for itself only when it has connected to its new primary and not yet synced. Before
+ * that it may still take writes, and afterwards its own data are gone. */
+static void give_evidence(struct cluster *cluster)
+{
+    const struct losses *losses = &cluster->losses;
+    const struct node_id *me = &cluster->me->id;
+    if (cluster->facts.unchecked_connection == 0 || !peer_is_replica(cluster->me)) return;
+    if (losses->has_loaded_less || !position_exists(cluster)) return;
+    for (uint32_t i = 0; i < losses->records.count; i++) {
+        struct loss_record *record = &losses->records.items[i];
+        if (!can_be_disproved(record) || bit_of(record, me) == 0) continue;
+        if (losses_has_nothing_more(record, me) || may_have_more(&cluster->facts, record)) continue;
+        if (node_id_equal(&record->given_up[0], me) && !losses->has_own_writes) continue;
+        add_flags(cluster, record, (uint16_t)(bit_of(record, me) << EVIDENCE_SHIFT));
+        note_change(cluster);
+        broadcast(cluster);
+    }
+}
+
+static void set_aside_if_needed(struct cluster *cluster)
 {
     struct losses *losses = &cluster->losses;
     if (!losses->is_given_up || !cluster->positions.has_facts) return;
@@ -271,13 +405,27 @@ void losses_review(struct cluster *cluster)
     note_change(cluster);
 }
 
+void losses_review(struct cluster *cluster, bool is_complete)
+{
+    note_own_writes(cluster, is_complete);
+    set_aside_if_needed(cluster);
+    give_evidence(cluster);
+}
+
 /* --- nodes.conf --- */
 
 void losses_write(const struct cluster *cluster, struct buffer *into)
 {
-    if (cluster->losses.records.count == 0) return;
+    const struct loss_records *known = &cluster->losses.records;
+    if (known->count == 0) return;
+    struct loss_records saved = { memory_alloc(known->count * sizeof(*saved.items)), known->count };
+    for (uint32_t i = 0; i < saved.count; i++) {
+        saved.items[i] = known->items[i];
+        saved.items[i].returned &= bits_of_all(&known->items[i]);
+    }
     struct buffer encoded = { 0 };
-    loss_records_write(&cluster->losses.records, &encoded);
+    loss_records_write(&saved, &encoded);
+    memory_free(saved.items);
     for (size_t i = 0; i < encoded.size; i++) buffer_printf(into, "%02x", (uint8_t)encoded.data[i]);
     buffer_fini(&encoded);
 }

@@ -3,6 +3,7 @@
 #ifndef EIR_CLUSTER_GOSSIP_LOSSES_H
 #define EIR_CLUSTER_GOSSIP_LOSSES_H
 
+#include "base/data_epoch.h"
 #include "cluster/codec/loss_record.h"
 
 struct cluster;
@@ -19,12 +20,20 @@ struct losses {
     /* The requested safety copy of this node's data is on disk once facts.set_aside_count reaches
      * this value; 0: no copy was requested. */
     unsigned set_aside_awaited;
+    /* How far this node's data were, as nodes.conf said at the start. */
+    uint64_t recorded_offset;
+    struct data_epoch recorded_epoch;
+    /* This process has started with less than that, and has neither synced nor written since. */
+    bool has_loaded_less;
+    bool has_own_writes; /* this process has every write that the node took as the last primary */
 };
 
 /* Records a possible data loss in this node's shard. Call it in the step in which this node begins
  * to serve as primary. Writes held only by the absent nodes in `given_up` (at most LOSS_NODES_MAX)
- * may be lost. If `count` is 0, the loss is certain. */
-void losses_record(struct cluster *cluster, const struct node_id *given_up, size_t count);
+ * may be lost. If `count` is 0, the loss is certain. If `given_up` has `last_primary`, that must
+ * come first. */
+void losses_record(struct cluster *cluster, const struct node_id *last_primary,
+                   const struct node_id *given_up, size_t count);
 /* Records a possible data loss in the shard of `primary`, whose slots this node will serve. Writes
  * held only by the absent nodes in `given_up` may be lost. If `count` is 0, the loss is certain. */
 void losses_record_shard(struct cluster *cluster, struct peer *primary,
@@ -32,8 +41,13 @@ void losses_record_shard(struct cluster *cluster, struct peer *primary,
 /* Marks all of this node's records of possible data loss as acknowledged by an operator, and tells
  * all nodes. */
 void losses_acknowledge(struct cluster *cluster);
-/* Whether a record of data loss is still shown to operators: none has acknowledged it, and it is
- * less than a day old. */
+/* This primary has a whole copy of another server's data again, and its cluster has had no data of
+ * its own since `since_wall_ms`. Ends the reports of later losses in its slots. */
+void losses_on_copied(struct cluster *cluster, time_ms since_wall_ms);
+/* Whether a node that the record names has shown that it never had more than its shard kept. */
+bool losses_has_nothing_more(const struct loss_record *record, const struct node_id *node);
+/* Whether a record of data loss is still shown to operators: it is neither acknowledged nor
+ * disproved, and is less than a day old. */
 bool losses_is_shown(const struct cluster *cluster, const struct loss_record *record);
 
 /* On a PING, sends the records of shards' data losses before the PONG, unless the other end of the
@@ -43,8 +57,14 @@ void losses_on_ping(struct cluster *cluster, struct link *link, const struct pee
 void losses_on_eir(struct cluster *cluster, struct link *link,
                    const struct cluster_message *message);
 /* Runs at the end of each step. If a record says that this node's shard has resumed without this
- * node's data, asks the shell to save a copy of those data. */
-void losses_review(struct cluster *cluster);
+ * node's data, asks the shell to save a copy of those data, or tells the others that it has
+ * nothing more. During a restart check, `is_complete` says that the files had every write. */
+void losses_review(struct cluster *cluster, bool is_complete);
+/* Takes what nodes.conf has recorded of this node's data. `is_in_doubt`: that record may be too
+ * low, as after a power loss. */
+void losses_init(struct cluster *cluster, uint64_t recorded_offset,
+                 const struct data_epoch *recorded_epoch, bool is_in_doubt);
+void losses_on_loaded(struct cluster *cluster); /* with the first facts about the loaded data */
 void losses_clear(struct cluster *cluster);
 
 /* In nodes.conf, loss records are encoded in hex. Nothing is written if there are none. */

@@ -248,7 +248,7 @@ static void record_loss(struct cluster *cluster, const struct node_id *winner)
     struct recovery *recovery = &cluster->group->recovery;
     if (!recovery->is_loss || node_id_equal(&recovery->recorded_for, winner)) return;
     recovery->recorded_for = *winner;
-    losses_record(cluster, recovery->given_up, recovery->given_up_count);
+    losses_record(cluster, &recovery->primary, recovery->given_up, recovery->given_up_count);
 }
 
 /* --- acting --- */

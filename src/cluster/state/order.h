@@ -42,6 +42,9 @@ enum cluster_order_type {
 
     /* The operator acknowledges all reported losses of data. This order needs no quorum. */
     ORDER_ACKNOWLEDGE_LOSS,
+    /* This primary has a whole copy of a server outside the cluster again. That ends the reports of
+     * losses in its slots since `since_wall_ms`. */
+    ORDER_NOTE_COPIED,
     /* Makes this node serve the slots of the primary `id`, without waiting any longer for absent
      * nodes. */
     ORDER_RECOVER,
@@ -79,6 +82,7 @@ struct cluster_order {
     int replicas;       /* SCALE: the replicas per shard, up to SHAPE_REPLICAS_MAX; -1: unchanged */
     /* For PAUSE_PLAN: how many seconds to pause the planner, or PAUSE_FOR_EVER. 0 ends a pause. */
     uint32_t pause_s;
+    time_ms since_wall_ms; /* for NOTE_COPIED: since when the cluster has had no data of its own */
 
     /* For ORDER_SHARE, the change to the shared settings; for ORDER_NOTE_FILES, the digests of the
      * settings in this node's files. Borrowed until the order is answered. */

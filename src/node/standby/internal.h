@@ -39,6 +39,8 @@ struct standby {
     struct pair_record pair; /* the record on which this node has acted */
     time_ms pair_ms;         /* when its role or generation last changed; 0: before the start */
     bool owes_new_id;        /* the node started with the replication id of its files */
+    /* Since when this process has known the cluster as a standby, without an interruption. */
+    time_ms copy_since_wall_ms;
 
     /* This node's slots and their digest, as last seen. */
     struct slot_set slots;

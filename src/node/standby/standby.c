@@ -2,8 +2,10 @@
 #include "node/standby/standby.h"
 
 #include "cluster/codec/stats.h"
+#include "cluster/loss_view.h"
 #include "cluster/shared_view.h"
 #include "node/aof/aof.h"
+#include "node/bus/bus.h"
 #include "node/bus/load_report.h"
 #include "node/core/commit.h"
 #include "node/share/share.h"
@@ -177,10 +179,20 @@ static void standby_create(struct node *node)
     node->follow->standby = &hooks;
 }
 
+/* Only a loss in a copy can be made good by copying again. Losses that the cluster had when it was
+ * active must stay reported, even if a fast clock has dated them later. */
+static void note_own_data(struct node *node)
+{
+    const struct loss_records *losses = cluster_all_losses(node->cluster);
+    time_ms newest_ms = losses->count > 0 ? losses->items[losses->count - 1].wall_ms : 0;
+    node->standby->copy_since_wall_ms = MAX(node->clock.wall_ms, newest_ms + 1);
+}
+
 static enum err standby_open(struct node *node, char *why)
 {
     if (node->cluster == NULL) return ERR_NONE;
     node->standby->pair = *cluster_pair(node->cluster);
+    note_own_data(node);
     node->is_standby = node->standby->owes_new_id = pair_refuses_writes(&node->standby->pair);
     if (node->standby->pair.role != PAIR_NONE) node->before_records = heartbeats_write_slots;
     return ERR_NONE;
@@ -202,10 +214,41 @@ static void restore_record(struct node *node)
         share_propose_pair(node, kept, BYTES(""));
 }
 
+/* A heartbeat on the present link shows that all earlier writes of the active shard are here. */
+static bool has_whole_copy(const struct node *node)
+{
+    const struct standby *standby = node->standby;
+    const struct pair_heartbeat *heartbeat = &backlog_lineage(node->backlog)->heartbeat;
+    return standby->pair.role == PAIR_STANDBY && heartbeat->mark == standby->pair.mark &&
+           heartbeat->slots == own_slots(node) && heartbeat->wall_ms != standby->link.old_wall_ms;
+}
+
+/* Ends the reports of losses in a shard that has copied its data again: from the active cluster, or
+ * from the cluster's source. */
+static void review_losses(struct node *node)
+{
+    const struct follow *follow = node->follow;
+    if (node->standby->pair.role != PAIR_STANDBY) note_own_data(node);
+    if (!follow->is_from_source || cluster_loss_count(node->cluster) == 0) return;
+    struct replica_view view;
+    replica_look(node->replica, &view);
+    if (view.state != REPLICA_CONNECTED || !own_shard_is_served(node)) return;
+    if (follow->is_from_active && !has_whole_copy(node)) return;
+    struct cluster_order order = { .type = ORDER_NOTE_COPIED,
+                                   .now_ms = node->clock.now_ms,
+                                   .wall_ms = node->clock.wall_ms,
+                                   .since_wall_ms = follow->is_from_active
+                                                        ? node->standby->copy_since_wall_ms
+                                                        : (time_ms)follow->source.mark_ms };
+    struct cluster_answer answer;
+    bus_order(node, &order, &answer);
+}
+
 static void standby_cron(struct node *node)
 {
     if (node->cluster == NULL) return;
     restore_record(node);
+    review_losses(node);
     standby_leader_review(node);
     if (!standby_role_review(node)) return;
     standby_empty_spare(node);

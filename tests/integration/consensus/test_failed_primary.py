@@ -106,6 +106,8 @@ class HungPrimary(voters.VotersCase):
         voters.wait_follows(primary, successor)
         self.assertEqual(set_aside(primary), [])
         self.assertIn("has no writes that the shard lacks", primary.log())
+        for node in cluster.nodes:
+            wait_until(lambda node=node: health(node)["state"] == b"serving")
 
 
 class Survival(voters.VotersCase):

@@ -1,8 +1,12 @@
 #!/usr/bin/python3
 """Tests a cluster that replicates from another Eir cluster (CLUSTER SOURCE).
 tests/interop/test_way_in.py tests Valkey as the source."""
+import pathlib
+import re
+
 import eirtest
 import one_shard
+import voters
 from eirtest import wait_until
 
 
@@ -69,6 +73,17 @@ class Source(one_shard.TestCase):
         wait_until(lambda: restarted.client().ask("CLUSTER", "SOURCE", "127.0.0.1",
                                                   self.source.port) == "OK")
         self.write(b"second")
+
+    def test_a_report_of_a_loss_ends_when_the_source_is_copied_again(self):
+        conf = pathlib.Path(self.primary.folder, "nodes.conf")
+        wait_until(lambda: re.search(r"eir-lineage \w+:\d+:1", conf.read_text()))
+        voters.kill_all(self.shard)
+        for node in self.shard.nodes:
+            node.start()
+        self.expect_everywhere(b"first")
+        for node in self.shard.nodes:
+            wait_until(lambda node=node: "has lost data" in node.log())
+            wait_until(lambda node=node: voters.info(node)["eir_data_losses"] == "0")
 
 
 if __name__ == "__main__":

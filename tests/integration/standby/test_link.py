@@ -1,15 +1,26 @@
 """What the link to a standby cluster carries, and that it never holds the active cluster back."""
 import os
+import pathlib
+import re
 import shutil
 
 import cluster_cli
 import eirtest
 import one_shard
 import sites
+import voters
 from eirtest import Client, wait_until
 from sites import counter, status_of
 
 KEY = "{b}%d"  # in slot 3300, which the first of two shards has
+
+
+def conf_of(node):
+    return pathlib.Path(node.folder, "nodes.conf").read_text()
+
+
+def losses_of(site):
+    return {int(voters.info(node)["eir_data_losses"]) for node in site.nodes}
 
 
 class Link(sites.TestCase):
@@ -257,6 +268,40 @@ class Link(sites.TestCase):
         self.assertGreater(written, 2 * limit)
         self.wait_equal(a, b)
         self.assertEqual(counter(a.nodes[0], "sync_full"), 1)
+
+
+class Losses(sites.TestCase):
+    def lose_data(self, site):
+        """All nodes of the site's one shard restart empty."""
+        primary = site.nodes[0]
+        wait_until(lambda: re.search(r"eir-lineage \w+:\d+:1", conf_of(primary)))
+        reported = primary.log().count("has lost data")
+        voters.kill_all(site)
+        for node in site.nodes:
+            node.start()
+        wait_until(lambda: primary.log().count("has lost data") > reported)
+
+    def test_a_report_ends_when_the_standby_has_copied_the_data_again(self):
+        a, b = self.start_pair(replicas=1)
+        a.nodes[0].call("SET", "key", "value")
+        self.wait_equal(a, b)
+        with voters.stopped(*a.nodes):
+            self.lose_data(b)
+            wait_until(lambda: losses_of(b) == {1})
+        wait_until(lambda: losses_of(b) == {0}, 30)
+        self.wait_equal(a, b)
+
+    def test_a_loss_of_the_active_cluster_stays_reported_when_it_becomes_the_standby(self):
+        a, b = self.start_pair(replicas=1)
+        a.nodes[0].call("SET", "key", "value")
+        self.lose_data(a)
+        self.switch_to(b)
+        b.nodes[0].call("SET", "key", "new")
+        self.wait_equal(a, b)
+        self.wait_streaming(a)
+        self.lose_data(a)
+        wait_until(lambda: "have been copied again" in a.nodes[0].log(), 30)
+        wait_until(lambda: losses_of(a) == {1})
 
 
 if __name__ == "__main__":

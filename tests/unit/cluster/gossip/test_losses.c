@@ -15,7 +15,7 @@ static void record(struct toy *toy, int index, const struct node_id *given_up, t
 {
     struct toy_node *node = &toy->nodes[index];
     step_begin(node->core, toy->now_ms, TOY_WALL_MS + toy->now_ms - age_ms, &node->effects);
-    losses_record(node->core, given_up, given_up != NULL);
+    losses_record(node->core, &node->core->me->id, given_up, given_up != NULL);
     step_end(node->core, false);
     toy_perform(toy, index);
     toy_run(toy, 5);
@@ -147,6 +147,101 @@ TEST(many_later_losses_do_not_displace_the_record_that_a_node_needs)
     ck_assert(!returns_and_syncs(toy, 'a', 6000, true));
     expect_silence(toy);
     expect_shown(toy, LOSS_RECORDS_MAX);
+    toy_destroy(toy);
+}
+
+/* --- disproof --- */
+
+/* Node 0 and its replica ABSENT crash at offset 5000 of history 'a'. SIBLING takes over, and gives
+ * up both. If `names_primary` is false, the record takes some other node for the last primary. */
+static struct toy *both_given_up(bool names_primary)
+{
+    struct toy *toy = toy_settled(NODES, 3, 1);
+    for (int i = 0; i < NODES; i += 3) hold(toy, i, 'a', 5000, true);
+    toy_run(toy, 31000); /* until nodes.conf has that offset */
+    struct node_id given_up[] = { toy_id(toy, 0), toy_id(toy, ABSENT) }, other = toy_id(toy, 1);
+    toy_crash(toy, ABSENT);
+    toy_crash(toy, 0);
+    toy_do(toy, SIBLING,
+           (struct cluster_order){ .type = ORDER_FAILOVER, .failover = FAILOVER_TAKEOVER });
+    toy_run(toy, SPREAD_MS);
+    acknowledge(toy, SIBLING);
+    struct toy_node *node = &toy->nodes[SIBLING];
+    hold(toy, SIBLING, 'a', 5000, true);
+    step_begin(node->core, toy->now_ms, TOY_WALL_MS + toy->now_ms, &node->effects);
+    losses_record(node->core, names_primary ? given_up : &other, given_up, COUNT_OF(given_up));
+    step_end(node->core, false);
+    toy_perform(toy, SIBLING);
+    toy_run(toy, 5);
+    expect_shown(toy, 1);
+    return toy;
+}
+
+static void comes_back(struct toy *toy, int index, char history, uint64_t offset)
+{
+    toy_create_core(toy, index);
+    toy->nodes[index].facts.unchecked_connection = 1;
+    toy->nodes[index].facts.link_is_up = false;
+    hold(toy, index, history, offset, offset > 0);
+    toy_run(toy, SPREAD_MS);
+}
+
+static const struct {
+    char history;
+    uint64_t offset;
+    bool disproves;
+} returns[] = {
+    { 'a', 5000, true },  { 'a', 5001, false }, /* it has more */
+    { 'b', 5000, false },                       /* it has other data */
+    { 'a', 4000, false },                       /* it has restarted with less than it had */
+    { 'c', 0, false },                          /* it is empty */
+};
+
+/* Each of the two nodes comes back with each row, and the other one as it left. */
+TEST_LOOP(a_report_ends_only_when_all_are_back_with_nothing_more, 0, 2 * COUNT_OF(returns))
+{
+    struct toy *toy = both_given_up(true);
+    int varied = _i % 2 == 0 ? 0 : ABSENT;
+    comes_back(toy, ABSENT - varied, 'a', 5000);
+    expect_shown(toy, 1);
+    comes_back(toy, varied, returns[_i / 2].history, returns[_i / 2].offset);
+    expect_shown(toy, !returns[_i / 2].disproves);
+    ck_assert_int_eq(toy_trace_has(toy, 1, "is back with nothing more"), returns[_i / 2].disproves);
+    expect_silence(toy);
+    for (int i = 0; i < NODES; i++) toy_crash(toy, i);
+    for (int i = 0; i < NODES; i++) toy_restart(toy, i);
+    expect_shown(toy, !returns[_i / 2].disproves);
+    toy_destroy(toy);
+}
+
+TEST(a_report_stays_if_it_does_not_name_the_last_primary)
+{
+    struct toy *toy = both_given_up(false);
+    comes_back(toy, 0, 'a', 5000);
+    comes_back(toy, ABSENT, 'a', 5000);
+    expect_shown(toy, 1);
+    toy_destroy(toy);
+}
+
+static void note_copied(struct toy *toy, int index, time_ms age_ms)
+{
+    struct cluster_order order = { .type = ORDER_NOTE_COPIED,
+                                   .since_wall_ms = TOY_WALL_MS + toy->now_ms - age_ms };
+    ck_assert_str_eq(toy_do(toy, index, order), "OK");
+    toy_run(toy, 5);
+}
+
+TEST(a_new_copy_ends_the_reports_of_its_own_slots_and_time)
+{
+    struct toy *toy = toy_settled(NODES, 3, 1);
+    record(toy, 0, NULL, 60000);
+    record(toy, 0, NULL, 1000);
+    note_copied(toy, 1, 30000);
+    expect_shown(toy, 2);
+    note_copied(toy, 0, 30000);
+    expect_shown(toy, 1);
+    ck_assert_int_lt(cluster_loss_at(toy->nodes[2].core, 0)->wall_ms,
+                     TOY_WALL_MS + toy->now_ms - 30000);
     toy_destroy(toy);
 }
 
