@@ -4,6 +4,8 @@
 
 #include "base/hash.h"
 #include "base/number.h"
+#include "cluster/gossip/losses.h"
+#include "cluster/loss_view.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -533,4 +535,27 @@ bool sim_is_healthy(struct sim *sim)
             return complain(sim, "its cluster is not ok", i, i);
     }
     return sim_agrees(sim) && owners_may_write(sim);
+}
+
+/* --- reports of losses --- */
+
+/* A report ends by itself only on the word of the last primary. That word is false if the node has
+ * written beyond the recorded position, or in a history that branches from it. */
+void check_disproof(struct sim *sim, struct sim_node *node)
+{
+    const struct loss_records *records = cluster_all_losses(node->core);
+    const struct sim_data *written = &node->written_data;
+    for (uint32_t i = 0; i < records->count; i++) {
+        const struct loss_record *record = &records->items[i];
+        if (record->wall_ms <= node->checked_loss_ms) continue;
+        if (!losses_has_nothing_more(record, &node->id)) continue;
+        node->checked_loss_ms = record->wall_ms;
+        if (!node_id_equal(&record->given_up[0], &node->id)) continue;
+        COVERAGE_MARK("last-primary-disproves-loss", true);
+        bool is_same = memcmp(written->replid.hex, record->history_id.hex, NODE_ID_SIZE) == 0;
+        bool is_branch = memcmp(written->replid2.hex, record->history_id.hex, NODE_ID_SIZE) == 0;
+        if (is_branch || (is_same && written->offset > record->offset))
+            sim_fail(sim, "loss-stays-reported", "node %u denies that its last writes are lost",
+                     node->index);
+    }
 }

@@ -238,6 +238,7 @@ static void data_end_sync(struct sim *sim, struct sim_node *node, struct sim_nod
 {
     struct sim_data *data = &node->data;
     check_synced(sim, node, source);
+    node->written_data = (struct sim_data){ 0 };
     data->was_emptied = false;
     data->replid = source->data.replid;
     data->replid2 = (struct replid){ { 0 } };
@@ -377,6 +378,7 @@ static void data_tick_primary(struct sim *sim, struct sim_node *node)
         node->data.offset += WRITE_SIZE;
         node->data.received = node->data.offset;
         node->data.has_keys = true;
+        node->written_data = node->data;
         node->facts_due = true;
         if (!node->is_foreign && !has_consensus)
             check_write(sim, node, sample, node->status.config_epoch);
@@ -386,6 +388,7 @@ static void data_tick_primary(struct sim *sim, struct sim_node *node)
 void data_tick(struct sim *sim, struct sim_node *node)
 {
     struct sim_data *data = &node->data;
+    if (node->core != NULL) check_disproof(sim, node);
     exports_tick(sim, node);
     if (node->shape.is_load_wanted) {
         node->shape.is_load_wanted = false;

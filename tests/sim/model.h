@@ -199,6 +199,9 @@ struct sim_node {
     struct sim_data data;
     struct sync_node sync;
     struct sim_data synced_data; /* what a crash leaves, unless every write is synced */
+    /* Its data after its last write, if it has not synced since. No crash changes that. */
+    struct sim_data written_data;
+    time_ms checked_loss_ms;     /* the last record of a loss that it has disproved */
     time_us loaded_us;           /* until then it loads its files */
     struct cluster_facts facts; /* as last told */
     bool facts_told;

@@ -129,6 +129,7 @@ void check_write(struct sim *sim, struct sim_node *node, unsigned sample, uint64
 void check_promoted(struct sim *sim, struct sim_node *node, uint32_t old_primary);
 /* `node` throws its data away for those of `source`. */
 void check_synced(struct sim *sim, const struct sim_node *node, const struct sim_node *source);
+void check_disproof(struct sim *sim, struct sim_node *node);
 void check_second(struct sim *sim);
 
 /* check_failover.c */

@@ -230,6 +230,34 @@ START_TEST(cluster_recover_records_the_last_primary_first)
 }
 END_TEST
 
+/* The primary takes no more writes (0), or takes some that stay in its AOF (1) or that a power cut
+ * removes from it (2). */
+START_TEST(a_report_ends_only_if_the_primary_returns_and_has_lost_nothing)
+{
+    struct sim *sim = world_in_consensus(
+        (struct sim_options){ .primaries = 3, .replicas = 1, .seed = 1, .files = SIM_FILES_AOF });
+    struct sim_node *primary = sim_node(sim, PRIMARY(0));
+    primary->data.paused_until_ms = TIME_NEVER;
+    sim_run(sim, 3000);
+    stop(sim, REPLICA(0, 0));
+    primary->sync.synced_us = sim->now_us;
+    if (_i > 0) primary->data.paused_until_ms = 0;
+    sim_run(sim, 800);
+    ck_assert_int_eq(sim_offset(sim, PRIMARY(0)) > sim_offset(sim, REPLICA(0, 0)), _i > 0);
+    (_i == 2 ? sim_power_off : sim_crash)(sim, PRIMARY(0));
+    sim_restart(sim, REPLICA(0, 0), RESTART_WITH_DATA);
+    sim_run(sim, HEALS_MS);
+    ck_assert(sim_failover(sim, REPLICA(0, 0), FAILOVER_FORCE));
+    expect_service(sim, true);
+    expect_given_up(sim, PRIMARY(0));
+    sim_restart(sim, PRIMARY(0), RESTART_WITH_DATA);
+    expect_within(sim, primary->data.stream == STREAM_FLOWING, HEALS_MS);
+    for (unsigned who = 0; who < sim_node_count(sim); who++)
+        ck_assert_uint_eq(cluster_loss_count(sim_core(sim, who)), _i > 0);
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_replica_whose_disk_has_only_just_failed_comes_last_too)
 {
     struct sim *sim = world_of(3, 2, PLANT_NONE);
@@ -549,6 +577,8 @@ int main(void)
                         0, 2);
     tcase_add_loop_test(tcase, a_replica_whose_disk_has_only_just_failed_comes_last_too, 0, 2);
     tcase_add_loop_test(tcase, cluster_recover_records_the_last_primary_first, 0, 2);
+    tcase_add_loop_test(tcase, a_report_ends_only_if_the_primary_returns_and_has_lost_nothing, 0,
+                        3);
     tcase_add_test(tcase, a_primary_of_an_earlier_release_counts_as_stopped);
     tcase_add_test(tcase, a_lease_after_the_silence_shows_that_the_primary_has_not_failed);
     tcase_add_loop_test(tcase, a_copy_that_has_missed_too_much_replaces_no_failed_primary, 0, 2);
