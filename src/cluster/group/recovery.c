@@ -353,6 +353,18 @@ static void note_early_takeover(struct cluster *cluster, const struct peer *prim
     recovery->given_up_count = 1;
 }
 
+/* A successor that crashes at once has had no time to name an up-to-date replica. One that was
+ * level with it at its promotion lacks only the last moment, as after an ordinary failover. The
+ * voters' count of the age shows if the successor has served on behind a firewall. */
+static bool has_crashed_at_once(const struct cluster *cluster, const struct peer *primary)
+{
+    time_ms level_ms = cluster->group->level_ms, refused_ms = primary->evidence.refused_first_ms;
+    if (level_ms == 0 || refused_ms == 0 || refused_ms - level_ms > RECOVERY_GRACE_MS) return false;
+    time_ms age_ms = voter_answers_about(cluster, &cluster->me->id).age_ms;
+    return group_is_active(cluster->group) && !peer_needs_in_sync(cluster->me) &&
+           age_ms <= group_silence_ms(cluster) + RECOVERY_GRACE_MS;
+}
+
 /* Notes that this replica's promotion may lose data if the replica has not reached the offset that
  * its failed primary announced on the bus. The recovery rules do not show that if the replica still
  * hears a primary that the voters cannot reach. The missing bytes may be mere PINGs, but only the
@@ -360,6 +372,10 @@ static void note_early_takeover(struct cluster *cluster, const struct peer *prim
 static void note_known_lag(struct cluster *cluster, const struct peer *primary)
 {
     struct recovery *recovery = &cluster->group->recovery;
+    if (has_crashed_at_once(cluster, primary)) {
+        recovery->is_loss = false;
+        return;
+    }
     if (!peer_is_failed(primary) || cluster->facts.offset >= primary->offset) return;
     recovery->is_loss = true;
     if (recovery->given_up_count == 0) recovery->given_up[recovery->given_up_count++] = primary->id;
@@ -480,7 +496,12 @@ void recovery_review(struct cluster *cluster)
      * primary's writes. */
     if (shard == NULL || shard->primary.version != group->consent_tenure)
         group->consent_until_ms = 0;
-    if (!node_id_equal(&group->recovery.primary, &primary->id)) finish(cluster);
+    if (!node_id_equal(&group->recovery.primary, &primary->id)) {
+        bool is_level = primary->offset == cluster->facts.offset && election_is_eligible(cluster) &&
+                        failure_input_delay_ms(cluster, primary->data_received_ms) == 0;
+        group->level_ms = is_level ? primary->data_received_ms : 0;
+        finish(cluster);
+    }
     bool has_successor = shard != NULL && !node_id_is_none(&shard->successor.node);
     group->recovery.is_wanted = false;
     if (lacks_primary(cluster) && !has_successor) decide(cluster);

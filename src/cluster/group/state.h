@@ -259,6 +259,7 @@ struct group {
     struct pair_record pair; /* see cluster/group/pair_record.h */
     struct durability durability;
     struct recovery recovery;
+    time_ms level_ms;     /* when this replica's new primary had exactly its data; 0: unknown */
     struct node_id place; /* the primary of which this node has asked to become a replica */
     /* Why this node has asked to become a replica of the node in `place`: one of the
      * EVENT_FOLLOWS_* values. */

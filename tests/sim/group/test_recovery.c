@@ -258,6 +258,36 @@ START_TEST(a_report_ends_only_if_the_primary_returns_and_has_lost_nothing)
 }
 END_TEST
 
+static unsigned await_promotion(struct sim *sim)
+{
+    for (time_ms left_ms = MINUTE_MS + HEALS_MS; left_ms > 0; left_ms--) {
+        for (unsigned who = 0; who < sim_node_count(sim); who++)
+            if (sim_core(sim, who) != NULL && sim_may_write(sim, who)) return who;
+        sim_run(sim, 1);
+    }
+    ck_abort_msg("no replica takes over");
+}
+
+/* The successor crashes before any replica has attached to it (0), or after three seconds of writes
+ * that no replica has got (1). */
+START_TEST(a_successor_that_crashes_at_once_leaves_no_report)
+{
+    struct sim *sim = world_of(1, 4, PLANT_NONE);
+    sim_node(sim, PRIMARY(0))->data.paused_until_ms = TIME_NEVER;
+    sim_run(sim, 4000);
+    sim_crash(sim, PRIMARY(0));
+    unsigned successor = await_promotion(sim);
+    for (unsigned i = 0; i < 4; i++) sim_node(sim, REPLICA(0, i))->group.gets_no_writes = _i;
+    sim_node(sim, successor)->data.paused_until_ms = _i ? 0 : TIME_NEVER;
+    sim_run(sim, _i ? 3000 : 5);
+    sim_crash(sim, successor);
+    unsigned next = await_promotion(sim);
+    sim_run(sim, 100);
+    ck_assert_uint_eq(cluster_loss_count(sim_core(sim, next)), _i);
+    sim_destroy(sim);
+}
+END_TEST
+
 START_TEST(a_replica_whose_disk_has_only_just_failed_comes_last_too)
 {
     struct sim *sim = world_of(3, 2, PLANT_NONE);
@@ -579,6 +609,7 @@ int main(void)
     tcase_add_loop_test(tcase, cluster_recover_records_the_last_primary_first, 0, 2);
     tcase_add_loop_test(tcase, a_report_ends_only_if_the_primary_returns_and_has_lost_nothing, 0,
                         3);
+    tcase_add_loop_test(tcase, a_successor_that_crashes_at_once_leaves_no_report, 0, 2);
     tcase_add_test(tcase, a_primary_of_an_earlier_release_counts_as_stopped);
     tcase_add_test(tcase, a_lease_after_the_silence_shows_that_the_primary_has_not_failed);
     tcase_add_loop_test(tcase, a_copy_that_has_missed_too_much_replaces_no_failed_primary, 0, 2);
