@@ -252,7 +252,8 @@ groups:
     rules:
       - alert: EirAofWriteFailing
         expr: |
-          redis_aof_last_write_status == 0 and redis_aof_enabled == 1
+          (redis_aof_last_write_status == 0 or eir_aof_oldest_unsynced_seconds > 10)
+          and redis_aof_enabled == 1
           and on (cluster, namespace, job, instance) redis_instance_info{eir_version!=""}
         for: 1m
         labels: {severity: critical}

@@ -294,7 +294,7 @@ static void run_resetstat(struct call *call)
     if (io != NULL) io->reads = io->writes = 0;
     node->client_memory->evicted = 0;
     node->snapshots->saves = 0;
-    node->aof->rewrite.count = node->aof->rewrite.failures = node->aof->waits = 0;
+    node->aof->rewrite.count = node->aof->rewrite.failures = node->aof->delays = 0;
     struct snapshot_jobs *snapshot_jobs = &node->snapshots->snapshot_jobs;
     snapshot_jobs->begun = snapshot_jobs->keys_early = snapshot_jobs->bytes_spilled = 0;
     reply_ok(call);

@@ -53,8 +53,10 @@ static void print_file(struct node *node, struct info_sink *sink)
           GAUGE("aof_buffer_length", "Bytes not yet written to the AOF") },
         { "aof_pending_bio_fsync", INT(aof->sync_jobs + aof->is_syncing),
           GAUGE("aof_pending_bio_fsync", "Pending AOF syncs") },
-        { "aof_delayed_fsync", INT(aof->waits),
-          GAUGE("aof_delayed_fsync", "Writes that had to wait for an AOF sync") },
+        { "aof_delayed_fsync", INT(aof->delays),
+          GAUGE(
+              "aof_delayed_fsync",
+              "Times that the AOF fell two seconds behind, or that writes began to wait for it") },
         { "eir_aof_oldest_unsynced_ms", INT(aof_oldest_age_ms(node)),
           GAUGE("eir_aof_oldest_unsynced_seconds",
                 "Age of the oldest AOF record that waits for a sync; under appendfsync no, for its "
@@ -63,7 +65,7 @@ static void print_file(struct node *node, struct info_sink *sink)
         { "eir_aof_queue_bytes", INT(aof_queued(node)),
           GAUGE("eir_aof_queue_bytes", "AOF bytes queued in memory for the disk") },
         { "eir_aof_queue_limit", INT(node->config->aof_queue_limit_bytes),
-          GAUGE("eir_aof_queue_limit_bytes", "AOF queue size at which writes wait") },
+          GAUGE("eir_aof_queue_limit_bytes", "The value of aof-queue-limit") },
         { "eir_aof_writers_wait", INT(wait_is_set(node->engine, WAIT_AOF_BACKLOG)),
           GAUGE("eir_aof_writers_wait", "Whether writes are waiting for the AOF") },
         { "eir_aof_held_clients", INT(commit_deferred_count(node)),

@@ -107,12 +107,15 @@ static const struct config_row rows[] = {
       .text = "When the AOF is synced to disk: before a write is acknowledged (always), once a "
               "second (everysec), or when the kernel decides (no).",
       .more = "With always, a client that reads a value which is not synced yet also waits. With "
-              "everysec, writes wait while the disk is two seconds behind." },
+              "everysec, no write waits for a slow sync, so a power loss takes all writes that "
+              "the disk is behind." },
     { .name = "aof-queue-limit", .kind = &config_memory, CONFIG_FIELD(aof_queue_limit_bytes),
       .preset = "67108864", .min = 65536, .max = INT64_MAX, .flags = CONFIG_OURS,
       .area = CONFIG_AREA_APPENDLOG,
-      .text = "Bytes of AOF data that may be queued in memory for the disk; beyond it, writes "
-              "wait." },
+      .text = "Bytes of AOF data that may be queued in memory for the disk.",
+      .more = "Writes wait while this much is not written yet. Written data stay in memory until "
+              "they are synced, but only up to this size; beyond it, a failed sync causes a "
+              "rewrite." },
     { .name = "aof-inline-writes", .kind = &config_bool, CONFIG_FIELD(aof_inline_writes),
       .preset = "yes", .flags = CONFIG_OURS, .area = CONFIG_AREA_APPENDLOG,
       .text = "Lets the main thread append to the AOF while the disk is quick, which answers "

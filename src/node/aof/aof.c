@@ -30,7 +30,6 @@
 #define IDLE_PERIOD_MS  100
 #define RETRY_PERIOD_MS 250
 #define SYNC_PERIOD_MS  1000
-#define AGE_LIMIT_MS    2000
 /* A sync starts early when the queued records reach 1/4 of aof-queue-limit, so that a fast disk
  * never reaches that limit. */
 #define QUEUE_SHARE_SYNCED 4
@@ -142,9 +141,8 @@ static bool must_writers_wait(const struct node *node)
 {
     const struct aof *aof = node->aof;
     if (!aof->is_relied_on) return false;
-    if (aof->state == AOF_NEEDS_BASE) return true;
-    if (aof_queued(node) >= (uint64_t)node->config->aof_queue_limit_bytes) return true;
-    return aof->policy != CONFIG_FSYNC_ALWAYS && aof_oldest_age_ms(node) >= AGE_LIMIT_MS;
+    return aof->state == AOF_NEEDS_BASE ||
+           aof_unwritten(node) >= (uint64_t)node->config->aof_queue_limit_bytes;
 }
 
 /* Whether replies must wait until writes are in the AOF. On a replica they do not while the AOF
@@ -169,7 +167,7 @@ void aof_before_clients(struct node *node)
     commit_on_aof_policy(node, aof->policy, must_replies_wait(node));
     bool waits = must_writers_wait(node);
     if (waits == wait_is_set(node->engine, WAIT_AOF_BACKLOG)) return;
-    aof->waits += waits;
+    aof->delays += waits;
     wait_switch(node->engine, WAIT_AOF_BACKLOG, waits);
 }
 
@@ -213,7 +211,7 @@ static bool is_append_awaited(const struct node *node)
 static time_ms aof_deadline(const struct node *node)
 {
     const struct aof *aof = node->aof;
-    if (aof->recorder.batch == NULL || aof->jobs > 0) return TIME_NEVER;
+    if (aof->recorder.batch == NULL || aof_is_writer_busy(aof)) return TIME_NEVER;
     if (aof->status.err) return aof->moved_ms + RETRY_PERIOD_MS;
     if (aof->policy == CONFIG_FSYNC_ALWAYS && aof->recorder.batch->size > 0 &&
         group_commit_waits(&aof->group_commit, node->options.ticks(), aof->recorded_writes))
@@ -245,7 +243,7 @@ static void submit_batch(struct node *node)
     /* Append and fsync in a single background job under `appendfsync always`, or after an AOF
      * error. In both cases writes wait for the fsync, so a separate append would gain nothing. */
     if (aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err)
-        aof_job_submit(node, syncs)->flush.records_sync |= writes_sync_record;
+        aof_job_submit_records(node, syncs)->flush.records_sync |= writes_sync_record;
     else
         aof_append(node, syncs, writes_sync_record, may_append_inline(node));
     if (writes_sync_record) aof->sync_began_ms = now_ms;
@@ -259,7 +257,7 @@ static bool must_restart(const struct node *node)
     if (aof_queued(node) / REPLICA_QUEUES < (uint64_t)node->config->aof_queue_limit_bytes)
         return false;
     time_ms oldest_ms = node->clock.now_ms - aof_oldest_age_ms(node);
-    return node_waited_ms(node, oldest_ms) >= AGE_LIMIT_MS &&
+    return node_waited_ms(node, oldest_ms) >= AOF_BEHIND_MS &&
            (node_is_replica(node) || !node->aof->is_relied_on);
 }
 
@@ -403,7 +401,7 @@ static void aof_add_facts(const struct node *node, struct cluster_facts *facts,
     (void)told;
     facts->lacks_aof = !aof->was_read;
     facts->has_torn_aof = aof->was_torn;
-    facts->cannot_persist |= aof->failure != NULL || aof_needs_base(node);
+    facts->cannot_persist |= aof->failure != NULL || aof_alarms(node) > 0 || aof_needs_base(node);
     if (aof->state == AOF_ON) facts->aof_offset = (uint64_t)MAX(aof->status.loadable_offset, 0);
 }
 

@@ -14,6 +14,10 @@
 #include "node/core/commit.h"
 #include "persist/aof/writer.h"
 
+/* The AOF is behind while a record has waited this long for the disk: twice what `everysec` allows.
+ * That is reported, and holds up no client. */
+#define AOF_BEHIND_MS 2000
+
 enum rewrite_state {
     REWRITE_IDLE,
     REWRITE_PREPARING, /* a background job locks the AOF and checks the free disk space */
@@ -71,6 +75,7 @@ struct aof {
     unsigned sync_jobs;
     bool is_syncing;      /* a background fsync is running, so the AOF writer may only append */
     struct list deferred; /* owned; jobs held until the background fsync ends; counted in `jobs` */
+    unsigned postponed;   /* the deferred jobs that have no records, so that appends may pass */
     uint64_t out_bytes;
     time_ms out_oldest_ms; /* when the oldest record in pending AOF jobs was made, or TIME_NEVER */
     time_ms moved_ms;      /* when the AOF writer got its first job, or was last seen to progress */
@@ -93,7 +98,8 @@ struct aof {
     time_ms failure_since_ms;
     bool takes_deletions; /* despite the AOF failure, commands that delete whole keys may run */
     char misconf[128];
-    uint64_t waits; /* how often writes began to wait because the AOF had fallen behind */
+    bool is_behind;  /* see AOF_BEHIND_MS; pauses of the process do not count */
+    uint64_t delays; /* how often the AOF fell behind, or writes began to wait for it */
     uint64_t inline_count;
 };
 
@@ -111,13 +117,13 @@ void aof_before_clients(struct node *node);
 /* The data are about to be replaced without AOF records: by a full sync, or DEBUG RELOAD. */
 void aof_data_replaced(struct node *node);
 
-/* The records that wait in memory for the disk: their bytes, the bytes not yet written, and the age
+/* The records that wait for the disk: their bytes in memory, the bytes not yet written, and the age
  * of the oldest. */
 uint64_t aof_queued(const struct node *node);
 uint64_t aof_unwritten(const struct node *node);
 time_ms aof_oldest_age_ms(const struct node *node);
-/* Returns for how long an AOF failure has made this node refuse writes, in whole multiples of
- * AOF_TIMEOUT_MS. */
+/* Returns for how long the AOF has been failing, or waiting for a disk that does not answer, in
+ * whole multiples of AOF_TIMEOUT_MS. */
 unsigned aof_alarms(const struct node *node);
 
 /* Before a shutdown: checks whether the AOF's files were removed or replaced, and if so has them

@@ -27,6 +27,7 @@ time_ms aof_oldest_age_ms(const struct node *node)
     const struct aof *aof = node->aof;
     time_ms oldest_ms = MIN(aof->status.oldest_ms, aof->out_oldest_ms);
     if (aof->recorder.batch != NULL) oldest_ms = MIN(oldest_ms, aof->recorder.batch->since_ms);
+    if (aof->policy != CONFIG_FSYNC_NO) oldest_ms = MIN(oldest_ms, aof->status.oldest_dropped_ms);
     return oldest_ms == TIME_NEVER ? 0 : node->clock.now_ms - oldest_ms;
 }
 
@@ -37,13 +38,28 @@ bool aof_is_all_synced(const struct node *node)
            aof_queued(node) == 0;
 }
 
+static void check_lag(struct node *node)
+{
+    struct aof *aof = node->aof;
+    time_ms age_ms = aof_oldest_age_ms(node);
+    bool is_behind = age_ms >= AOF_BEHIND_MS &&
+                     node_waited_ms(node, node->clock.now_ms - age_ms) >= AOF_BEHIND_MS;
+    if (is_behind && !aof->is_behind) {
+        log_notice("The disk is slow: the AOF is %lld ms behind the writes", (long long)age_ms);
+        aof->delays++;
+    }
+    aof->is_behind = is_behind;
+}
+
 /* ---- failures ----------------------------------------------------------------------------- */
+
+#define NO_ANSWER_TEXT "The disk does not answer"
 
 /* Returns since when the AOF has been waiting for the disk, or TIME_NEVER. A background sync counts
  * from its start, because successful appends do not show that the sync is making progress. */
 static time_ms waits_since_ms(const struct aof *aof)
 {
-    time_ms since_ms = aof->jobs > 0 ? aof->moved_ms : TIME_NEVER;
+    time_ms since_ms = aof_is_writer_busy(aof) ? aof->moved_ms : TIME_NEVER;
     return aof->is_syncing ? MIN(since_ms, aof->sync_began_ms) : since_ms;
 }
 
@@ -51,6 +67,15 @@ bool aof_is_stalled(const struct node *node)
 {
     time_ms since_ms = waits_since_ms(node->aof);
     return since_ms != TIME_NEVER && node_waited_ms(node, since_ms) >= AOF_TIMEOUT_MS;
+}
+
+/* Whether a stall keeps writes from being answered. One that holds only a background sync does not,
+ * unless replies wait for syncs, or writers for a base. */
+static bool is_blocked(const struct node *node)
+{
+    const struct aof *aof = node->aof;
+    if (aof->policy == CONFIG_FSYNC_ALWAYS || aof->state != AOF_ON) return aof_is_stalled(node);
+    return aof_is_writer_busy(aof) && node_waited_ms(node, aof->moved_ms) >= AOF_TIMEOUT_MS;
 }
 
 /* Returns the message for an AOF error. Where Valkey prints strerror's text, so does Eir. */
@@ -66,10 +91,20 @@ static const char *find_failure(const struct node *node)
     const struct aof *aof = node->aof;
     if (!aof->is_relied_on) return NULL;
     if (aof->status.err) return text_of(aof->status.err);
-    if (aof_is_stalled(node)) return "The disk does not answer";
+    if (is_blocked(node)) return NO_ANSWER_TEXT;
     if (aof->state == AOF_NEEDS_BASE)
         return aof->rewrite.last_err ? text_of(aof->rewrite.last_err) : aof->failure;
     return aof->status.is_short ? text_of(ERR_NO_SPACE) : NULL;
+}
+
+/* Returns why keys that move to this node would not be safe in its AOF, or NULL. */
+static const char *why_unsafe(const struct node *node, const char *failure)
+{
+    const struct aof *aof = node->aof;
+    if (failure != NULL) return failure;
+    if (aof->is_relied_on && aof_is_stalled(node)) return NO_ANSWER_TEXT;
+    bool lacks_base = aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err;
+    return lacks_base ? text_of(aof->rewrite.last_err) : NULL;
 }
 
 void aof_check_health(struct node *node)
@@ -78,12 +113,11 @@ void aof_check_health(struct node *node)
     uint64_t steps = aof_writer_steps(aof->writer);
     if (steps != aof->steps) aof->moved_ms = node->clock.now_ms;
     aof->steps = steps;
+    check_lag(node);
     const char *failure = find_failure(node);
-    bool lacks_base = aof->state == AOF_NEEDS_BASE && aof->rewrite.last_err;
-    engine_permit(node->engine)->lacks_aof =
-        failure == NULL && lacks_base ? text_of(aof->rewrite.last_err) : failure;
+    engine_permit(node->engine)->lacks_aof = why_unsafe(node, failure);
     bool takes_deletions =
-        failure != NULL && aof->state == AOF_ON && !aof->status.err && !aof_is_stalled(node);
+        failure != NULL && aof->state == AOF_ON && !aof->status.err && !is_blocked(node);
     if (failure == aof->failure && takes_deletions == aof->takes_deletions) return;
     if (failure != NULL) {
         node_emit(node, takes_deletions ? EVENT_AOF_WRITE_FAILED_DELETES : EVENT_AOF_WRITE_FAILED,
@@ -105,6 +139,9 @@ void aof_check_health(struct node *node)
 
 unsigned aof_alarms(const struct node *node)
 {
-    if (node->aof->failure == NULL) return 0;
-    return (unsigned)(node_waited_ms(node, node->aof->failure_since_ms) / AOF_TIMEOUT_MS);
+    const struct aof *aof = node->aof;
+    time_ms since_ms = aof->failure != NULL ? aof->failure_since_ms
+                       : aof->is_relied_on  ? waits_since_ms(aof)
+                                            : TIME_NEVER;
+    return since_ms == TIME_NEVER ? 0 : (unsigned)(node_waited_ms(node, since_ms) / AOF_TIMEOUT_MS);
 }

@@ -2,7 +2,8 @@
  * counter and no lock: a job carries what the writer needs, and returns a copy of its status.
  *
  * A background sync takes three jobs: one that starts it, the sync itself on a separate queue, and
- * one that tells the writer the result.
+ * one that tells the writer the result. Meanwhile the writer only appends, and all other jobs are
+ * deferred.
  *
  * While no job is in progress the writer is the loop's, which may then append inline. */
 #include "node/aof/jobs.h"
@@ -16,6 +17,11 @@ void aof_set_state(struct node *node, enum aof_state state)
 {
     node->aof->state = state;
     commit_on_aof_state(node, state);
+}
+
+bool aof_is_writer_busy(const struct aof *aof)
+{
+    return aof->jobs > aof->postponed;
 }
 
 static void job_run(struct node_job *work)
@@ -45,7 +51,8 @@ static void job_done(struct node *node, struct node_job *work)
     if (job->ticks != NULL)
         inline_writes_on_worker_append(&aof->inline_writes, node->clock.now_ms, job->took_ns);
     aof->moved_ms = node->clock.now_ms;
-    if (--aof->jobs == 0) {
+    aof->jobs--;
+    if (!aof_is_writer_busy(aof)) {
         aof->out_bytes = 0;
         aof->out_oldest_ms = TIME_NEVER;
     }
@@ -65,6 +72,15 @@ static void job_destroy(struct node_job *work)
     memory_free(job);
 }
 
+/* Whether written records leave memory before they are synced, although a failed sync then costs a
+ * rewrite. Under `everysec` this bounds the memory that a stalled sync takes. */
+static bool drops_written(const struct node *node)
+{
+    if (node->aof->policy == CONFIG_FSYNC_NO) return true;
+    return node->aof->is_syncing &&
+           aof_queued(node) >= (uint64_t)node->config->aof_queue_limit_bytes;
+}
+
 static struct aof_job *job_create(struct node *node, bool syncs, bool records_sync)
 {
     struct aof *aof = node->aof;
@@ -76,9 +92,10 @@ static struct aof_job *job_create(struct node *node, bool syncs, bool records_sy
     job->run = aof->run;
     job->flush = (struct aof_flush){ .syncs = syncs,
                                      .records_sync = records_sync,
-                                     .drops_written = aof->policy == CONFIG_FSYNC_NO,
+                                     .drops_written = drops_written(node),
                                      .wall_s = node->clock.wall_ms / 1000 };
-    if (aof->jobs++ == 0) aof->moved_ms = node->clock.now_ms;
+    if (!aof_is_writer_busy(aof)) aof->moved_ms = node->clock.now_ms;
+    aof->jobs++;
     if (syncs) {
         aof->sync_jobs++;
         group_commit_sync_begins(&aof->group_commit, node->options.ticks(), aof->recorded_writes);
@@ -101,14 +118,17 @@ static void job_take_batch(struct node *node, struct aof_job *job)
     aof->out_oldest_ms = MIN(aof->out_oldest_ms, job->batch->since_ms);
 }
 
-struct aof_job *aof_job_submit(struct node *node, bool syncs)
+static struct aof_job *job_submit(struct node *node, bool syncs, bool takes_batch)
 {
     struct aof *aof = node->aof;
     /* After an AOF write error the job must sync too, because only a successful sync clears the
      * error. */
     bool must_sync = syncs || aof->policy == CONFIG_FSYNC_ALWAYS || aof->status.err;
     struct aof_job *job = job_create(node, must_sync, syncs);
-    job_take_batch(node, job);
+    if (takes_batch)
+        job_take_batch(node, job);
+    else
+        aof->postponed++;
     if (aof->is_syncing)
         list_append(&aof->deferred, &job->work.link);
     else
@@ -116,13 +136,29 @@ struct aof_job *aof_job_submit(struct node *node, bool syncs)
     return job;
 }
 
+struct aof_job *aof_job_submit(struct node *node, bool syncs)
+{
+    return job_submit(node, syncs, !node->aof->is_syncing);
+}
+
+struct aof_job *aof_job_submit_records(struct node *node, bool syncs)
+{
+    return job_submit(node, syncs, true);
+}
+
 void aof_jobs_release(struct node *node)
 {
-    node->aof->is_syncing = false;
-    LIST_EACH(&node->aof->deferred, struct node_job, job, link)
+    struct aof *aof = node->aof;
+    aof->is_syncing = false;
+    aof->postponed = 0;
+    LIST_EACH(&aof->deferred, struct aof_job, job, work.link)
     {
-        list_remove(&job->link);
-        node_submit_job(node, job);
+        list_remove(&job->work.link);
+        /* Appends may have passed this job, and the times in the AOF must not go back. */
+        job->flush.wall_s = node->clock.wall_ms / 1000;
+        /* Only the last job may take new records, which would otherwise overtake older ones. */
+        if (job->batch == NULL && list_is_empty(&aof->deferred)) job_take_batch(node, job);
+        node_submit_job(node, &job->work);
     }
 }
 
@@ -182,6 +218,23 @@ static void then_sync_begun(struct node *node, struct aof_job *job)
     node_submit_job(node, &sync->job);
 }
 
+static void job_begin_sync(struct node *node, struct aof_job *job)
+{
+    struct aof *aof = node->aof;
+    ensure(!aof->is_syncing);
+    job->flush.begins_sync = aof->is_syncing = true;
+    job->then = then_sync_begun;
+    aof->sync_began_ms = node->clock.now_ms;
+}
+
+void aof_sync_ahead(struct node *node)
+{
+    const struct aof *aof = node->aof;
+    if (aof->policy != CONFIG_FSYNC_EVERY_SECOND || aof->is_syncing) return;
+    if (aof->state != AOF_ON || aof->status.err) return;
+    job_begin_sync(node, aof_job_submit(node, false));
+}
+
 /* ---- appends ------------------------------------------------------------------------------ */
 
 /* Tries to append the job's batch to the AOF on the event loop. If the append fails, the batch
@@ -214,15 +267,10 @@ static bool run_inline(struct node *node, struct aof_job *job)
 void aof_append(struct node *node, bool begins_sync, bool records_sync, bool may_be_inline)
 {
     struct aof *aof = node->aof;
-    ensure(aof->jobs == 0 && aof->recorder.batch != NULL);
-    ensure(!begins_sync || !aof->is_syncing);
+    ensure(!aof_is_writer_busy(aof) && aof->recorder.batch != NULL);
     struct aof_job *job = job_create(node, false, records_sync);
     job_take_batch(node, job);
-    if (begins_sync) {
-        job->flush.begins_sync = aof->is_syncing = true;
-        job->then = then_sync_begun;
-        aof->sync_began_ms = node->clock.now_ms;
-    }
+    if (begins_sync) job_begin_sync(node, job);
     if (may_be_inline && !aof->is_syncing && run_inline(node, job)) return;
     job->ticks = node->options.ticks;
     node_submit_job(node, &job->work);
@@ -249,7 +297,7 @@ void aof_stop_recording(struct node *node)
     if (aof->state == AOF_ON) aof_set_state(node, AOF_NEEDS_BASE);
     if (aof->recorder.batch == NULL) return;
     aof->run++;
-    struct aof_job *job = aof_job_submit(node, true);
+    struct aof_job *job = aof_job_submit_records(node, true);
     job->act = act_stop;
     job->then = then_stopped;
     aof_recorder_stop(node);

@@ -5,8 +5,7 @@
 #include "node/aof/aof.h"
 #include "node/core/job.h"
 
-/* A job for the AOF's writer thread. Every job also takes the AOF records collected so far, and
- * flushes them. */
+/* A job for the AOF's writer thread. Every job also flushes the AOF records that it was given. */
 struct aof_job {
     struct node_job work;
     /* The callback that does this job's specific work. It runs on the worker thread after the AOF
@@ -38,11 +37,21 @@ struct aof_job {
 };
 
 void aof_set_state(struct node *node, enum aof_state state);
+/* Whether the writer has a job that later records must not overtake. */
+bool aof_is_writer_busy(const struct aof *aof);
 /* Submits a job for the AOF writer, and returns it. The job runs after this turn, and after a
- * background fsync if one is in progress; until then the caller may fill in more fields. */
+ * background fsync if one is in progress; until then the caller may fill in more fields. Records
+ * are appended while the job waits for that fsync. */
 struct aof_job *aof_job_submit(struct node *node, bool syncs);
-/* Appends the batch of records to the AOF, without waiting for a background sync. No job may be in
- * progress. With `may_be_inline` the write may happen within this call; otherwise a job is
+/* Like aof_job_submit, but the job takes the records collected so far in any case. So nothing is
+ * appended while it waits. */
+struct aof_job *aof_job_submit_records(struct node *node, bool syncs);
+/* Under `everysec`, begins a background sync unless one is running. Call it before submitting a job
+ * that leads to syncs on the writer's thread, during which nothing is appended. If the disk has
+ * stalled, the job then waits for the background sync, and writers do not wait for the job. */
+void aof_sync_ahead(struct node *node);
+/* Appends the batch of records to the AOF, without waiting for a background sync. The writer must
+ * not be busy. With `may_be_inline` the write may happen within this call; otherwise a job is
  * submitted. */
 void aof_append(struct node *node, bool begins_sync, bool records_sync, bool may_be_inline);
 /* Submits the deferred jobs, whether or not the background sync has ended. */
@@ -57,7 +66,7 @@ void aof_rewrite_cancel(struct node *node);
 /* ---- health.c ---- */
 
 bool aof_is_all_synced(const struct node *node);
-/* Whether a background job of the AOF has made no progress for AOF_TIMEOUT_MS. */
+/* Whether a job or a background sync of the AOF has made no progress for AOF_TIMEOUT_MS. */
 bool aof_is_stalled(const struct node *node);
 void aof_check_health(struct node *node);
 

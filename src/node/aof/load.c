@@ -32,8 +32,9 @@
 /* The margin for comparing the AOF's modification time with a snapshot's creation time. The kernel
  * dates files by a clock that is up to one tick behind. */
 #define FILE_DATE_LAG_NS 50000000
-/* At startup, at most this many bytes of an increment's unsynced end are read back from the disk,
- * to detect writes that are only in the page cache. It is twice the default of aof-queue-limit. */
+/* At startup, an increment's unsynced end is read back from the disk, to detect writes that are
+ * only in the page cache. If the file records no sync, or under `appendfsync no`, that end may be
+ * the whole file, and only this many bytes are read. */
 #define READ_BACK_MAX (128 * MIB)
 
 void aof_load_warn_ignored(const struct node *node)
@@ -366,7 +367,8 @@ static enum err cut_torn_end(const struct aof_replay *replay)
  * Also sets `has_lost_writes` if a failed sync, even one of an earlier process, may have lost
  * bytes. Once those bytes have left the page cache, the records after them could not be loaded, so
  * the AOF then needs a new base. */
-static enum err sync_last_part(const struct aof_replay *replay, bool *has_lost_writes)
+static enum err sync_last_part(const struct node *node, const struct aof_replay *replay,
+                               bool *has_lost_writes)
 {
     const char *name = replay->part->name;
     struct file *file = NULL;
@@ -376,7 +378,9 @@ static enum err sync_last_part(const struct aof_replay *replay, bool *has_lost_w
     if (err) log_warning("Can't sync the append-only file %s: %s", name, err_text(err));
     if (file != NULL && replay->part->kind == AOF_INCREMENT) {
         const struct aof_tail *tail = &replay->tail;
-        uint64_t from = MAX(tail->synced, tail->size - MIN(tail->size, READ_BACK_MAX));
+        uint64_t from = tail->synced;
+        if (from == 0 || node->config->appendfsync == CONFIG_FSYNC_NO)
+            from = MAX(from, tail->size - MIN(tail->size, READ_BACK_MAX));
         *has_lost_writes = err || file_has_lost_writes(file, from);
         err = ERR_NONE;
     }
@@ -413,7 +417,7 @@ static enum err resume_aof(struct aof_load *load, struct node *node)
 {
     const struct aof_replay *replay = &load->replay;
     bool has_lost_writes = false;
-    enum err err = sync_last_part(replay, &has_lost_writes);
+    enum err err = sync_last_part(node, replay, &has_lost_writes);
     if (!err && replay->is_torn) err = cut_torn_end(replay);
     if (err) return err;
     if (load->overrules_snapshot) set_snapshot_aside(node);

@@ -4,7 +4,11 @@
  *              and records from that moment on to a new increment
  *
  * Until the commit, the AOF consists of the old base and all increments, so a failure only removes
- * the temporary file. For a first base, the increment belongs to no AOF until the commit. */
+ * the temporary file. For a first base, the increment belongs to no AOF until the commit.
+ *
+ * Nothing is appended while the writer switches files or saves the manifest. So each of these steps
+ * follows a background sync (aof_sync_ahead): a stalled disk delays the rewrite, not the writers.
+ */
 #include "base/log.h"
 #include "node/aof/jobs.h"
 #include "node/core/effects.h"
@@ -101,6 +105,7 @@ static void then_forgotten(struct node *node, struct aof_job *job)
 
 static void forget(struct node *node)
 {
+    aof_sync_ahead(node);
     struct aof_job *job = aof_job_submit(node, false);
     job->act = act_forget;
     job->then = then_forgotten;
@@ -238,6 +243,7 @@ static void base_written(struct node *node, enum err err)
     } else {
         log_verbose("Background AOF rewrite terminated with success");
         move_to(rewrite, REWRITE_COMMITTING);
+        aof_sync_ahead(node);
         struct aof_job *job = aof_job_submit(node, true);
         bytes_to_text(bytes_text(node->config->dbfilename), job->dbfilename,
                       sizeof(job->dbfilename));
@@ -254,6 +260,7 @@ static void base_written(struct node *node, enum err err)
 static void split(struct node *node)
 {
     struct aof *aof = node->aof;
+    ensure(!aof->is_syncing);
     /* After a write error, stop appending to the old AOF: the rewrite replaces it. */
     if (aof->status.err) aof_stop_recording(node);
     if (!node_is_replica(node)) backlog_forget_db(node->backlog);
@@ -345,6 +352,7 @@ static void prepare(struct node *node, bool is_probe)
     rewrite->is_asked_for = rewrite->is_cancelled = false;
     rewrite->started_ms = node->clock.now_ms;
     rewrite->next_probe_ms = node->clock.now_ms + AGAIN_MS;
+    aof_sync_ahead(node);
     struct aof_job *job = aof_job_submit(node, false);
     job->act = act_open;
     job->then = then_prepared;
@@ -390,7 +398,7 @@ void aof_rewrite_turn(struct node *node)
     if (is_needless) aof_rewrite_cancel(node);
     if (rewrite->state == REWRITE_WRITING && rewrite->is_cancelled) snapshots_base_cancel(node);
     if (is_needless) return;
-    if (rewrite->state == REWRITE_READY && may_begin(node)) begin(node);
+    if (rewrite->state == REWRITE_READY && may_begin(node) && !aof->is_syncing) begin(node);
     bool is_slow = rewrite->state == REWRITE_PREPARING && now_ms - rewrite->started_ms >= ANSWER_MS;
     if (rewrite->state == REWRITE_READY || is_slow) answer_client(node, true);
     if (rewrite->state != REWRITE_IDLE || (aof->state == AOF_OFF && !rewrite->is_asked_for)) return;

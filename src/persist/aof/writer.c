@@ -46,6 +46,7 @@ struct syncing {
     struct file_end end;
     struct list batches; /* owned; the batches of AOF records that the running sync covers */
     bool has_dropped;
+    time_ms dropped_ms;
 };
 
 struct aof_writer {
@@ -70,6 +71,7 @@ struct aof_writer {
     /* Some batches of AOF records were freed before they were synced, so they cannot be written
      * again if the sync fails. */
     bool has_dropped;
+    time_ms dropped_ms;    /* with `has_dropped`: when the oldest such record was added */
     struct list waiting;   /* owned; batches of AOF records that wait to be written */
     bool is_dirty;         /* some AOF records are unsynced, and no fsync in progress covers them */
     bool has_acknowledged; /* clients may have got replies to writes that are not fsynced yet */
@@ -171,8 +173,17 @@ struct aof_status aof_writer_status(const struct aof_writer *writer)
     status.is_unsynced = writer->is_dirty || writer->syncing.file != NULL || status.queued > 0;
     status.oldest_ms = MIN(oldest_of(&writer->kept), oldest_of(&writer->waiting));
     status.oldest_ms = MIN(status.oldest_ms, oldest_of(&writer->syncing.batches));
+    status.oldest_dropped_ms = writer->has_dropped ? writer->dropped_ms : TIME_NEVER;
+    if (writer->syncing.file != NULL && writer->syncing.has_dropped)
+        status.oldest_dropped_ms = MIN(status.oldest_dropped_ms, writer->syncing.dropped_ms);
     status.size = writer->size_before + writer->end.tail.size;
     return status;
+}
+
+static void note_dropped(struct aof_writer *writer, time_ms since_ms)
+{
+    writer->dropped_ms = writer->has_dropped ? MIN(writer->dropped_ms, since_ms) : since_ms;
+    writer->has_dropped = true;
 }
 
 /* ---- opening and closing ------------------------------------------------------------------ */
@@ -261,7 +272,8 @@ enum err aof_writer_resume(struct aof_writer *writer, struct aof_loaded *found)
 
     writer->size_before -= MIN(found->size, found->tail.size);
     writer->end.tail = found->tail;
-    writer->is_dirty = writer->has_dropped = true;
+    writer->is_dirty = true;
+    note_dropped(writer, TIME_NEVER);
     return disk_open(location->disk, aof_path(location, last->name).text, DISK_APPEND,
                      &writer->file);
 }
@@ -567,7 +579,7 @@ static void take_back_syncing(struct aof_writer *writer)
 {
     if (writer->syncing.file != writer->file) return;
     list_prepend_all(&writer->kept, &writer->syncing.batches);
-    writer->has_dropped |= writer->syncing.has_dropped;
+    if (writer->syncing.has_dropped) note_dropped(writer, writer->syncing.dropped_ms);
     writer->is_dirty = writer->has_acknowledged = true;
 }
 
@@ -597,6 +609,7 @@ static void begin_sync(struct aof_writer *writer)
     syncing->file = writer->file;
     syncing->end = writer->end;
     syncing->has_dropped = writer->has_dropped;
+    syncing->dropped_ms = writer->dropped_ms;
     list_prepend_all(&syncing->batches, &writer->kept);
     writer->is_dirty = writer->has_dropped = writer->has_acknowledged = false;
 }
@@ -762,13 +775,13 @@ static enum err advance(struct aof_writer *writer, const struct aof_flush *flush
     if (err) return err;
     if (writer->is_listed) writer->status.written_writes = writer->end.writes;
     writer->has_acknowledged = writer->is_dirty;
-    if (!writer->is_dirty) {
-        if (!is_syncing) mark_safe(writer);
-    } else if (flush->begins_sync && !is_syncing) {
+    if (flush->begins_sync && !is_syncing) {
         begin_sync(writer);
+    } else if (!writer->is_dirty) {
+        if (!is_syncing) mark_safe(writer);
     } else if (flush->drops_written) {
+        note_dropped(writer, oldest_of(&writer->kept));
         batches_drop(writer, &writer->kept);
-        writer->has_dropped = true;
     }
     bool needs_line =
         flush->records_time || (flush->records_sync && writer->status.is_sync_record_pending);

@@ -8,7 +8,8 @@
  * A batch is kept in memory until it is synced. After a failed sync the kernel may have dropped the
  * pages and marked them clean, so a second sync would succeed without making anything durable. The
  * writer therefore truncates the file and writes the kept batches again: to a new file, or by way
- * of a redo file (redo.h) if clients may have replies for them.
+ * of a redo file (redo.h) if clients may have replies for them. If the caller has had batches
+ * dropped to save memory, a failed sync breaks the AOF instead, which then needs a rewrite.
  *
  * Failed work stays pending, and every later aof_writer_flush retries it. The manifest on disk
  * always lists files that can be loaded. */
@@ -35,14 +36,14 @@ struct aof_loaded {
 
 struct aof_flush {
     bool syncs;
-    /* The flush begins a background fsync, which the caller then gets from
-     * aof_writer_sync_begun. */
+    /* The flush begins a background fsync, even if all records are synced. The caller then gets it
+     * from aof_writer_sync_begun. */
     bool begins_sync;
     /* After the flush, record in the AOF how much of it is synced (a #S line), unless the last such
      * line is up to date. */
     bool records_sync;
     bool records_time;  /* append a #S annotation (sync line) even if the last is up to date */
-    bool drops_written; /* appendfsync no: do not keep written records for a retry of fsync */
+    bool drops_written; /* do not keep written records for a retry of fsync */
     int64_t wall_s;
     bool checks_files; /* force the once-per-second check that the AOF's files still exist */
 };
@@ -57,6 +58,8 @@ struct aof_status {
     /* When the oldest record was added, among the batches that wait to be written or are kept in
      * case their fsync fails. TIME_NEVER: those batches have no records. */
     time_ms oldest_ms;
+    /* The same for the unsynced records that were written, and then dropped from memory. */
+    time_ms oldest_dropped_ms;
     /* Bytes of the batches that wait to be written, or are written and kept in case their sync
      * fails. */
     uint64_t queued;
@@ -112,7 +115,7 @@ bool aof_writer_try_append(struct aof_writer *writer, const struct aof_flush *fl
  * The exception is the final stop when the process exits. */
 
 struct aof_sync {
-    struct file *file; /* borrowed; the file to fsync; NULL: none needs it, or the flush failed */
+    struct file *file; /* borrowed; the file to fsync; NULL: none is open, or the flush failed */
     uint64_t uncache_size; /* bytes to drop from the page cache; 0: none */
 };
 

@@ -315,6 +315,9 @@ tests:
       - {series: 'redis_instance_info{job="a", instance="one-sync", eir_version="1"}', values: 1x40}
       - {series: 'redis_aof_enabled{job="a", instance="one-sync"}', values: 1x40}
       - {series: 'eir_aof_failed_syncs_total{job="a", instance="one-sync"}', values: 0 1x40}
+      - {series: 'redis_instance_info{job="a", instance="stalled", eir_version="1"}', values: 1x40}
+      - {series: 'redis_aof_enabled{job="a", instance="stalled"}', values: 1x40}
+      - {series: 'eir_aof_oldest_unsynced_seconds{job="a", instance="stalled"}', values: 0+60x10 1x29}
       - {series: 'redis_instance_info{job="a", instance="switched-off", eir_version="1"}', values: 1x40}
       - {series: 'redis_aof_enabled{job="a", instance="switched-off"}', values: 0x40}
       - {series: 'redis_aof_last_write_status{job="a", instance="switched-off"}', values: 0x40}
@@ -325,6 +328,7 @@ tests:
         expr: *firing
         exp_samples:
           - {labels: '{alertname="EirAofWriteFailing", job="a", instance="full"}', value: 1}
+          - {labels: '{alertname="EirAofWriteFailing", job="a", instance="stalled"}', value: 1}
           - {labels: '{alertname="EirAofErrors", job="a", instance="full"}', value: 1}
           - {labels: '{alertname="EirSnapshotFailing", job="a", instance="full"}', value: 1}
           - {labels: '{alertname="EirAofErrors", job="a", instance="one-sync"}', value: 1}

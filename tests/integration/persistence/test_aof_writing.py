@@ -37,6 +37,10 @@ def wait_rewritten(server):
     wait_until(is_over)
 
 
+def wait_behind(server, age_ms):
+    wait_until(lambda: int(field(server, "eir_aof_oldest_unsynced_ms")) >= age_ms)
+
+
 def files(server):
     return sorted(glob.glob(os.path.join(server.folder, "appendonlydir", "*")))
 
@@ -263,17 +267,61 @@ class Disks(eirtest.TestCase):
                 with client.makefile("rb") as replies:
                     self.assertEqual(replies.read(), b"+PONG\r\n:%d\r\n" % count)
 
-    def test_under_everysec_a_stalled_disk_stops_writers_and_no_reader(self):
-        disk, server = self.start_on_slow_disk("everysec")
+    def test_under_everysec_a_stalled_sync_holds_up_no_writer_and_a_kill_loses_nothing(self):
+        for inline in "yes", "no":
+            disk, server = self.start_on_slow_disk("everysec")
+            server.call("CONFIG", "SET", "aof-inline-writes", inline, "aof-queue-limit", "64kb")
+            disk.take(FOR_EVER)
+            writer, waiter = server.client(), server.client()
+            waiter.call("INCR", "a")
+            waiter.send("WAITAOF", 1, 0, 0)
+            wait_behind(server, 2500)
+            server.call("BGREWRITEAOF")
+            for key in range(100):
+                self.assertEqual(writer.call("SET", key, "x" * 10000), "OK")
+            self.assertEqual(field(server, "blocked_clients", "clients"), "1")
+            self.assertEqual(field(server, "aof_delayed_fsync"), "1")
+            self.assertLessEqual(int(field(server, "eir_aof_queue_bytes")), 2 ** 16)
+            server.kill()
+            disk.take(0)
+            self.assertEqual(server.start().call("DBSIZE"), 101)
+
+    def test_a_replica_with_a_stalled_sync_applies_and_writes_its_stream(self):
+        primary = self.start_server(repl_diskless_sync_delay=0)
+        disk, replica = self.start_on_slow_disk("everysec")
+        replica.call("CONFIG", "SET", "aof-queue-limit", "64kb")
+        replica.call("REPLICAOF", "127.0.0.1", primary.port)
+        client = primary.client()
+        client.call("INCR", "a")
+        self.assertEqual(client.call("WAITAOF", 0, 1, 0), [0, 1])
         disk.take(FOR_EVER)
-        writer = server.client()
-        writer.call("INCR", "a")
-        wait_until(lambda: field(server, "eir_aof_writers_wait") == "1")
-        writer.send("INCR", "a")
-        wait_until(lambda: b"flags=b" in server.call("CLIENT", "LIST"))
-        self.assertEqual(server.call("GET", "a"), b"1")
+        client.call("INCR", "a")
+        wait_behind(replica, 2500)
+        for key in range(100):
+            client.call("SET", key, "x" * 10000)
+            self.assertEqual(client.call("WAIT", 1, 0), 1)
+            wait_until(lambda: field(replica, "aof_buffer_length") == "0")
+        self.assertEqual(client.call("WAITAOF", 0, 1, 1), [0, 0])
+        replica.kill()
         disk.take(0)
-        self.assertEqual(writer.read(), 2)
+        self.assertEqual(replica.start().call("DBSIZE"), 101)
+
+    def test_a_primary_whose_sync_hangs_writes_on_until_it_hands_over(self):
+        disk = self.enterContext(SlowDisk())
+        cluster = eirtest.Cluster(form="commands", appendonly="yes")
+        self._servers += cluster.nodes
+        primary, replica = cluster.nodes[0], cluster.nodes[3]
+        primary.environment = disk.environment
+        cluster.start()
+        key = eirtest.keys_of_slots([0])[0]
+        disk.take(FOR_EVER)
+        client, count = primary.client(), 0
+        while isinstance(reply := client.ask("INCR", key), int):
+            count = reply
+            eirtest.pace()
+        self.assertIn("MOVED", str(reply))
+        self.assertEqual(wait_until(lambda: replica.call("INCR", key)), count + 1)
+        disk.take(0)
 
     def test_a_sync_that_fails_is_made_good_in_a_new_file(self):
         disk, server = self.start_on_slow_disk("always")

@@ -58,7 +58,7 @@ static void keep_warning(void *context, enum log_level level, const char *text)
 }
 
 /* Returns how many acknowledged writes must survive a power cut. With `everysec` on a failing disk,
- * writes may be acknowledged for at most STALLED_MS after the first write that is lost. */
+ * writes are refused once a sync has failed twice: within STALLED_MS of the first that is lost. */
 static long promised(void)
 {
     if (story.policy == ALWAYS || story.written == 0) return story.written;

@@ -2,6 +2,7 @@
  * time. */
 #include "lib/c/shell.h"
 #include "lib/unit.h"
+#include "node/aof/aof.h"
 #include <stdio.h>
 
 enum { WRITER, READER, OTHER, OPERATOR };
@@ -134,24 +135,6 @@ TEST(deferred_replies_fail_after_ten_seconds_each_in_its_place)
     ASK(WRITER, "INCR a", ":2\r\n");
 }
 
-TEST(under_everysec_writers_wait_from_two_seconds_on_and_readers_never)
-{
-    shell_start(&shell, disk, "");
-    stall_syncs(true);
-    ASK(WRITER, "INCR a", ":1\r\n");
-    shell_pass(&shell, 1990);
-    ASK(WRITER, "INCR a", ":2\r\n");
-    ASK(WRITER, "INCR a", "");
-    SHOWS("eir_aof_oldest_unsynced_ms:2005");
-    SHOWS("eir_aof_writers_wait:1");
-    ASK(READER, "GET a\r\nPUBLISH a b\r\nPFCOUNT p\r\nEVAL_RO 'return 7' 0",
-        "$1\r\n2\r\n:0\r\n:0\r\n:7\r\n");
-    ASK(OTHER, "EVAL \"return server.call('incr', 'b')\" 0", "");
-    stall_syncs(false);
-    HEARS(WRITER, ":3\r\n");
-    HEARS(OTHER, ":1\r\n");
-}
-
 TEST(client_list_tells_a_reply_that_waits_for_the_disk_from_a_write_that_does)
 {
     shell_start(&shell, disk, "appendfsync always");
@@ -163,11 +146,10 @@ TEST(client_list_tells_a_reply_that_waits_for_the_disk_from_a_write_that_does)
     HEARS(WRITER, ":1\r\n");
     ck_assert_ptr_null(strstr(shell_ask(&shell, OPERATOR, "CLIENT LIST\r\n"), "eir-wait"));
 
-    ASK(OPERATOR, "CONFIG SET appendfsync everysec", "+OK\r\n");
-    stall_syncs(true);
-    ASK(WRITER, "INCR a", ":2\r\n");
-    shell_pass(&shell, 2100);
-    ASK(WRITER, "INCR a", "");
+    ASK(OPERATOR, "CONFIG SET appendfsync everysec aof-queue-limit 64kb", "+OK\r\n");
+    stall(true);
+    for (unsigned key = 0; key < 7; key++) ck_assert_str_eq(set_large(key), "");
+    ASK(OTHER, "INCR a", "");
     ck_assert_ptr_nonnull(
         strstr(shell_ask(&shell, OPERATOR, "CLIENT LIST\r\n"), " eir-wait=aof_backlog "));
     ck_assert_ptr_nonnull(strstr(shell_ask(&shell, OPERATOR, "INFO clients\r\n"),
@@ -208,17 +190,163 @@ TEST(replies_to_writes_that_the_kernel_does_not_take_end_after_ten_seconds)
     HEARS(WRITER, UNCOMMITTED UNCOMMITTED "$1\r\n2\r\n" UNCOMMITTED);
 }
 
-TEST(a_background_sync_that_hangs_is_a_failure_though_appends_succeed)
+/* Increments the key "a" twice a second, and expects each reply at once. */
+static void count_for(time_ms duration_ms, unsigned *count)
+{
+    for (time_ms end_ms = shell.now_ms + duration_ms; shell.now_ms < end_ms;) {
+        char reply[32];
+        snprintf(reply, sizeof(reply), ":%u\r\n", ++*count);
+        ASK(WRITER, "INCR a", reply);
+        shell_pass(&shell, 495);
+    }
+}
+
+TEST_LOOP(under_everysec_a_stalled_sync_holds_up_no_writer_and_a_kill_loses_nothing, 0, 2)
+{
+    shell_start(&shell, disk, _i ? "aof-inline-writes yes" : "");
+    stall_syncs(true);
+    unsigned count = 0;
+    count_for(30000, &count);
+    SHOWS("eir_aof_oldest_unsynced_ms:30000");
+    SHOWS("aof_delayed_fsync:1");
+    SHOWS("eir_aof_writers_wait:0");
+    SHOWS("aof_last_write_status:ok");
+    kill_and_start();
+    ASK(READER, "GET a", "$2\r\n60\r\n");
+}
+
+TEST(a_sync_that_hangs_raises_the_alarm_for_a_hand_over_and_keeps_moved_keys_away)
 {
     shell_start(&shell, disk, "");
     stall_syncs(true);
-    ASK(WRITER, "SET a 1\r\nWAITAOF 1 0 1", "+OK\r\n*2\r\n:0\r\n:0\r\n");
-    shell_pass(&shell, 1500);
-    ASK(WRITER, "INCR a", ":2\r\n");
-    shell_pass(&shell, 8700);
-    ASK(WRITER, "INCR a", MISCONF("The disk does not answer"));
+    unsigned count = 0;
+    count_for(9500, &count);
+    ck_assert_uint_eq(aof_alarms(shell.node), 0);
+    count_for(2000, &count);
+    ck_assert_uint_eq(aof_alarms(shell.node), 1);
+    ASK(OTHER, "RESTORE-ASKING b 0 x", MISCONF("The disk does not answer"));
     stall_syncs(false);
-    ASK(WRITER, "INCR a", ":3\r\n");
+    ck_assert_uint_eq(aof_alarms(shell.node), 0);
+}
+
+TEST(waitaof_and_always_wait_for_a_stalled_sync_that_other_writers_pass)
+{
+    shell_start(&shell, disk, "");
+    stall_syncs(true);
+    ASK(READER, "SET b 1\r\nWAITAOF 1 0 0", "+OK\r\n");
+    unsigned count = 0;
+    count_for(5000, &count);
+    ASK(OPERATOR, "CONFIG SET appendfsync always", "+OK\r\n");
+    ASK(WRITER, "INCR a", "");
+    shell_pass(&shell, 6000);
+    ASK(OTHER, "INCR a", MISCONF("The disk does not answer"));
+    HEARS(READER, "");
+    HEARS(WRITER, "");
+    stall_syncs(false);
+    HEARS(READER, "*2\r\n:1\r\n:0\r\n");
+    HEARS(WRITER, ":11\r\n");
+}
+
+static void cut_power_and_start(void)
+{
+    shell_kill(&shell);
+    struct prng prng;
+    prng_init(&prng, 1);
+    memory_disk_crash(disk, &prng);
+    shell_start(&shell, disk, "");
+    ck_assert(!shell.has_exited);
+}
+
+/* The stall ends with a kill, a good sync, or a failed one. Only the last needs a rewrite. */
+TEST_LOOP(a_stalled_sync_keeps_no_more_in_memory_than_the_queue_limit, 0, 3)
+{
+    shell_start(&shell, disk, "aof-queue-limit 64kb");
+    stall_syncs(true);
+    for (unsigned key = 0; key < 100; key++) {
+        ck_assert_str_eq(set_large(key), "+OK\r\n");
+        ck_assert_uint_le(aof_queued(shell.node), 64 * KIB);
+    }
+    if (_i == 0) {
+        kill_and_start();
+    } else {
+        if (_i == 2) memory_disk_fail(disk, MEMORY_DISK_SYNC, 1, ERR_IO);
+        shell_say(&shell, WRITER, "WAITAOF 1 0 0\r\n");
+        stall_syncs(false);
+        shell_pass(&shell, 1000);
+        HEARS(WRITER, "*2\r\n:1\r\n:0\r\n");
+        ck_assert_uint_eq(shell.node->aof->rewrite.count, _i == 2);
+        cut_power_and_start();
+    }
+    ASK(READER, "DBSIZE", ":100\r\n");
+}
+
+TEST(a_kill_after_the_failed_sync_of_records_that_have_left_memory_loses_nothing)
+{
+    shell_start(&shell, disk, "aof-queue-limit 64kb");
+    stall_syncs(true);
+    for (unsigned key = 0; key < 20; key++) ck_assert_str_eq(set_large(key), "+OK\r\n");
+    memory_disk_fail(disk, MEMORY_DISK_SYNC, 1, ERR_IO);
+    shell.are_syncs_stalled = false;
+    while (shell.node->aof->state == AOF_ON) ck_assert(shell_step(&shell));
+    kill_and_start();
+    ASK(WRITER, "SET a 1\r\nWAITAOF 1 0 0", "+OK\r\n*2\r\n:1\r\n:0\r\n");
+    cut_power_and_start();
+    ASK(READER, "DBSIZE", ":21\r\n");
+}
+
+TEST(the_age_of_the_aof_counts_records_that_have_left_memory)
+{
+    shell_start(&shell, disk, "aof-queue-limit 64kb");
+    stall_syncs(true);
+    ASK(WRITER, "SET a 1\r\nWAITAOF 1 0 1", "+OK\r\n*2\r\n:0\r\n:0\r\n");
+    time_ms since_ms = shell.now_ms;
+    for (unsigned key = 0; key < 20; key++) ck_assert_str_eq(set_large(key), "+OK\r\n");
+    shell_pass(&shell, 3000);
+    /* Let one sync end, and the next one stall. */
+    shell.are_syncs_stalled = false;
+    ck_assert(shell_step(&shell));
+    stall_syncs(true);
+    ck_assert(shell.node->aof->is_syncing);
+    ck_assert_int_eq(aof_oldest_age_ms(shell.node), shell.node->clock.now_ms - since_ms);
+    stall_syncs(false);
+    SHOWS("eir_aof_oldest_unsynced_ms:0");
+}
+
+/* The disk stalls just before the rewrite is asked for, or while one of its jobs runs. */
+TEST_LOOP(a_stalled_sync_delays_a_rewrite_at_any_stage_and_no_writer, 0, 2 * 20)
+{
+    shell_start(&shell, disk, "");
+    ASK(WRITER, "INCR a\r\nWAITAOF 1 0 0", ":1\r\n*2\r\n:1\r\n:0\r\n");
+    uint64_t syncs = memory_disk_operations(disk, MEMORY_DISK_SYNC);
+    shell_say(&shell, OPERATOR, "BGREWRITEAOF\r\n");
+    for (int jobs = 0; jobs < _i / 2; jobs++) (void)shell_step(&shell);
+    stall_syncs(true);
+    unsigned count = 1;
+    count_for(12000, &count);
+    /* The shell stalls only background syncs. Any other would have held up the appends. */
+    if (_i / 2 == 0) ck_assert_uint_eq(memory_disk_operations(disk, MEMORY_DISK_SYNC), syncs);
+    if (_i % 2 == 0) {
+        kill_and_start();
+    } else {
+        stall_syncs(false);
+        shell_pass(&shell, 1000);
+        ck_assert(!memory_disk_exists(disk, INCREMENT(1)));
+        SHOWS("aof_rewrite_in_progress:0");
+        cut_power_and_start();
+    }
+    ASK(READER, "GET a", "$2\r\n25\r\n");
+}
+
+TEST(writes_go_on_after_a_shutdown_has_failed_for_a_stalled_sync)
+{
+    shell_start(&shell, disk, "");
+    stall_syncs(true);
+    unsigned count = 0;
+    count_for(2000, &count);
+    ASK(OPERATOR, "SHUTDOWN", "");
+    shell_pass(&shell, 11000);
+    HEARS(OPERATOR, "-ERR Errors trying to SHUTDOWN. Check logs.\r\n");
+    count_for(2000, &count);
 }
 
 TEST_LOOP(what_was_written_during_a_sync_that_fails_is_written_again_too, 0, 2)
@@ -318,12 +446,7 @@ TEST_LOOP(the_next_process_does_not_append_to_records_that_a_failed_sync_has_los
     ck_assert(!memory_disk_exists(disk, INCREMENT(1)));
     if (_i == 1) kill_and_start();
     ASK(WRITER, "INCR a\r\nWAITAOF 1 0 0", ":3\r\n*2\r\n:1\r\n:0\r\n");
-    shell_kill(&shell);
-    struct prng prng;
-    prng_init(&prng, 1);
-    memory_disk_crash(disk, &prng);
-    shell_start(&shell, disk, "");
-    ck_assert(!shell.has_exited);
+    cut_power_and_start();
     ASK(READER, "GET a", "$1\r\n3\r\n");
 }
 

@@ -108,14 +108,15 @@ TEST_LOOP(a_transaction_or_script_with_a_blocking_command_runs_whole, 0, 2)
 TEST_LOOP(a_blocking_command_that_waits_for_the_aof_pops_nothing, 0, 2)
 {
     shell_kill(&shell);
-    shell_start(&shell, disk, "");
-    shell.are_syncs_stalled = true;
+    shell_start(&shell, disk, "aof-queue-limit 64kb");
     expect_answer(ADMIN, "RPUSH list a\r\n", ":1\r\n");
-    shell_pass(&shell, 4000);
+    memory_disk_set_stalled(disk, true);
+    expect_answer(ADMIN, "EVAL \"redis.call('set','b',string.rep('x',70000))\" 0\r\n", "");
     expect_answer(LEAVER, "BLPOP list 0\r\n", "");
     leave(_i);
-    shell.are_syncs_stalled = false;
+    memory_disk_set_stalled(disk, false);
     shell_pass(&shell, 1100);
+    ck_assert_str_eq(shell_heard(&shell, ADMIN), "$-1\r\n");
     ck_assert(has_left());
     expect_answer(ADMIN, "LLEN list\r\n", ":1\r\n");
 }

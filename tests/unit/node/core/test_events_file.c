@@ -216,10 +216,11 @@ TEST(writes_that_wait_for_the_aof_are_an_event)
 {
     own_all_slots();
     memory_disk_set_stalled(disk, true);
-    shell_ask(&shell, 0, "CONFIG SET appendonly yes\r\n");
+    shell_ask(&shell, 0, "CONFIG SET appendonly yes aof-queue-limit 64kb\r\n");
     memory_disk_set_stalled(disk, false);
     shell_pass(&shell, 1000);
     memory_disk_set_stalled(disk, true);
+    shell_say(&shell, 0, "EVAL \"redis.call('set','a',string.rep('x',70000))\" 1 a\r\n");
     for (int i = 0; i < 400 && count_of("aof-stalls-writes") == 0; i++) {
         shell_say(&shell, 1, "SETRANGE a 0 x\r\n");
         shell_pass(&shell, 100);

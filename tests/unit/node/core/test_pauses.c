@@ -119,6 +119,11 @@ static bool is_disk_blamed(void)
     return shell.node->aof->failure != NULL;
 }
 
+static bool has_disk_alarm(void)
+{
+    return aof_alarms(shell.node) > 0;
+}
+
 static bool has_io_error(void)
 {
     return has_heard(PEER, "IOERR");
@@ -146,7 +151,7 @@ static const struct wait {
     bool (*has_timed_out)(void);
 } waits[] = {
     { "an append", "", await_append, is_disk_blamed },
-    { "a sync", "", await_sync, is_disk_blamed },
+    { "a sync", "", await_sync, has_disk_alarm },
     { "a reply under everysec", "", await_append, has_io_error },
     { "a reply under always", "appendfsync always", await_append, has_io_error },
     { "DEBUG LOADAOF", "enable-debug-command yes", await_reload, has_reload_failed },
