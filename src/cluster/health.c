@@ -65,6 +65,8 @@ static const struct {
     [PROBLEM_CANNOT_SAVE] = { "cannot-save", WEIGHT_WARNING, "Node %n cannot write its files",
         "Check that node's disk and directory; its log has the error. If a snapshot has failed, "
         "run BGSAVE afterwards" },
+    [PROBLEM_AOF_BEHIND] = { "aof-behind", WEIGHT_WARNING, "The AOF of node %n is %t behind",
+        "Check that node's disk. Until it catches up, a power cut would lose those writes there" },
     [PROBLEM_NO_CLUSTER] = { "no-cluster", WEIGHT_CAUSE, "%t",
         "Form a cluster, or let this node join one" },
     [PROBLEM_REMOVED] = { "removed", WEIGHT_CAUSE, "Node %n was removed from the cluster",

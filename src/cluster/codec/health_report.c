@@ -50,9 +50,11 @@ static void put_unacked(struct buffer *into, const struct unacked_replicas *repl
 
 void health_report_write(const struct health_report *report, time_ms now_ms, struct buffer *into)
 {
-    ensure(report->kind < PROBLEM_REPORTED_COUNT);
+    enum problem_kind kind =
+        report->kind == PROBLEM_AOF_BEHIND ? PROBLEM_CANNOT_SAVE : report->kind;
+    ensure(kind < PROBLEM_REPORTED_COUNT);
     struct buffer body = { 0 };
-    put_number(&body, report->kind | (report->cannot_save ? CANNOT_SAVE : 0), 1);
+    put_number(&body, kind | (report->cannot_save ? CANNOT_SAVE : 0), 1);
     put_optional_id(&body, &report->awaited);
     put_duration(&body, now_ms - report->since_ms);
     put_duration(&body, report->until_ms - now_ms);
@@ -99,6 +101,7 @@ enum err health_report_read(struct bytes message, time_ms now_ms, struct health_
         if (!is_printable(text[i])) return ERR_MALFORMED;
         report->text[i] = text[i];
     }
+    if (kind == PROBLEM_CANNOT_SAVE && size > 0) report->kind = PROBLEM_AOF_BEHIND;
     if (cursor.left.size > 0) take_unacked(&cursor, &report->unacked, now_ms);
     return cursor_end(&cursor);
 }

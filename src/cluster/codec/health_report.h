@@ -49,6 +49,9 @@ enum problem_kind {
     PROBLEM_NOT_REPLICATING,
     PROBLEM_SYNCING,
     PROBLEM_NO_REPLICA,
+    /* This problem is sent as PROBLEM_CANNOT_SAVE with a text, because earlier releases drop a
+     * report of an unknown kind. */
+    PROBLEM_AOF_BEHIND,
     PROBLEM_KIND_COUNT
 };
 

@@ -122,6 +122,8 @@ void aof_data_replaced(struct node *node);
 uint64_t aof_queued(const struct node *node);
 uint64_t aof_unwritten(const struct node *node);
 time_ms aof_oldest_age_ms(const struct node *node);
+/* If the AOF is behind, prints how far, such as "at least 4 seconds", and returns true. */
+bool aof_print_lag(const struct node *node, char *text, size_t size);
 /* Returns for how long the AOF has been failing, or waiting for a disk that does not answer, in
  * whole multiples of AOF_TIMEOUT_MS. */
 unsigned aof_alarms(const struct node *node);

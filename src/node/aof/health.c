@@ -51,6 +51,16 @@ static void check_lag(struct node *node)
     aof->is_behind = is_behind;
 }
 
+/* The lag is rounded down to a power of two, because each new text is sent to all nodes. */
+bool aof_print_lag(const struct node *node, char *text, size_t size)
+{
+    if (!node->aof->is_behind) return false;
+    time_ms shown_ms = AOF_BEHIND_MS;
+    while (2 * shown_ms <= aof_oldest_age_ms(node)) shown_ms *= 2;
+    snprintf(text, size, "at least %lld seconds", (long long)(shown_ms / 1000));
+    return true;
+}
+
 /* ---- failures ----------------------------------------------------------------------------- */
 
 #define NO_ANSWER_TEXT "The disk does not answer"

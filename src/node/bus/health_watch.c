@@ -14,6 +14,7 @@
 #include "cluster/health_view.h"
 #include "cluster/plan_view.h"
 #include "cluster/view.h"
+#include "node/aof/aof.h"
 #include "node/auth/admission.h"
 #include "node/auth/secret.h"
 #include "node/bus/metadata_file.h"
@@ -81,25 +82,24 @@ static void find_own_report(const struct node *node, struct health_report *repor
         report->kind = PROBLEM_REFUSES_WRITES;
     } else if (permit->misconf != NULL || report->cannot_save) {
         report->kind = PROBLEM_CANNOT_SAVE;
+    } else if (aof_print_lag(node, report->text, sizeof(report->text))) {
+        report->kind = PROBLEM_AOF_BEHIND;
     }
     if (text != NULL) (void)snprintf(report->text, sizeof(report->text), "%s", text);
 }
 
 static void update_own_report(const struct node *node, struct health_watch *watch)
 {
-    enum problem_kind before = watch->own.kind;
-    time_ms since_ms = watch->own.since_ms;
-    struct unacked_replicas unacked = watch->own.unacked;
+    struct health_report before = watch->own;
     find_own_report(node, &watch->own);
-    watch->own.unacked = unacked;
-    bool goes_on = before == watch->own.kind ||
-                   (problem_kind_refuses(before) && problem_kind_refuses(watch->own.kind));
+    watch->own.unacked = before.unacked;
+    bool goes_on = before.kind == watch->own.kind ||
+                   (problem_kind_refuses(before.kind) && problem_kind_refuses(watch->own.kind));
     /* The wait for the other seeds is no outage. If it counted, the moment in which a new cluster
      * elects its voters would be logged as one. */
-    bool was_new = watch->is_new;
+    if (watch->is_new && !cluster_is_new(node->cluster)) goes_on = false;
     watch->is_new = cluster_is_new(node->cluster);
-    if (was_new && !watch->is_new) goes_on = false;
-    watch->own.since_ms = goes_on ? since_ms : node->clock.now_ms;
+    watch->own.since_ms = goes_on ? before.since_ms : node->clock.now_ms;
 }
 
 static void send_report(struct node *node, struct link *link, const struct health_report *report)
@@ -417,9 +417,8 @@ static void review_changes(struct node *node)
 {
     if (node->cluster == NULL) return;
     struct health_watch *watch = node->health;
-    unsigned admission = admission_of(node);
-    if (admission == watch->admission && watch->was_ok == watch->has_logged_ok) return;
-    watch->admission = admission;
+    if (admission_of(node) == watch->admission && watch->was_ok == watch->has_logged_ok) return;
+    watch->admission = admission_of(node);
     review(node);
 }
 

@@ -323,6 +323,22 @@ class Disks(eirtest.TestCase):
         self.assertEqual(wait_until(lambda: replica.call("INCR", key)), count + 1)
         disk.take(0)
 
+    def test_all_nodes_report_how_far_an_aof_is_behind(self):
+        disk = self.enterContext(SlowDisk())
+        cluster = eirtest.Cluster(replicas=0, form="commands", appendonly="yes")
+        self._servers += cluster.nodes
+        stalled = cluster.nodes[0]
+        stalled.environment = disk.environment
+        cluster.start()
+        disk.take(FOR_EVER)
+        stalled.call("INCR", eirtest.keys_of_slots([0])[0])
+        reason = r"aof-behind.*The AOF of node [^ ]*:%d is at least (4|8|16) seconds behind"
+        for node in cluster.nodes:
+            wait_until(lambda: re.search(reason % stalled.port, str(node.call("CLUSTER", "HEALTH"))))
+        disk.take(0)
+        for node in cluster.nodes:
+            wait_until(lambda: "aof-behind" not in str(node.call("CLUSTER", "HEALTH")))
+
     def test_a_sync_that_fails_is_made_good_in_a_new_file(self):
         disk, server = self.start_on_slow_disk("always")
         server.call("INCR", "a")
