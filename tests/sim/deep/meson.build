@@ -97,8 +97,6 @@ pinned_seeds = [
     'report-is-older-than-link'],
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '68',
     'empty-primary-awaits-former'],
-  ['a torn AOF is taken for one of Valkey', ['--pinned', '--proxy', '--mode', 'consensus'],
-    '1798847176553', 'torn-write-has-select'],
   ['a crash between two saves of nodes.conf', [], '1798855453992', 'marker-outlasts-older-save'],
   ['a replica has a write that its primary had not synced', [], '1798727089816',
     'replica-disproves-complete-primary'],
@@ -112,6 +110,7 @@ endforeach
 foreach script, mark : {
     'torn-increment': 'aof-epoch-only-in-base',
     'torn-increment-of-source': 'aof-epoch-only-in-base',
+    'torn-select': 'torn-write-has-select',
     'promoted-snapshot': 'restart-after-first-write',
     'lost-first-record': 'first-record-and-aof-lost',
     'unfinished-base': 'heir-lacks-aof-base',

@@ -14,6 +14,7 @@
 #include "sharing.h"
 #include "trace.h"
 #include <stdio.h>
+#include <stdlib.h>
 
 #define STEP_MS       20000 /* a generous timeout for one step of a scripted scenario */
 #define CUT_ALL       (CUT_BUS | CUT_DATA)
@@ -102,7 +103,8 @@ static void write_at(struct deep *deep, const struct episode *episode, unsigned 
         deep_violate(deep, "script stuck: n%u takes no write", who);
         return;
     }
-    size_t size = look_value(deep, who, deep->ledger->keys[key]).size;
+    /* Take the size from the reply. While that waited for the AOF, others may have appended. */
+    size_t size = strtoul(deep->answer.data + 1, NULL, 10);
     ledger_acknowledged(deep, number, look_author(deep, who), size);
 }
 
@@ -199,6 +201,31 @@ static void torn_increment(struct deep *deep, struct episode *episode)
     cut_power(deep, NODE_BIT(former) | NODE_BIT(successor));
     fault_lose_data_files(deep, successor);
     script_tear_increment(deep, former);
+}
+
+/* Scenario: a power cut keeps only the SELECT of the primary's last write to its AOF, which then
+ * looks as if Valkey had appended to it. Recovery must still prefer this node to a replica that has
+ * missed a write, and the AOF to an older snapshot. */
+static void torn_select(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned primary = episode->primary, behind = draw_replica(deep, primary, 0);
+    pause_clients(deep);
+    write_at_both(deep, episode, primary, behind);
+    operator_call(deep, primary, "SAVE");
+    harm_apply(deep, HARM_SHUTDOWN, behind);
+    await(deep, has_exited, behind);
+    write_at(deep, episode, primary);
+    operator_call(deep, primary, "WAITAOF 1 0 0");
+    ledger_protect(deep, NODE_BIT(primary));
+    char path[PATH_SIZE];
+    find_increment(deep_disk(deep, primary), path);
+    struct buffer torn = { 0 };
+    buffer_append(&torn, increment_of(deep, primary));
+    buffer_append_text(&torn, "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n");
+    cut_power(deep, NODE_BIT(primary));
+    memory_disk_put(deep_disk(deep, primary), path, buffer_bytes(&torn));
+    buffer_fini(&torn);
 }
 
 /* A replica is promoted with only the data that it loaded from its snapshot. It accepts writes, and
@@ -751,6 +778,7 @@ static void lost_commit(struct deep *deep, struct episode *episode)
 const struct script scripts[] = {
     { { "torn-increment", torn_increment }, { CONSENSUS, .has_aof = true, .replicas = 2 } },
     { { "torn-increment-of-source" }, .moves_in = true },
+    { { "torn-select", torn_select }, { CONSENSUS, .has_aof = true, .replicas = 1 } },
     { { "promoted-snapshot", promoted_snapshot }, { CONSENSUS, .saves = true } },
     { { "lost-first-record", lost_first_record, .needs = NEEDS_NO_KEYS },
       { CONSENSUS, SYNCED_AOF } },
