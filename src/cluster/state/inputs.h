@@ -142,12 +142,11 @@ struct cluster_facts {
     bool brings_data;    /* at startup: a newly formed cluster is to begin with this node's data */
     bool is_loading;     /* still loading at startup: the fields about the data are not valid yet */
     bool is_stopping;    /* SIGTERM was received */
-    /* As a primary this node would take no writes: its AOF cannot be written or has no base yet, or
-     * a snapshot has failed. */
+    /* As a primary this node could not persist writes: its AOF cannot be written or synced or has
+     * no base yet, or a snapshot has failed. */
     bool cannot_persist;
     bool cannot_save; /* the last save of nodes.conf has failed, so a promotion would hang */
-    /* Incremented every 10 s while a disk problem keeps the node from taking writes; otherwise
-     * 0. */
+    /* Incremented every 10 s while the node's disk fails or does not answer; otherwise 0. */
     unsigned disk_alarms;
     bool is_in_script; /* a script is running, so the replication offset may grow despite a pause */
     /* A MIGRATE is running or replies are withheld, so this node's replication offset is not

@@ -125,7 +125,7 @@ time_ms aof_oldest_age_ms(const struct node *node);
 /* If the AOF is behind, prints how far, such as "at least 4 seconds", and returns true. */
 bool aof_print_lag(const struct node *node, char *text, size_t size);
 /* Returns for how long the AOF has been failing, or waiting for a disk that does not answer, in
- * whole multiples of AOF_TIMEOUT_MS. */
+ * whole multiples of AOF_TIMEOUT_MS. A replica counts a disk that does not answer sooner. */
 unsigned aof_alarms(const struct node *node);
 
 /* Before a shutdown: checks whether the AOF's files were removed or replaced, and if so has them

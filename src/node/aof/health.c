@@ -153,5 +153,9 @@ unsigned aof_alarms(const struct node *node)
     time_ms since_ms = aof->failure != NULL ? aof->failure_since_ms
                        : aof->is_relied_on  ? waits_since_ms(aof)
                                             : TIME_NEVER;
-    return since_ms == TIME_NEVER ? 0 : (unsigned)(node_waited_ms(node, since_ms) / AOF_TIMEOUT_MS);
+    if (since_ms == TIME_NEVER) return 0;
+    /* Shared storage stalls for a primary and its replica at about the same time. The replica must
+     * have its alarm first, or it would accept the hand-over and hang in its promotion. */
+    time_ms lead_ms = node_is_replica(node) && aof->failure == NULL ? AOF_TIMEOUT_MS / 2 : 0;
+    return (unsigned)((node_waited_ms(node, since_ms) + lead_ms) / AOF_TIMEOUT_MS);
 }

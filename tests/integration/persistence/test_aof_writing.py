@@ -323,6 +323,26 @@ class Disks(eirtest.TestCase):
         self.assertEqual(wait_until(lambda: replica.call("INCR", key)), count + 1)
         disk.take(0)
 
+    def test_a_replica_whose_sync_hangs_a_little_later_does_not_take_over(self):
+        first, second = self.enterContext(SlowDisk()), self.enterContext(SlowDisk())
+        cluster = eirtest.Cluster(form="commands", appendonly="yes")
+        self._servers += cluster.nodes
+        primary, replica = cluster.nodes[0], cluster.nodes[3]
+        primary.environment, replica.environment = first.environment, second.environment
+        cluster.start()
+        key = eirtest.keys_of_slots([0])[0]
+        client = primary.client()
+        first.take(FOR_EVER)
+        client.call("INCR", key)
+        self.assertEqual(client.call("WAITAOF", 0, 1, 0), [0, 1])
+        wait_behind(primary, 2000)
+        second.take(FOR_EVER)
+        client.call("INCR", key)
+        wait_until(lambda: "because the disk is failing" in primary.log(), 30)
+        self.assertEqual(client.call("INCR", key), 3)
+        first.take(0)
+        second.take(0)
+
     def test_all_nodes_report_how_far_an_aof_is_behind(self):
         disk = self.enterContext(SlowDisk())
         cluster = eirtest.Cluster(replicas=0, form="commands", appendonly="yes")
