@@ -10,6 +10,11 @@
 
 /* ---- the queue ---------------------------------------------------------------------------- */
 
+bool aof_is_writer_busy(const struct aof *aof)
+{
+    return aof->jobs > aof->postponed;
+}
+
 uint64_t aof_queued(const struct node *node)
 {
     const struct aof *aof = node->aof;

@@ -19,11 +19,6 @@ void aof_set_state(struct node *node, enum aof_state state)
     commit_on_aof_state(node, state);
 }
 
-bool aof_is_writer_busy(const struct aof *aof)
-{
-    return aof->jobs > aof->postponed;
-}
-
 static void job_run(struct node_job *work)
 {
     struct aof_job *job = CONTAINER_OF(work, struct aof_job, work);

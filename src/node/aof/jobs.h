@@ -37,8 +37,6 @@ struct aof_job {
 };
 
 void aof_set_state(struct node *node, enum aof_state state);
-/* Whether the writer has a job that later records must not overtake. */
-bool aof_is_writer_busy(const struct aof *aof);
 /* Submits a job for the AOF writer, and returns it. The job runs after this turn, and after a
  * background fsync if one is in progress; until then the caller may fill in more fields. Records
  * are appended while the job waits for that fsync. */
@@ -65,6 +63,8 @@ void aof_rewrite_cancel(struct node *node);
 
 /* ---- health.c ---- */
 
+/* Whether the writer has a job that later records must not overtake. */
+bool aof_is_writer_busy(const struct aof *aof);
 bool aof_is_all_synced(const struct node *node);
 /* Whether a job or a background sync of the AOF has made no progress for AOF_TIMEOUT_MS. */
 bool aof_is_stalled(const struct node *node);

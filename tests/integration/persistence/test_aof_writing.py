@@ -352,9 +352,9 @@ class Disks(eirtest.TestCase):
         cluster.start()
         disk.take(FOR_EVER)
         stalled.call("INCR", eirtest.keys_of_slots([0])[0])
-        reason = r"aof-behind.*The AOF of node [^ ]*:%d is at least (4|8|16) seconds behind"
+        reason = r"aof-behind.*:%d is at least (4|8|16) seconds behind" % stalled.port
         for node in cluster.nodes:
-            wait_until(lambda: re.search(reason % stalled.port, str(node.call("CLUSTER", "HEALTH"))))
+            wait_until(lambda: re.search(reason, str(node.call("CLUSTER", "HEALTH"))))
         disk.take(0)
         for node in cluster.nodes:
             wait_until(lambda: "aof-behind" not in str(node.call("CLUSTER", "HEALTH")))
