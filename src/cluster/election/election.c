@@ -150,9 +150,8 @@ void election_init(struct cluster *cluster)
     cluster->election = (struct election){ .due_ms = TIME_NEVER, .until_ms = TIME_NEVER };
     /* nodes.conf may say that my primary has failed: nobody says it again. */
     struct peer *primary = cluster->me->primary;
-    if (primary != NULL && peer_is_failed(primary)) {
+    if (primary != NULL && peer_is_failed(primary))
         cluster_notice(cluster, NOTICE_PEER_FAILED, primary);
-    }
 }
 
 void election_on_primary_failed(struct cluster *cluster)
@@ -166,8 +165,7 @@ void election_on_primary_failed(struct cluster *cluster)
                                    .bound_ms = cluster->now_ms };
     role_note_takeover(cluster, true);
     if (!IS_CLASSIC(cluster)) cluster_deadline_set(cluster, DEADLINE_GROUP, cluster->now_ms);
-    bool has_order = !IS_PLANTED(cluster, PLANT_RANK_IGNORED);
-    if (!has_order) try_to_stand(cluster);
+    if (IS_PLANTED(cluster, PLANT_RANK_IGNORED)) try_to_stand(cluster);
     else if (IS_CLASSIC(cluster)) line_up(cluster);
     else drain(cluster);
 }
@@ -184,11 +182,9 @@ void election_on_primary_back(struct cluster *cluster)
     COVERAGE_MARK("forced-candidate-changes-primary",
                   election->kind == ELECTION_FORCED && primary != NULL && !is_same &&
                       !peer_is_failed(primary));
-    if (is_manual && is_same && !peer_is_failed(primary) &&
-        cluster->now_ms < election->until_ms && peer_is_replica(cluster->me)) {
-        return;
-    }
-    election_give_up(cluster);
+    bool goes_on = is_manual && is_same && !peer_is_failed(primary) &&
+                   cluster->now_ms < election->until_ms && peer_is_replica(cluster->me);
+    if (!goes_on) election_give_up(cluster);
 }
 
 void election_start_manual(struct cluster *cluster, enum election_kind kind,

@@ -333,12 +333,15 @@ static struct peer *find_heir(const struct cluster *cluster, const struct peer *
 {
     struct peer *heir = NULL;
     struct ranked_copy best = { 0 };
+    bool is_disk_only = !cluster->facts.is_stopping && !cluster->facts.wants_successor;
     /* A replica that is reconnecting lacks the last writes, and the shard would wait for the node
      * timeout. So a stop gives it the time of a hand-over to catch up. */
     if (cluster->facts.replicas_online == 0 && !cluster->facts.is_stopping) return NULL;
     PEERS_EACH(cluster, peer) {
         if (peer->primary != cluster->me || !peer->is_eir || peer == except) continue;
         if (!replica_can_succeed(cluster, peer)) continue;
+        /* It would decline, and the writers would have paused for nothing. */
+        if (is_disk_only && (peer->eir_flags & EIR_NO_DISK)) continue;
         /* It is not attached, unless its last header is older than the very first write. */
         bool has_acknowledged = cluster->facts.successor_offset > 0;
         if (peer->offset == 0 && cluster->facts.offset > 0 && !has_acknowledged) continue;

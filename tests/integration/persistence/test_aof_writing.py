@@ -338,8 +338,9 @@ class Disks(eirtest.TestCase):
         wait_behind(primary, 2000)
         second.take(FOR_EVER)
         client.call("INCR", key)
-        wait_until(lambda: "because the disk is failing" in primary.log(), 30)
+        wait_behind(primary, 12000)
         self.assertEqual(client.call("INCR", key), 3)
+        self.assertNotIn("because the disk is failing", primary.log())
         first.take(0)
         second.take(0)
 
