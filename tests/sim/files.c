@@ -61,9 +61,9 @@ void files_process_died(struct sim *sim, struct sim_node *node, bool has_lost_po
     const struct sim_data *synced = &node->synced_data;
     bool has_all = node->options.syncs_every_write || (node->options.has_aof && !has_lost_power);
     if (!has_all && node->sync.synced_us != 0) {
-        /* In this world the core never hears of unsaved writes. It is like a primary that starts on
-         * an old copy of its files: "Nothing shows that the files are old" (docs/recovery.md). */
-        if (sim->options.files == SIM_FILES_CURRENT) node->written_data = (struct sim_data){ 0 };
+        /* In this world the core never hears of unsaved writes, as if its files were a copy. */
+        if (exempt_if(EXEMPT_OLD_COPY_OF_FILES, sim->options.files == SIM_FILES_CURRENT))
+            node->written_data = (struct sim_data){ 0 };
         data->replid = synced->replid;
         data->offset = data->received = synced->offset;
         data->epoch = synced->epoch;

@@ -307,6 +307,25 @@ static void late_reply(struct deep *deep, struct episode *episode)
         deep_violate(deep, "wrong ledger: n%u counts as a holder of write %u", primary, number);
 }
 
+/* A reply leaves after its slot has moved, the next owner has written, and the old owner has got a
+ * higher epoch. The ledger must not take the old owner for the slot's latest writer. */
+static void late_reply_after_move(struct deep *deep, struct episode *episode)
+{
+    unsigned target = fault_draw_target(deep, episode), group = episode->group;
+    pause_clients(deep);
+    struct author late = look_author(deep, episode->primary);
+    time_ms sent_ms = deep->now_ms;
+    uint64_t sent_epoch = late.config_epoch;
+    fault_begin_move(deep, episode, target);
+    deep_run(deep, deep->options.node_timeout_ms);
+    struct author next = look_author(deep, target);
+    ledger_served(deep, group, next, deep->now_ms, next.config_epoch, true);
+    late.config_epoch = next.config_epoch + 1;
+    ledger_served(deep, group, late, sent_ms, sent_epoch, true);
+    deep_run(deep, 10);
+    ledger_served(deep, group, next, deep->now_ms, next.config_epoch, false);
+}
+
 /* A replica restarts from a snapshot taken before a slot moved to another shard, and is promoted
  * before it can sync. It must drop the keys of that slot. */
 static void promoted_orphans(struct deep *deep, struct episode *episode)
@@ -786,6 +805,7 @@ const struct script scripts[] = {
     { { "second-heir", second_heir }, { CONSENSUS, .has_aof = true, .replicas = 2 } },
     { { "late-wait", late_wait }, { CONSENSUS } },
     { { "late-reply", late_reply }, { CONSENSUS } },
+    { { "late-reply-after-move", late_reply_after_move }, { CONSENSUS } },
     { { "promoted-orphans", promoted_orphans }, { .has_consensus = false } },
     { { "former-without-quorum", former_without_quorum }, { CONSENSUS, .saves = true } },
     { { "idle-blackout", idle_blackout }, { SYNCHRONOUS, SYNCED_AOF, .shards = 1 } },
