@@ -208,7 +208,9 @@ static void run_permitted(struct engine *engine, struct call *call)
     bool is_queued = session->flags & SESSION_MULTI && !(call->entry->flags & CMD_NOT_QUEUED);
     uint32_t flags =
         call->entry->flags & CMD_IS_EXEC ? session->queue_flags_any : call->entry->flags;
-    if (engine->permit.needs_lease && flags & CMD_WRITE) session_mark_write(engine, session);
+    /* A queued command has written nothing, so its reply needs no lease. */
+    if (engine->permit.needs_lease && flags & CMD_WRITE && !is_queued)
+        session_mark_write(engine, session);
     if (is_queued)
         queue_call(call);
     else
