@@ -275,7 +275,8 @@ static void late_wait(struct deep *deep, struct episode *episode)
     unsigned primary = episode->primary, replica = draw_replica(deep, primary, 0);
     clients_hurry(deep, 400);
     deep_run(deep, 200);
-    deep_cut(deep, NODE_BIT(replica), NODE_BIT(primary), CUT_DATA);
+    /* A primary that heard of the new process would close the link of the old one. */
+    deep_cut(deep, NODE_BIT(replica), NODE_BIT(primary), CUT_DATA | CUT_BUS);
     deep_run(deep, 100);
     harm_apply(deep, HARM_KILL, replica);
     deep_start(deep, replica);
@@ -672,13 +673,13 @@ static void stall_disks(struct deep *deep, node_set nodes, bool is_stalled)
         if (nodes & NODE_BIT(who)) memory_disk_set_stalled(deep_disk(deep, who), is_stalled);
 }
 
-/* All disks stall, as when shared storage hangs. Each primary asks to be replaced every ten
- * seconds, but no voter can save that change. Later only the disk of one primary stalls, and its
- * replica must take over. */
+/* All disks but a replica's stall, as when shared storage hangs. Its primary asks to be replaced
+ * every ten seconds, but the voters cannot save that change. Later only the disk of one primary
+ * stalls, and its replica must take over. */
 static void stalled_disks(struct deep *deep, struct episode *episode)
 {
     const char *key = deep->ledger->keys[episode->group * KEYS_A_GROUP];
-    stall_disks(deep, ALL_NODES, true);
+    stall_disks(deep, ALL_NODES & ~NODE_BIT(draw_replica(deep, episode->primary, 0)), true);
     for (time_ms ms = 0; ms < 25000; ms += 100) {
         if (operator_ask(deep, episode->primary, "STRLEN %s", key)[0] != ':')
             deep_violate(deep, "no service: n%u serves no reads", episode->primary);
