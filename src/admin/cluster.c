@@ -284,6 +284,10 @@ static void run_failover(struct call *call)
         return;
     }
     if (order.failover == FAILOVER_PLAIN && refuse_without_sync(call)) return;
+    /* A successor must save its role. An idle replica may not know that its disk fails or hangs,
+     * and had better find out while its primary still serves. */
+    if (order.failover == FAILOVER_PLAIN && node_is_replica(node_of(call)))
+        nodes_conf_flush(node_of(call));
     give_order(call, &order);
 }
 

@@ -127,9 +127,10 @@ class FullDisk(PlannerCase):
         cluster = self.form(1, 3)
         primary = voters.wait_writer(cluster.nodes)
         replica = cluster.replicas_of(primary)[0]
+        primary.call("SET", "k", "v")
+        eirtest.wait_replicated(primary, 2)
+        replica.call("CLUSTER", "SAVECONFIG")  # so that no save is due when the disk fails
         obstacles = fill_disk(replica)
-        primary.call("SET", "k", "v")  # a node saves nodes.conf when it gets its first key
-        wait_until(lambda: voters.info(replica)["eir_cluster_save_status"] == "err")
         with self.assertRaisesRegex(eirtest.ReplyError, "this replica cannot write its files"):
             replica.call("CLUSTER", "FAILOVER")
         for path in obstacles:
