@@ -89,8 +89,10 @@ static void rules_init(struct cluster *cluster)
     transfer_init(cluster);
     lineage_init(cluster);
     const struct lineage *lineage = &cluster->lineage;
-    losses_init(cluster, lineage->record.offset, &lineage->record.epoch,
-                lineage->boot_id != cluster->options.boot_id);
+    /* After a crash only an AOF shows that the files have every write. */
+    bool is_in_doubt = lineage->boot_id != cluster->options.boot_id ||
+                       (!lineage->has_stopped_cleanly && !cluster->options.has_aof);
+    losses_init(cluster, lineage->record.offset, &lineage->record.epoch, is_in_doubt);
     formation_init(cluster);
 }
 

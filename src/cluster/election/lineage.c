@@ -180,13 +180,12 @@ static void check(struct cluster *cluster)
     if (IS_PLANTED(cluster, PLANT_EMPTY_RESTART_ALLOWED)) return;
     bool is_foreign = cluster->facts.has_synced && !position_exists(cluster);
     if (is_foreign && lineage->record.has_keys) verdict = LINEAGE_BEHIND;
-    /* appendfsync always vouches for the AOF, not for the record, which may lack the first keys. */
-    bool has_rebooted = lineage->is_boot_unsaved && !lineage->has_stopped_cleanly;
-    COVERAGE_MARK("first-record-and-aof-lost", has_rebooted && cluster->facts.lacks_aof &&
-                                                   cluster->options.syncs_every_write &&
-                                                   !lineage->record.has_keys);
-    if (has_rebooted && cluster->facts.lacks_aof && cluster->options.syncs_every_write)
-        lineage_doubt(cluster);
+    /* The options vouch for an AOF. If there was none, only the record does, which may be old. */
+    bool misses_aof =
+        cluster->options.has_aof && cluster->facts.lacks_aof && !lineage->has_stopped_cleanly;
+    COVERAGE_MARK("first-record-and-aof-lost",
+                  misses_aof && lineage->is_boot_unsaved && !lineage->record.has_keys);
+    if (misses_aof) lineage_doubt(cluster);
     begin_loss(cluster, !cluster->facts.lost_lineage && verdict == LINEAGE_INTACT);
     if (!lineage->is_unsure)
         cluster_emit(cluster, EVENT_RESTART_DATA_MISSING, .offset = (int64_t)data.offset,

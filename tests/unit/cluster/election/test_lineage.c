@@ -144,6 +144,25 @@ START_TEST(a_replica_that_is_ahead_puts_even_a_synced_aof_in_doubt)
 }
 END_TEST
 
+/* It has crashed with a snapshot only, and its operator has switched the AOF on since. */
+START_TEST(an_aof_that_was_not_there_vouches_for_nothing)
+{
+    struct toy *toy = with_data(6, 3, 2);
+    struct toy_node *node = &toy->nodes[0];
+    node->options.boot_id = 10;
+    toy_crash(toy, 0);
+    toy_restart(toy, 0);
+    toy_run(toy, 3000);
+    toy_crash(toy, 3);
+    toy_crash(toy, 0);
+    node->options.has_aof = node->options.keeps_files = node->facts.lacks_aof = true;
+    toy_restart(toy, 0);
+    ck_assert_int_ge(toy_await(toy, 0, 0, 20000), node->options.node_timeout_ms);
+    ck_assert_uint_eq(cluster_loss_count(node->core), 1);
+    toy_destroy(toy);
+}
+END_TEST
+
 START_TEST(pings_do_not_put_a_snapshot_behind_the_record)
 {
     struct toy *toy = with_data(3, 3, 3);
@@ -351,6 +370,7 @@ int main(void)
     tcase_add_test(tests, the_replica_with_most_is_asked_and_the_next_one_if_it_does_not_act);
     tcase_add_test(tests, a_replica_that_fails_when_it_is_asked_gets_a_wait_of_its_own);
     tcase_add_test(tests, a_replica_that_is_ahead_puts_even_a_synced_aof_in_doubt);
+    tcase_add_test(tests, an_aof_that_was_not_there_vouches_for_nothing);
     tcase_add_loop_test(tests, pings_do_not_put_a_snapshot_behind_the_record, 0, 2);
     tcase_add_test(tests, without_replicas_it_serves_empty);
     tcase_add_test(tests, it_waits_for_a_replica_that_is_away_until_an_operator_decides);

@@ -158,6 +158,10 @@ static struct toy *both_given_up(bool names_primary)
 {
     struct toy *toy = toy_settled(NODES, 3, 1);
     for (int i = 0; i < NODES; i += 3) hold(toy, i, 'a', 5000, true);
+    toy->nodes[0].options.has_aof = true;
+    toy->nodes[0].options.boot_id = 10; /* with it, a crash differs from a clean stop */
+    toy_crash(toy, 0);
+    toy_restart(toy, 0);
     toy_run(toy, 31000); /* until nodes.conf has that offset */
     struct node_id given_up[] = { toy_id(toy, 0), toy_id(toy, ABSENT) }, other = toy_id(toy, 1);
     toy_crash(toy, ABSENT);
@@ -217,6 +221,16 @@ TEST_LOOP(a_report_ends_only_when_all_are_back_with_nothing_more, 0, 2 * COUNT_O
 TEST(a_report_stays_if_it_does_not_name_the_last_primary)
 {
     struct toy *toy = both_given_up(false);
+    comes_back(toy, 0, 'a', 5000);
+    comes_back(toy, ABSENT, 'a', 5000);
+    expect_shown(toy, 1);
+    toy_destroy(toy);
+}
+
+TEST(a_primary_that_has_crashed_and_loads_no_aof_disproves_nothing)
+{
+    struct toy *toy = both_given_up(true);
+    toy->nodes[0].options.has_aof = false;
     comes_back(toy, 0, 'a', 5000);
     comes_back(toy, ABSENT, 'a', 5000);
     expect_shown(toy, 1);
