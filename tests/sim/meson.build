@@ -285,7 +285,7 @@ pinned_seeds = [
   [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '492',
     'resumed-replica-has-no-stream-yet'],
   # The only voter that can be elected saves a vote while its disk stalls.
-  [[], '80833111', 'vote-was-saved-after-stall'],
+  [[], '1799100002279', 'vote-was-saved-after-stall'],
   # A successor is stopped at once, and its replicas attach while it hands on its vote.
   [[], '80834285', 'stop-awaits-attached-replica'],
   # The best replica waits for one that loads, and a third is back from a pause of minutes.

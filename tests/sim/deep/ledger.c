@@ -227,6 +227,9 @@ void ledger_group_moved(struct deep *deep, unsigned group, struct author source,
     for (unsigned i = 0; i < ledger_write_count(ledger); i++) {
         struct write *write = ledger_write_at(ledger, i);
         if (write->key / KEYS_A_GROUP != group || write->holders == 0) continue;
+        bool is_given_up = write->found == 0 && (write->holders & ~write->given_up) == 0;
+        COVERAGE_MARK("slot-moves-after-holders-were-given-up", is_given_up);
+        if (exempt_if(EXEMPT_HOLDERS_GIVEN_UP, is_given_up)) continue;
         /* A write must survive the slot move if the move's source acknowledged it in its present
          * config epoch, so mark it as confirmed. Writes from earlier epochs may have been lost in a
          * failover. */

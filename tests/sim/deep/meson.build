@@ -97,8 +97,10 @@ pinned_seeds = [
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '68',
     'empty-primary-awaits-former'],
   ['a crash between two saves of nodes.conf', [], '1798855453992', 'marker-outlasts-older-save'],
-  ['a replica has a write that its primary had not synced', [], '1798727089816',
+  ['a replica has a write that its primary had not synced', [], '1799071076160',
     'replica-disproves-complete-primary'],
+  ['a slot moves after its shard has given up a replica', [], '1799071075885',
+    'slot-moves-after-holders-were-given-up'],
   ['the successor of a wiped primary loses power', [], '1798727087424',
     'empty-shard-lacks-primary'],
 ]
