@@ -15,7 +15,7 @@
 #define ANY_ELECTION (BIT(OUTSIDE_SET) | BIT(LOST_SET_DATA) | BIT(STOPPING))
 /* While the failed primary is not known to own slots, as just after a restart, there is nothing to
  * win, and the voters would oppose a primary that nobody replaces. */
-#define AUTOMATIC (ANY_ELECTION | BIT(NO_SLOTS) | ITS_DATA | ITS_WILL)
+#define AUTOMATIC (ANY_ELECTION | BIT(NO_SLOTS) | ITS_DATA | BIT(NO_FAILOVER))
 
 static const struct {
     unsigned obstacles;
