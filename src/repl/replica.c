@@ -903,6 +903,8 @@ void replica_promote(struct replica *replica, time_ms now_ms, struct repl_effect
 {
     stop_following(replica, now_ms, effects);
     stream_drop(&replica->stream);
+    /* If this node is replaced later, its old stream says nothing of what the successor wrote. */
+    replica->last_io_ms = 0;
     backlog_start(replica->backlog);
     backlog_fork_id(replica->backlog);
     const struct lineage *lineage = backlog_lineage(replica->backlog);

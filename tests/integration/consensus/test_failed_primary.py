@@ -90,6 +90,22 @@ class RestartedReplicas(voters.VotersCase):
 
 
 class HungPrimary(voters.VotersCase):
+    def test_its_earlier_time_as_a_replica_does_not_let_it_replace_its_successor(self):
+        cluster = self.form(3, 2, appendonly="yes")
+        key = eirtest.keys_of_slots([0], "late")[0]
+        first = voters.wait_writer(cluster.nodes)
+        second, = cluster.replicas_of(first)
+        eirtest.wait_replicated(first, 1)
+        second.call("CLUSTER", "FAILOVER")
+        voters.wait_writer([second])
+        eirtest.wait_replicated(second, 1)
+        with voters.stopped(second):
+            voters.wait_writer([first]).call("SET", key, "only here")
+            first.kill()
+        wait_until(lambda: "the age of this replica's data is unknown" in second.log(), 30)
+        first.start()
+        self.assertEqual(voters.wait_writer([first, second]).call("GET", key), b"only here")
+
     def test_a_given_up_primary_that_has_only_sent_pings_sets_nothing_aside(self):
         cluster = self.form(1, 3, appendonly="yes", node_timeout_ms=5000,
                             repl_ping_replica_period=1)
