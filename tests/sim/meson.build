@@ -323,6 +323,8 @@ pinned_seeds = [
   # A member loses the cluster id under Valkey, forgets its only peer, and then refuses it.
   [[], '95002981', 'operator-empties-forgotten-owner'],
   [[], '94006543', 'operator-empties-forgotten-owner'],
+  # A replica reports after its sibling has seen the primary return. Later that primary dies.
+  [[], '1799200028497', 'report-outlives-its-failure'],
   # No rescue is possible, and with copies only an operator abandons the group.
   [['--sync'], '1566', 'operator-abandons-group-with-copies'],
 ]

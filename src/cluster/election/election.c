@@ -292,6 +292,8 @@ void election_on_header(struct cluster *cluster, struct peer *sender,
     bool is_resumed = sender == cluster->me->primary && peer_is_healthy(sender) &&
                       !(message->message_flags & MESSAGE_PAUSED);
     if (is_resumed && election->reason == TAKEOVER_LOST_DATA) election_give_up(cluster);
+    if (election->state == ELECTION_IDLE && ranks_is_sibling(cluster, sender))
+        position_report_review(cluster, sender);
     if (election->state == ELECTION_STANDING) attempt_on_header(cluster, sender, message);
     if (election->kind != ELECTION_FAILURE || !ranks_is_sibling(cluster, sender)) return;
     bool is_asking = message->type == MESSAGE_AUTH_REQUEST && !IS_CLASSIC(cluster);

@@ -100,6 +100,14 @@ void position_report_put(struct cluster *cluster, struct peer *peer,
     positions->reports[positions->report_count++] = report;
 }
 
+void position_report_review(struct cluster *cluster, const struct peer *peer)
+{
+    const struct position_report *report = position_report_find(cluster, peer);
+    if (report == NULL || peer->offset <= report->position.offset) return;
+    COVERAGE_MARK("report-outlives-its-failure", !report->is_eligible);
+    position_report_remove(cluster, peer);
+}
+
 void position_reports_clear(struct cluster *cluster)
 {
     memory_free(cluster->positions.reports);

@@ -101,6 +101,9 @@ const struct position_report *position_report_find(const struct cluster *cluster
 void position_report_put(struct cluster *cluster, struct peer *peer,
                          const struct eir_position *told);
 void position_report_remove(struct cluster *cluster, const struct peer *peer);
+/* Drops the peer's report if its header shows that it has moved on. A sibling may report after this
+ * node has seen their primary return, and that report must not rank it in the next failure. */
+void position_report_review(struct cluster *cluster, const struct peer *peer);
 void position_reports_clear(struct cluster *cluster);
 
 /* Whether this replica has caught up with its present primary at least once. */
