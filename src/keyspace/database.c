@@ -83,7 +83,8 @@ static void expiry_change(struct database *database, uint32_t slot, size_t bucke
         database->expiry_sum += after_ms;
     }
     if (is_one_group(database, slot)) { /* too early after deletions, until the cycle looks */
-        if (after_ms != EXPIRY_NONE) minima_lower(&database->slots->due, slot, after_ms);
+        if (after_ms != EXPIRY_NONE)
+            minima_lower(&database->slots->due, slot, due_time_of(after_ms));
         return;
     }
     due_change(due_place(database, slot), database_table(database, slot), bucket, before_ms,

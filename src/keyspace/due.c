@@ -21,7 +21,7 @@ static void count_in(struct due *due, size_t bucket, time_ms expiry_ms)
 {
     due->volatile_count++;
     due->expiry_sum += expiry_ms;
-    bucket_times_lower(&due->groups, bucket, expiry_ms);
+    bucket_times_lower(&due->groups, bucket, due_time_of(expiry_ms));
 }
 
 struct build {

@@ -22,7 +22,7 @@ static void look_at(void *context, const struct table_cell *cell)
     if (entry_is_expired(entry, look->wall_ms) && look->count < FOUND_MAX)
         look->found[look->count++] = entry;
     else
-        look->next_ms = MIN(look->next_ms, entry_expiry_inline(entry));
+        look->next_ms = MIN(look->next_ms, due_time_of(entry_expiry_inline(entry)));
 }
 
 static void prefetch_entry(void *context, const struct table_cell *cell)

@@ -58,6 +58,13 @@ struct due {
     __int128 expiry_sum; /* of the times: for the average */
 };
 
+/* The time under which the index lists a key. A client may choose any expiry, but the index
+ * reserves the latest times: under TIME_NEVER, eviction could not find the key. */
+static inline time_ms due_time_of(time_ms expiry_ms)
+{
+    return MIN(expiry_ms, DUE_PUT_OFF - 1);
+}
+
 void due_destroy(struct due *due); /* NULL is allowed */
 /* Of all keys that are in the table. */
 struct due *due_create(const struct table *table);

@@ -145,6 +145,21 @@ START_TEST(what_ends_first_goes_first_exactly)
 }
 END_TEST
 
+/* In the second run, active expiry has computed the key's time in the index anew. */
+START_TEST(a_rare_key_with_the_latest_expiry_is_found)
+{
+    for (size_t i = 1; i < KEYS; i++) put(0, i, 0);
+    if (_i == 1) put(0, 0, access.wall_ms + 1);
+    put(0, 0, INT64_MAX);
+    access.wall_ms += 1000;
+    ck_assert_uint_eq(keyspace_expire_due(keyspace, &access, KEYS), 0);
+    const struct evict_policy policy = { .order = EVICT_IDLE, .is_volatile_only = true };
+    evict(&policy, 1);
+    ck_assert(!is_there(0, 0));
+    ck_assert(!keyspace_evict(keyspace, &access, &policy));
+}
+END_TEST
+
 /* One key in `rarity` ends; all of those go, in any database, and nothing else. */
 static void check_volatile(enum evict_order order, size_t rarity)
 {
@@ -197,6 +212,7 @@ static TCase *with_tests(TCase *tests)
     tcase_add_test(tests, the_keys_that_are_seldom_touched_go_first);
     tcase_add_test(tests, a_candidate_that_was_used_since_stays);
     tcase_add_test(tests, what_ends_first_goes_first_exactly);
+    tcase_add_loop_test(tests, a_rare_key_with_the_latest_expiry_is_found, 0, 2);
     tcase_add_loop_test(tests, only_keys_that_end_go_where_the_policy_says_so, 0, 9);
     tcase_add_loop_test(tests, any_key_of_any_database_may_go_until_none_is_left, 0, 2);
     return tests;
