@@ -35,7 +35,8 @@ static const struct config_row rows[] = {
       .text = "Which keys are evicted at maxmemory: least recently used (lru), least frequently "
               "used (lfu), random ones, those that expire soonest (ttl), or none.",
       .more = "The volatile policies evict only keys with a TTL; if there are none, they behave "
-              "like noeviction." },
+              "like noeviction. The lru, lfu and ttl policies choose from a sample of keys: see "
+              "maxmemory-samples." },
     { .name = "maxmemory-samples", .kind = &config_int, CONFIG_FIELD(maxmemory_samples),
       .preset = "5", .min = 1, .max = 64, .area = CONFIG_AREA_MEMORY,
       .text = "Number of keys sampled for each eviction; a higher value is more accurate and "

@@ -1,4 +1,4 @@
-/* The choice of keys to evict: samples, the pool of candidates, and the exact way for expiry.
+/* The choice of keys to evict: samples, and the pool of candidates.
  *
  * Keys lie in buckets by their hash, which says nothing of their use: the keys of one random
  * bucket are as good a sample as keys drawn one by one, and cost one line instead of five. */
@@ -23,6 +23,10 @@
 static uint64_t score_of(const struct keyspace *keyspace, const struct access *access,
                          const struct evict_policy *policy, const struct entry *entry)
 {
+    /* The expiry index knows which key expires first, but evicting exactly that key is worse than
+     * sampling: among keys with long TTLs, each new key with a short TTL would go at once. */
+    if (policy->order == EVICT_SOON)
+        return (uint64_t)TIME_NEVER - (uint64_t)entry_expiry_inline(entry);
     if (policy->order == EVICT_RARE)
         return UINT8_MAX - keyspace_frequency(keyspace, entry, access->wall_ms);
     return keyspace_idle_seconds(keyspace, entry, access->wall_ms);
@@ -202,64 +206,17 @@ static bool evict_any(struct keyspace *keyspace, const struct access *access,
     }
 }
 
-struct soonest {
-    struct entry *entry;
-    time_ms expiry_ms;
-};
-
-static void look_for_soonest(void *context, const struct table_cell *cell)
-{
-    struct soonest *soonest = context;
-    if (!table_cell_is_marked(cell)) return;
-    time_ms expiry_ms = entry_expiry_inline(table_cell_entry(cell));
-    if (soonest->entry != NULL && expiry_ms >= soonest->expiry_ms) return;
-    *soonest = (struct soonest){ table_cell_entry(cell), expiry_ms };
-}
-
-/* The index may name a time that is too early, never one that is too late: it is corrected until
- * the key is there that it promised. */
-static bool evict_soonest(struct keyspace *keyspace, const struct access *access)
-{
-    for (;;) {
-        uint32_t db = 0;
-        time_ms due_ms = TIME_NEVER;
-        for (uint32_t i = 0; i < keyspace->database_count; i++) {
-            time_ms here_ms = database_due_ms(keyspace_database(keyspace, i));
-            if (here_ms >= due_ms) continue;
-            due_ms = here_ms;
-            db = i;
-        }
-        if (due_ms >= (keyspace->hidden_count > 0 ? DUE_PUT_OFF : TIME_NEVER)) return false;
-
-        struct database *database = keyspace_database(keyspace, db);
-        struct due_place place;
-        bool is_found = database_find_due(database, due_ms, &place);
-        ensure(is_found);
-        if (slot_is_hidden(keyspace, place.slot)) {
-            database_put_off(database, place.slot);
-            continue;
-        }
-        struct soonest soonest = { .entry = NULL, .expiry_ms = TIME_NEVER };
-        database_visit_due(database, place, look_for_soonest, &soonest);
-        if (soonest.entry == NULL || soonest.expiry_ms > due_ms) {
-            database_set_due(database, place, soonest.expiry_ms);
-            continue;
-        }
-        evict_entry(keyspace, access, db, place.slot, soonest.entry);
-        return true;
-    }
-}
-
 bool keyspace_evict(struct keyspace *keyspace, const struct access *access,
                     const struct evict_policy *policy)
 {
+    ensure(policy->order != EVICT_SOON || policy->is_volatile_only);
     struct access all = *access;
     all.ignores_expiry = true; /* what has expired makes room as well */
     keyspace->hidden_samples = 0;
     switch (policy->order) {
     case EVICT_IDLE:
-    case EVICT_RARE: return evict_by_pool(keyspace, &all, policy);
-    case EVICT_SOON: return evict_soonest(keyspace, &all);
+    case EVICT_RARE:
+    case EVICT_SOON: return evict_by_pool(keyspace, &all, policy);
     case EVICT_ANY: return evict_any(keyspace, &all, policy);
     }
     ensure_unreachable();

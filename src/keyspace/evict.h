@@ -10,7 +10,7 @@
 enum evict_order {
     EVICT_IDLE, /* not touched for longest; the keyspace's clock is KEYSPACE_CLOCK_LRU */
     EVICT_RARE, /* touched least often; KEYSPACE_CLOCK_LFU */
-    EVICT_SOON, /* would end first; exact, and only of keys that end */
+    EVICT_SOON, /* would expire first; needs is_volatile_only */
     EVICT_ANY,
 };
 

@@ -277,8 +277,9 @@ class Full(MemoryCase):
                     else eir("restore", target.address, path))
             self.assertRegex(said, r"has evicted \d\d keys")
             self.assertEqual(len(target.call("KEYS", "lasting:*")), 20)
-            self.assertEqual(target.call("EXISTS", "volatile:0"), 0)
-            self.assertEqual(target.call("EXISTS", "volatile:99"), 1)
+            names = ["volatile:%d" % index for index in range(100)]
+            self.assertLess(target.call("EXISTS", *names[:30]) + 10,
+                            target.call("EXISTS", *names[-30:]))
 
     def test_a_dry_run_evicts_no_live_key_and_takes_no_value_beyond_all_bounds(self):
         source = self.start_server(rdbcompression="no")

@@ -111,7 +111,7 @@ class Evicting(eirtest.TestCase):
                 client.call("PING")
                 self.assertLess(used(client), limit + BUFFERS)
 
-    def test_the_key_that_ends_first_goes_first(self):
+    def test_the_keys_that_expire_soon_go_first(self):
         client = self.start_server(maxmemory_policy="volatile-ttl").client(timeout=60.0)
         start = int(time.time()) + 10000
         for at in range(1000):
@@ -125,7 +125,9 @@ class Evicting(eirtest.TestCase):
         endings = [client.call("TTL", "key:%d" % at) for at in range(1000)]
         kept = [at for at, ending in enumerate(endings) if ending >= 0]
         self.assertEqual(len(kept), left)
-        self.assertEqual(min(at * 7 % 1000 for at in kept), 1000 - left)
+        # A random choice would take half of its keys from the later half.
+        late_evicted = 500 - sum(at * 7 % 1000 >= 500 for at in kept)
+        self.assertLess(late_evicted, (1000 - left) / 5)
         self.assertEqual(client.call("EXISTS", "for ever"), 1)
 
     def test_a_lower_limit_is_reached_without_a_command(self):

@@ -125,23 +125,32 @@ START_TEST(a_candidate_that_was_used_since_stays)
 }
 END_TEST
 
-START_TEST(what_ends_first_goes_first_exactly)
+static const struct evict_policy by_ttl = { .order = EVICT_SOON,
+                                            .is_volatile_only = true,
+                                            .samples = 5 };
+
+/* In the second run, keys with a TTL are so rare that the expiry index must find the samples. */
+START_TEST(the_keys_that_expire_soon_go_first)
 {
-    for (size_t i = 0; i < KEYS; i++) {
-        time_ms expiry_ms = access.wall_ms + 1000 + (time_ms)(i * 7919 % KEYS) * 10;
-        put(0, i, i % 4 == 0 ? 0 : expiry_ms);
+    for (size_t i = 0; i < KEYS; i++) put(0, i, access.wall_ms + 1000 + (time_ms)i);
+    size_t lasting = _i == 0 ? KEYS : 20 * KEYS;
+    for (size_t i = 0; i < lasting; i++) put(0, KEYS + i, 0);
+    evict(&by_ttl, KEYS / 4);
+    ck_assert_uint_eq(gone(0, KEYS), KEYS / 4);
+    ck_assert_uint_le(gone(KEYS / 2, KEYS), KEYS / 40);
+}
+END_TEST
+
+START_TEST(a_new_key_with_a_short_ttl_is_not_the_next_to_go)
+{
+    for (size_t i = 0; i < KEYS; i++) put(0, i, access.wall_ms + 86400000 + (time_ms)i);
+    size_t kept = 0;
+    for (size_t i = KEYS; i < KEYS + 100; i++) {
+        put(0, i, access.wall_ms + 3600000);
+        evict(&by_ttl, 10);
+        kept += is_there(0, i);
     }
-    const struct evict_policy policy = { .order = EVICT_SOON, .is_volatile_only = true };
-    for (size_t place = 0; place < KEYS; place++) {
-        size_t index = 0;
-        while (index * 7919 % KEYS != place) index++;
-        if (index % 4 == 0) continue;
-        ck_assert(is_there(0, index));
-        evict(&policy, 1);
-        ck_assert(!is_there(0, index));
-    }
-    ck_assert(!keyspace_evict(keyspace, &access, &policy));
-    ck_assert_uint_eq(keyspace_count(keyspace, 0), KEYS / 4);
+    ck_assert_uint_ge(kept, 90);
 }
 END_TEST
 
@@ -211,7 +220,8 @@ static TCase *with_tests(TCase *tests)
     tcase_add_test(tests, the_keys_that_nobody_touched_go_first);
     tcase_add_test(tests, the_keys_that_are_seldom_touched_go_first);
     tcase_add_test(tests, a_candidate_that_was_used_since_stays);
-    tcase_add_test(tests, what_ends_first_goes_first_exactly);
+    tcase_add_loop_test(tests, the_keys_that_expire_soon_go_first, 0, 2);
+    tcase_add_test(tests, a_new_key_with_a_short_ttl_is_not_the_next_to_go);
     tcase_add_loop_test(tests, a_rare_key_with_the_latest_expiry_is_found, 0, 2);
     tcase_add_loop_test(tests, only_keys_that_end_go_where_the_policy_says_so, 0, 9);
     tcase_add_loop_test(tests, any_key_of_any_database_may_go_until_none_is_left, 0, 2);
