@@ -46,6 +46,7 @@ struct backlog {
     uint64_t generation;
     struct prng prng;
     bool is_logged;
+    bool is_replicated; /* another node may share this history; not so if only a log started it */
     bool is_idle;
     struct number_list gaps; /* from, to, from, to ... */
     size_t gaps_taken;
@@ -80,6 +81,14 @@ static void memory_change(struct backlog *backlog, int64_t change)
     memory_waits_now(MEMORY_STREAM, &backlog->excess, excess);
 }
 
+/* How many of the stream's last bytes are kept. A stream that only the AOF has used needs none once
+ * the AOF is off. It must go on counting all the same: its id and offset prove at the next start
+ * that a later snapshot continues the AOF. */
+static size_t size_kept(const struct backlog *backlog)
+{
+    return backlog->is_replicated || backlog->is_logged ? backlog->size_max : BACKLOG_SIZE_MIN;
+}
+
 /* A new last block of `size` bytes, its head included. */
 static struct backlog_block *block_add_sized(struct backlog *backlog, size_t size)
 {
@@ -98,7 +107,7 @@ static struct backlog_block *block_add_sized(struct backlog *backlog, size_t siz
 
 static void block_add(struct backlog *backlog)
 {
-    size_t size = MIN(backlog->held, backlog->size_max / 16);
+    size_t size = MIN(backlog->held, size_kept(backlog) / 16);
     block_add_sized(backlog, memory_class(MIN(MAX(size, BLOCK_SIZE_MIN), BLOCK_SIZE_MAX)));
 }
 
@@ -131,7 +140,7 @@ static void block_unlink_first(struct backlog *backlog)
 static void backlog_trim(struct backlog *backlog)
 {
     while (backlog->head != backlog->tail && backlog->head->pins == 0 &&
-           backlog->held - backlog->head->size >= backlog->size_max)
+           backlog->held - backlog->head->size >= size_kept(backlog))
         block_unlink_first(backlog);
 }
 
@@ -195,13 +204,14 @@ bool backlog_is_started(const struct backlog *backlog)
 
 void backlog_start(struct backlog *backlog)
 {
-    if (backlog_is_started(backlog)) return;
-    block_add(backlog);
+    backlog->is_replicated = true;
+    if (!backlog_is_started(backlog)) block_add(backlog);
 }
 
 void backlog_stop(struct backlog *backlog)
 {
     backlog_drop_all(backlog);
+    backlog->is_replicated = false;
     lineage_forget_redis(&backlog->lineage);
     prng_hex(&backlog->prng, backlog->lineage.id, REPL_ID_SIZE);
     lineage_forget_former(&backlog->lineage);
@@ -420,7 +430,7 @@ void backlog_append_shared(struct backlog *backlog, int db, struct shared_buffer
 {
     if (!backlog_is_started(backlog)) return;
     struct bytes bytes = buffer_bytes(&record->buffer);
-    size_t linked_size = bytes.size - MIN(bytes.size, backlog->size_max);
+    size_t linked_size = bytes.size - MIN(bytes.size, size_kept(backlog));
     /* A slow replica keeps the whole buffer, but its output limit counts only the linked part. */
     if (record->buffer.capacity - linked_size > linked_size / 4) linked_size = 0;
     backlog_write_select(backlog, db);
@@ -612,8 +622,10 @@ struct bytes backlog_cursor_next(struct backlog *backlog, struct backlog_cursor 
 
 void backlog_set_logged(struct backlog *backlog, bool is_logged)
 {
+    if (is_logged && !backlog_is_started(backlog)) block_add(backlog);
     backlog->is_logged = is_logged;
     backlog->gaps.count = backlog->gaps_taken = 0;
+    backlog_trim(backlog);
 }
 
 bool backlog_is_logged(const struct backlog *backlog)

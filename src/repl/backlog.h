@@ -153,7 +153,8 @@ struct bytes backlog_cursor_next(struct backlog *backlog, struct backlog_cursor 
 
 /* ---- for the append log ---- */
 
-/* While a log reads the stream it is not stopped, and its gaps are noted. */
+/* A log starts the stream. While it reads, the stream is not stopped, and its gaps are noted.
+ * Afterwards the bytes are freed, unless replication has called backlog_start too. */
 void backlog_set_logged(struct backlog *backlog, bool is_logged);
 bool backlog_is_logged(const struct backlog *backlog);
 /* Only the log reads it: it takes no room from keys under maxmemory. */

@@ -114,6 +114,7 @@ static bool is_refused(const struct primary *primary, struct follower *follower,
 static void follower_enlist(struct primary *primary, struct follower *follower,
                             enum follower_state state, time_ms now_ms)
 {
+    backlog_start(primary->backlog);
     follower_move(follower, state);
     if (follower_takes_packed(primary, follower)) follower_begin_packing(follower);
     list_append(&primary->followers, &follower->in_followers);
@@ -133,7 +134,6 @@ static void sync_in_full(struct primary *primary, struct follower *follower, enu
                          const char *why, time_ms now_ms, struct repl_effects *effects)
 {
     primary->counts.sync_full++;
-    backlog_start(primary->backlog);
     primary->generation = backlog_generation(primary->backlog);
     follower_enlist(primary, follower, FOLLOWER_WAITING, now_ms);
     if (follower->is_rdb_only) {

@@ -14,7 +14,6 @@ void aof_recorder_start(struct node *node)
 {
     struct aof_recorder *recorder = &node->aof->recorder;
     ensure(recorder->batch == NULL);
-    backlog_start(node->backlog);
     backlog_set_logged(node->backlog, true);
     const struct lineage *lineage = backlog_lineage(node->backlog);
     *recorder = (struct aof_recorder){ .batch = aof_batch_create(lineage->offset, lineage->db) };

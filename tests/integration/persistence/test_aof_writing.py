@@ -198,6 +198,30 @@ class Files(eirtest.TestCase):
         for _ in range(150):
             self.assertEqual(client.call("SET", "a", "x" * 100000), "OK")
 
+    def test_switching_off_frees_a_backlog_that_no_replica_has_used(self):
+        server = self.start_server(appendonly="yes", repl_backlog_ttl=0)
+        for _ in range(2):
+            server.call("CONFIG", "SET", "appendonly", "yes")
+            wait_rewritten(server)
+            server.client().pipeline([("SET", "key", "v" * 100000)] * 120)
+            self.assertGreater(int(field(server, "mem_not_counted_for_evict", "memory")), 10**7)
+            server.call("CONFIG", "SET", "appendonly", "no")
+            wait_until(lambda: int(field(server, "mem_not_counted_for_evict", "memory")) < 10**6)
+            server.client().pipeline([("SET", "key", "v" * 100000)] * 120)
+            self.assertLess(int(field(server, "repl_backlog_histlen", "replication")), 10**6)
+
+    def test_switching_off_keeps_the_backlog_for_a_replica_that_is_away(self):
+        server = self.start_server(appendonly="yes", repl_diskless_sync_delay=0)
+        replica = self.start_server(replicaof=("127.0.0.1", server.port))
+        wait_linked(replica)
+        replica.call("CONFIG", "SET", "primaryauth", "wrong")
+        server.call("CLIENT", "KILL", "TYPE", "replica")
+        server.call("CONFIG", "SET", "appendonly", "no")
+        server.call("SET", "key", "value")
+        replica.call("CONFIG", "SET", "primaryauth", "")
+        wait_until(lambda: replica.call("GET", "key") == b"value")
+        self.assertEqual(field(server, "sync_full", "stats"), "1")
+
 
 class Kills(eirtest.TestCase):
     def test_under_always_no_kill_loses_a_write_or_a_value_that_was_read(self):
