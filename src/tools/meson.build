@@ -183,6 +183,7 @@ endif
 # A library, because unit tests need its parts.
 benchmark_lib = static_library('eir_benchmark',
   files(
+    'benchmark/cache.c',
     'benchmark/cluster.c',
     'benchmark/compare.c',
     'benchmark/elements.c',
@@ -200,6 +201,7 @@ benchmark_lib = static_library('eir_benchmark',
     'benchmark/scenarios.c',
     'benchmark/scripts.c',
     'benchmark/server.c',
+    'benchmark/snapshot.c',
     'benchmark/sweep.c',
     'benchmark/sweep_rows.c',
     'benchmark/targets.c',

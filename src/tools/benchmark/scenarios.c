@@ -4,12 +4,14 @@
 #include "base/memory.h"
 #include "os/clock.h"
 #include "os/process.h"
+#include "tools/benchmark/cache.h"
 #include "tools/benchmark/compare.h"
 #include "tools/benchmark/elements.h"
 #include "tools/benchmark/fairness.h"
 #include "tools/benchmark/proxy.h"
 #include "tools/benchmark/replica.h"
 #include "tools/benchmark/scripts.h"
+#include "tools/benchmark/snapshot.h"
 #include "tools/benchmark/sweep.h"
 #include "tools/benchmark/threads.h"
 #include "tools/benchmark/types.h"
@@ -345,6 +347,8 @@ static const struct scenario scenarios[] = {
     { "cluster", run_cluster },
     { "types", benchmark_types },
     { "elements", benchmark_elements },
+    { "cache", benchmark_cache },
+    { "snapshot", benchmark_snapshot },
     { "fairness", benchmark_fairness },
     { "replica", benchmark_replica },
     { "scripts", benchmark_scripts },
