@@ -232,7 +232,7 @@ static bool parse_claim(struct call *call, struct claim *claim)
 static bool claim_one(struct call *call, const struct group_place *place, const struct claim *claim,
                       struct stream_consumer *consumer, struct stream_id id, bool *is_told)
 {
-    struct stream_pending *pending = stream_pending_find(place->group, id);
+    struct stream_pending *pending = stream_pending_edit(place->group, id);
     struct stream_walk walk;
     if (!stream_find(place->stream, id, &walk)) {
         if (pending == NULL) return false;
@@ -364,7 +364,7 @@ static struct stream_id autoclaim_range(struct call *call, const struct group_pl
     struct output_mark mark = resp_begin(call->writer);
     size_t claimed = 0;
     struct id_place at;
-    struct stream_pending *pending = id_map_from(map, next, &at);
+    const struct stream_pending *pending = id_map_from(map, next, &at);
     int64_t attempts = claim->count * AUTOCLAIM_ATTEMPTS;
     for (int64_t count = claim->count; pending != NULL && count > 0 && attempts > 0; attempts--) {
         struct stream_id id = pending->id;
@@ -378,7 +378,7 @@ static struct stream_id autoclaim_range(struct call *call, const struct group_pl
             continue;
         }
         if (is_idle(call, pending, claim->idle_min_ms)) {
-            autoclaim_one(call, place, claim, pending, consumer, &walk);
+            autoclaim_one(call, place, claim, id_map_edit(map, at), consumer, &walk);
             claimed++;
             count--;
         }

@@ -212,7 +212,7 @@ static bool read_plain(struct call *call, const struct reading *reading, uint32_
 static void deliver(struct call *call, const struct group_place *place,
                     struct stream_consumer *consumer, struct stream_id id)
 {
-    struct stream_pending *pending = stream_pending_find(place->group, id);
+    struct stream_pending *pending = stream_pending_edit(place->group, id);
     if (pending == NULL)
         pending = stream_pending_put(place->group, consumer, id);
     else
@@ -257,7 +257,7 @@ static void read_history(struct call *call, const struct reading *reading,
     for (; id != NULL && count < count_max; id = id_map_next(&consumer->pending, &at)) {
         struct stream_walk walk;
         if (stream_find(place->stream, *id, &walk)) {
-            struct stream_pending *pending = stream_pending_find(place->group, *id);
+            struct stream_pending *pending = stream_pending_edit(place->group, *id);
             reply_stream_entry(call, &walk);
             pending->delivered_ms = call->wall_ms;
             stream_pending_count(pending);

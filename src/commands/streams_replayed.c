@@ -57,7 +57,7 @@ static uint64_t count_after_release(const struct release *release, uint64_t coun
 static bool release_one(const struct group_place *place, const struct release *release,
                         struct stream_id id)
 {
-    struct stream_pending *pending = stream_pending_find(place->group, id);
+    struct stream_pending *pending = stream_pending_edit(place->group, id);
     struct stream_walk walk;
     if (pending == NULL) {
         if (!release->is_forced || !stream_find(place->stream, id, &walk)) return false;

@@ -50,8 +50,6 @@ enum command_flag {
                                     done and what they wrote is in the stream (engine_run_last) */
     CMD_RUNS = 1 << 28,          /* runs commands that it is told: scripts and functions */
     CMD_IMPORTS = 1 << 29,       /* the source of a slot move says it: SESSION_MEMBER */
-    CMD_EDITS =
-        1 << 30, /* writes to a collection (wait/snapshot_wait.h); derived, never in a row */
 };
 #define CMD_SHOWN_LAST CMD_ASKING
 

@@ -7,7 +7,6 @@
 #include "engine/multi.h"
 #include "engine/wait/synchronous.h"
 #include "engine/wait/uncommitted.h"
-#include "keyspace/snapshot_iterator.h"
 
 #define SHOWN_MAX 128 /* bytes of an unknown name, and of its arguments, that an error repeats */
 
@@ -328,12 +327,6 @@ static enum executed check_call(struct engine *engine, struct call *call, struct
     if (busy == BUSY_REFUSES && refusal->text[0] == '\0') {
         bytes_to_text(bytes_text(busy_text(engine)), refusal->text, sizeof(refusal->text));
         refusal->slot = -1; /* no redirect: EXEC says that it is aborted */
-    }
-    if (snapshot_iterators_count(engine->keyspace) > 0 && refusal->text[0] == '\0' &&
-        snapshot_must_wait(call)) {
-        refusal->wait = WAIT_SNAPSHOT;
-        refusal->until_ms = engine->clock.now_ms;
-        return wait_for_it(engine, session, refusal);
     }
     if (session->flags & SESSION_SYNC && refusal->text[0] == '\0') {
         synchronous_admit(call, refusal);

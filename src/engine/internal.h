@@ -16,7 +16,6 @@
 #include "engine/table.h"
 #include "engine/wait/blocking.h"
 #include "engine/wait/migration_locks.h"
-#include "engine/wait/snapshot_wait.h"
 #include "engine/wait/waiters.h"
 
 #define ENGINE_MAGIC 0xe9619e00u
@@ -113,7 +112,6 @@ struct engine {
     struct buffer notify_channel;
     struct command_table table;
     struct command_table replayed_table; /* engine_register_replayed */
-    struct snapshot_wait snapshot_wait;
     struct key_places places; /* reused by every search for keys */
     struct set *own_keys;     /* owned; see own_keys.c; NULL: none */
     struct batch batch;

@@ -7,7 +7,6 @@
 #include "base/ensure.h"
 #include "engine/internal.h"
 #include "engine/wait/uncommitted.h"
-#include "keyspace/snapshot_iterator.h"
 
 /* A log that wants to know of commands shorter than this has them measured one by one. Rows whose
  * work grows with their value are not plain, so what is takes far less. */
@@ -31,7 +30,7 @@ static uint32_t stops_of(const struct engine *engine)
     if (engine->observers != 0) return STOPS_ALL;
     /* What is shared among many commands cannot tell which of them took a few microseconds. */
     if (engine->notable.ns < PLAIN_NOTABLE_NS) return STOPS_ALL;
-    return refusal_stops(engine) | (snapshot_iterators_count(engine->keyspace) > 0 ? CMD_EDITS : 0);
+    return refusal_stops(engine);
 }
 
 static void plain_look(struct engine *engine)

@@ -162,9 +162,6 @@ static void entry_init(struct command_entry *entry, const struct command *row,
     ensure(size <= COMMAND_NAME_MAX);
     *entry = (struct command_entry){ .command = row, .parent = parent, .flags = row->flags };
     entry->acl = categories_of(row);
-    uint32_t collections =
-        ACL_LIST | ACL_SET | ACL_SORTED_SET | ACL_HASH | ACL_GEO | ACL_STREAM | ACL_JSON;
-    if (row->flags & CMD_WRITE && entry->acl & collections) entry->flags |= CMD_EDITS;
     if (row->flags & CMD_WRITE && !removes_whole_keys(row)) entry->flags |= CMD_IN_MISCONF;
     words_load(bytes_text(row->name), entry->words);
     entry->word_size = size;

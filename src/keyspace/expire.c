@@ -121,7 +121,7 @@ static size_t expire_items(struct keyspace *keyspace, const struct access *acces
                            size_t count_max)
 {
     const struct database *database = keyspace_database(keyspace, db);
-    size_t work = 0, pieces = ITERATOR_PIECES_PER_TURN;
+    size_t work = 0;
     struct hash *hash;
     uint32_t slot;
     while (work < count_max &&
@@ -133,8 +133,7 @@ static size_t expire_items(struct keyspace *keyspace, const struct access *acces
         }
         struct entry *entry = owner_of(database, slot, hash);
         struct key key = gate_key_of_entry(keyspace, db, slot, entry);
-        /* Fields that have ended are not seen: they can wait for a picture that needs them. */
-        if (!snapshot_iterators_prepare_edit(keyspace, &key, &pieces)) return count_max;
+        snapshot_iterators_before_edit(keyspace, &key);
         size_t here = expire_fields(keyspace, access, &key, entry, count_max - work);
         work += MAX(here, (size_t)1);
     }

@@ -196,6 +196,7 @@ struct snapshot_iterator_progress snapshot_iterator_progress(
 {
     struct snapshot_iterator_progress progress = iterator->progress;
     progress.keys_done += iterator->preserved.large_done;
+    progress.kept_size = iterator->preserved.kept_size;
     return progress;
 }
 
@@ -366,13 +367,6 @@ bool snapshot_iterator_read(struct snapshot_iterator *iterator, size_t bytes)
 
 /* ---- Writes ---- */
 
-static const struct entry *entry_now(const struct keyspace *keyspace, const struct key *key)
-{
-    const struct table *table = database_table(keyspace_database(keyspace, key->db), key->slot);
-    const struct table_cell *cell = table_find(table, &keyspace->rules, key->hash, key->bytes);
-    return cell == NULL ? NULL : table_cell_entry(cell);
-}
-
 /* Returns the iterator's state for a database, if the snapshot still has to read the table that is
  * now in this slot. Otherwise returns NULL. */
 static struct snapshot_view *view_that_needs(const struct snapshot_iterator *iterator, uint32_t db,
@@ -400,46 +394,9 @@ void snapshot_iterators_save_key(struct keyspace *keyspace, const struct key *ke
     }
 }
 
-/* Lets open snapshots encode the key now, ahead of their scan. Returns the key's value if it is a
- * collection that a snapshot still has to read, else NULL. */
-static const void *value_needed(struct keyspace *keyspace, const struct key *key)
-{
-    snapshot_iterators_save_key(keyspace, key);
-    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
-         iterator = iterator->next) {
-        if (list_is_empty(&iterator->preserved.large)) continue;
-        const struct entry *entry = entry_now(keyspace, key);
-        if (entry == NULL || entry_type(entry) == VALUE_STRING) return NULL;
-        if (preserved_has(&iterator->preserved, entry_value(entry))) return entry_value(entry);
-    }
-    return NULL;
-}
-
 void snapshot_iterators_before_edit(struct keyspace *keyspace, const struct key *key)
 {
-    const void *value = value_needed(keyspace, key);
-    if (value == NULL) return;
-    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
-         iterator = iterator->next)
-        if (preserved_has(&iterator->preserved, value))
-            preserved_finish(&iterator->preserved, value);
-}
-
-bool snapshot_iterators_prepare_edit(struct keyspace *keyspace, const struct key *key,
-                                     size_t *pieces)
-{
-    const void *value = value_needed(keyspace, key);
-    if (value == NULL) return true;
-    for (struct snapshot_iterator *iterator = keyspace->iterators; iterator != NULL;
-         iterator = iterator->next) {
-        while (preserved_has(&iterator->preserved, value)) {
-            if (*pieces == 0) return false;
-            --*pieces;
-            preserved_prioritize(&iterator->preserved, value);
-            preserved_read(&iterator->preserved);
-        }
-    }
-    return true;
+    snapshot_iterators_before_change(keyspace, key);
 }
 
 bool snapshot_iterators_adopt_value(struct keyspace *keyspace, enum value_type type, void *value)

@@ -25,6 +25,8 @@ struct snapshot_iterator_key {
     uint32_t db;
     uint32_t slot;
     const struct entry *entry; /* the key and its value; borrowed for the duration of a call */
+    /* Borrowed; yields the content of a collection that comes in pieces. NULL for a whole key. */
+    struct value_reader *reader;
 };
 
 /* The keys of one slot of one database, or of a database without slots. */
@@ -43,9 +45,9 @@ struct snapshot_iterator_encoder {
     size_t (*key)(struct snapshot_iterator_encoder *encoder,
                   const struct snapshot_iterator_key *key);
     /* Encodes the next piece of a large collection; returns true after the last. Only one
-     * collection is in progress at a time, and it neither changes nor moves, so a cursor into it
-     * may be kept between calls. Whole keys may come between its pieces. If NULL, large collections
-     * are encoded whole too. */
+     * collection is in progress at a time. It may have changed, so the encoder must take all its
+     * content from the key's reader. Whole keys may come between its pieces. If NULL, large
+     * collections are encoded whole too. */
     bool (*piece)(struct snapshot_iterator_encoder *encoder,
                   const struct snapshot_iterator_key *key, bool is_first);
     /* Called before the first key of each hash table that the snapshot reads. May be NULL. */
@@ -76,6 +78,7 @@ struct snapshot_iterator_progress {
     uint64_t keys;       /* the total number of keys in the snapshot */
     uint64_t keys_done;  /* keys that the snapshot has encoded so far */
     uint64_t keys_early; /* keys encoded early because of a write; included in keys_done */
+    size_t kept_size;    /* bytes that readers keep of collections that writes have changed */
 };
 struct snapshot_iterator_progress snapshot_iterator_progress(
     const struct snapshot_iterator *iterator);
@@ -84,17 +87,8 @@ struct snapshot_iterator_progress snapshot_iterator_progress(
 
 /* The number of open, incomplete iterators. */
 size_t snapshot_iterators_count(const struct keyspace *keyspace);
-/* Lets open snapshots encode a value before it is edited. Call it for any value that was not found
- * by keyspace_find_for_write. */
+/* Lets open snapshots encode a value, or open a reader of it, before it is edited. Call it for any
+ * value that was not found by keyspace_find_for_write. */
 void snapshot_iterators_before_edit(struct keyspace *keyspace, const struct key *key);
-/* How many pieces of a large collection to encode per turn: a few tenths of a millisecond of
- * work. */
-#define ITERATOR_PIECES_PER_TURN 8
-/* Editing a large collection that an iterator still needs encodes all of it first, in one step. A
- * caller that can wait calls snapshot_iterators_prepare_edit instead, once per loop iteration,
- * until it returns true. A call encodes at most `*pieces` pieces, and subtracts them from
- * `*pieces`. */
-bool snapshot_iterators_prepare_edit(struct keyspace *keyspace, const struct key *key,
-                                     size_t *pieces);
 
 #endif

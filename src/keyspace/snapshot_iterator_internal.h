@@ -25,6 +25,7 @@ struct preserved {
     struct number_map large_by_value;
     bool is_first_begun;
     uint64_t large_done;
+    size_t kept_size; /* the bytes that the readers of those collections keep */
     /* Owned references that keep flushed, unread tables alive until the iterator ends. */
     struct pin *for_tables;
     /* Owned references that keep flushed tables alive while large collections wait to be encoded,
@@ -40,11 +41,7 @@ bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_k
 bool preserved_has(const struct preserved *preserved, const void *value);
 /* Encodes one piece of the first queued collection. Returns false if the queue is empty. */
 bool preserved_read(struct preserved *preserved);
-/* These act on a large collection that the snapshot has queued for encoding. preserved_prioritize
- * moves it to the front of the queue, and preserved_finish encodes it now. preserved_pin_value
- * keeps it from being freed after it has left the keyspace. */
-void preserved_prioritize(struct preserved *preserved, const void *value);
-void preserved_finish(struct preserved *preserved, const void *value);
+/* Keeps a queued collection from being freed after it has left the keyspace. */
 void preserved_pin_value(struct preserved *preserved, const void *value,
                          struct shared_garbage *shared_garbage);
 /* Keeps removed key tables allocated for the snapshot. `is_unread`: it has yet to read some. */

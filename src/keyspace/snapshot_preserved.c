@@ -3,8 +3,8 @@
  *
  * A large collection is not encoded with its bucket, because a write to a small neighbouring key
  * would pay for that. The iterator copies only the entry, and identifies the object by its address
- * from then on. The key can then be renamed, moved, deleted or given another TTL at no cost. Only
- * an edit of the object has to wait until it is encoded. */
+ * from then on. The key can then be renamed, moved, deleted or given another TTL at no cost. It
+ * can be edited too, because the iterator opens a reader of it (types/value_reader.h). */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "keyspace/snapshot_iterator_internal.h"
@@ -25,7 +25,8 @@ struct pin {
 struct large_value {
     struct list_link link;
     struct snapshot_iterator_key key;
-    struct entry *shell; /* an owned copy of the key's entry; the value is borrowed */
+    const void *value;   /* borrowed; the collection that `key.reader`, which is owned, reads */
+    struct entry *shell; /* an owned copy of the key's entry, with the reader's value */
     /* A counted reference that keeps the value alive for the snapshot after its key is gone. NULL
      * while a key still owns the value. */
     struct shared_garbage *shared_garbage;
@@ -92,8 +93,10 @@ static struct large_value *large_find(const struct preserved *preserved, const v
 
 static void large_destroy(struct preserved *preserved, struct large_value *large)
 {
-    number_map_remove(&preserved->large_by_value, (uintptr_t)entry_value(large->shell));
+    number_map_remove(&preserved->large_by_value, (uintptr_t)large->value);
     list_remove(&large->link);
+    /* The reader must be closed before the value can go to another thread to be freed. */
+    value_reader_close(entry_type(large->shell), large->key.reader);
     entry_free_shell(large->shell);
     shared_garbage_release(large->shared_garbage, preserved->keyspace);
     memory_free(large);
@@ -120,12 +123,17 @@ bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_k
         return false;
 
     struct large_value *large = memory_alloc_zero(sizeof(*large));
+    struct value_reader *reader =
+        value_reader_open(content.type, content.pointer, &preserved->kept_size);
+    large->value = content.pointer;
+    content.pointer = reader->value;
     large->shell =
         entry_create(NULL, entry_key(entry), &content, entry_expiry_ms(entry), entry_clock(entry));
-    large->key =
-        (struct snapshot_iterator_key){ .db = key->db, .slot = key->slot, .entry = large->shell };
+    large->key = (struct snapshot_iterator_key){
+        .db = key->db, .slot = key->slot, .entry = large->shell, .reader = reader
+    };
     list_append(&preserved->large, &large->link);
-    number_map_put(&preserved->large_by_value, (uintptr_t)content.pointer, large);
+    number_map_put(&preserved->large_by_value, (uintptr_t)large->value, large);
     return true;
 }
 
@@ -141,31 +149,10 @@ bool preserved_read(struct preserved *preserved)
     preserved->is_first_begun =
         !preserved->encoder->piece(preserved->encoder, &large->key, !preserved->is_first_begun);
     if (preserved->is_first_begun) return true;
+    value_reader_end(large->key.reader);
     preserved->large_done++;
     large_destroy(preserved, large);
     return true;
-}
-
-void preserved_prioritize(struct preserved *preserved, const void *value)
-{
-    struct large_value *large = large_find(preserved, value), *first = large_first(preserved);
-    ensure(large != NULL && first != NULL);
-    if (large == first) return;
-    list_remove(&large->link);
-    list_insert_before(preserved->is_first_begun ? first->link.next : &first->link, &large->link);
-}
-
-void preserved_finish(struct preserved *preserved, const void *value)
-{
-    struct large_value *large = large_find(preserved, value);
-    ensure(large != NULL);
-    if (large == large_first(preserved) && preserved->is_first_begun) {
-        while (preserved->is_first_begun) preserved_read(preserved);
-        return;
-    }
-    preserved->encoder->key(preserved->encoder, &large->key);
-    preserved->large_done++;
-    large_destroy(preserved, large);
 }
 
 void preserved_pin_value(struct preserved *preserved, const void *value,

@@ -35,7 +35,7 @@ static enum err write_in(int version, const struct entry *entry, bool is_compres
     struct buffer_sink sink = { .sink = { .write = buffer_sink_write }, .buffer = into };
     struct rdb_writer writer;
     uint8_t number;
-    enum err err = rdb_entry_number(entry, version, &number);
+    enum err err = rdb_entry_number(entry, NULL, version, &number);
     if (err) return err;
     rdb_writer_init(&writer, &sink.sink, is_compressed, true);
     rdb_put_byte(&writer, number);
@@ -62,7 +62,7 @@ void dump_write_stream_groups(const struct entry *entry, struct buffer *into)
     struct buffer_sink sink = { .sink = { .write = buffer_sink_write }, .buffer = into };
     struct rdb_writer writer;
     rdb_writer_init(&writer, &sink.sink, false, true);
-    rdb_put_byte(&writer, rdb_stream_number(entry));
+    rdb_put_byte(&writer, rdb_stream_number(entry, NULL));
     rdb_stream_put_groups(&writer, entry);
     put_footer(&writer, SNAPSHOT_VERSION);
     ensure(writer.err == ERR_NONE);

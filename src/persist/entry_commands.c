@@ -10,6 +10,7 @@
 #include "resp/reply.h"
 #include "types/hash.h"
 #include "types/json/document.h"
+#include "types/json/reader.h"
 #include "types/quicklist.h"
 #include "types/set.h"
 #include "types/stream_groups.h"
@@ -20,7 +21,8 @@ struct entry_commands {
      * written. */
     void (*step)(struct entry_commands *cursor);
     enum value_type type;
-    const void *value; /* borrowed; the key's value, or NULL if that is a string */
+    const void *value;           /* borrowed; the key's value, or NULL if that is a string */
+    struct value_reader *reader; /* borrowed; yields the value's content, or is NULL */
     time_ms expiry_ms;
     unsigned items_max;
     bool omits_unlogged;
@@ -111,7 +113,10 @@ static bool put_set_member(struct entry_commands *cursor)
 {
     struct scratch scratch;
     struct bytes member;
-    if (!set_walk_next(cursor->value, &cursor->walk.set, &scratch, &member)) return false;
+    bool is_there = cursor->reader != NULL
+                        ? set_reader_next(cursor->reader, &member)
+                        : set_walk_next(cursor->value, &cursor->walk.set, &scratch, &member);
+    if (!is_there) return false;
     put(cursor, member);
     return true;
 }
@@ -120,14 +125,25 @@ static bool put_zset_member(struct entry_commands *cursor)
 {
     struct zset_item item;
     char score[NUMBER_DOUBLE_MAX];
-    if (!zset_next(&cursor->walk.zset, &item)) return false;
+    bool is_there = cursor->reader != NULL ? zset_reader_next(cursor->reader, false, &item)
+                                           : zset_next(&cursor->walk.zset, &item);
+    if (!is_there) return false;
     put(cursor, bytes_of(score, number_print_double_short(item.score, score)));
     put(cursor, item.member);
     return true;
 }
 
+/* A hash is walked twice: for the fields that expire, and for the others. A reader yields each
+ * field only once, so it stops at a field of the other kind, and the two steps take turns. */
 static bool next_field(struct entry_commands *cursor, bool expires, struct hash_item *item)
 {
+    if (cursor->reader != NULL) {
+        if (!hash_reader_peek(cursor->reader, item)) return false;
+        if ((item->expiry_ms != HASH_EXPIRY_NONE) != expires) return false;
+        hash_reader_pass(cursor->reader);
+        return true;
+    }
+    if (expires && hash_volatile_count(cursor->value) == 0) return false;
     while (hash_walk_next(cursor->value, &cursor->walk.hash, HASH_SEES_ALL, item))
         if ((item->expiry_ms != HASH_EXPIRY_NONE) == expires) return true;
     return false;
@@ -140,6 +156,15 @@ static bool put_persistent_field(struct entry_commands *cursor)
     put(cursor, item.field);
     put(cursor, item.value);
     return true;
+}
+
+static void step_expiring_field(struct entry_commands *cursor);
+
+static bool has_unread_fields(const struct entry_commands *cursor)
+{
+    struct hash_item item;
+    return cursor->type == VALUE_HASH && cursor->reader != NULL &&
+           hash_reader_peek(cursor->reader, &item);
 }
 
 static void step_elements(struct entry_commands *cursor)
@@ -158,14 +183,15 @@ static void step_elements(struct entry_commands *cursor)
     ensure(type < COUNT_OF(forms) && forms[type].command != NULL && forms[type].put_next != NULL);
     put_keyed(cursor, forms[type].command);
     while (count < cursor->items_max && forms[type].put_next(cursor)) count++;
-    if (count < cursor->items_max) cursor->step = step_expiry;
+    if (count < cursor->items_max)
+        cursor->step = has_unread_fields(cursor) ? step_expiring_field : step_expiry;
     if (count == 0) cursor->word_count = cursor->words.size = 0;
 }
 
 static void step_expiring_field(struct entry_commands *cursor)
 {
     struct hash_item item;
-    if (hash_volatile_count(cursor->value) == 0 || !next_field(cursor, true, &item)) {
+    if (!next_field(cursor, true, &item)) {
         cursor->walk.hash = (struct hash_walk){ 0 };
         cursor->step = step_elements;
         return;
@@ -182,8 +208,11 @@ static void step_document(struct entry_commands *cursor)
     struct json_value root = json_root(cursor->value);
     put_keyed(cursor, JSON_OWN_SPELLING ".set");
     put(cursor, BYTES("."));
-    put_head(&cursor->words, '$', root.size);
-    json_value_print(&root, &cursor->words);
+    put_head(&cursor->words, '$', cursor->reader != NULL ? cursor->reader->count : root.size);
+    if (cursor->reader != NULL)
+        json_reader_print(cursor->reader, cursor->reader->count, &cursor->words);
+    else
+        json_value_print(&root, &cursor->words);
     buffer_append(&cursor->words, BYTES("\r\n"));
     cursor->word_count++;
     cursor->step = step_expiry;
@@ -315,6 +344,12 @@ static void step_stream_entry(struct entry_commands *cursor)
 
 struct entry_commands *entry_commands_create(const struct entry *entry, unsigned items_max)
 {
+    return entry_commands_create_with(entry, NULL, items_max);
+}
+
+struct entry_commands *entry_commands_create_with(const struct entry *entry,
+                                                  struct value_reader *reader, unsigned items_max)
+{
     ensure(items_max > 0);
     struct bytes key = entry_key(entry);
     struct entry_commands *cursor = memory_alloc_zero(sizeof(*cursor) + key.size);
@@ -323,6 +358,7 @@ struct entry_commands *entry_commands_create(const struct entry *entry, unsigned
     cursor->type = entry_type(entry);
     cursor->value = cursor->type == VALUE_STRING ? NULL : entry_value(entry);
     cursor->expiry_ms = entry_expiry_ms(entry);
+    cursor->reader = reader;
     cursor->items_max = items_max;
     cursor->step = step_elements;
     struct scratch scratch;
@@ -332,9 +368,16 @@ struct entry_commands *entry_commands_create(const struct entry *entry, unsigned
         put(cursor, entry_string(entry, &scratch));
         cursor->step = step_expiry;
         break;
-    case VALUE_LIST: quicklist_cursor_init(&cursor->walk.list, cursor->value, 0, false); break;
+    case VALUE_LIST:
+        if (reader != NULL)
+            quicklist_cursor_init_reader(&cursor->walk.list, reader);
+        else
+            quicklist_cursor_init(&cursor->walk.list, cursor->value, 0, false);
+        break;
     case VALUE_SET: break;
-    case VALUE_ZSET: zset_seek_rank(cursor->value, 0, &cursor->walk.zset); break;
+    case VALUE_ZSET:
+        if (reader == NULL) zset_seek_rank(cursor->value, 0, &cursor->walk.zset);
+        break;
     case VALUE_HASH: cursor->step = step_expiring_field; break;
     case VALUE_JSON: cursor->step = step_document; break;
     case VALUE_STREAM:

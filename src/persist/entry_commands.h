@@ -26,6 +26,9 @@ void entry_commands_write_after_value(const struct entry *entry, struct buffer *
  * while the cursor exists. The key and the expiry are copied. */
 struct entry_commands;
 struct entry_commands *entry_commands_create(const struct entry *entry, unsigned items_max);
+/* The same for a value that may change: its content comes from `reader`, unless that is NULL. */
+struct entry_commands *entry_commands_create_with(const struct entry *entry,
+                                                  struct value_reader *reader, unsigned items_max);
 /* Omits consumer group state that is changed by reads or is not logged exactly, so that the
  * generated commands can go into a digest of the data. Call it before taking the first command from
  * `cursor`. */

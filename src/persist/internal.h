@@ -177,13 +177,17 @@ struct entry *rdb_value_put(struct rdb_value *value, struct keyspace *keyspace,
                             const struct access *access, const struct key *key,
                             const struct put *put);
 
-/* The type number under which this version stores the entry; ERR_UNSUPPORTED when it cannot. */
-NODISCARD enum err rdb_entry_number(const struct entry *entry, int version, uint8_t *number);
+/* The type number under which this version stores the entry; ERR_UNSUPPORTED when it cannot.
+ * `reader` is as in struct rdb_walk. */
+NODISCARD enum err rdb_entry_number(const struct entry *entry, const struct value_reader *reader,
+                                    int version, uint8_t *number);
 /* The value alone, as that number says. */
 void rdb_put_value(struct rdb_writer *writer, const struct entry *entry);
 
-/* How far a value is written; start with all zero. It does not change between its pieces. */
+/* How far a value is written; start with all zero. */
 struct rdb_walk {
+    /* Borrowed; yields the value's content. If NULL, the value must not change between pieces. */
+    struct value_reader *reader;
     size_t until; /* a piece ends when the writer's draft is so large; 0: with the value */
     bool is_begun;
     struct quicklist_walk list;
@@ -235,7 +239,7 @@ enum rdb_token rdb_stream_2_step(struct rdb_decoder *decoder, struct rdb_cursor 
 enum rdb_token rdb_stream_3_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 enum rdb_token rdb_stream_4_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 enum rdb_token rdb_stream_5_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
-uint8_t rdb_stream_number(const struct entry *entry);
+uint8_t rdb_stream_number(const struct entry *entry, const struct value_reader *reader);
 /* As a stream that has these groups, and has never had an entry. */
 void rdb_stream_put_groups(struct rdb_writer *writer, const struct entry *entry);
 bool rdb_stream_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk);

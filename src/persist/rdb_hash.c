@@ -256,11 +256,24 @@ enum rdb_token rdb_hash_zipmap_step(struct rdb_decoder *decoder, struct rdb_curs
 
 enum { NUMBER_TABLE = 4, NUMBER_LISTPACK = 16, NUMBER_TIMES = 22 };
 
-uint8_t rdb_hash_number(const struct entry *entry)
+static bool has_expiry_times(const struct hash *hash, const struct value_reader *reader)
+{
+    return (reader != NULL ? reader->volatile_count : hash_volatile_count(hash)) > 0;
+}
+
+static bool next_field(const struct hash *hash, struct rdb_walk *walk, struct hash_item *item)
+{
+    if (walk->reader == NULL) return hash_walk_next(hash, &walk->hash, HASH_SEES_ALL, item);
+    if (!hash_reader_peek(walk->reader, item)) return false;
+    hash_reader_pass(walk->reader);
+    return true;
+}
+
+uint8_t rdb_hash_number(const struct entry *entry, const struct value_reader *reader)
 {
     const struct hash *hash = entry_value(entry);
     if (hash_is_small(hash)) return NUMBER_LISTPACK;
-    return hash_volatile_count(hash) > 0 ? NUMBER_TIMES : NUMBER_TABLE;
+    return has_expiry_times(hash, reader) ? NUMBER_TIMES : NUMBER_TABLE;
 }
 
 bool rdb_hash_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk)
@@ -270,10 +283,11 @@ bool rdb_hash_put(struct rdb_writer *writer, const struct entry *entry, struct r
         rdb_put_listpack(writer, hash_body(hash), 2 * hash_count(hash));
         return true;
     }
-    bool has_times = hash_volatile_count(hash) > 0;
+    bool has_times = has_expiry_times(hash, walk->reader);
     struct hash_item item;
-    if (!walk->is_begun) rdb_put_length(writer, hash_count(hash));
-    while (hash_walk_next(hash, &walk->hash, HASH_SEES_ALL, &item)) {
+    if (!walk->is_begun)
+        rdb_put_length(writer, walk->reader != NULL ? walk->reader->count : hash_count(hash));
+    while (next_field(hash, walk, &item)) {
         rdb_put_string(writer, item.field);
         rdb_put_shared(writer, item.value, item.shared);
         if (has_times) rdb_put_little(writer, (uint64_t)item.expiry_ms, sizeof(item.expiry_ms));

@@ -9,6 +9,7 @@
 
 #include "base/ensure.h"
 #include "types/json/document.h"
+#include "types/json/reader.h"
 #include <math.h>
 
 #define ENCODING_WRITTEN 3
@@ -201,32 +202,42 @@ const struct rdb_codec *rdb_json_codec(uint64_t id)
 
 /* ---- Writing ---- */
 
-uint8_t rdb_json_number(const struct entry *entry)
+uint8_t rdb_json_number(const struct entry *entry, const struct value_reader *reader)
 {
     return RDB_TYPE_MODULE;
+}
+
+/* Returns the next `size` bytes of the document's text, borrowed from the writer. */
+static struct bytes next_text(struct rdb_writer *writer, const struct json_value *root,
+                              struct rdb_walk *walk, size_t size)
+{
+    buffer_clear(&writer->framed);
+    if (walk->reader != NULL)
+        json_reader_print(walk->reader, size, &writer->framed);
+    else
+        json_value_print_part(root, walk->json_offset, size, &writer->framed);
+    walk->json_offset += size;
+    return buffer_bytes(&writer->framed);
 }
 
 /* The text of a large document is not compressed: LZF would need all of it at once. */
 bool rdb_json_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk)
 {
     struct json_value root = json_root(entry_value(entry));
+    size_t size = walk->reader != NULL ? walk->reader->count : root.size;
     if (!walk->is_begun) {
-        bool is_whole = root.size <= PIECE_SIZE;
         rdb_put_length(writer, RDB_JSON_ID | ENCODING_WRITTEN);
         rdb_put_length(writer, ITEM_STRING);
-        buffer_clear(&writer->framed);
-        if (is_whole) json_value_print(&root, &writer->framed);
-        if (is_whole) rdb_put_string(writer, buffer_bytes(&writer->framed));
-        if (!is_whole) rdb_put_length(writer, root.size);
-        walk->json_offset = is_whole ? root.size : 0;
+        walk->json_offset = 0;
+        if (size <= PIECE_SIZE)
+            rdb_put_string(writer, next_text(writer, &root, walk, size));
+        else
+            rdb_put_length(writer, size);
     }
-    while (walk->json_offset < root.size) {
+    while (walk->json_offset < size) {
         if (rdb_piece_is_full(writer, walk)) return false;
-        size_t size = MIN(root.size - walk->json_offset, PIECE_SIZE);
-        buffer_clear(&writer->framed);
-        json_value_print_part(&root, walk->json_offset, size, &writer->framed);
-        rdb_put_bytes(writer, buffer_bytes(&writer->framed));
-        walk->json_offset += size;
+        size_t part = MIN(size - walk->json_offset, PIECE_SIZE);
+        rdb_put_bytes(writer, next_text(writer, &root, walk, part));
     }
     rdb_put_length(writer, ITEM_END);
     return true;

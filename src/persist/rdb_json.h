@@ -12,7 +12,7 @@
  * encoding that Eir reads. */
 const struct rdb_codec *rdb_json_codec(uint64_t id);
 
-uint8_t rdb_json_number(const struct entry *entry);
+uint8_t rdb_json_number(const struct entry *entry, const struct value_reader *reader);
 bool rdb_json_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk);
 
 #endif

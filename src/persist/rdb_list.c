@@ -113,7 +113,7 @@ enum rdb_token rdb_list_nodes_step(struct rdb_decoder *decoder, struct rdb_curso
 
 /* ---- writing ---- */
 
-uint8_t rdb_list_number(const struct entry *entry)
+uint8_t rdb_list_number(const struct entry *entry, const struct value_reader *reader)
 {
     return NUMBER_NODES;
 }
@@ -122,8 +122,10 @@ bool rdb_list_put(struct rdb_writer *writer, const struct entry *entry, struct r
 {
     const struct quicklist *list = entry_value(entry);
     struct quicklist_walk *node = &walk->list;
-    if (!walk->is_begun) rdb_put_length(writer, quicklist_node_count(list));
-    while (quicklist_walk_next(list, node)) {
+    struct value_reader *reader = walk->reader;
+    if (!walk->is_begun)
+        rdb_put_length(writer, reader != NULL ? reader->count : quicklist_node_count(list));
+    while (reader != NULL ? quicklist_reader_next(reader, node) : quicklist_walk_next(list, node)) {
         rdb_put_length(writer, node->is_plain ? CONTAINER_PLAIN : CONTAINER_PACKED);
         if (node->is_plain)
             rdb_put_string(writer, node->body);

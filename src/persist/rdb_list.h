@@ -9,7 +9,7 @@ enum rdb_token rdb_list_ziplist_step(struct rdb_decoder *decoder, struct rdb_cur
 enum rdb_token rdb_list_ziplists_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 enum rdb_token rdb_list_nodes_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 
-uint8_t rdb_list_number(const struct entry *entry);
+uint8_t rdb_list_number(const struct entry *entry, const struct value_reader *reader);
 bool rdb_list_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk);
 
 #endif

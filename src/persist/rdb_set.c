@@ -73,7 +73,7 @@ enum rdb_token rdb_set_listpack_step(struct rdb_decoder *decoder, struct rdb_cur
 
 enum { NUMBER_TABLE = 2, NUMBER_INTSET = 11, NUMBER_LISTPACK = 20 };
 
-uint8_t rdb_set_number(const struct entry *entry)
+uint8_t rdb_set_number(const struct entry *entry, const struct value_reader *reader)
 {
     static const uint8_t numbers[] = {
         [SET_INTSET] = NUMBER_INTSET,
@@ -96,8 +96,10 @@ bool rdb_set_put(struct rdb_writer *writer, const struct entry *entry, struct rd
     }
     struct scratch scratch;
     struct bytes member;
-    if (!walk->is_begun) rdb_put_length(writer, set_count(set));
-    while (set_walk_next(set, &walk->set, &scratch, &member)) {
+    struct value_reader *reader = walk->reader;
+    if (!walk->is_begun) rdb_put_length(writer, reader != NULL ? reader->count : set_count(set));
+    while (reader != NULL ? set_reader_next(reader, &member)
+                          : set_walk_next(set, &walk->set, &scratch, &member)) {
         rdb_put_string(writer, member);
         if (rdb_piece_is_full(writer, walk)) return false;
     }

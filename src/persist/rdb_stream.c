@@ -260,7 +260,7 @@ static enum rdb_token take_released(struct rdb_decoder *decoder, struct rdb_curs
     struct stream_id id;
     enum rdb_token token = take_raw_id(cursor, &id);
     if (token != RDB_OK) return token;
-    struct stream_pending *pending = stream_pending_find(decoder->parts[0], id);
+    struct stream_pending *pending = stream_pending_edit(decoder->parts[0], id);
     if (pending == NULL || pending->consumer != NULL)
         return bad(cursor, "a released entry that is not pending, or has a consumer");
     stream_pending_move(pending, stream_consumer_for_released(decoder->parts[0]));
@@ -300,7 +300,7 @@ static enum rdb_token take_consumer_pending(struct rdb_decoder *decoder, struct 
     struct stream_id id;
     enum rdb_token token = take_raw_id(cursor, &id);
     if (token != RDB_OK) return token;
-    struct stream_pending *pending = stream_pending_find(decoder->parts[0], id);
+    struct stream_pending *pending = stream_pending_edit(decoder->parts[0], id);
     if (pending == NULL || pending->consumer != NULL)
         return bad(cursor, "an entry pending for a consumer and not for its group");
     stream_pending_move(pending, decoder->parts[1]);
@@ -353,7 +353,7 @@ enum rdb_token rdb_stream_5_step(struct rdb_decoder *decoder, struct rdb_cursor 
 
 /* ---- writing ---- */
 
-uint8_t rdb_stream_number(const struct entry *entry)
+uint8_t rdb_stream_number(const struct entry *entry, const struct value_reader *reader)
 {
     return 21;
 }

@@ -79,7 +79,7 @@ struct entry *rdb_value_put(struct rdb_value *value, struct keyspace *keyspace,
 
 /* ---- writing ---- */
 
-static uint8_t string_number(const struct entry *entry)
+static uint8_t string_number(const struct entry *entry, const struct value_reader *reader)
 {
     return RDB_TYPE_STRING;
 }
@@ -92,7 +92,7 @@ static bool string_put(struct rdb_writer *writer, const struct entry *entry, str
 }
 
 static const struct {
-    uint8_t (*number)(const struct entry *entry);
+    uint8_t (*number)(const struct entry *entry, const struct value_reader *reader);
     bool (*put)(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk);
 } encoders[VALUE_TYPE_COUNT] = {
     [VALUE_STRING] = { string_number, string_put },
@@ -104,12 +104,13 @@ static const struct {
     [VALUE_JSON] = { rdb_json_number, rdb_json_put },
 };
 
-enum err rdb_entry_number(const struct entry *entry, int version, uint8_t *number)
+enum err rdb_entry_number(const struct entry *entry, const struct value_reader *reader, int version,
+                          uint8_t *number)
 {
     enum value_type type = entry_type(entry);
     ensure(type < VALUE_TYPE_COUNT);
     if (encoders[type].number == NULL) return ERR_UNSUPPORTED;
-    *number = encoders[type].number(entry);
+    *number = encoders[type].number(entry, reader);
     /* The old version ends with the third form of streams. */
     if (version == SNAPSHOT_VERSION_OLD && *number > RDB_TYPE_SHARED_LAST) return ERR_UNSUPPORTED;
     return ERR_NONE;

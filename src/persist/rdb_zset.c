@@ -122,7 +122,7 @@ enum rdb_token rdb_zset_ziplist_step(struct rdb_decoder *decoder, struct rdb_cur
 
 /* ---- writing ---- */
 
-uint8_t rdb_zset_number(const struct entry *entry)
+uint8_t rdb_zset_number(const struct entry *entry, const struct value_reader *reader)
 {
     return zset_is_small(entry_value(entry)) ? 17 : 5;
 }
@@ -135,11 +135,13 @@ bool rdb_zset_put(struct rdb_writer *writer, const struct entry *entry, struct r
         return true;
     }
     struct zset_item item;
+    struct value_reader *reader = walk->reader;
     if (!walk->is_begun) {
-        rdb_put_length(writer, zset_count(zset));
-        zset_seek_rank(zset, zset_count(zset), &walk->zset);
+        rdb_put_length(writer, reader != NULL ? reader->count : zset_count(zset));
+        if (reader == NULL) zset_seek_rank(zset, zset_count(zset), &walk->zset);
     }
-    while (zset_previous(&walk->zset, &item)) {
+    while (reader != NULL ? zset_reader_next(reader, true, &item)
+                          : zset_previous(&walk->zset, &item)) {
         uint64_t bits;
         memcpy(&bits, &item.score, sizeof(bits));
         rdb_put_string(writer, item.member);

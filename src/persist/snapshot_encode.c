@@ -141,12 +141,13 @@ static void refuse(struct snapshot_encoder *encoder, const struct entry *entry, 
 }
 
 /* Writes what precedes a value in an RDB file: expiry, idle time or frequency, type and key. */
-static void put_key(struct snapshot_encoder *encoder, const struct entry *entry)
+static void put_key(struct snapshot_encoder *encoder, const struct snapshot_iterator_key *key)
 {
+    const struct entry *entry = key->entry;
     struct rdb_writer *out = &encoder->out;
     time_ms expiry_ms = entry_expiry_ms(entry);
     uint8_t number = 0;
-    enum err err = rdb_entry_number(entry, encoder->version, &number);
+    enum err err = rdb_entry_number(entry, key->reader, encoder->version, &number);
     if (err) refuse(encoder, entry, err);
     if (expiry_ms != EXPIRY_NONE) {
         rdb_put_byte(out, RDB_EXPIRE_MS);
@@ -163,14 +164,15 @@ static void put_key(struct snapshot_encoder *encoder, const struct entry *entry)
     rdb_put_string(out, entry_key(entry));
 }
 
-static bool put_piece(struct snapshot_encoder *encoder, const struct entry *entry, bool is_first)
+static bool put_piece(struct snapshot_encoder *encoder, const struct snapshot_iterator_key *key,
+                      bool is_first)
 {
     if (is_first) {
-        put_key(encoder, entry);
-        encoder->walk = (struct rdb_walk){ 0 };
+        put_key(encoder, key);
+        encoder->walk = (struct rdb_walk){ .reader = key->reader };
     }
     encoder->walk.until = encoder->out.chunks->size + ITERATOR_PIECE_BYTES;
-    return rdb_put_piece(&encoder->out, entry, &encoder->walk);
+    return rdb_put_piece(&encoder->out, key->entry, &encoder->walk);
 }
 
 /* ---- Encoding as commands ---- */
@@ -197,10 +199,11 @@ static void put_commands(struct snapshot_encoder *encoder, const struct entry *e
     put_text(encoder);
 }
 
-static bool put_some_commands(struct snapshot_encoder *encoder, const struct entry *entry,
-                              bool is_first)
+static bool put_some_commands(struct snapshot_encoder *encoder,
+                              const struct snapshot_iterator_key *key, bool is_first)
 {
-    if (is_first) encoder->cursor = entry_commands_create(entry, ITEMS_PER_COMMAND);
+    if (is_first)
+        encoder->cursor = entry_commands_create_with(key->entry, key->reader, ITEMS_PER_COMMAND);
     bool has_more = true;
     while (has_more && encoder->text.size < ITERATOR_PIECE_BYTES)
         has_more = entry_commands_next(encoder->cursor, &encoder->text);
@@ -248,7 +251,7 @@ static size_t encode_key(struct snapshot_iterator_encoder *callbacks,
     if (encoder->is_commands) {
         put_commands(encoder, key->entry);
     } else {
-        put_key(encoder, key->entry);
+        put_key(encoder, key);
         rdb_put_value(&encoder->out, key->entry);
     }
     return encoder->out.chunks->size - before;
@@ -260,8 +263,8 @@ static bool encode_piece(struct snapshot_iterator_encoder *callbacks,
     struct snapshot_encoder *encoder = CONTAINER_OF(callbacks, struct snapshot_encoder, encoder);
     ensure(is_first != encoder->is_in_pieces);
     switch_track(encoder, &encoder->ready, key->db);
-    bool is_last = encoder->is_commands ? put_some_commands(encoder, key->entry, is_first)
-                                        : put_piece(encoder, key->entry, is_first);
+    bool is_last = encoder->is_commands ? put_some_commands(encoder, key, is_first)
+                                        : put_piece(encoder, key, is_first);
     encoder->is_in_pieces = !is_last;
     if (is_last && encoder->deferred.db >= 0) {
         chunks_move(&encoder->ready.chunks, &encoder->deferred.chunks, SIZE_MAX);

@@ -42,6 +42,7 @@ static void release_field(void *context, void *entry)
 
 static void fields_destroy(struct fields *fields)
 {
+    ensure(fields->readers == NULL);
     table_destroy(fields->table, release_field, NULL);
     minima_fini(&fields->times);
     memory_free_sized(fields, sizeof(*fields));
@@ -74,12 +75,14 @@ static struct table_cell *fields_insert(struct fields *fields, uint64_t hash, st
     struct table_cell *cell = table_insert(&fields->table, &fields->rules, hash, field);
     fields_follow(fields, buckets_before);
     fields_expiry_changed(fields, cell, hash, FIELD_EXPIRY_NONE, field_expiry_ms(field));
+    fields_after_change(fields, hash, field);
     return cell;
 }
 
 void fields_remove(struct fields *fields, uint64_t hash, struct table_cell *cell)
 {
     struct field *field = table_cell_entry(cell);
+    fields_before_change(fields, hash, field);
     fields_expiry_changed(fields, cell, hash, field_expiry_ms(field), FIELD_EXPIRY_NONE);
     size_t buckets_before = table_bucket_count(fields->table);
     table_remove(&fields->table, &fields->rules, hash, cell);
@@ -101,7 +104,9 @@ static enum hash_put_result fields_put(struct fields *fields, struct bytes name,
     bool has_ended = field_is_expired(field, wall_ms);
     time_ms before_ms = field_expiry_ms(field);
     if (expiry_ms == HASH_EXPIRY_KEEPS) expiry_ms = has_ended ? FIELD_EXPIRY_NONE : before_ms;
+    fields_before_change(fields, hash, field);
     struct field *after = field_write(field, value, expiry_ms);
+    fields_after_change(fields, hash, after);
     if (after != field) table_cell_set_entry(cell, after);
     fields_expiry_changed(fields, cell, hash, before_ms, expiry_ms);
     return has_ended ? HASH_REVIVED : HASH_REPLACED;
@@ -311,6 +316,27 @@ static const struct table *table_of_hash(const void *value)
     return hash_is_large(value) ? hash_fields(value)->table : NULL;
 }
 
+static void *copy_field(const void *entry)
+{
+    return field_copy(entry);
+}
+
+static size_t memory_of_field(const void *entry)
+{
+    return field_memory(entry);
+}
+
+static struct value_reader *open_reader(void *value)
+{
+    static const struct table_entry_kind kind = { copy_field, release_field, memory_of_field };
+    ensure(hash_is_large(value));
+    struct fields *fields = hash_fields(value);
+    struct value_reader *reader =
+        table_reader_open(value, &fields->readers, &fields->table, &fields->rules, &kind);
+    reader->volatile_count = fields->volatile_count;
+    return reader;
+}
+
 const struct value_kind hash_kind = {
     .name = "hash",
     .destroy = destroy_hash,
@@ -319,4 +345,6 @@ const struct value_kind hash_kind = {
     .free_effort = free_effort_of_hash,
     .encoding = encoding_of_hash,
     .table = table_of_hash,
+    .reader_open = open_reader,
+    .reader_close = table_reader_close,
 };

@@ -62,6 +62,11 @@ struct hash_walk {
 bool hash_walk_next(const struct hash *hash, struct hash_walk *walk, time_ms wall_ms,
                     struct hash_item *item);
 
+/* The next field of a reader (value_reader.h), expired or not; false at the end. The reader stays
+ * at the field until hash_reader_pass. */
+bool hash_reader_peek(struct value_reader *reader, struct hash_item *item);
+void hash_reader_pass(struct value_reader *reader);
+
 typedef void (*hash_visit)(void *context, const struct hash_item *item);
 /* Cursors as table_scan's; a small hash is visited at once. About `count` fields a call. */
 uint64_t hash_scan(const struct hash *hash, uint64_t cursor, size_t count, time_ms wall_ms,

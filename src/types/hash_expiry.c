@@ -13,7 +13,9 @@ void hash_set_expiry(struct hash **hash, const struct value_rules *rules, struct
     ensure(cell != NULL);
     struct field *before = table_cell_entry(cell);
     time_ms before_ms = field_expiry_ms(before);
+    fields_before_change(fields, number, before);
     struct field *after = field_set_expiry(before, expiry_ms);
+    fields_after_change(fields, number, after);
     if (after != before) table_cell_set_entry(cell, after);
     fields_expiry_changed(fields, cell, number, before_ms, expiry_ms);
 }

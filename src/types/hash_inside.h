@@ -7,6 +7,7 @@
 #include "types/field.h"
 #include "types/hash.h"
 #include "types/pack.h"
+#include "types/table_reader.h"
 
 struct fields {
     struct table *table; /* owned, as are the fields in it; those with a time are marked */
@@ -14,6 +15,7 @@ struct fields {
     struct minima times;   /* of groups of buckets; nothing while no field has a time */
     size_t volatile_count; /* fields with a time */
     struct hash_timer timer;
+    struct value_reader *readers; /* borrowed; a list */
 };
 
 #define HASH_IS_LARGE ((uintptr_t)1)
@@ -52,6 +54,18 @@ static inline struct table_cell *fields_find(const struct fields *fields, uint64
 static inline uint64_t fields_hash(const struct fields *fields, struct bytes name)
 {
     return hash_bytes(&fields->rules.hash_key, name);
+}
+
+/* Every change of a field stands between these two calls. */
+static inline void fields_before_change(struct fields *fields, uint64_t hash,
+                                        const struct field *field)
+{
+    if (HAS_READERS(fields->readers)) table_readers_before_change(fields->readers, hash, field);
+}
+
+static inline void fields_after_change(struct fields *fields, uint64_t hash, struct field *field)
+{
+    if (HAS_READERS(fields->readers)) table_readers_after_change(fields->readers, hash, field);
 }
 
 /* The table has split or merged buckets since it had so many. */

@@ -65,6 +65,18 @@ bool hash_walk_next(const struct hash *hash, struct hash_walk *walk, time_ms wal
     return true;
 }
 
+bool hash_reader_peek(struct value_reader *reader, struct hash_item *item)
+{
+    const struct field *field = table_reader_peek(reader);
+    if (field != NULL) item_of_field(item, field);
+    return field != NULL;
+}
+
+void hash_reader_pass(struct value_reader *reader)
+{
+    table_reader_pass(reader);
+}
+
 struct scan {
     time_ms wall_ms;
     hash_visit visit;

@@ -4,6 +4,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "types/sharing.h"
 #include <string.h>
 
 /* Moving half a chunk of the largest items takes about as long as a miss of the cache. */
@@ -12,8 +13,9 @@
 #define LINES_MIN       2u
 
 struct id_chunk {
-    uint32_t count;
-    uint32_t capacity;
+    struct sharing sharing;
+    uint16_t count;
+    uint16_t capacity;
     char items[];
 };
 
@@ -60,9 +62,33 @@ static struct stream_id id_at(const struct id_map *map, const struct id_chunk *c
 static struct id_chunk *chunk_create(const struct id_map *map, uint32_t capacity)
 {
     struct id_chunk *chunk = memory_alloc(chunk_size(map, capacity));
-    chunk->count = 0;
-    chunk->capacity = capacity;
+    *chunk = (struct id_chunk){ .capacity = (uint16_t)capacity };
     return chunk;
+}
+
+static struct id_chunk *chunk_copy(const struct id_map *map, const struct id_chunk *chunk,
+                                   uint32_t capacity)
+{
+    struct id_chunk *copy = chunk_create(map, capacity);
+    copy->count = chunk->count;
+    memcpy(copy->items, chunk->items, (size_t)chunk->count * map->item_size);
+    return copy;
+}
+
+static struct sharing *block_at(const struct id_map *map, const struct id_chunk *chunk,
+                                uint32_t index)
+{
+    void *block;
+    memcpy((void *)&block, item_at(map, chunk, index) + sizeof(struct stream_id), sizeof(block));
+    return block;
+}
+
+static void chunk_release(const struct id_map *map, struct id_chunk *chunk)
+{
+    if (map->has_blocks && !sharing_is_shared(&chunk->sharing))
+        for (uint32_t i = 0; i < chunk->count; i++)
+            sharing_release(block_at(map, chunk, i), map->is_frozen);
+    sharing_release(&chunk->sharing, map->is_frozen);
 }
 
 static struct id_line *line_at(const struct id_map *map, uint32_t line)
@@ -71,10 +97,27 @@ static struct id_line *line_at(const struct id_map *map, uint32_t line)
     return &map->lines[map->first + line];
 }
 
+static __attribute__((noinline)) void line_unshare(const struct id_map *map, struct id_line *line)
+{
+    struct id_chunk *shared = line->chunk;
+    line->chunk = chunk_copy(map, shared, shared->capacity);
+    for (uint32_t i = 0; map->has_blocks && i < shared->count; i++)
+        block_at(map, shared, i)->other_owners++;
+    chunk_release(map, shared);
+}
+
+/* The only way to a chunk that is to be changed. */
+static inline struct id_line *line_edit(struct id_map *map, uint32_t at)
+{
+    struct id_line *line = line_at(map, at);
+    if (sharing_is_shared(&line->chunk->sharing)) line_unshare(map, line);
+    return line;
+}
+
 static void chunk_resize(const struct id_map *map, struct id_line *line, uint32_t capacity)
 {
     line->chunk = memory_realloc(line->chunk, chunk_size(map, capacity));
-    line->chunk->capacity = capacity;
+    line->chunk->capacity = (uint16_t)capacity;
 }
 
 /* The first index whose id is not below; the count when there is none. */
@@ -155,30 +198,40 @@ static void line_remove(struct id_map *map, uint32_t at)
 void id_map_init(struct id_map *map, size_t item_size)
 {
     ensure(item_size >= sizeof(struct stream_id));
-    *map = (struct id_map){ .item_size = (uint32_t)item_size };
+    ensure(item_size <= UINT16_MAX);
+    *map = (struct id_map){ .item_size = (uint16_t)item_size };
 }
 
 void id_map_fini(struct id_map *map)
 {
-    for (uint32_t i = 0; i < map->line_count; i++) memory_free(line_at(map, i)->chunk);
+    for (uint32_t i = 0; i < map->line_count; i++) chunk_release(map, line_at(map, i)->chunk);
     memory_free(map->lines);
-    id_map_init(map, map->item_size);
+    *map = (struct id_map){ .item_size = map->item_size, .has_blocks = map->has_blocks };
+}
+
+/* Copies the map, but not its chunks. */
+static void lines_copy(const struct id_map *from, struct id_map *to)
+{
+    *to = (struct id_map){ .item_size = from->item_size, .has_blocks = from->has_blocks };
+    if (from->line_count == 0) return;
+    size_t size = from->line_count * sizeof(*to->lines);
+    to->lines = memcpy(memory_alloc(size), line_at(from, 0), size);
+    to->line_capacity = to->line_count = from->line_count;
+    to->count = from->count;
 }
 
 void id_map_copy(const struct id_map *from, struct id_map *to)
 {
-    id_map_init(to, from->item_size);
-    if (from->line_count == 0) return;
-    to->lines = memory_alloc(from->line_count * sizeof(*to->lines));
-    to->line_capacity = to->line_count = from->line_count;
-    to->count = from->count;
-    for (uint32_t i = 0; i < from->line_count; i++) {
-        const struct id_line *line = line_at(from, i);
-        struct id_chunk *chunk = chunk_create(from, line->chunk->count);
-        chunk->count = line->chunk->count;
-        memcpy(chunk->items, line->chunk->items, (size_t)chunk->count * from->item_size);
-        to->lines[i] = (struct id_line){ .bound = line->bound, .chunk = chunk };
-    }
+    lines_copy(from, to);
+    for (uint32_t i = 0; i < to->line_count; i++)
+        to->lines[i].chunk = chunk_copy(to, to->lines[i].chunk, to->lines[i].chunk->count);
+}
+
+void id_map_freeze(const struct id_map *from, struct id_map *to)
+{
+    lines_copy(from, to);
+    to->is_frozen = true;
+    for (uint32_t i = 0; i < to->line_count; i++) to->lines[i].chunk->sharing.other_owners++;
 }
 
 size_t id_map_memory(const struct id_map *map)
@@ -195,14 +248,21 @@ size_t id_map_chunks(const struct id_map *map)
     return map->line_count;
 }
 
-void *id_map_at(const struct id_map *map, struct id_place place)
+const void *id_map_at(const struct id_map *map, struct id_place place)
 {
     const struct id_chunk *chunk = line_at(map, place.line)->chunk;
     ensure(place.index < chunk->count);
     return item_at(map, chunk, place.index);
 }
 
-void *id_map_from(const struct id_map *map, struct stream_id id, struct id_place *place)
+void *id_map_edit(struct id_map *map, struct id_place place)
+{
+    const struct id_chunk *chunk = line_edit(map, place.line)->chunk;
+    ensure(place.index < chunk->count);
+    return item_at(map, chunk, place.index);
+}
+
+const void *id_map_from(const struct id_map *map, struct stream_id id, struct id_place *place)
 {
     if (map->line_count == 0) return NULL;
     place->line = line_search(map, id);
@@ -214,17 +274,17 @@ void *id_map_from(const struct id_map *map, struct stream_id id, struct id_place
     return id_map_at(map, *place);
 }
 
-void *id_map_until(const struct id_map *map, struct stream_id id, struct id_place *place)
+const void *id_map_until(const struct id_map *map, struct stream_id id, struct id_place *place)
 {
     if (id_map_from(map, id, place) == NULL) return id_map_last(map, place);
-    char *item = id_map_at(map, *place);
+    const char *item = id_map_at(map, *place);
     struct stream_id found;
     memcpy(&found, item, sizeof(found));
     if (stream_id_compare(found, id) == 0) return item;
     return id_map_previous(map, place);
 }
 
-void *id_map_find(const struct id_map *map, struct stream_id id)
+const void *id_map_find(const struct id_map *map, struct stream_id id)
 {
     if (map->line_count == 0) return NULL;
     const struct id_chunk *chunk = line_at(map, line_search(map, id))->chunk;
@@ -233,13 +293,13 @@ void *id_map_find(const struct id_map *map, struct stream_id id)
     return stream_id_compare(id_at(map, chunk, index), id) == 0 ? item_at(map, chunk, index) : NULL;
 }
 
-void *id_map_first(const struct id_map *map, struct id_place *place)
+const void *id_map_first(const struct id_map *map, struct id_place *place)
 {
     *place = (struct id_place){ 0 };
     return map->line_count == 0 ? NULL : id_map_at(map, *place);
 }
 
-void *id_map_last(const struct id_map *map, struct id_place *place)
+const void *id_map_last(const struct id_map *map, struct id_place *place)
 {
     if (map->line_count == 0) return NULL;
     place->line = map->line_count - 1;
@@ -247,7 +307,7 @@ void *id_map_last(const struct id_map *map, struct id_place *place)
     return id_map_at(map, *place);
 }
 
-void *id_map_next(const struct id_map *map, struct id_place *place)
+const void *id_map_next(const struct id_map *map, struct id_place *place)
 {
     struct id_place next = { place->line, place->index + 1 };
     if (next.index == line_at(map, next.line)->chunk->count) {
@@ -258,7 +318,7 @@ void *id_map_next(const struct id_map *map, struct id_place *place)
     return id_map_at(map, next);
 }
 
-void *id_map_previous(const struct id_map *map, struct id_place *place)
+const void *id_map_previous(const struct id_map *map, struct id_place *place)
 {
     if (place->index > 0) {
         place->index--;
@@ -282,9 +342,9 @@ static struct id_line *line_split(struct id_map *map, uint32_t at, struct stream
     }
     uint32_t half = full->count / 2;
     struct id_chunk *upper = chunk_create(map, CHUNK_ITEMS);
-    upper->count = full->count - half;
+    upper->count = (uint16_t)(full->count - half);
     memcpy(upper->items, item_at(map, full, half), (size_t)upper->count * map->item_size);
-    full->count = half;
+    full->count = (uint16_t)half;
     struct id_line *line = line_insert(map, at + 1, id_at(map, upper, 0), upper);
     if (*index <= half) return line - 1;
     *index -= half;
@@ -299,12 +359,12 @@ void *id_map_insert(struct id_map *map, struct stream_id id)
         line = line_insert(map, 0, id, chunk_create(map, CHUNK_ITEMS_MIN));
     } else {
         uint32_t at = line_search(map, id);
-        line = line_at(map, at);
+        line = line_edit(map, at);
         index = chunk_search(map, line->chunk, id);
         if (line->chunk->count == CHUNK_ITEMS)
             line = line_split(map, at, id, &index);
         else if (line->chunk->count == line->chunk->capacity)
-            chunk_resize(map, line, MIN(line->chunk->capacity * 2, CHUNK_ITEMS));
+            chunk_resize(map, line, MIN(line->chunk->capacity * 2u, CHUNK_ITEMS));
     }
     struct id_chunk *chunk = line->chunk;
     ensure(index == chunk->count || stream_id_compare(id_at(map, chunk, index), id) > 0);
@@ -322,20 +382,20 @@ void *id_map_insert(struct id_map *map, struct stream_id id)
 static void line_join(struct id_map *map, uint32_t at)
 {
     if (at + 1 >= map->line_count) return;
-    struct id_line *line = line_at(map, at);
-    const struct id_chunk *next = line_at(map, at + 1)->chunk;
-    uint32_t sum = line->chunk->count + next->count;
+    uint32_t sum = (uint32_t)line_at(map, at)->chunk->count + line_at(map, at + 1)->chunk->count;
     if (sum > CHUNK_ITEMS / 2) return;
+    struct id_line *line = line_edit(map, at);
+    const struct id_chunk *next = line_edit(map, at + 1)->chunk;
     if (line->chunk->capacity < sum) chunk_resize(map, line, sum);
     memcpy(item_at(map, line->chunk, line->chunk->count), next->items,
            (size_t)next->count * map->item_size);
-    line->chunk->count = sum;
+    line->chunk->count = (uint16_t)sum;
     line_remove(map, at + 1);
 }
 
 void id_map_remove(struct id_map *map, struct id_place place)
 {
-    struct id_line *line = line_at(map, place.line);
+    struct id_line *line = line_edit(map, place.line);
     struct id_chunk *chunk = line->chunk;
     ensure(place.index < chunk->count);
     char *item = item_at(map, chunk, place.index);

@@ -55,7 +55,7 @@ static void push_one(struct chain_list *list, const struct value_rules *rules, b
         quicklist_settle_ends(chain, rules);
         return;
     }
-    struct node_ref *ref = place_ref(place);
+    struct node_ref *ref = chain_edit(chain, place);
     listnode_unpack(ref);
     write_element(ref, is_head ? 0 : listnode_size(*ref), text, limits_capacity(rules));
     chain_count(chain, place, 1);
@@ -90,9 +90,8 @@ static struct bytes read_node(struct node_ref ref, char **unpacked)
     return bytes_of(*unpacked, size);
 }
 
-static void enter_node(struct quicklist_cursor *cursor)
+static void enter_node(struct quicklist_cursor *cursor, struct node_ref ref)
 {
-    struct node_ref ref = *place_ref(cursor->place);
     cursor->body = read_node(ref, &cursor->unpacked);
     cursor->is_plain = ref.form == NODE_PLAIN;
     cursor->at = cursor->is_backward ? cursor->body.size : 0;
@@ -109,12 +108,17 @@ void quicklist_cursor_init(struct quicklist_cursor *cursor, const struct quickli
         cursor->body = pack_body(pack_of(list));
     } else {
         cursor->place = chain_seek(&long_of(list)->chain, &index);
-        enter_node(cursor);
+        enter_node(cursor, *place_ref(cursor->place));
         count = place_ref(cursor->place)->count;
     }
     if (cursor->is_plain) return;
     cursor->at = listpack_at(cursor->body, (int64_t)index, count);
     if (is_backward) cursor->at = listpack_after(cursor->body, cursor->at);
+}
+
+void quicklist_cursor_init_reader(struct quicklist_cursor *cursor, struct value_reader *reader)
+{
+    *cursor = (struct quicklist_cursor){ .reader = reader };
 }
 
 void quicklist_cursor_fini(struct quicklist_cursor *cursor)
@@ -124,13 +128,18 @@ void quicklist_cursor_fini(struct quicklist_cursor *cursor)
 
 static bool enter_next_node(struct quicklist_cursor *cursor)
 {
+    if (cursor->reader != NULL) {
+        const struct node_ref *ref = chain_reader_next(cursor->reader);
+        if (ref != NULL) enter_node(cursor, *ref);
+        return ref != NULL;
+    }
     if (cursor->place.chunk == NULL) return false;
     cursor->place = cursor->is_backward ? place_previous(cursor->place) : place_next(cursor->place);
     if (cursor->place.chunk == NULL) {
         cursor->body.size = cursor->at = 0;
         return false;
     }
-    enter_node(cursor);
+    enter_node(cursor, *place_ref(cursor->place));
     return true;
 }
 
@@ -158,6 +167,20 @@ size_t quicklist_node_count(const struct quicklist *list)
     return long_of(list)->chain.node_count;
 }
 
+/* `ref` is NULL at the end of the walk. */
+static bool walk_enter(struct quicklist_walk *walk, const struct node_ref *ref)
+{
+    if (ref == NULL) {
+        memory_free(walk->unpacked);
+        walk->unpacked = NULL;
+        return false;
+    }
+    walk->is_plain = ref->form == NODE_PLAIN;
+    walk->count = ref->count;
+    walk->body = read_node(*ref, &walk->unpacked);
+    return true;
+}
+
 bool quicklist_walk_next(const struct quicklist *list, struct quicklist_walk *walk)
 {
     bool is_first = !walk->is_begun;
@@ -168,16 +191,12 @@ bool quicklist_walk_next(const struct quicklist *list, struct quicklist_walk *wa
         return is_first && walk->count > 0;
     }
     walk->place = is_first ? chain_first(&long_of(list)->chain) : place_next(walk->place);
-    if (walk->place.chunk == NULL) {
-        memory_free(walk->unpacked);
-        walk->unpacked = NULL;
-        return false;
-    }
-    struct node_ref ref = *place_ref(walk->place);
-    walk->is_plain = ref.form == NODE_PLAIN;
-    walk->count = ref.count;
-    walk->body = read_node(ref, &walk->unpacked);
-    return true;
+    return walk_enter(walk, walk->place.chunk == NULL ? NULL : place_ref(walk->place));
+}
+
+bool quicklist_reader_next(struct value_reader *reader, struct quicklist_walk *walk)
+{
+    return walk_enter(walk, chain_reader_next(reader));
 }
 
 struct quicklist *quicklist_begin(void)
@@ -253,6 +272,12 @@ static const char *kind_encoding(const void *value)
     return is_small(value) || long_of(value)->is_one_pack ? "listpack" : "quicklist";
 }
 
+static struct value_reader *kind_reader_open(void *value)
+{
+    ensure(!is_small(value));
+    return chain_reader_open(value, &long_of(value)->chain);
+}
+
 const struct value_kind list_kind = {
     .name = "list",
     .destroy = kind_destroy,
@@ -260,4 +285,6 @@ const struct value_kind list_kind = {
     .memory = kind_memory,
     .free_effort = kind_free_effort,
     .encoding = kind_encoding,
+    .reader_open = kind_reader_open,
+    .reader_close = chain_reader_close,
 };

@@ -50,13 +50,16 @@ struct quicklist_cursor {
     struct place place;
     bool is_backward;
     bool is_plain;
-    char *unpacked; /* owned; of a node that is compressed */
+    char *unpacked;              /* owned; of a node that is compressed */
+    struct value_reader *reader; /* borrowed; NULL: the nodes come from the list itself */
 };
 
 /* From the element at `index` on, or from the end when it is the list's count; backwards from the
  * element at `index` to the head. */
 void quicklist_cursor_init(struct quicklist_cursor *cursor, const struct quicklist *list,
                            size_t index, bool is_backward);
+/* From the head to the tail of the list as a reader (value_reader.h) yields it. */
+void quicklist_cursor_init_reader(struct quicklist_cursor *cursor, struct value_reader *reader);
 void quicklist_cursor_fini(struct quicklist_cursor *cursor);
 /* False at the end. */
 bool quicklist_next(struct quicklist_cursor *cursor, struct listpack_item *item);
@@ -74,6 +77,8 @@ struct quicklist_walk {
 };
 size_t quicklist_node_count(const struct quicklist *list);
 bool quicklist_walk_next(const struct quicklist *list, struct quicklist_walk *walk);
+/* The same for the next node of a reader. */
+bool quicklist_reader_next(struct value_reader *reader, struct quicklist_walk *walk);
 
 /* A list is built of nodes by these, or by pushes, from quicklist_begin to quicklist_finish. */
 struct quicklist *quicklist_begin(void);

@@ -15,7 +15,7 @@ static size_t place_of_index(struct node_ref ref, size_t index)
 static void remove_in_node(struct chain *chain, const struct value_rules *rules, struct place place,
                            size_t index, size_t count)
 {
-    struct node_ref *ref = place_ref(place);
+    struct node_ref *ref = chain_edit(chain, place);
     listnode_unpack(ref);
     size_t at = place_of_index(*ref, index);
     size_t end = place_of_index(*ref, index + count);
@@ -26,7 +26,7 @@ static void remove_in_node(struct chain *chain, const struct value_rules *rules,
 
 static struct place remove_node(struct chain *chain, struct place place)
 {
-    listnode_destroy(*place_ref(place));
+    listnode_destroy(*chain_edit(chain, place));
     return chain_take(chain, place);
 }
 
@@ -113,10 +113,11 @@ static size_t remove_equal_in_pack(struct pack **pack, struct bytes text, size_t
     return removed;
 }
 
-/* Only what is compressed is looked through before it is changed. */
-static bool may_have(struct node_ref ref, struct bytes text)
+/* A node is searched before it is edited only if editing would unpack or copy it. */
+static bool may_have(const struct chain *chain, struct node_ref ref, struct bytes text)
 {
-    if (ref.form != NODE_LZF) return true;
+    if (ref.form != NODE_LZF)
+        return chain->readers == NULL || find(listnode_body(ref), 0, false, text) != FOUND_NONE;
     size_t size = listnode_size(ref);
     char *body = memory_alloc(size);
     listnode_unpack_into(ref, body);
@@ -129,14 +130,14 @@ static bool may_have(struct node_ref ref, struct bytes text)
 static size_t remove_equal_in_node(struct chain *chain, struct place place, struct bytes text,
                                    size_t count, bool from_tail)
 {
-    struct node_ref *ref = place_ref(place);
-    size_t removed = 0;
-    if (ref->form == NODE_PLAIN) {
-        removed = bytes_equal(listnode_body(*ref), text);
-        chain_count(chain, place, -(int64_t)removed);
-        return removed;
+    if (place_ref(place)->form == NODE_PLAIN) {
+        if (!bytes_equal(listnode_body(*place_ref(place)), text)) return 0;
+        chain_count(chain, place, -1);
+        return 1;
     }
-    if (!may_have(*ref, text)) return 0;
+    if (!may_have(chain, *place_ref(place), text)) return 0;
+    struct node_ref *ref = chain_edit(chain, place);
+    size_t removed = 0;
     listnode_unpack(ref);
     size_t at = from_tail ? listnode_size(*ref) : 0;
     while (removed < count) {
@@ -191,7 +192,7 @@ size_t quicklist_remove_equal(struct quicklist **list, const struct value_rules 
 /* The node's elements from `index` on become a node behind it. Returns the place of the first. */
 static struct place split(struct chain *chain, struct place place, size_t index)
 {
-    struct node_ref *ref = place_ref(place);
+    struct node_ref *ref = chain_edit(chain, place);
     listnode_unpack(ref);
     struct bytes body = listnode_body(*ref);
     size_t at = place_of_index(*ref, index);
@@ -210,9 +211,9 @@ static void join(struct chain *chain, const struct value_rules *rules, struct pl
     if (place.chunk == NULL) return;
     struct place next = place_next(place);
     if (next.chunk == NULL) return;
-    struct node_ref *first = place_ref(place);
-    struct node_ref *second = place_ref(next);
-    if (!limits_allow_joining(rules, *first, *second)) return;
+    if (!limits_allow_joining(rules, *place_ref(place), *place_ref(next))) return;
+    struct node_ref *first = chain_edit(chain, place);
+    struct node_ref *second = chain_edit(chain, next);
     listnode_unpack(first);
     listnode_unpack(second);
     struct bytes body = listnode_body(*second);
@@ -253,7 +254,7 @@ static void join_around(struct chain *chain, const struct value_rules *rules, st
 static void add_to_node(struct chain *chain, const struct value_rules *rules, struct place place,
                         size_t index, struct bytes text)
 {
-    struct node_ref *ref = place_ref(place);
+    struct node_ref *ref = chain_edit(chain, place);
     struct listpack_code code;
     listnode_unpack(ref);
     listpack_encode(text, &code);
@@ -343,7 +344,7 @@ void quicklist_insert(struct quicklist **list, const struct value_rules *rules, 
 static void replace_in_node(struct chain *chain, const struct value_rules *rules,
                             struct place place, size_t index, struct bytes text)
 {
-    struct node_ref *ref = place_ref(place);
+    struct node_ref *ref = chain_edit(chain, place);
     struct listpack_code code;
     listnode_unpack(ref);
     listpack_encode(text, &code);
@@ -392,8 +393,9 @@ void quicklist_replace(struct quicklist **list, const struct value_rules *rules,
     bool is_plain = place_ref(place)->form == NODE_PLAIN;
     bool is_large = limits_are_passed_by(rules, text.size);
     if (is_plain && is_large) {
-        listnode_destroy(*place_ref(place));
-        *place_ref(place) = listnode_create_plain(text);
+        struct node_ref *ref = chain_edit(chain, place);
+        listnode_destroy(*ref);
+        *ref = listnode_create_plain(text);
     } else if (is_plain) {
         replace_plain(chain, rules, index, text);
     } else if (is_large) {

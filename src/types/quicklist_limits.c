@@ -89,7 +89,7 @@ void quicklist_settle(struct quicklist **list, const struct value_rules *rules, 
     struct chain_list *chain_list = long_of(*list);
     struct chain *chain = &chain_list->chain;
     if (chain->node_count != 1) return;
-    struct node_ref *ref = place_ref(chain_first(chain));
+    const struct node_ref *ref = place_ref(chain_first(chain));
     size_t part = is_shrinking ? 2 : 1;
     if (ref->form == NODE_PLAIN) return;
     bool is_large = listnode_size(*ref) + LISTPACK_FRAME > size_limit(rules) / part ||
@@ -97,8 +97,9 @@ void quicklist_settle(struct quicklist **list, const struct value_rules *rules, 
     if (is_large && !chain_list->is_one_pack) return;
     chain_list->is_one_pack = true;
     if (ref->count > PACK_COUNT_MAX / part || listnode_size(*ref) > PACK_SIZE_MAX) return;
+    if (chain->readers != NULL) return; /* it keeps its address, and only shows as a pack */
 
-    listnode_unpack(ref);
+    listnode_unpack(chain_edit(chain, chain_first(chain)));
     struct pack *pack = pack_create_from(listnode_body(*ref), ref->count);
     chain_destroy_nodes(chain);
     memory_free_sized(chain_list, sizeof(*chain_list));
@@ -106,6 +107,17 @@ void quicklist_settle(struct quicklist **list, const struct value_rules *rules, 
 }
 
 /* --- compression ------------------------------------------------------------------------- */
+
+/* These two edit a node only if its form changes, so that readers keep no other nodes. */
+static inline void unpack_at(struct chain *chain, struct place place)
+{
+    if (place_ref(place)->form == NODE_LZF) listnode_unpack(chain_edit(chain, place));
+}
+
+static inline void compress_at(struct chain *chain, struct place place)
+{
+    if (place_ref(place)->form == NODE_PACKED) listnode_compress(chain_edit(chain, place));
+}
 
 static bool is_inner(const struct chain *chain, unsigned depth, struct place place)
 {
@@ -126,9 +138,9 @@ void quicklist_settle_depth(struct chain *chain, const struct value_rules *rules
 {
     if (place.chunk == NULL) return;
     if (is_inner(chain, rules->list_compress_depth, place))
-        listnode_compress(place_ref(place));
+        compress_at(chain, place);
     else
-        listnode_unpack(place_ref(place));
+        unpack_at(chain, place);
 }
 
 /* Nodes come and go at the ends only, so what is wrong is near the border. */
@@ -139,17 +151,17 @@ void quicklist_settle_ends(struct chain *chain, const struct value_rules *rules)
     struct place from_last = chain_last(chain);
     if (depth == 0) {
         if (from_first.chunk == NULL) return;
-        listnode_unpack(place_ref(from_first)); /* it was compressed under another option */
-        listnode_unpack(place_ref(from_last));
+        unpack_at(chain, from_first); /* it was compressed under another option */
+        unpack_at(chain, from_last);
         return;
     }
     for (unsigned i = 0; i < depth && from_first.chunk != NULL; i++) {
-        listnode_unpack(place_ref(from_first));
-        listnode_unpack(place_ref(from_last));
+        unpack_at(chain, from_first);
+        unpack_at(chain, from_last);
         from_first = place_next(from_first);
         from_last = place_previous(from_last);
     }
     if (chain->node_count <= 2 * (size_t)depth) return;
-    listnode_compress(place_ref(from_first));
-    listnode_compress(place_ref(from_last));
+    compress_at(chain, from_first);
+    compress_at(chain, from_last);
 }

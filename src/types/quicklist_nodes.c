@@ -1,9 +1,10 @@
-/* Nodes and chunks of nodes. */
+/* Nodes, chunks of nodes, and the readers that keep the old state of both. */
 #include "types/quicklist_nodes.h"
 
 #include "base/compress.h"
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "base/number_map.h"
 
 #define CHUNK_FIRST 4
 #define CHUNK_MAX   128
@@ -193,6 +194,132 @@ char *listnode_open_gap(struct node_ref *ref, size_t at, size_t before, size_t a
     return node->data + node->start + at;
 }
 
+/* --- readers ----------------------------------------------------------------------------- */
+
+/* A reader notes the addresses of the chunks when it opens. It copies a chunk's references before
+ * the chunk changes, and a node before the node changes. To read a node, it does the same. */
+
+struct kept_node {
+    struct node_ref ref;
+    bool is_copy; /* `ref.node` is owned; else it is the list's own node, unchanged */
+};
+
+struct kept_chunk {
+    const struct chunk *live; /* borrowed; the list's own chunk, unchanged, until `nodes` is set */
+    struct kept_node *nodes;  /* owned */
+    size_t count;
+};
+
+struct chain_reader {
+    struct value_reader base;
+    /* The chunks and nodes of the list that the reader still relies on, by their addresses. A node
+     * is in here only if its chunk is not. */
+    struct number_map live_chunks, live_nodes;
+    size_t chunk_at, node_at; /* the node to yield next */
+    struct node_ref passed;   /* owned; the node that was yielded last, if there is one */
+    size_t chunk_count;
+    struct kept_chunk chunks[];
+};
+
+static struct chain_reader *reader_of(struct value_reader *base)
+{
+    return CONTAINER_OF(base, struct chain_reader, base);
+}
+
+struct value_reader *chain_reader_open(void *value, struct chain *chain)
+{
+    size_t count = 0;
+    for (const struct chunk *chunk = chain->first; chunk != NULL; chunk = chunk->next) count++;
+    struct chain_reader *reader =
+        memory_alloc_zero(sizeof(*reader) + count * sizeof(struct kept_chunk));
+    for (const struct chunk *chunk = chain->first; chunk != NULL; chunk = chunk->next) {
+        struct kept_chunk *kept = &reader->chunks[reader->chunk_count++];
+        kept->live = chunk;
+        number_map_put(&reader->live_chunks, (uintptr_t)chunk, kept);
+    }
+    value_reader_attach(&reader->base, value, &chain->readers, chain->node_count);
+    return &reader->base;
+}
+
+void chain_reader_close(struct value_reader *base)
+{
+    struct chain_reader *reader = reader_of(base);
+    value_reader_detach(base);
+    for (size_t i = reader->chunk_at; i < reader->chunk_count; i++) {
+        const struct kept_chunk *kept = &reader->chunks[i];
+        for (size_t j = 0; j < kept->count; j++)
+            if (kept->nodes[j].is_copy) listnode_destroy(kept->nodes[j].ref);
+        memory_free(kept->nodes);
+    }
+    if (reader->passed.node != NULL) listnode_destroy(reader->passed);
+    number_map_fini(&reader->live_chunks);
+    number_map_fini(&reader->live_nodes);
+    memory_free(reader);
+}
+
+static void keep_chunk(struct chain_reader *reader, const struct chunk *chunk)
+{
+    struct kept_chunk *kept = number_map_find(&reader->live_chunks, (uintptr_t)chunk);
+    if (kept == NULL) return;
+    number_map_remove(&reader->live_chunks, (uintptr_t)chunk);
+    *kept = (struct kept_chunk){ .nodes = memory_alloc(chunk->used * sizeof(*kept->nodes)),
+                                 .count = chunk->used };
+    for (size_t i = 0; i < kept->count; i++) {
+        kept->nodes[i] = (struct kept_node){ .ref = chunk->refs[i] };
+        number_map_put(&reader->live_nodes, (uintptr_t)chunk->refs[i].node, &kept->nodes[i]);
+    }
+    value_reader_account(&reader->base, (int64_t)(kept->count * sizeof(*kept->nodes)));
+}
+
+static void keep_node(struct chain_reader *reader, const struct listnode *node)
+{
+    struct kept_node *kept = number_map_find(&reader->live_nodes, (uintptr_t)node);
+    if (kept == NULL) return;
+    number_map_remove(&reader->live_nodes, (uintptr_t)node);
+    *kept = (struct kept_node){ .ref = listnode_copy(kept->ref), .is_copy = true };
+    value_reader_account(&reader->base, (int64_t)listnode_memory(kept->ref));
+}
+
+/* Called before a chunk's references change, or the chunk moves or is freed. */
+static inline void chain_readers_keep_chunk(struct chain *chain, const struct chunk *chunk)
+{
+    for (struct value_reader *base = chain->readers; HAS_READERS(base); base = base->next)
+        keep_chunk(reader_of(base), chunk);
+}
+
+void chain_readers_keep_node(struct chain *chain, struct place place)
+{
+    chain_readers_keep_chunk(chain, place.chunk);
+    for (struct value_reader *base = chain->readers; base != NULL; base = base->next)
+        keep_node(reader_of(base), place_ref(place)->node);
+}
+
+const struct node_ref *chain_reader_next(struct value_reader *base)
+{
+    struct chain_reader *reader = reader_of(base);
+    if (reader->chunk_at == reader->chunk_count) return NULL;
+    if (reader->passed.node != NULL) {
+        value_reader_account(base, -(int64_t)listnode_memory(reader->passed));
+        listnode_destroy(reader->passed);
+    }
+    struct kept_chunk *chunk = &reader->chunks[reader->chunk_at];
+    if (chunk->nodes == NULL) keep_chunk(reader, chunk->live);
+    ensure(chunk->nodes != NULL);
+    struct kept_node *node = &chunk->nodes[reader->node_at++];
+    if (!node->is_copy) keep_node(reader, node->ref.node);
+    ensure(node->is_copy);
+    reader->passed = node->ref;
+    node->is_copy = false;
+    value_reader_advance(base, 1);
+    if (reader->node_at == chunk->count) {
+        value_reader_account(base, -(int64_t)(chunk->count * sizeof(*chunk->nodes)));
+        memory_free(chunk->nodes);
+        reader->chunk_at++;
+        reader->node_at = 0;
+    }
+    return &reader->passed;
+}
+
 /* --- the chain --------------------------------------------------------------------------- */
 
 static size_t chunk_size(size_t capacity)
@@ -214,6 +341,7 @@ static void chunk_destroy_nodes(const struct chunk *chunk)
 
 void chain_destroy_nodes(struct chain *chain)
 {
+    ensure(chain->readers == NULL);
     for (struct chunk *chunk = chain->first; chunk != NULL;) {
         struct chunk *next = chunk->next;
         chunk_destroy_nodes(chunk);
@@ -331,6 +459,7 @@ struct place chain_insert(struct chain *chain, struct place place, struct node_r
     if (place.chunk == NULL && chain->last != NULL)
         place = (struct place){ .chunk = chain->last, .at = chain->last->used };
     if (place.chunk == NULL) place.chunk = chunk_create(chain, NULL, NULL, CHUNK_FIRST);
+    chain_readers_keep_chunk(chain, place.chunk);
     place = make_room(chain, place);
     struct chunk *chunk = place.chunk;
     memmove(chunk->refs + place.at + 1, chunk->refs + place.at,
@@ -359,7 +488,7 @@ static void chunk_destroy(struct chain *chain, struct chunk *chunk)
 struct place chain_take(struct chain *chain, struct place place)
 {
     struct chunk *chunk = place.chunk;
-    uint32_t count = chunk->refs[place.at].count;
+    uint32_t count = chain_edit(chain, place)->count;
     chunk->used--;
     chunk->total -= count;
     chain->count -= count;
@@ -377,6 +506,8 @@ struct place chain_drop_chunk(struct chain *chain, struct place place)
     struct chunk *chunk = place.chunk;
     ensure(place.at == 0);
     struct place next = { .chunk = chunk->next };
+    for (; HAS_READERS(chain->readers) && place.at < chunk->used; place.at++)
+        chain_readers_keep_node(chain, place);
     chunk_destroy_nodes(chunk);
     chain->count -= chunk->total;
     chain->node_count -= chunk->used;
@@ -386,7 +517,8 @@ struct place chain_drop_chunk(struct chain *chain, struct place place)
 
 void chain_count(struct chain *chain, struct place place, int64_t change)
 {
-    place_ref(place)->count = (uint32_t)(place_ref(place)->count + change);
+    struct node_ref *ref = chain_edit(chain, place);
+    ref->count = (uint32_t)(ref->count + change);
     place.chunk->total = (size_t)((int64_t)place.chunk->total + change);
     chain->count = (size_t)((int64_t)chain->count + change);
 }

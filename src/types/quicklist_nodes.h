@@ -12,6 +12,7 @@
 #define EIR_TYPES_QUICKLIST_NODES_H
 
 #include "types/listpack.h"
+#include "types/value_reader.h"
 
 enum node_form {
     NODE_PACKED,
@@ -42,6 +43,7 @@ struct chain {
     struct chunk *last;
     size_t count; /* of elements */
     size_t node_count;
+    struct value_reader *readers; /* borrowed; a list */
 };
 
 /* A node's place; no chunk: behind the last or before the first. Places are valid until nodes come
@@ -51,7 +53,8 @@ struct place {
     uint32_t at;
 };
 
-static inline struct node_ref *place_ref(struct place place)
+/* For reading only: see chain_edit. */
+static inline const struct node_ref *place_ref(struct place place)
 {
     return &place.chunk->refs[place.at];
 }
@@ -96,5 +99,20 @@ struct place chain_drop_chunk(struct chain *chain, struct place place);
 /* The node at `place` has `change` elements more. */
 void chain_count(struct chain *chain, struct place place, int64_t change);
 size_t chain_memory(const struct chain *chain);
+
+/* ---- Readers (value_reader.h) ---- */
+
+struct value_reader *chain_reader_open(void *value, struct chain *chain);
+void chain_reader_close(struct value_reader *base);
+/* Returns the next node, borrowed until the next call; NULL at the end. */
+const struct node_ref *chain_reader_next(struct value_reader *base);
+void chain_readers_keep_node(struct chain *chain, struct place place);
+
+/* The only way to a node that is to be changed, compressed, unpacked or freed. */
+static inline struct node_ref *chain_edit(struct chain *chain, struct place place)
+{
+    if (HAS_READERS(chain->readers)) chain_readers_keep_node(chain, place);
+    return &place.chunk->refs[place.at];
+}
 
 #endif

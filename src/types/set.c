@@ -12,6 +12,7 @@
 #include "base/table_reserve.h"
 #include "types/intset.h"
 #include "types/pack.h"
+#include "types/table_reader.h"
 #include "types/value_kind.h"
 
 /* ---- the pointer ---- */
@@ -21,6 +22,7 @@
 struct large {
     struct table *table; /* owned, with the members */
     struct hash_key hash_key;
+    struct value_reader *readers; /* borrowed; a list */
 };
 
 enum set_form set_form(const struct set *set)
@@ -117,7 +119,9 @@ static bool large_add(struct large *large, struct bytes member)
     uint64_t hash = hash_bytes(&large->hash_key, member);
     if (table_find_inline(large->table, hash, member, member_text) != NULL) return false;
     struct table_rules rules = table_rules_of(large);
-    table_insert(&large->table, &rules, hash, member_create(member));
+    struct member *entry = member_create(member);
+    table_insert(&large->table, &rules, hash, entry);
+    if (HAS_READERS(large->readers)) table_readers_after_change(large->readers, hash, entry);
     return true;
 }
 
@@ -128,6 +132,7 @@ static bool large_remove(struct large *large, struct bytes member)
     if (cell == NULL) return false;
     struct table_rules rules = table_rules_of(large);
     void *entry = table_cell_entry(cell);
+    if (HAS_READERS(large->readers)) table_readers_before_change(large->readers, hash, entry);
     table_remove(&large->table, &rules, hash, cell);
     member_destroy(NULL, entry);
     return true;
@@ -164,6 +169,7 @@ void set_destroy(struct set *set)
         pack_destroy(pack_of(set));
     } else {
         struct large *large = large_of(set);
+        ensure(large->readers == NULL);
         table_destroy(large->table, member_destroy, NULL);
         slabs_free(large, sizeof(*large));
     }
@@ -245,6 +251,15 @@ bool set_walk_next(const struct set *set, struct set_walk *walk, struct scratch 
     const struct intset *integers = intset_of(set);
     if (walk->at == intset_count(integers)) return false;
     *member = print(intset_at(integers, walk->at++), scratch);
+    return true;
+}
+
+bool set_reader_next(struct value_reader *reader, struct bytes *member)
+{
+    const void *entry = table_reader_peek(reader);
+    if (entry == NULL) return false;
+    table_reader_pass(reader);
+    *member = member_text(entry);
     return true;
 }
 
@@ -502,6 +517,11 @@ static void *kind_copy(const void *value)
     return set_copy(value);
 }
 
+static size_t member_memory(const void *entry)
+{
+    return slabs_class(member_size(member_text(entry).size));
+}
+
 static size_t large_memory(const struct large *large, size_t samples)
 {
     size_t count = table_count(large->table), seen = 0, bytes = 0;
@@ -509,7 +529,7 @@ static size_t large_memory(const struct large *large, size_t samples)
     const struct table_cell *cell;
     while ((samples == 0 || seen < samples) &&
            (cell = table_walk_next(large->table, &walk)) != NULL) {
-        bytes += slabs_class(member_size(member_text(table_cell_entry(cell)).size));
+        bytes += member_memory(table_cell_entry(cell));
         seen++;
     }
     if (seen > 0) bytes = (size_t)((double)bytes / (double)seen * (double)count);
@@ -539,6 +559,19 @@ static const struct table *kind_table(const void *value)
     return set_form(value) == SET_TABLE ? large_of(value)->table : NULL;
 }
 
+static void *member_copy(const void *entry)
+{
+    return member_create(member_text(entry));
+}
+
+static struct value_reader *kind_reader_open(void *value)
+{
+    static const struct table_entry_kind kind = { member_copy, member_destroy, member_memory };
+    struct large *large = large_of(value);
+    struct table_rules rules = table_rules_of(large);
+    return table_reader_open(value, &large->readers, &large->table, &rules, &kind);
+}
+
 const struct value_kind set_kind = {
     .name = "set",
     .destroy = kind_destroy,
@@ -547,4 +580,6 @@ const struct value_kind set_kind = {
     .free_effort = kind_free_effort,
     .encoding = kind_encoding,
     .table = kind_table,
+    .reader_open = kind_reader_open,
+    .reader_close = table_reader_close,
 };

@@ -47,7 +47,10 @@ struct set_walk {
 bool set_walk_next(const struct set *set, struct set_walk *walk, struct scratch *scratch,
                    struct bytes *member);
 
-/* The same of the first set, but only members that all the others have. */
+/* The next member of a reader (value_reader.h); false at the end. */
+bool set_reader_next(struct value_reader *reader, struct bytes *member);
+
+/* As set_walk_next for the first set, but only members that all the others have. */
 bool set_walk_next_common(const struct set *const *sets, size_t count, struct set_walk *walk,
                           struct scratch *scratch, struct bytes *member);
 

@@ -13,15 +13,12 @@ struct stream *stream_create(void)
 {
     struct stream *stream = memory_alloc_zero(sizeof(*stream));
     id_map_init(&stream->nodes, sizeof(struct stream_node_item));
+    stream->nodes.has_blocks = true;
     return stream;
 }
 
 void stream_destroy(struct stream *stream)
 {
-    struct id_place place;
-    struct stream_node_item *item = id_map_first(&stream->nodes, &place);
-    for (; item != NULL; item = id_map_next(&stream->nodes, &place))
-        stream_node_destroy(item->node);
     id_map_fini(&stream->nodes);
     stream_groups_fini(&stream->groups);
     memory_free(stream);
@@ -33,11 +30,22 @@ struct stream *stream_copy(const struct stream *stream)
     *copy = *stream;
     id_map_copy(&stream->nodes, &copy->nodes);
     struct id_place place;
-    struct stream_node_item *item = id_map_first(&copy->nodes, &place);
-    for (; item != NULL; item = id_map_next(&copy->nodes, &place))
-        item->node = stream_node_copy(item->node);
+    const struct stream_node_item *item = id_map_first(&copy->nodes, &place);
+    for (; item != NULL; item = id_map_next(&copy->nodes, &place)) {
+        struct stream_node_item *own = id_map_edit(&copy->nodes, place);
+        own->node = stream_node_copy(item->node);
+    }
     stream_groups_copy(&stream->groups, &copy->groups);
     return copy;
+}
+
+struct stream *stream_freeze(const struct stream *stream)
+{
+    struct stream *frozen = memory_alloc(sizeof(*frozen));
+    *frozen = *stream;
+    id_map_freeze(&stream->nodes, &frozen->nodes);
+    stream_groups_freeze(&stream->groups, &frozen->groups);
+    return frozen;
 }
 
 size_t stream_length(const struct stream *stream)
@@ -136,6 +144,18 @@ size_t stream_radix_nodes(const struct stream *stream)
 
 /* ---- changing ---- */
 
+/* The only way to a node that is to be changed. */
+static struct stream_node_item *node_edit(struct stream *stream, struct id_place place)
+{
+    struct stream_node_item *item = id_map_edit(&stream->nodes, place);
+    struct stream_node *node = item->node;
+    if (sharing_is_shared(&node->sharing)) {
+        item->node = stream_node_copy(node);
+        stream_node_destroy(node);
+    }
+    return item;
+}
+
 static size_t data_size(const struct bytes *fields, size_t pair_count)
 {
     size_t size = 0;
@@ -161,7 +181,8 @@ bool stream_append(struct stream *stream, const struct value_rules *rules, struc
     if (size > STREAM_ENTRY_MAX) return false;
     ensure(stream_id_compare(id, stream->figures.last_id) > 0);
     struct id_place place;
-    struct stream_node_item *item = id_map_last(&stream->nodes, &place);
+    struct stream_node_item *item =
+        id_map_last(&stream->nodes, &place) == NULL ? NULL : node_edit(stream, place);
     if (item == NULL || node_is_full(item->node, rules, size)) {
         if (item != NULL) stream_node_close(&item->node);
         item = id_map_insert(&stream->nodes, id);
@@ -183,7 +204,7 @@ static void find_first_id(struct stream *stream)
 
 static void node_remove(struct stream *stream, struct id_place place)
 {
-    struct stream_node_item *item = id_map_at(&stream->nodes, place);
+    struct stream_node_item *item = id_map_edit(&stream->nodes, place);
     stream_node_destroy(item->node);
     id_map_remove(&stream->nodes, place);
 }
@@ -192,7 +213,7 @@ bool stream_delete(struct stream *stream, struct stream_id id)
 {
     struct stream_walk walk;
     if (!stream_find(stream, id, &walk)) return false;
-    struct stream_node_item *item = id_map_at(&stream->nodes, walk.place);
+    struct stream_node_item *item = node_edit(stream, walk.place);
     stream_node_delete(item->node, walk.entry_at);
     if (item->node->live_count == 0) node_remove(stream, walk.place);
     stream->length--;
@@ -235,8 +256,9 @@ static bool clear_references(struct stream_references *references, enum stream_r
 
 /* `references` is NULL for KEEPREF. */
 static size_t node_trim(struct stream *stream, const struct stream_trim *trim,
-                        const struct stream_node_item *item, struct stream_references *references)
+                        struct id_place place, struct stream_references *references)
 {
+    const struct stream_node_item *item = id_map_at(&stream->nodes, place);
     size_t count = 0;
     struct stream_entry entry;
     for (size_t at = item->node->entries_at; at < item->node->size;) {
@@ -244,6 +266,7 @@ static size_t node_trim(struct stream *stream, const struct stream_trim *trim,
         if (!entry.is_deleted) {
             if (!is_trimmed(stream, trim, entry.id)) break;
             if (references == NULL || clear_references(references, trim->mode, entry.id)) {
+                item = node_edit(stream, place);
                 stream_node_delete(item->node, at);
                 stream->length--;
                 count++;
@@ -272,8 +295,9 @@ static size_t trim_with_references(struct stream *stream, const struct stream_tr
         bool is_unread = stream_id_compare(id, references.read_by_all) > 0;
         if (trim->mode == STREAM_ACKED && is_unread && item->node->live_count > 0) break;
         bool is_last = !trim->passes_nodes && !node_is_trimmed(stream, trim, item);
-        count += node_trim(stream, trim, item, &references);
+        count += node_trim(stream, trim, place, &references);
         if (is_last) break;
+        item = id_map_at(&stream->nodes, place);
         if (item->node->live_count > 0) {
             item = id_map_next(&stream->nodes, &place);
         } else {
@@ -297,7 +321,7 @@ size_t stream_trim(struct stream *stream, const struct stream_trim *trim)
         if (!trim->is_by_id && stream->length <= trim->length) break;
         if (trim->limit > 0 && count + live_count > trim->limit) break;
         if (!node_is_trimmed(stream, trim, item)) {
-            if (trim->is_exact) count += node_trim(stream, trim, item, NULL);
+            if (trim->is_exact) count += node_trim(stream, trim, place, NULL);
             break;
         }
         node_remove(stream, place);
@@ -496,6 +520,20 @@ static const char *kind_encoding(const void *value)
     return "stream";
 }
 
+/* A stream's reader is only a frozen copy, which encoders read like any stream. */
+static struct value_reader *kind_reader_open(void *value)
+{
+    struct value_reader *reader = memory_alloc_zero(sizeof(*reader));
+    reader->value = stream_freeze(value);
+    return reader;
+}
+
+static void kind_reader_close(struct value_reader *reader)
+{
+    stream_destroy(reader->value);
+    memory_free(reader);
+}
+
 const struct value_kind stream_kind = {
     .name = "stream",
     .destroy = kind_destroy,
@@ -503,4 +541,6 @@ const struct value_kind stream_kind = {
     .memory = kind_memory,
     .free_effort = kind_free_effort,
     .encoding = kind_encoding,
+    .reader_open = kind_reader_open,
+    .reader_close = kind_reader_close,
 };

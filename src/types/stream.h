@@ -25,6 +25,9 @@ extern const struct value_kind stream_kind;
 struct stream *stream_create(void);
 void stream_destroy(struct stream *stream);
 struct stream *stream_copy(const struct stream *stream);
+/* A copy that may only be read, and freed by stream_destroy. It shares the entries and the pending
+ * entries with the stream (sharing.h). Their `consumer` pointers must not be followed. */
+struct stream *stream_freeze(const struct stream *stream);
 
 /* What a stream remembers beside its entries. */
 struct stream_figures {

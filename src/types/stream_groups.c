@@ -194,9 +194,18 @@ bool stream_group_destroy(struct stream *stream, struct bytes name)
 
 /* ---- what is pending ---- */
 
-struct stream_pending *stream_pending_find(const struct stream_group *group, struct stream_id id)
+const struct stream_pending *stream_pending_find(const struct stream_group *group,
+                                                 struct stream_id id)
 {
     return id_map_find(&group->pending, id);
+}
+
+struct stream_pending *stream_pending_edit(struct stream_group *group, struct stream_id id)
+{
+    struct id_place place;
+    const struct stream_pending *pending = id_map_from(&group->pending, id, &place);
+    if (pending == NULL || stream_id_compare(pending->id, id) != 0) return NULL;
+    return id_map_edit(&group->pending, place);
 }
 
 struct stream_pending *stream_pending_put(struct stream_group *group,
@@ -326,7 +335,10 @@ void stream_groups_fini(struct stream_group_list *groups)
     *groups = (struct stream_group_list){ 0 };
 }
 
-static struct stream_group *group_copy(const struct stream_group *group)
+typedef void (*map_copier)(const struct id_map *from, struct id_map *to);
+
+/* The pending entries of the copy still point to the original's consumers. */
+static struct stream_group *group_copy(const struct stream_group *group, map_copier copy_map)
 {
     struct stream_group *copy = group_create(group->name);
     copy->last_id = group->last_id;
@@ -339,24 +351,40 @@ static struct stream_group *group_copy(const struct stream_group *group)
         struct stream_consumer *to = consumer_create(from->name);
         to->seen_ms = from->seen_ms;
         to->active_ms = from->active_ms;
-        id_map_copy(&from->pending, &to->pending);
+        copy_map(&from->pending, &to->pending);
         copy->consumers[i] = to;
     }
-    id_map_copy(&group->pending, &copy->pending);
-    struct id_place place;
-    struct stream_pending *pending = id_map_first(&copy->pending, &place);
-    for (; pending != NULL; pending = id_map_next(&copy->pending, &place))
-        pending->consumer = stream_consumer_find(copy, pending->consumer->name);
+    copy_map(&group->pending, &copy->pending);
     return copy;
 }
 
-void stream_groups_copy(const struct stream_group_list *from, struct stream_group_list *to)
+static void groups_copy(const struct stream_group_list *from, struct stream_group_list *to,
+                        map_copier copy_map)
 {
     *to = (struct stream_group_list){ 0 };
     if (from->count == 0) return;
     to->count = from->count;
     to->items = memory_alloc(names_capacity(from->count) * sizeof(*to->items));
-    for (size_t i = 0; i < from->count; i++) to->items[i] = group_copy(from->items[i]);
+    for (size_t i = 0; i < from->count; i++) to->items[i] = group_copy(from->items[i], copy_map);
+}
+
+void stream_groups_copy(const struct stream_group_list *from, struct stream_group_list *to)
+{
+    groups_copy(from, to, id_map_copy);
+    for (size_t i = 0; i < to->count; i++) {
+        struct stream_group *group = to->items[i];
+        struct id_place place;
+        const struct stream_pending *pending = id_map_first(&group->pending, &place);
+        for (; pending != NULL; pending = id_map_next(&group->pending, &place)) {
+            struct stream_pending *own = id_map_edit(&group->pending, place);
+            own->consumer = stream_consumer_find(group, pending->consumer->name);
+        }
+    }
+}
+
+void stream_groups_freeze(const struct stream_group_list *from, struct stream_group_list *to)
+{
+    groups_copy(from, to, id_map_freeze);
 }
 
 static size_t group_memory(const struct stream_group *group)

@@ -53,7 +53,11 @@ struct stream_consumer *stream_consumer_create(struct stream_group *group, struc
 void stream_consumer_destroy(struct stream_group *group, struct stream_consumer *consumer);
 
 /* NULL when it is not pending. */
-struct stream_pending *stream_pending_find(const struct stream_group *group, struct stream_id id);
+const struct stream_pending *stream_pending_find(const struct stream_group *group,
+                                                 struct stream_id id);
+/* The same for an entry that is to be changed. Earlier pointers to pending entries become
+ * invalid. */
+struct stream_pending *stream_pending_edit(struct stream_group *group, struct stream_id id);
 /* It is not pending yet. While a stream is loaded the consumer may be unknown (NULL) until
  * stream_pending_move tells it. */
 struct stream_pending *stream_pending_put(struct stream_group *group,

@@ -18,7 +18,9 @@ static struct stream_node *node_resize(struct stream_node *node, size_t capacity
 {
     size_t class = memory_class(sizeof(*node) + capacity);
     ensure(class - sizeof(*node) <= UINT32_MAX);
+    bool is_new = node == NULL;
     node = memory_realloc(node, class);
+    if (is_new) node->sharing = (struct sharing){ 0 };
     node->capacity = (uint32_t)(class - sizeof(*node));
     return node;
 }
@@ -32,7 +34,7 @@ static void node_reserve(struct stream_node **node, size_t more)
 
 void stream_node_destroy(struct stream_node *node)
 {
-    memory_free(node);
+    sharing_release(&node->sharing, false);
 }
 
 struct stream_node *stream_node_copy(const struct stream_node *node)
@@ -40,6 +42,7 @@ struct stream_node *stream_node_copy(const struct stream_node *node)
     struct stream_node *copy = node_resize(NULL, node->size);
     uint32_t capacity = copy->capacity;
     memcpy(copy, node, sizeof(*node) + node->size);
+    copy->sharing = (struct sharing){ 0 };
     copy->capacity = capacity;
     return copy;
 }

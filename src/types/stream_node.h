@@ -14,9 +14,11 @@
 
 #include "types/id_map.h"
 #include "types/listpack.h"
+#include "types/sharing.h"
 #include "types/value.h"
 
 struct stream_node {
+    struct sharing sharing;
     uint32_t size; /* of the body */
     uint32_t capacity;
     uint32_t element_count;

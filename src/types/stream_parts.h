@@ -27,6 +27,7 @@ struct stream {
 
 void stream_groups_fini(struct stream_group_list *groups);
 void stream_groups_copy(const struct stream_group_list *from, struct stream_group_list *to);
+void stream_groups_freeze(const struct stream_group_list *from, struct stream_group_list *to);
 size_t stream_groups_memory(const struct stream_group_list *groups);
 size_t stream_groups_free_effort(const struct stream_group_list *groups);
 

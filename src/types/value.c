@@ -69,6 +69,19 @@ const char *value_encoding(enum value_type type, const void *value)
     return kind_of(type)->encoding(value);
 }
 
+struct value_reader *value_reader_open(enum value_type type, void *value, size_t *kept_total)
+{
+    ensure(kind_of(type)->reader_open != NULL);
+    struct value_reader *reader = kind_of(type)->reader_open(value);
+    reader->kept_total = kept_total;
+    return reader;
+}
+
+void value_reader_close(enum value_type type, struct value_reader *reader)
+{
+    kind_of(type)->reader_close(reader);
+}
+
 const struct value_rules value_rules_preset = {
     .hash_max_listpack_entries = 512,
     .hash_max_listpack_value = 64,

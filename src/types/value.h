@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "types/value_reader.h"
 
 /* The numbers are also those of the entry's header: at most eight. */
 enum value_type {
@@ -61,5 +62,10 @@ size_t value_free_effort(enum value_type type, const void *value);
 const struct table *value_table(enum value_type type, const void *value);
 /* What OBJECT ENCODING answers: "listpack", "quicklist" ... Static storage. */
 const char *value_encoding(enum value_type type, const void *value);
+
+/* Opens a reader (value_reader.h) of a collection whose value_free_effort is over 1. The reader
+ * adds the bytes that it keeps to `*kept_total`, until it is closed. */
+struct value_reader *value_reader_open(enum value_type type, void *value, size_t *kept_total);
+void value_reader_close(enum value_type type, struct value_reader *reader);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/table.h"
 #include "base/units.h"
+#include "types/value_reader.h"
 
 /* The functions of value.h, with the type known. */
 struct value_kind {
@@ -14,6 +15,8 @@ struct value_kind {
     size_t (*free_effort)(const void *value);
     const char *(*encoding)(const void *value);
     const struct table *(*table)(const void *value); /* NULL: no form of it has one */
+    struct value_reader *(*reader_open)(void *value);
+    void (*reader_close)(struct value_reader *reader);
 };
 
 extern const struct value_kind list_kind;

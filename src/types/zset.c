@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/table_inline.h"
 #include "base/table_reserve.h"
+#include "types/btree_reader.h"
 #include "types/pack.h"
 #include "types/value_kind.h"
 
@@ -14,6 +15,7 @@ struct large {
     struct table *table; /* owned, and so are the elements in it */
     struct btree tree;
     struct table_rules rules;
+    struct value_reader *readers; /* borrowed; a list */
 };
 
 /* ---- the two forms behind one pointer ---- */
@@ -154,9 +156,21 @@ static void release_element(void *context, void *entry)
 
 static void large_destroy(struct large *large)
 {
+    ensure(large->readers == NULL);
     btree_fini(&large->tree);
     table_destroy(large->table, release_element, NULL);
     memory_free_sized(large, sizeof(*large));
+}
+
+/* Every change of an element stands between these two calls. */
+static inline void before_change(struct large *large, uint64_t hash, const struct element *element)
+{
+    if (HAS_READERS(large->readers)) btree_readers_before_change(large->readers, hash, element);
+}
+
+static inline void after_change(struct large *large, uint64_t hash, struct element *element)
+{
+    if (HAS_READERS(large->readers)) btree_readers_after_change(large->readers, hash, element);
 }
 
 static void large_insert(struct large *large, uint64_t hash, struct bytes member, double score)
@@ -164,13 +178,16 @@ static void large_insert(struct large *large, uint64_t hash, struct bytes member
     struct element *element = element_create(member, score);
     table_insert(&large->table, &large->rules, hash, element);
     btree_insert(&large->tree, element);
+    after_change(large, hash, element);
 }
 
 static void large_append(struct large *large, struct bytes member, double score)
 {
     struct element *element = element_create(member, score);
-    table_insert(&large->table, &large->rules, hash_bytes(&large->rules.hash_key, member), element);
+    uint64_t hash = hash_bytes(&large->rules.hash_key, member);
+    table_insert(&large->table, &large->rules, hash, element);
     btree_append(&large->tree, element);
+    after_change(large, hash, element);
 }
 
 /* A large one with what the pack holds, which is gone. */
@@ -277,9 +294,12 @@ void zset_rescore(struct zset **zset, const struct zset_place *place, struct byt
     }
     struct large *large = large_of(*zset);
     struct element *element = table_cell_entry(place->cell);
-    if (btree_rescore(&large->tree, element, score)) return;
-    element->score = score;
-    btree_insert(&large->tree, element);
+    before_change(large, place->hash, element);
+    if (!btree_rescore(&large->tree, element, score)) {
+        element->score = score;
+        btree_insert(&large->tree, element);
+    }
+    after_change(large, place->hash, element);
 }
 
 void zset_remove(struct zset **zset, const struct zset_place *place)
@@ -291,6 +311,7 @@ void zset_remove(struct zset **zset, const struct zset_place *place)
     }
     struct large *large = large_of(*zset);
     struct element *element = table_cell_entry(place->cell);
+    before_change(large, place->hash, element);
     btree_remove(&large->tree, element);
     table_remove(&large->table, &large->rules, place->hash, place->cell);
     element_destroy(element);
@@ -356,6 +377,15 @@ bool zset_previous(struct zset_cursor *cursor, struct zset_item *item)
     return true;
 }
 
+bool zset_reader_next(struct value_reader *reader, bool is_descending, struct zset_item *item)
+{
+    const struct btree_bound *next = btree_reader_next(reader, is_descending);
+    if (next == NULL) return false;
+    item->member = next->member;
+    item->score = next->score;
+    return true;
+}
+
 static void large_remove_at(struct large *large, size_t rank)
 {
     struct element *element = btree_take_at(&large->tree, rank);
@@ -363,6 +393,7 @@ static void large_remove_at(struct large *large, size_t rank)
     uint64_t hash = hash_bytes(&large->rules.hash_key, member);
     struct table_cell *cell = table_find(large->table, &large->rules, hash, member);
     ensure(cell != NULL);
+    before_change(large, hash, element);
     table_remove(&large->table, &large->rules, hash, cell);
     element_destroy(element);
 }
@@ -547,6 +578,13 @@ static const struct table *kind_table(const void *value)
     return is_large(value) ? large_of(value)->table : NULL;
 }
 
+static struct value_reader *kind_reader_open(void *value)
+{
+    ensure(is_large(value));
+    struct large *large = large_of(value);
+    return btree_reader_open(value, &large->readers, &large->tree, &large->rules);
+}
+
 const struct value_kind zset_kind = {
     .name = "zset",
     .destroy = kind_destroy,
@@ -555,4 +593,6 @@ const struct value_kind zset_kind = {
     .free_effort = kind_free_effort,
     .encoding = kind_encoding,
     .table = kind_table,
+    .reader_open = kind_reader_open,
+    .reader_close = btree_reader_close,
 };

@@ -80,6 +80,8 @@ size_t zset_seek(const struct zset *zset, const struct btree_bound *bound,
 /* What is behind the cursor, or before it, which is passed; false at the end. */
 bool zset_next(struct zset_cursor *cursor, struct zset_item *item);
 bool zset_previous(struct zset_cursor *cursor, struct zset_item *item);
+/* The next member of a reader (value_reader.h), always in the same direction; false at the end. */
+bool zset_reader_next(struct value_reader *reader, bool is_descending, struct zset_item *item);
 
 /* Removes `count` from this rank on; so many are there. */
 void zset_remove_ranks(struct zset **zset, size_t rank, size_t count);

@@ -66,9 +66,6 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_BACKUP_CUT] = {
         .name = "backup_cut", .stops = CHANGES, .pauses = PAUSES_DATA,
         .summary = "A backup is opening the snapshots of all shards at one moment." },
-    [WAIT_SNAPSHOT] = {
-        .name = "snapshot", .decided_by = "snapshot_must_wait",
-        .summary = "A snapshot is encoding the large collection that the command changes." },
     /* With too few in-sync replicas, a synchronous command waits until a deadline before it fails.
      * That gives replicas time to attach to a new primary or to reconnect. */
     [WAIT_COPIES] = {

@@ -36,9 +36,12 @@ static bool has_groups(const struct entry *entry)
 /* Starts encoding a key as commands for the migration's target. Ordinary commands cannot recreate a
  * stream's consumer groups exactly: none sets a consumer's idle time, or makes a deleted entry
  * pending. So the groups are sent first, by RESTORE. */
-static struct entry_commands *begin_key(struct slot_stream *stream, const struct entry *entry)
+static struct entry_commands *begin_key(struct slot_stream *stream,
+                                        const struct snapshot_iterator_key *key)
 {
-    struct entry_commands *cursor = entry_commands_create(entry, ITEMS_PER_COMMAND);
+    const struct entry *entry = key->entry;
+    struct entry_commands *cursor =
+        entry_commands_create_with(entry, key->reader, ITEMS_PER_COMMAND);
     if (!has_groups(entry)) return cursor;
     entry_commands_omit_groups(cursor);
     struct buffer payload = { 0 };
@@ -72,7 +75,7 @@ static size_t encode_key(struct snapshot_iterator_encoder *encoder,
     struct shared *shared = entry_string_shared(key->entry);
     if (shared != NULL) return encode_shared(stream, key->entry, shared);
     if (has_groups(key->entry)) {
-        struct entry_commands *cursor = begin_key(stream, key->entry);
+        struct entry_commands *cursor = begin_key(stream, key);
         while (entry_commands_next(cursor, &stream->scratch)) continue;
         entry_commands_destroy(cursor);
     } else {
@@ -86,7 +89,7 @@ static bool encode_piece(struct snapshot_iterator_encoder *encoder,
 {
     struct slot_stream *stream = CONTAINER_OF(encoder, struct slot_stream, encoder);
     select_db(stream, &stream->front_db, key->db);
-    if (is_first) stream->cursor = begin_key(stream, key->entry);
+    if (is_first) stream->cursor = begin_key(stream, key);
     bool has_more = true;
     while (has_more && stream->scratch.size < ITERATOR_PIECE_BYTES)
         has_more = entry_commands_next(stream->cursor, &stream->scratch);

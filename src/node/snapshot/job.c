@@ -129,11 +129,17 @@ void snapshot_job_stop(struct node *node, struct snapshot_job *snapshot)
     snapshot->encoder = NULL;
 }
 
+/* The bytes that stay in memory until the snapshot has encoded its large values. */
+static size_t held_size(const struct snapshot_job *snapshot)
+{
+    return snapshot_encoder_deferred_size(snapshot->encoder) +
+           snapshot_encoder_progress(snapshot->encoder).kept_size;
+}
+
 static size_t snapshot_job_memory(const struct snapshot_job *snapshot)
 {
     if (snapshot->encoder == NULL) return 0;
-    return snapshot_encoder_chunks(snapshot->encoder)->size +
-           snapshot_encoder_deferred_size(snapshot->encoder);
+    return snapshot_encoder_chunks(snapshot->encoder)->size + held_size(snapshot);
 }
 
 static bool may_read(const struct node *node, const struct snapshot_job *snapshot)
@@ -189,8 +195,7 @@ static struct snapshot_job_shares shares_of(const struct node *node,
 {
     /* Give the snapshot more time if it is urgent or buffers too much. While a large value is being
      * encoded, each key that a client overwrites is buffered until that value is complete. */
-    if (snapshot_encoder_deferred_size(snapshot->encoder) >= HURRY_BYTES ||
-        snapshot->target->is_urgent(node, snapshot))
+    if (held_size(snapshot) >= HURRY_BYTES || snapshot->target->is_urgent(node, snapshot))
         return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
     return snapshot->target->shares;
 }

@@ -5,6 +5,7 @@
 #include "base/ensure.h"
 #include "base/slabs.h"
 #include "types/json/internal.h"
+#include "types/json/reader.h"
 #include "types/value_kind.h"
 
 struct json_document {
@@ -31,10 +32,28 @@ static struct json_node *node_of(const struct json_document *document)
     return node;
 }
 
+/* A document with a root node or a long string may have readers. */
+static bool is_large(size_t text_size)
+{
+    return text_size == 0 || json_block_is_long(text_size);
+}
+
+/* A large document ends with the aligned pointer to its first reader. */
 static size_t block_size(size_t text_size)
 {
-    return json_block_size(sizeof(struct json_document),
-                           text_size == 0 ? sizeof(void *) : text_size);
+    if (!is_large(text_size)) return sizeof(struct json_document) + text_size;
+    if (text_size == 0) return 3 * sizeof(void *);
+    return json_block_size(sizeof(struct json_document) + sizeof(void *), text_size);
+}
+
+static struct value_reader **readers_place(struct json_document *document)
+{
+    return (struct value_reader **)(void *)((char *)document + block_size(document->text_size)) - 1;
+}
+
+static struct value_reader *readers_of(struct json_document *document)
+{
+    return is_large(document->text_size) ? *readers_place(document) : NULL;
 }
 
 static size_t document_memory(const void *value, size_t samples)
@@ -52,6 +71,7 @@ static struct json_document *document_create(struct bytes text, void *node)
     document->text_size = (uint32_t)text.size;
     if (node != NULL) text = bytes_of(&node, sizeof(node));
     json_block_fill(document->text, text);
+    if (is_large(document->text_size)) *readers_place(document) = NULL;
     totals.created++;
     __atomic_fetch_add(&totals.count, 1, __ATOMIC_RELAXED);
     __atomic_fetch_add(&totals.memory, document_memory(document, 0), __ATOMIC_RELAXED);
@@ -70,6 +90,7 @@ struct json_document *json_document_create(struct bytes text, const struct hash_
 void json_document_destroy(struct json_document *document)
 {
     struct json_node *node = node_of(document);
+    ensure(readers_of(document) == NULL);
     __atomic_fetch_sub(&totals.count, 1, __ATOMIC_RELAXED);
     __atomic_fetch_sub(&totals.memory, document_memory(document, 0), __ATOMIC_RELAXED);
     if (node != NULL) json_node_destroy(node);
@@ -90,15 +111,32 @@ struct json_value json_root(const struct json_document *document)
                                 .size = json_node_size(node) };
 }
 
-/* Appends `more` to a JSON document whose whole value is one long string. */
+/* Frees a document that an edit has replaced, or leaves that to its last reader. */
+static void document_retire(struct json_document *document)
+{
+    struct value_reader *readers = readers_of(document);
+    if (HAS_READERS(readers))
+        json_readers_adopt(readers, document_memory(document, 0));
+    else
+        json_document_destroy(document);
+}
+
+/* Appends `more` to a JSON document whose whole value is one long string. As with a key's long
+ * string, the first write during a snapshot copies it. */
 static struct json_document *document_extend(struct json_document *document, struct bytes more)
 {
+    if (HAS_READERS(readers_of(document))) {
+        struct json_document *old = document;
+        document = document_create(bytes_of(old->text, old->text_size), NULL);
+        document_retire(old);
+    }
     size_t before = block_size(document->text_size);
     size_t after = block_size(document->text_size + more.size);
     __atomic_fetch_add(&totals.memory, slabs_class(after) - slabs_class(before), __ATOMIC_RELAXED);
     document = slabs_resize(document, before, after);
     json_block_extend(document->text, document->text_size, more);
     document->text_size += (uint32_t)more.size;
+    *readers_place(document) = NULL;
     return document;
 }
 
@@ -120,14 +158,17 @@ void json_document_edit(struct json_document **document, struct json_edits *edit
         json_text_edit(bytes_of(old->text, old->text_size), 0, edits, &buffer);
     } else {
         size_t before = json_node_memory(node);
-        json_node_edit(node, 0, edits);
+        if (HAS_READERS(readers_of(old)))
+            json_readers_edit(readers_of(old), node, edits);
+        else
+            json_node_edit(node, 0, edits);
         __atomic_fetch_add(&totals.memory, json_node_memory(node) - before, __ATOMIC_RELAXED);
         if (json_node_is_small(node)) json_node_print(node, 0, json_node_size(node), &buffer);
     }
     ensure(edits->next == edits->end);
     if (buffer.size > 0) text = buffer_bytes(&buffer);
     if (text.size == 0) return;
-    json_document_destroy(old);
+    document_retire(old);
     *document = json_document_create(text, edits->key);
     buffer_fini(&buffer);
 }
@@ -170,6 +211,20 @@ static const char *document_encoding(const void *value)
     return "raw";
 }
 
+static struct value_reader *document_reader_open(void *value)
+{
+    struct json_document *document = value;
+    ensure(is_large(document->text_size));
+    return json_reader_open(document, readers_place(document), node_of(document),
+                            bytes_of(document->text, document->text_size));
+}
+
+static void document_reader_close(struct value_reader *reader)
+{
+    struct json_document *document = reader->value;
+    if (json_reader_close(reader)) json_document_destroy(document);
+}
+
 const struct value_kind json_kind = {
     .name = "ReJSON-RL",
     .destroy = document_destroy,
@@ -177,4 +232,6 @@ const struct value_kind json_kind = {
     .memory = document_memory,
     .free_effort = document_free_effort,
     .encoding = document_encoding,
+    .reader_open = document_reader_open,
+    .reader_close = document_reader_close,
 };

@@ -369,7 +369,7 @@ static void change_pending(struct stream_group *group, int *owners, struct prng 
     uint64_t number = prng_below(prng, IDS);
     int name = (int)prng_below(prng, NAMES);
     struct stream_consumer *consumer = stream_consumer_find(group, names[name]);
-    struct stream_pending *pending = stream_pending_find(group, id_of(number));
+    struct stream_pending *pending = stream_pending_edit(group, id_of(number));
     if (consumer == NULL) {
         consumer = stream_consumer_create(group, names[name], 5);
         ck_assert_ptr_null(stream_consumer_create(group, names[name], 5));

@@ -170,9 +170,7 @@ static inline bool writes_run(struct writes *writes, const char *form)
     if (*form == 'B') world_ask(world, "MULTI");
     const char *answer = world_ask(world, line.data);
     if (*form == 'B') answer = world_ask(world, "EXEC");
-    /* Run turns until the reply comes: the command may wait for a snapshot iterator. */
-    for (; *answer == '\0'; answer = world_heard(world, world->me))
-        engine_turn(world->engine, world->clock, NULL, 0);
+    ensure(*answer != '\0'); /* no command waits for a snapshot */
     engine_propagation_clear(world->engine);
     buffer_fini(&line);
     return keyspace_dirty(world->keyspace) != dirty;

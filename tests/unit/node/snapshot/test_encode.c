@@ -5,6 +5,7 @@
 #include "admin/value_digest.h"
 #include "commands/commands.h"
 #include "lib/unit.h"
+#include "node/migrate/stream.h"
 #include "persist/snapshot_steps.h"
 #include "types/hash.h"
 #include "unit/engine/runner.h"
@@ -142,54 +143,261 @@ TEST(a_snapshot_made_under_writes_loads_as_the_data_of_its_moment)
     ck_assert_uint_eq(memory_waiting(MEMORY_SNAPSHOTS), 0);
 }
 
-/* ---- A collection of two megabytes ---- */
+/* ---- Large collections, changed while several snapshots read them ---- */
 
-/* Returns how many turns the last command of `lines` waits for the snapshot. Checks that no turn
- * encodes more than a tenth of the large set. */
-static unsigned turns_waited(const char *lines)
+#define ELEMENTS       3000
+#define SNAPSHOTS_OPEN 3
+#define BURSTS         150
+
+/* The forms are those of random_writes.h. Besides, %I is a number that counts up within a burst of
+ * one command, and %N is any element's number. */
+struct family {
+    const char *setup[3]; /* run once for each key */
+    const char *fill[2];  /* run for each element */
+    const char *writes[28];
+};
+
+/* clang-format off */
+static const struct family families[] = {
+    { .fill = { "HSET %h f%I %v" },
+      .writes = { "HSET %h f%I %v", "HSET %h g%N%I %v", "HDEL %h f%I f%N", "HDEL %h f%I",
+                  "HINCRBY %h f%N 1", "HPEXPIRE %h %n0 FIELDS 1 f%I", "HPERSIST %h FIELDS 1 f%I",
+                  "HSETEX %h EX 1000 FIELDS 1 f%N %v", "HGETDEL %h FIELDS 1 f%N" } },
+    { .fill = { "SADD %e member-of-a-set-%I" },
+      .writes = { "SADD %e member-of-a-set-%I", "SADD %e %N%v %N%I %I%v", "SPOP %e", "SPOP %e %n",
+                  "SREM %e member-of-a-set-%I", "SMOVE %e %e member-of-a-set-%N" } },
+    { .fill = { "ZADD %z %N member-of-a-zset-%I" },
+      .writes = { "ZADD %z %N member-of-a-zset-%I", "ZADD %z %n %N%v", "ZADD %z -inf %I inf %v",
+                  "ZINCRBY %z 1 member-of-a-zset-%I", "ZINCRBY %z -1 member-of-a-zset-%I",
+                  "ZADD %z %n ''", "ZREM %z member-of-a-zset-%I", "ZPOPMIN %z", "ZPOPMAX %z %n",
+                  "ZREMRANGEBYSCORE %z %I %I", "ZREMRANGEBYRANK %z %I %I" } },
+    { .fill = { "RPUSH %l %I %v" },
+      .writes = { "RPUSH %l %v %I", "LPUSH %l %v %I", "LPOP %l %n", "RPOP %l %n", "LSET %l %N %v",
+                  "LSET %l %I %v", "LINSERT %l BEFORE %N %v", "LINSERT %l AFTER %I %v",
+                  "LREM %l 0 %N", "LREM %l -2 %v", "LMOVE %l %l LEFT RIGHT", "LTRIM %l %n -%n",
+                  "LTRIM %l %I -1" } },
+    { .setup = { "XGROUP CREATE %x g 0 MKSTREAM", "XGROUP CREATE %x h 0" },
+      .fill = { "XADD %x 1-* f %v", "XREADGROUP GROUP g c%n COUNT 1 STREAMS %x >" },
+      .writes = { "XADD %x 1-* f %v", "XADD %x MAXLEN 1400 1-* f %v", "XDEL %x 1-%I 1-%N",
+                  "XTRIM %x MINID 1-%n0", "XTRIM %x MINID ~ 1-%n00", "XTRIM %x MINID 1-%n0 DELREF",
+                  "XTRIM %x MAXLEN 1%n0 ACKED", "XACK %x g 1-%I", "XACKDEL %x g IDS 1 1-%I",
+                  "XCLAIM %x g c%n 0 1-%I FORCE", "XCLAIM %x h c%n 0 1-%N FORCE",
+                  "XAUTOCLAIM %x g c%n 0 1-%N COUNT 3", "XGROUP DELCONSUMER %x g c%n",
+                  "XREADGROUP GROUP h c%n COUNT %n STREAMS %x >", "XGROUP DESTROY %x h",
+                  "XREADGROUP GROUP g c%n COUNT 3 STREAMS %x 1-%N", "XGROUP CREATE %x h 0",
+                  "XGROUP SETID %x h 1-%N", "XGROUP CREATECONSUMER %x g d%I" } },
+    { .setup = { "JSON.SET %j $ '{\"a\":[],\"o\":{},\"s\":\"\"}'" },
+      .fill = { "JSON.ARRAPPEND %j $.a '[%I,\"%v\"]'", "JSON.SET %j $.o.m%I %N" },
+      .writes = { "JSON.ARRAPPEND %j $.a '\"%v\"'", "JSON.ARRINSERT %j $.a %N '\"%v\"' %n",
+                  "JSON.ARRPOP %j $.a %N", "JSON.ARRPOP %j $.a", "JSON.ARRPOP %j $.a 0",
+                  "JSON.SET %j $.a[%N] '\"%v\"'", "JSON.SET %j $.o.m%I '\"%v\"'",
+                  "JSON.DEL %j $.o.m%I", "JSON.DEL %j $.a[%N:%N:%n]", "JSON.DEL %j $.a[%N:%N]",
+                  "JSON.NUMINCRBY %j $.a[%N:%N:%n][0] 99", "JSON.CLEAR %j $.a[%N:%N:%n]",
+                  "JSON.ARRAPPEND %j $.a[%N:%N:%n0] %n", "JSON.STRAPPEND %j $.s '\"%v%v\"'",
+                  "JSON.MERGE %j $ '{\"o\":{\"m%N\":null,\"m%N\":[%n],\"n%N\":1},\"t\":%n}'",
+                  "JSON.ARRTRIM %j $.a %n %N0", "JSON.CLEAR %j $.o" } },
+    { .setup = { "JSON.SET %j $ '\"\"'" },
+      .fill = { "JSON.STRAPPEND %j $ '\"%v\"'" },
+      .writes = { "JSON.STRAPPEND %j $ '\"%v\"'", "JSON.STRAPPEND %j $ '\"%I\"'" } },
+};
+
+static const char *const whole_key_forms[] = {
+    "DEL %k", "RENAME %k %K", "COPY %k %K REPLACE", "MOVE %k 1", "FLUSHALL", "PEXPIRE %k 1",
+    "JSON.SET %j $ [1]", "JSON.CLEAR %j", "LTRIM %l 0 1", "SPOP %e 1400", "ZPOPMIN %z 9999",
+    "XTRIM %x MAXLEN 0",
+};
+/* clang-format on */
+
+static bool run_numbered(struct writes *writes, const char *form, unsigned number)
 {
-    struct world *world = world_create();
-    commands_register(world->engine);
-    for (int i = 0; i < 10000; i++) {
-        char line[256];
-        (void)snprintf(line, sizeof(line), "SADD large %0200d", i);
-        world_ask(world, line);
+    struct buffer line = { 0 };
+    for (; *form != '\0'; form++) {
+        if (*form == '%' && (form[1] == 'I' || form[1] == 'N'))
+            buffer_append_int(&line, *++form == 'I' ? number : writes_draw(writes, ELEMENTS));
+        else
+            buffer_append_byte(&line, *form);
     }
-    struct snapshot_options options = { .is_commands = true, .has_keys = true };
-    uint64_t wanted = mark_of_all(world->keyspace, false);
-    struct snapshot_encoder *encoder =
-        snapshot_encoder_create(world->keyspace, &options, &world->clock.wall_ms);
-    struct chunks *chunks = snapshot_encoder_chunks(encoder);
-    struct session *other = world_session(world);
-    unsigned turns = 0;
-    world_feed(world, world->me, bytes_text(lines));
-    for (size_t before = 0;; turns++) {
-        ck_assert_uint_lt(chunks->size - before, 250000);
-        if (world->me->blocked.reason == BLOCK_NONE) break;
-        before = chunks->size;
-        ck_assert_str_eq(world_ask_as(world, other, "SET small 1"), "+OK\r\n");
-    }
-    ck_assert_ptr_null(strchr(world_heard(world, world->me), '-'));
-    garbage_destroy(keyspace_garbage_take(world->keyspace));
-
-    struct snapshot_writer *writer =
-        snapshot_writer_create(&(struct sink){ .write = keep }, &options);
-    ck_assert(snapshot_encoder_read(encoder, SIZE_MAX));
-    ck_assert_int_eq(snapshot_writer_run(writer, chunks, false), ERR_NONE);
-    ck_assert_uint_eq(mark_of_written(true), wanted);
-    buffer_fini(&written);
-    snapshot_writer_destroy(writer);
-    snapshot_encoder_destroy(encoder);
-    world_destroy(world);
-    return turns;
+    buffer_append_byte(&line, '\0');
+    bool has_changed = writes_run(writes, line.data);
+    buffer_fini(&line);
+    return has_changed;
 }
 
-TEST(only_a_client_that_edits_a_large_collection_waits)
+/* A form picks one of two keys by chance, so each of them gets about half of the elements. */
+static void family_fill(struct writes *writes, const struct family *family, unsigned count)
 {
-    ck_assert_uint_gt(turns_waited("SADD large new\r\n"), 5);
-    ck_assert_uint_gt(turns_waited("MULTI\r\nSPOP large\r\nEXEC\r\n"), 5);
-    ck_assert_uint_gt(turns_waited("RENAME large other\r\nSPOP other\r\n"), 5);
-    ck_assert_uint_eq(turns_waited("SCARD large\r\nEXPIRE large 100\r\nDEL large\r\n"), 0);
-    ck_assert_uint_eq(turns_waited("SET large 1 XX\r\n"), 0);
-    ck_assert_uint_eq(turns_waited("MOVE large 1\r\nFLUSHALL SYNC\r\n"), 0);
+    for (unsigned i = 0; i < 20; i++)
+        for (size_t j = 0; family->setup[j] != NULL; j++) writes_run(writes, family->setup[j]);
+    for (unsigned i = 0; i < count; i++)
+        for (size_t j = 0; j < COUNT_OF(family->fill) && family->fill[j] != NULL; j++)
+            run_numbered(writes, family->fill[j], i);
+}
+
+static void family_burst(struct writes *writes, const struct family *family)
+{
+    struct world *world = writes->world;
+    size_t count = 0;
+    while (family->writes[count] != NULL) count++;
+    const char *form = family->writes[writes_draw(writes, count)];
+    unsigned length = 1 + writes_draw(writes, writes_draw(writes, 12) == 0 ? 600 : 8);
+    unsigned first = writes_draw(writes, 4) == 0 ? 0 : writes_draw(writes, ELEMENTS);
+    if (strstr(form, "%N:%N") != NULL) length = MIN(length, 3u);
+    for (unsigned i = 0; i < length; i++) run_numbered(writes, form, first + i);
+
+    struct access access = { .wall_ms = world->clock.wall_ms += 10, .may_expire = true };
+    keyspace_expire_due(world->keyspace, &access, 50);
+    if (writes_draw(writes, 8) == 0) writes_defragment(writes);
+    if (writes_draw(writes, 12) == 0)
+        writes_run(writes, whole_key_forms[writes_draw(writes, COUNT_OF(whole_key_forms))]);
+    garbage_destroy(keyspace_garbage_take(world->keyspace));
+}
+
+enum format { FORMAT_RDB, FORMAT_COMMANDS, FORMAT_MIGRATION, FORMAT_COUNT };
+
+struct snapshot {
+    bool is_open;
+    enum format format;
+    uint64_t wanted;
+    struct snapshot_options options;
+    struct snapshot_encoder *encoder;
+    struct slot_stream stream;
+};
+
+static void snapshot_open(struct snapshot *snapshot, struct world *world, enum format format)
+{
+    *snapshot = (struct snapshot){
+        .is_open = true,
+        .format = format,
+        .wanted = mark_of_all(world->keyspace, format == FORMAT_RDB),
+        .options = { .version = SNAPSHOT_VERSION,
+                     .server_version = "9.1.2",
+                     .has_keys = true,
+                     .is_commands = format != FORMAT_RDB },
+    };
+    if (format == FORMAT_MIGRATION) {
+        slot_stream_init(&snapshot->stream, false);
+        slot_stream_open(&snapshot->stream, world->keyspace,
+                         (struct snapshot_iterator_options){ 0 });
+    } else {
+        snapshot->encoder =
+            snapshot_encoder_create(world->keyspace, &snapshot->options, &world->clock.wall_ms);
+    }
+}
+
+static void snapshot_close(struct snapshot *snapshot)
+{
+    if (snapshot->is_open && snapshot->format == FORMAT_MIGRATION)
+        slot_stream_fini(&snapshot->stream);
+    snapshot_encoder_destroy(snapshot->encoder);
+    *snapshot = (struct snapshot){ 0 };
+}
+
+/* Returns true if the snapshot is complete. It is then in `written`. */
+static bool snapshot_step(struct snapshot *snapshot, size_t bytes)
+{
+    buffer_clear(&written);
+    if (snapshot->format == FORMAT_MIGRATION) {
+        slot_stream_read(&snapshot->stream, bytes);
+        if (snapshot->stream.iterator != NULL) return false;
+        struct output *front = &snapshot->stream.front;
+        for (struct iovec slice; front->size > 0 && output_slices(front, &slice, 1) > 0;) {
+            buffer_append(&written, bytes_of(slice.iov_base, slice.iov_len));
+            output_consume(front, slice.iov_len);
+        }
+        return true;
+    }
+    if (!snapshot_encoder_read(snapshot->encoder, bytes)) return false;
+    struct sink sink = { .write = keep };
+    struct snapshot_writer *writer = snapshot_writer_create(&sink, &snapshot->options);
+    struct chunks *chunks = snapshot_encoder_chunks(snapshot->encoder);
+    ensure(snapshot_writer_run(writer, chunks, false) == ERR_NONE);
+    ensure(snapshot_writer_end(writer) == ERR_NONE);
+    snapshot_writer_destroy(writer);
+    return true;
+}
+
+static bool snapshot_is_right(const struct snapshot *snapshot)
+{
+    return mark_of_written(snapshot->format != FORMAT_RDB) == snapshot->wanted;
+}
+
+static void vary_encodings(struct keyspace *keyspace, uint64_t seed)
+{
+    struct value_rules rules = *keyspace_value_rules(keyspace);
+    rules.list_max_listpack_size = (const int[]){ -2, 4, -1, 30 }[seed % 4];
+    rules.list_plain_min = seed % 5 < 2 ? 200 : 0;
+    rules.stream_node_max_entries = seed % 4 < 2 ? 3 : 100;
+    keyspace_set_value_rules(keyspace, &rules);
+}
+
+/* Returns the greatest number of bytes that the snapshots have kept at one time. */
+static size_t family_history(const struct family *family, uint64_t seed)
+{
+    struct writes writes = { 0 };
+    struct snapshot snapshots[SNAPSHOTS_OPEN] = { 0 };
+    size_t kept_max = 0;
+    writes_begin(&writes, seed);
+    vary_encodings(writes.world->keyspace, seed);
+    for (unsigned burst = 0; burst <= BURSTS; burst++) {
+        if (burst % (BURSTS / 3) == 0 && burst < BURSTS) family_fill(&writes, family, ELEMENTS);
+        size_t before = memory_waiting(MEMORY_SNAPSHOTS);
+        family_burst(&writes, family);
+        kept_max = MAX(kept_max, MAX(memory_waiting(MEMORY_SNAPSHOTS), before) - before);
+        for (struct snapshot *at = snapshots; at < snapshots + SNAPSHOTS_OPEN; at++) {
+            unsigned lot = burst == BURSTS ? 0 : writes_draw(&writes, 100);
+            if (!at->is_open) {
+                if (lot > 70) snapshot_open(at, writes.world, writes_draw(&writes, FORMAT_COUNT));
+            } else if (lot == 99) {
+                snapshot_close(at);
+            } else if (lot < 50 && snapshot_step(at, lot == 0 ? SIZE_MAX : 1)) {
+                ck_assert_msg(snapshot_is_right(at), "seed %ju, burst %u, format %d",
+                              (uintmax_t)seed, burst, at->format);
+                snapshot_close(at);
+            }
+        }
+    }
+    world_destroy(writes.world);
+    buffer_fini(&written);
+    return kept_max;
+}
+
+#define FAMILY_COUNT ((int)COUNT_OF(families))
+
+TEST_LOOP(snapshots_of_a_large_collection_show_it_as_it_was_at_their_start, 0, FAMILY_COUNT)
+{
+    size_t kept = 0;
+    for (uint64_t seed = seed_first; seed < seed_first + seed_count; seed++)
+        kept += family_history(&families[_i], seed);
+    ck_assert_uint_gt(kept, 0);
+    ck_assert_uint_eq(memory_waiting(MEMORY_SNAPSHOTS), 0);
+}
+
+TEST_LOOP(readers_of_large_collections_leave_nothing_behind, 0, FAMILY_COUNT)
+{
+    family_history(&families[_i], 1); /* makes the allocations that happen once per process */
+    size_t before = memory_used();
+    family_history(&families[_i], 1);
+    ck_assert_uint_eq(memory_used(), before);
+}
+
+/* The last family is left out: the first write to a long string copies it. */
+TEST_LOOP(one_write_to_a_large_collection_encodes_nothing_and_keeps_little, 0, FAMILY_COUNT - 1)
+{
+    struct writes writes = { 0 };
+    struct snapshot snapshot;
+    writes_begin(&writes, 1);
+    family_fill(&writes, &families[_i], 20 * ELEMENTS);
+    snapshot_open(&snapshot, writes.world, FORMAT_RDB);
+    size_t encoded = snapshot_encoder_chunks(snapshot.encoder)->size, before = memory_used();
+    ck_assert(run_numbered(&writes, families[_i].writes[0], 20 * ELEMENTS));
+    run_numbered(&writes, families[_i].writes[2], 5);
+    ck_assert_uint_lt(snapshot_encoder_chunks(snapshot.encoder)->size, encoded + 100);
+    ck_assert_uint_lt(memory_used(), before + 100 * KIB);
+
+    ck_assert(snapshot_step(&snapshot, SIZE_MAX));
+    ck_assert_uint_gt(written.size, MIB);
+    ck_assert(snapshot_is_right(&snapshot));
+    snapshot_close(&snapshot);
+    world_destroy(writes.world);
+    buffer_fini(&written);
 }

@@ -2,10 +2,12 @@
  *
  *     unit_node node/snapshot/test_iterator.c [SEEDS [FIRST]]
  *
- * Values are compared as DUMP prints them, so that a consumer's last-seen time counts as well. */
+ * Streams are compared as DUMP prints them, so that a consumer's last-seen time counts as well.
+ * Other values are compared as the commands that rebuild them, one for each element. */
 #include "base/number_map.h"
 #include "commands/commands.h"
 #include "lib/unit.h"
+#include "persist/entry_commands.h"
 #include "unit/engine/runner.h"
 #include "unit/node/snapshot/random_writes.h"
 #include <stdlib.h>
@@ -42,8 +44,27 @@ static uint64_t mark_of_key(const struct snapshot_iterator_key *key)
     return hash_bytes(&(struct hash_key){ { key->db, key->slot } }, entry_key(key->entry));
 }
 
-static void *mark_of_value(const struct entry *entry)
+/* The order of the commands counts, except for a hash or a set. */
+static void *mark_of_commands(const struct snapshot_iterator_key *key)
 {
+    enum value_type type = entry_type(key->entry);
+    struct entry_commands *cursor = entry_commands_create_with(key->entry, key->reader, 1);
+    struct buffer command = { 0 };
+    uint64_t mark = 0;
+    for (uint64_t i = 0; entry_commands_next(cursor, &command); i++) {
+        struct hash_key place = { { type == VALUE_HASH || type == VALUE_SET ? 0 : i, 0 } };
+        mark += hash_bytes(&place, buffer_bytes(&command));
+        buffer_clear(&command);
+    }
+    entry_commands_destroy(cursor);
+    buffer_fini(&command);
+    return (void *)(uintptr_t)(mark | 1);
+}
+
+static void *mark_of_value(const struct snapshot_iterator_key *key)
+{
+    const struct entry *entry = key->entry;
+    if (entry_type(entry) != VALUE_STREAM) return mark_of_commands(key);
     struct buffer dump = { 0 };
     ensure(dump_write(entry, false, &dump) == ERR_NONE);
     struct hash_key expiry = { { (uint64_t)entry_expiry_ms(entry), 0 } };
@@ -56,8 +77,7 @@ static size_t see_key(struct snapshot_iterator_encoder *encoder,
                       const struct snapshot_iterator_key *key)
 {
     struct witness *witness = CONTAINER_OF(encoder, struct witness, encoder);
-    witness->mistakes +=
-        number_map_find(&witness->wanted, mark_of_key(key)) != mark_of_value(key->entry);
+    witness->mistakes += number_map_find(&witness->wanted, mark_of_key(key)) != mark_of_value(key);
     number_map_remove(&witness->wanted, mark_of_key(key));
     return 20;
 }
@@ -85,9 +105,9 @@ static void witness_open(struct witness *witness, struct writes *writes, bool mi
 
     struct keyspace_walk walk = { 0 };
     for (const struct entry *entry; (entry = keyspace_walk_next(keyspace, &walk)) != NULL;) {
-        struct snapshot_iterator_key key = { walk.db, walk.slot, entry };
+        struct snapshot_iterator_key key = { walk.db, walk.slot, entry, NULL };
         if (is_part && walk.slot == without) continue;
-        number_map_put(&witness->wanted, mark_of_key(&key), mark_of_value(entry));
+        number_map_put(&witness->wanted, mark_of_key(&key), mark_of_value(&key));
     }
     witness->encoder.key = see_key;
     witness->encoder.piece = writes_draw(writes, 4) > 0 ? see_piece : NULL;
