@@ -401,3 +401,30 @@ TEST_LOOP(one_write_to_a_large_collection_encodes_nothing_and_keeps_little, 0, F
     world_destroy(writes.world);
     buffer_fini(&written);
 }
+
+/* A reader keeps a document's text in pages of 8 KiB. Random edits seldom hit a page's border. */
+TEST(a_json_edit_may_remove_a_comma_from_the_neighbouring_page)
+{
+    static const char *const edits[] = { "JSON.ARRPOP j $[1]", "JSON.ARRPOP j $[1] 0",
+                                         "JSON.ARRAPPEND j $[1] 3", "JSON.SET j $[1][0] 44" };
+    struct writes writes = { 0 };
+    struct buffer line = { 0 };
+    writes_begin(&writes, 1);
+    for (int width = 8180; width < 8192; width++) {
+        for (size_t i = 0; i < COUNT_OF(edits); i++) {
+            struct snapshot snapshot;
+            buffer_clear(&line);
+            buffer_printf(&line, "JSON.SET j $ '[\"%0*d\",[1,2],\"%020000d\"]'", width, 0, 0);
+            buffer_append_byte(&line, '\0');
+            ck_assert(writes_run(&writes, line.data));
+            snapshot_open(&snapshot, writes.world, FORMAT_RDB);
+            ck_assert(writes_run(&writes, edits[i]));
+            ck_assert(snapshot_step(&snapshot, SIZE_MAX));
+            ck_assert_msg(snapshot_is_right(&snapshot), "%s after %d bytes", edits[i], width);
+            snapshot_close(&snapshot);
+        }
+    }
+    world_destroy(writes.world);
+    buffer_fini(&line);
+    buffer_fini(&written);
+}
