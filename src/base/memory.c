@@ -254,21 +254,24 @@ bool memory_use_large_pages(memory_advise advise)
 #endif
 }
 
+void memory_region_advise(void *region, bool wants_large)
+{
+    if (large_pages_advise == NULL) return;
+    large_pages_advise(region, MEMORY_REGION_BYTES, wants_large);
+    size_t change = wants_large ? MEMORY_REGION_BYTES : -MEMORY_REGION_BYTES;
+    atomic_fetch_add_explicit(&large_bytes, change, memory_order_relaxed);
+}
+
 void *memory_region_alloc(bool wants_large)
 {
     void *region = memory_alloc_aligned(MEMORY_REGION_BYTES, MEMORY_REGION_BYTES);
-    if (!wants_large || large_pages_advise == NULL) return region;
-    large_pages_advise(region, MEMORY_REGION_BYTES, true);
-    atomic_fetch_add_explicit(&large_bytes, MEMORY_REGION_BYTES, memory_order_relaxed);
+    if (wants_large) memory_region_advise(region, true);
     return region;
 }
 
 void memory_region_free(void *region, bool wanted_large)
 {
-    if (wanted_large && large_pages_advise != NULL) {
-        large_pages_advise(region, MEMORY_REGION_BYTES, false);
-        atomic_fetch_sub_explicit(&large_bytes, MEMORY_REGION_BYTES, memory_order_relaxed);
-    }
+    if (wanted_large) memory_region_advise(region, false);
     memory_free_aligned(region, MEMORY_REGION_BYTES, MEMORY_REGION_BYTES);
 }
 

@@ -37,6 +37,8 @@ typedef void (*memory_advise)(void *region, size_t bytes, bool wants_large);
 bool memory_use_large_pages(memory_advise advise);
 void *memory_region_alloc(bool wants_large) __attribute__((returns_nonnull));
 void memory_region_free(void *region, bool wanted_large);
+/* Asks for a large page behind a region that has not asked, or takes the wish back. */
+void memory_region_advise(void *region, bool wants_large);
 /* Bytes of the regions for which large pages were asked. */
 size_t memory_large_bytes(void);
 

@@ -50,10 +50,21 @@ struct slabs_stats {
     size_t object_bytes; /* that stand on them */
     size_t whole_pages;  /* given out as such, not counted above */
     size_t regions;      /* of MEMORY_REGION_BYTES, out of which all of them are cut */
+    size_t purged_bytes; /* of the regions, which the system has got back */
 };
 void slabs_stats_read(struct slabs_stats *stats);
 
-/* ---- Giving memory back: the emptiest regions are vacated into the holes of all others ---- */
+/* ---- Purging: unused memory inside regions goes back to the system, and no object moves ---- */
+
+/* Gives a range back to the system, as pages_discard does. base makes no system calls, so somebody
+ * above hands it in. Without it nothing is purged. */
+typedef void (*slabs_discard)(void *start, size_t bytes, bool may_be_large);
+void slabs_use_discard(slabs_discard discard);
+/* Purges one region at most, which takes up to a millisecond. True if there is more to do. Cheap
+ * when there is nothing. */
+bool slabs_purge(void);
+
+/* ---- Vacating: the objects of the emptiest regions move into the holes of all others ---- */
 
 enum slabs_vacating {
     SLABS_ALL_STAY, /* nothing would be won */

@@ -12,6 +12,9 @@
 
 /* Of newer headers than the oldest system that we build on. */
 #define REFUSED_UNLESS_ADVISED (1ul << 1) /* PR_THP_DISABLE_EXCEPT_ADVISED */
+#ifndef MADV_COLD
+#define MADV_COLD 20
+#endif
 
 enum pages_policy pages_policy(void)
 {
@@ -28,6 +31,19 @@ enum pages_policy pages_policy(void)
 void pages_advise(void *region, size_t bytes, bool wants_large)
 {
     (void)madvise(region, bytes, wants_large ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
+}
+
+void pages_discard(void *start, size_t bytes, bool may_be_large)
+{
+    uintptr_t page = (uintptr_t)getpagesize();
+    uintptr_t from = ((uintptr_t)start + page - 1) / page * page;
+    uintptr_t until = ((uintptr_t)start + bytes) / page * page;
+    if (from >= until) return;
+    /* Unmapping a part of a large page lowers the resident size, but the kernel splits and frees
+     * that page only under memory pressure. Until then a container is still charged for it.
+     * MADV_COLD on a part splits it at once (Linux 5.4 and later). */
+    if (may_be_large) (void)madvise((void *)from, until - from, MADV_COLD);
+    (void)madvise((void *)from, until - from, MADV_DONTNEED);
 }
 
 /* New pages that begin where a large one can. */

@@ -15,6 +15,10 @@ enum pages_policy pages_policy(void);
  * page the region gets small ones. */
 void pages_advise(void *region, size_t bytes, bool wants_large);
 
+/* Gives the pages that lie wholly in this range back to the system; their contents are lost.
+ * `may_be_large`: the range may be a part of a large page. */
+void pages_discard(void *start, size_t bytes, bool may_be_large);
+
 /* A run of pages of its own, which asks for large ones: see base/blocks.h. */
 void *pages_resize(void *pages, size_t before, size_t after);
 

@@ -334,6 +334,7 @@ static void report_loop(const struct loop *loop, enum config_loop word)
 static void settle_pages(const struct config *config)
 {
     enum pages_policy policy = pages_policy();
+    slabs_use_discard(pages_discard);
     if (config->large_pages) memory_use_pages(pages_resize);
     const char *what = "yes";
     if (!config->large_pages)

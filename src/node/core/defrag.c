@@ -3,7 +3,9 @@
  * Once a second it is measured what the allocators hold without use. When that is worth it, slabs
  * choose which of their regions can be vacated into the holes of the others (base/slabs.h), a walk
  * over all keys moves what stands there, in spells of a fraction of a millisecond, and the regions
- * go back to the system. */
+ * go back to the system.
+ *
+ * Purging moves nothing, so it runs whether defragmentation is on or not. */
 #include "node/core/defrag.h"
 
 #include "base/slabs.h"
@@ -13,21 +15,28 @@
 #define REST_MS        60000 /* after a pass that won less than a twentieth */
 #define KEYS_A_STEP    64
 
+#define PURGE_PERIOD_MS 2 /* a region each: up to 1 GB a second */
+
 #define SAMPLE_AGE_MAX_NS 10000000 /* Valkey's are up to 100 ms old */
 #define SAMPLE_DRIFT_MAX  (256 * KIB)
 
+/* Bytes of the regions that are neither in use nor purged. */
 static size_t slab_holes(void)
 {
     struct slabs_stats slabs;
     slabs_stats_read(&slabs);
     size_t used = slabs.object_bytes + slabs.whole_pages * SLAB_PAGE_BYTES;
-    return slabs.regions * MEMORY_REGION_BYTES - used;
+    return slabs.regions * MEMORY_REGION_BYTES - used - slabs.purged_bytes;
 }
 
 void defrag_measure(struct memory_stats *stats)
 {
+    struct slabs_stats slabs;
+    slabs_stats_read(&slabs);
     memory_stats_read(stats);
-    stats->allocated -= MIN(slab_holes(), stats->allocated);
+    stats->allocated -= MIN(slab_holes() + slabs.purged_bytes, stats->allocated);
+    stats->active -= MIN(slabs.purged_bytes, stats->active);
+    stats->resident -= MIN(slabs.purged_bytes, stats->resident);
 }
 
 const struct process_sample *defrag_sample(const struct node *node)
@@ -139,9 +148,21 @@ static bool step(struct node *node)
     return true;
 }
 
+static void purge(struct node *node)
+{
+    struct defrag *defrag = node->defrag;
+    if (node->clock.now_ms < defrag->next_purge_ms) return;
+    defrag->is_purging = slabs_purge();
+    if (!defrag->is_purging) return;
+    defrag->next_purge_ms = node->clock.now_ms + PURGE_PERIOD_MS;
+    defrag_forget_sample(node);
+    node_mark(node, "defragmentation");
+}
+
 static void defrag_turn(struct node *node)
 {
     struct defrag *defrag = node->defrag;
+    purge(node);
     if (!node->config->activedefrag && defrag->effort == 0) return;
     if (node_is_loading(node)) return; /* a pass waits */
     look(node);
@@ -166,9 +187,10 @@ static void defrag_turn(struct node *node)
 static time_ms defrag_deadline(const struct node *node)
 {
     const struct defrag *defrag = node->defrag;
-    if (!node->config->activedefrag && defrag->effort == 0) return TIME_NEVER;
-    if (node_is_loading(node)) return TIME_NEVER;
-    return defrag->effort > 0 ? defrag->next_ms : defrag->next_look_ms;
+    time_ms purge_ms = defrag->is_purging ? node->clock.now_ms + PURGE_PERIOD_MS : TIME_NEVER;
+    if (!node->config->activedefrag && defrag->effort == 0) return purge_ms;
+    if (node_is_loading(node)) return purge_ms;
+    return MIN(purge_ms, defrag->effort > 0 ? defrag->next_ms : defrag->next_look_ms);
 }
 
 const struct service defrag_service = {

@@ -36,6 +36,8 @@ struct defrag {
     uint64_t ns;          /* of all spells */
     uint64_t started_ns;  /* of it before the last pass began */
     size_t active_before; /* bytes in active pages when the pass began */
+    bool is_purging;      /* the slabs have more to give back to the system */
+    time_ms next_purge_ms;
     struct process_sample sample;
 };
 

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* Does the kernel's account of the mapping around `at` show this flag? */
 static bool has_flag(const void *at, const char *flag)
@@ -40,6 +41,21 @@ START_TEST(a_region_asks_for_large_pages_until_it_is_given_up)
 }
 END_TEST
 
+START_TEST(discarding_empties_whole_pages_and_spares_their_neighbours)
+{
+    size_t page = (size_t)getpagesize();
+    char *region = memory_region_alloc(false);
+    pages_advise(region, MEMORY_REGION_BYTES, true);
+    memset(region, 1, MEMORY_REGION_BYTES);
+    pages_advise(region, MEMORY_REGION_BYTES, false);
+    pages_discard(region + page - 1, 2 * page + 2, true);
+    pages_discard(region + 4 * page + 1, page, false);
+    for (size_t at = 0; at < 6 * page; at += page / 2)
+        ck_assert_int_eq(region[at], at < page || at >= 3 * page);
+    memory_region_free(region, false);
+}
+END_TEST
+
 START_TEST(a_long_block_keeps_its_bytes_when_it_grows_and_shrinks)
 {
     memory_use_pages(pages_resize);
@@ -65,6 +81,7 @@ int main(void)
 {
     TCase *tests = tcase_create("pages");
     tcase_add_test(tests, a_region_asks_for_large_pages_until_it_is_given_up);
+    tcase_add_test(tests, discarding_empties_whole_pages_and_spares_their_neighbours);
     tcase_add_test(tests, a_long_block_keeps_its_bytes_when_it_grows_and_shrinks);
     Suite *suite = suite_create("os/pages");
     suite_add_tcase(suite, tests);
