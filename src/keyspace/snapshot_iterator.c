@@ -208,6 +208,13 @@ size_t snapshot_iterators_count(const struct keyspace *keyspace)
     return count;
 }
 
+bool snapshot_iterators_hold_value(const struct keyspace *keyspace, const void *value)
+{
+    for (const struct snapshot_iterator *at = keyspace->iterators; at != NULL; at = at->next)
+        if (preserved_has(&at->preserved, value)) return true;
+    return false;
+}
+
 /* ---- Encoding a range ---- */
 
 /* Returns the record of how far the snapshot has read a slot's hash table, which must be

@@ -60,6 +60,8 @@ static inline void snapshot_iterators_before_change(struct keyspace *keyspace,
         snapshot_iterators_save_key(keyspace, key);
 }
 
+/* Whether a snapshot keeps pointers to or into this value, so that no part of it may move. */
+bool snapshot_iterators_hold_value(const struct keyspace *keyspace, const void *value);
 /* Called when no key refers to the object any more. Returns true if iterators still need it and
  * have taken ownership. */
 bool snapshot_iterators_adopt_value(struct keyspace *keyspace, enum value_type type, void *value);
