@@ -25,6 +25,10 @@
 const char *malloc_conf = "lg_extent_max_active_fit:16,oversize_threshold:1099511627776";
 #endif
 
+/* jemalloc gives a block of four pages or more a run of its own, so moving it wins nothing. No
+ * system has pages above 64 KiB. */
+#define RUN_BLOCK_MAX ((size_t)(4 * 64 * KIB))
+
 #define COUNTER_SLOTS 64
 #define PEAK_STEP     ((int64_t)(64 * KIB))
 
@@ -352,8 +356,18 @@ void memory_purge(void)
 
 void *memory_vacate(void *block, size_t size)
 {
+#ifdef EIR_SANITIZED /* all that might move does, so that whoever keeps a pointer is found */
+    if (size > RUN_BLOCK_MAX) return block;
+    void *moved = malloc(size);
+    if (moved == NULL) out_of_memory(size);
+    count((int64_t)size - (int64_t)memory_usable(block));
+    memcpy(moved, block, size);
+    free(block);
+    return moved;
+#else
     (void)size;
     return block;
+#endif
 }
 
 void memory_use_background_thread(bool is_on)
@@ -403,10 +417,16 @@ struct utilization {
 
 static bool should_move(const void *block)
 {
+    /* Looking the name up takes longer than the query. Only one thread defragments. */
+    static size_t query[3], depth;
+    if (depth == 0) {
+        depth = COUNT_OF(query);
+        if (mallctlnametomib("experimental.utilization.query", query, &depth) != 0) depth = 0;
+        if (depth == 0) return false;
+    }
     struct utilization at;
     size_t size = sizeof(at);
-    if (mallctl("experimental.utilization.query", &at, &size, &block, sizeof(block)) != 0)
-        return false;
+    if (mallctlbymib(query, depth, &at, &size, &block, sizeof(block)) != 0) return false;
     bool is_current = (uintptr_t)block - (uintptr_t)at.current < at.run_bytes;
     if (at.count <= 1 || is_current || at.class_count == 0) return false; /* a run of its own */
     /* Emptier than its class on the average, which has room for it elsewhere. */
@@ -416,7 +436,7 @@ static bool should_move(const void *block)
 
 void *memory_vacate(void *block, size_t size)
 {
-    if (!should_move(block)) return block;
+    if (size > RUN_BLOCK_MAX || !should_move(block)) return block;
     /* Past the caches of the thread, which would give back the very same places. */
     void *moved = mallocx(size, MALLOCX_TCACHE_NONE);
     if (moved == NULL) out_of_memory(size);

@@ -900,6 +900,11 @@ void *slabs_page_vacate(void *page)
 
 #endif
 
+bool slabs_may_vacate(const void *object, size_t size)
+{
+    return size > SLAB_SIZE_MAX || should_leave(object);
+}
+
 void *slabs_vacate(void *object, size_t size)
 {
     if (size > SLAB_SIZE_MAX) return memory_vacate(object, size);

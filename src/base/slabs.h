@@ -74,6 +74,8 @@ enum slabs_vacating {
 void slabs_vacate_begin(void);
 /* One short step of choosing the regions; to be called until it does not answer SLABS_PLANNING. */
 enum slabs_vacating slabs_vacate_plan(void);
+/* False if slabs_vacate would certainly leave the object where it is. */
+bool slabs_may_vacate(const void *object, size_t size);
 /* The object, moved with its bytes if it should; also one that is larger than slabs are. */
 void *slabs_vacate(void *object, size_t size) __attribute__((returns_nonnull));
 void *slabs_page_vacate(void *page) __attribute__((returns_nonnull));

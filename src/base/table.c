@@ -696,6 +696,11 @@ struct table_cell *table_walk_next(const struct table *table, struct table_walk 
 unsigned table_vacate_bucket(struct table *table, size_t bucket)
 {
     unsigned moved = 0;
+    if (bucket == 0 && is_segmented(table)) {
+        struct table_line **before = table->segments;
+        table->segments = memory_vacate(before, memory_usable(before));
+        moved += table->segments != before;
+    }
     if (bucket % TABLE_SEGMENT_SIZE == 0) {
         bool is_last = bucket + TABLE_SEGMENT_SIZE >= table->bucket_count;
         struct table_line **array = &table->lines;

@@ -107,7 +107,7 @@ static const struct config_row rows[] = {
       CONFIG_FIELD(active_defrag.max_scan_fields), .preset = "1000", .min = 1, .max = INT64_MAX,
       .area = CONFIG_AREA_MEMORY,
       .text = "Maximum number of elements of a collection that is defragmented in one step.",
-      .unused = "collections are not defragmented" },
+      .unused = "active-defrag-cycle-us limits the work on a collection" },
     { .name = "jemalloc-bg-thread", .kind = &config_bool, CONFIG_FIELD(jemalloc_bg_thread),
       .preset = "yes", .area = CONFIG_AREA_MEMORY,
       .text = "Lets jemalloc return memory to the system from a background thread." },

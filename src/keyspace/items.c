@@ -75,6 +75,15 @@ void items_remove(struct items **place, uint32_t slot, struct hash *hash)
     drop_if_empty(place);
 }
 
+void items_moved(struct items *items, uint32_t slot, struct hash *hash)
+{
+    struct heap *heap = heap_of(items, slot);
+    struct heap_node *node = &hash_timer(hash)->node;
+    ensure(node->index < heap->count);
+    ensure(heap->places[node->index].due_ms == node->due_ms);
+    heap->places[node->index].node = node;
+}
+
 void items_drop_slot(struct items **place, uint32_t slot)
 {
     if (*place == NULL) return;

@@ -1,9 +1,9 @@
 /* Which hashes have fields that end, and when: an index beside that of keys.
  *
  * It stands apart from the index of keys because eviction and INFO ask that one about keys alone,
- * and because a hash, unlike its key's entry, never moves: its place in a heap costs 24 bytes in
- * the hash and no look-up. With slots each has a heap, so that a slot is dropped at once. An
- * entry's ENTRY_HAS_ITEMS says that its hash is in here. */
+ * and because a hash, unlike its key's entry, moves only for defragmentation: its place in a heap
+ * costs 24 bytes in the hash and no look-up. With slots each has a heap, so that a slot is dropped
+ * at once. An entry's ENTRY_HAS_ITEMS says that its hash is in here. */
 #ifndef EIR_KEYSPACE_ITEMS_H
 #define EIR_KEYSPACE_ITEMS_H
 
@@ -17,6 +17,8 @@ struct items;
 void items_set(struct items **items, bool has_slots, uint32_t slot, uint64_t key_hash,
                struct hash *hash);
 void items_remove(struct items **items, uint32_t slot, struct hash *hash);
+/* The hash is in the index, and has a new address. */
+void items_moved(struct items *items, uint32_t slot, struct hash *hash);
 /* The hashes are on their way to the garbage. */
 void items_drop_slot(struct items **items, uint32_t slot);
 void items_drop(struct items **items);

@@ -3,6 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "types/vacate.h"
 
 #ifdef __SSE2__
 #include <emmintrin.h>
@@ -741,4 +742,43 @@ bool btree_is_sound(const struct btree *tree)
         before = element;
     }
     return count == btree_count(tree);
+}
+
+/* ---- defragmentation ---- */
+
+struct element *btree_vacate_element(struct btree *tree, struct element *element,
+                                     struct vacate *vacate)
+{
+    size_t size = element_size(element_member(element).size);
+    if (!slabs_may_vacate(element, size)) {
+        vacate_count(vacate, false);
+        return element;
+    }
+    struct btree_cursor cursor;
+    seek_element(tree, element, &cursor); /* before the move, because the search may read it */
+    element = vacate_object(vacate, element, size);
+    unsigned place = cursor.places[cursor.depth - 1];
+    leaf_of(cursor.nodes[cursor.depth - 1])->elements[place] = element;
+    if (place == 0) refresh_firsts(&cursor);
+    return element;
+}
+
+/* The loop counts ranks, a leaf at a time. An inner node moves with the first leaf below it. */
+void btree_vacate_nodes(struct btree *tree, struct vacate *vacate, unsigned level)
+{
+    for (size_t rank; vacate_next(vacate, level, btree_count(tree), &rank);) {
+        struct btree_cursor cursor;
+        btree_seek_rank(tree, rank, &cursor);
+        ensure(cursor.depth > 0);
+        unsigned depth = cursor.depth - 1;
+        size_t first_rank = rank - cursor.places[depth];
+        for (; depth > 0; depth--) {
+            unsigned place = cursor.places[depth - 1];
+            struct inner *parent = inner_of(cursor.nodes[depth - 1]);
+            parent->children[place] = vacate_block(vacate, cursor.nodes[depth]);
+            if (place > 0) break;
+        }
+        if (depth == 0) tree->root = vacate_block(vacate, tree->root);
+        vacate_done(vacate, level, first_rank);
+    }
 }

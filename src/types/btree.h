@@ -75,6 +75,13 @@ void btree_seek_rank(const struct btree *tree, size_t rank, struct btree_cursor 
 struct element *btree_next(struct btree_cursor *cursor);
 struct element *btree_previous(struct btree_cursor *cursor);
 
+struct vacate;
+/* Defragments an element of the tree, and returns its address, new or not. */
+struct element *btree_vacate_element(struct btree *tree, struct element *element,
+                                     struct vacate *vacate);
+/* Defragments the nodes, in a loop of this level (vacate.h). */
+void btree_vacate_nodes(struct btree *tree, struct vacate *vacate, unsigned level);
+
 /* For tests: is everything as it must be? */
 bool btree_is_sound(const struct btree *tree);
 

@@ -3,6 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/slabs.h"
+#include "types/vacate.h"
 
 static const uint8_t form_head_sizes[] = { [FIELD_SHORT] = 1, [FIELD_LONG] = 4 };
 
@@ -95,6 +96,16 @@ size_t field_memory(const struct field *field)
     size_t memory = slabs_class(size_of(field));
     if (field_form(field) == FIELD_POINTER) memory += string_memory(field_string(field));
     return memory;
+}
+
+struct field *field_vacate(struct field *field, struct vacate *vacate)
+{
+    if (field_form(field) == FIELD_POINTER) {
+        struct string *string = field_string(field);
+        vacate_count(vacate, string_vacate(&string));
+        memcpy((char *)(uintptr_t)field_value_place(field), &string, sizeof(string));
+    }
+    return vacate_object(vacate, field, size_of(field));
 }
 
 struct shared *field_shared(const struct field *field)

@@ -106,6 +106,9 @@ void field_destroy(struct field *field);
 struct field *field_copy(const struct field *field);
 /* Bytes that it takes, its string included. */
 size_t field_memory(const struct field *field);
+struct vacate;
+/* The same field, which may have moved for defragmentation, as may its string. */
+struct field *field_vacate(struct field *field, struct vacate *vacate);
 /* The same field with another value and expiry; in the same memory if that fits. */
 struct field *field_write(struct field *field, struct bytes value, time_ms expiry_ms);
 /* The same with another expiry only. */

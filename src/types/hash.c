@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/table_reserve.h"
 #include "types/hash_inside.h"
+#include "types/vacate.h"
 #include "types/value_kind.h"
 
 bool hash_is_small(const struct hash *hash)
@@ -337,6 +338,22 @@ static struct value_reader *open_reader(void *value)
     return reader;
 }
 
+static void *vacate_field(struct vacate *vacate, void *context, void *entry)
+{
+    (void)context;
+    return field_vacate(entry, vacate);
+}
+
+/* Of the index of times only the root moves: the rest takes a third of a byte for each field. */
+static void *vacate_hash(void *value, struct vacate *vacate)
+{
+    if (!hash_is_large(value)) return pack_vacate(hash_pack(value), vacate);
+    struct fields *fields = vacate_block(vacate, hash_fields(value));
+    fields->times.root = vacate_block(vacate, fields->times.root);
+    vacate_table(vacate, &fields->table, vacate_field, NULL);
+    return hash_of_fields(fields);
+}
+
 const struct value_kind hash_kind = {
     .name = "hash",
     .destroy = destroy_hash,
@@ -347,4 +364,5 @@ const struct value_kind hash_kind = {
     .table = table_of_hash,
     .reader_open = open_reader,
     .reader_close = table_reader_close,
+    .vacate = vacate_hash,
 };

@@ -106,8 +106,8 @@ void hash_set_expiry(struct hash **hash, const struct value_rules *rules, struct
 size_t hash_volatile_count(const struct hash *hash);
 /* No field ends before this; TIME_NEVER when none does. May be early, never late. */
 time_ms hash_due_ms(const struct hash *hash);
-/* What whoever keeps hashes in order of their due times puts into one; it stays where it is as long
- * as the hash is large. */
+/* What whoever keeps hashes in order of their due times puts into one; as long as the hash is
+ * large, only value_vacate moves it. */
 struct hash_timer {
     struct heap_node node; /* of no heap at first, nor in a copy */
     uint64_t key_hash;     /* the keeper's own */

@@ -5,6 +5,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "types/sharing.h"
+#include "types/vacate.h"
 #include <string.h>
 
 /* Moving half a chunk of the largest items takes about as long as a miss of the cache. */
@@ -410,4 +411,17 @@ void id_map_remove(struct id_map *map, struct id_place place)
         chunk_resize(map, line, chunk->capacity / 2);
     line_join(map, place.line);
     if (place.line > 0) line_join(map, place.line - 1);
+}
+
+void id_map_vacate(struct id_map *map, struct vacate *vacate, unsigned level,
+                   void (*visit)(struct vacate *vacate, void *item))
+{
+    map->lines = vacate_block(vacate, map->lines);
+    for (size_t index; vacate_next(vacate, level, map->line_count, &index);) {
+        struct id_line *line = line_at(map, (uint32_t)index);
+        line->chunk = vacate_block(vacate, line->chunk);
+        for (uint32_t i = 0; visit != NULL && i < line->chunk->count; i++)
+            visit(vacate, item_at(map, line->chunk, i));
+        vacate_done(vacate, level, index);
+    }
 }

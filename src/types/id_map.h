@@ -84,4 +84,10 @@ void *id_map_edit(struct id_map *map, struct id_place place);
 void *id_map_insert(struct id_map *map, struct stream_id id);
 void id_map_remove(struct id_map *map, struct id_place place);
 
+struct vacate;
+/* Defragments the map, in a loop of this level (vacate.h). `visit` defragments what an item owns;
+ * NULL: items own nothing. */
+void id_map_vacate(struct id_map *map, struct vacate *vacate, unsigned level,
+                   void (*visit)(struct vacate *vacate, void *item));
+
 #endif

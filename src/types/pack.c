@@ -3,6 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/slabs.h"
+#include "types/vacate.h"
 
 struct pack {
     uint32_t word; /* size of the body << COUNT_BITS | count */
@@ -39,6 +40,11 @@ struct pack *pack_create(void)
 void pack_destroy(struct pack *pack)
 {
     slabs_free(pack, sizeof(*pack) + body_size(pack));
+}
+
+struct pack *pack_vacate(struct pack *pack, struct vacate *vacate)
+{
+    return vacate_object(vacate, pack, sizeof(*pack) + body_size(pack));
 }
 
 struct pack *pack_copy(const struct pack *pack)

@@ -15,6 +15,7 @@
 #include "types/listpack.h"
 
 struct pack;
+struct vacate;
 
 #define PACK_SIZE_MAX  ((size_t)(1 << 20) - 1)
 #define PACK_COUNT_MAX ((size_t)(1 << 12) - 1)
@@ -25,6 +26,7 @@ struct pack *pack_create_from(struct bytes body, size_t count);
 void pack_destroy(struct pack *pack);
 struct pack *pack_copy(const struct pack *pack);
 size_t pack_memory(const struct pack *pack);
+struct pack *pack_vacate(struct pack *pack, struct vacate *vacate);
 
 struct bytes pack_body(const struct pack *pack);
 size_t pack_count(const struct pack *pack);

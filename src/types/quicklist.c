@@ -4,6 +4,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "types/quicklist_inside.h"
+#include "types/vacate.h"
 #include "types/value_kind.h"
 
 struct quicklist *quicklist_create(void)
@@ -278,6 +279,14 @@ static struct value_reader *kind_reader_open(void *value)
     return chain_reader_open(value, &long_of(value)->chain);
 }
 
+static void *kind_vacate(void *value, struct vacate *vacate)
+{
+    if (is_small(value)) return list_of_pack(pack_vacate(pack_of(value), vacate));
+    struct chain_list *list = vacate_block(vacate, long_of(value));
+    chain_vacate(&list->chain, vacate);
+    return list;
+}
+
 const struct value_kind list_kind = {
     .name = "list",
     .destroy = kind_destroy,
@@ -287,4 +296,5 @@ const struct value_kind list_kind = {
     .encoding = kind_encoding,
     .reader_open = kind_reader_open,
     .reader_close = chain_reader_close,
+    .vacate = kind_vacate,
 };

@@ -5,6 +5,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number_map.h"
+#include "types/vacate.h"
 
 #define CHUNK_FIRST 4
 #define CHUNK_MAX   128
@@ -529,4 +530,21 @@ size_t chain_memory(const struct chain *chain)
     for (const struct chunk *chunk = chain->first; chunk != NULL; chunk = chunk->next)
         size += memory_class(chunk_size(chunk->capacity));
     return size;
+}
+
+/* The loop counts elements, a chunk at a time. */
+void chain_vacate(struct chain *chain, struct vacate *vacate)
+{
+    for (size_t index; vacate_next(vacate, 0, chain->count, &index);) {
+        size_t in_node = index;
+        struct place place = chain_seek(chain, &in_node);
+        struct chunk *chunk = vacate_block(vacate, place.chunk);
+        chain_link(chain, chunk);
+        size_t first_index = index - in_node;
+        for (uint32_t i = 0; i <= place.at; i++) {
+            chunk->refs[i].node = vacate_block(vacate, chunk->refs[i].node);
+            if (i < place.at) first_index -= chunk->refs[i].count;
+        }
+        vacate_done(vacate, 0, first_index);
+    }
 }

@@ -99,6 +99,9 @@ struct place chain_drop_chunk(struct chain *chain, struct place place);
 /* The node at `place` has `change` elements more. */
 void chain_count(struct chain *chain, struct place place, int64_t change);
 size_t chain_memory(const struct chain *chain);
+struct vacate;
+/* Defragments chunks and nodes, in a loop of level 0 (vacate.h). */
+void chain_vacate(struct chain *chain, struct vacate *vacate);
 
 /* ---- Readers (value_reader.h) ---- */
 

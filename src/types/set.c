@@ -13,6 +13,7 @@
 #include "types/intset.h"
 #include "types/pack.h"
 #include "types/table_reader.h"
+#include "types/vacate.h"
 #include "types/value_kind.h"
 
 /* ---- the pointer ---- */
@@ -572,6 +573,24 @@ static struct value_reader *kind_reader_open(void *value)
     return table_reader_open(value, &large->readers, &large->table, &rules, &kind);
 }
 
+static void *vacate_member(struct vacate *vacate, void *context, void *entry)
+{
+    (void)context;
+    return vacate_object(vacate, entry, member_size(member_text(entry).size));
+}
+
+static void *kind_vacate(void *value, struct vacate *vacate)
+{
+    if (set_form(value) == SET_PACK) return tagged(pack_vacate(pack_of(value), vacate), SET_PACK);
+    if (set_form(value) == SET_INTSET) {
+        struct intset *intset = intset_of(value);
+        return tagged(vacate_object(vacate, intset, intset_raw(intset).size), SET_INTSET);
+    }
+    struct large *large = vacate_object(vacate, large_of(value), sizeof(*large));
+    vacate_table(vacate, &large->table, vacate_member, NULL);
+    return tagged(large, SET_TABLE);
+}
+
 const struct value_kind set_kind = {
     .name = "set",
     .destroy = kind_destroy,
@@ -582,4 +601,5 @@ const struct value_kind set_kind = {
     .table = kind_table,
     .reader_open = kind_reader_open,
     .reader_close = table_reader_close,
+    .vacate = kind_vacate,
 };

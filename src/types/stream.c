@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "types/stream_parts.h"
 #include "types/stream_references.h"
+#include "types/vacate.h"
 
 #define ID_SIZE         16   /* bytes of a key of the radix tree that we do not have */
 #define RADIX_EXACT_MAX 1024 /* keys that are looked at to tell how many nodes it would have */
@@ -534,6 +535,20 @@ static void kind_reader_close(struct value_reader *reader)
     memory_free(reader);
 }
 
+static void vacate_node(struct vacate *vacate, void *item)
+{
+    struct stream_node_item *node_item = item;
+    node_item->node = vacate_block(vacate, node_item->node);
+}
+
+static void *kind_vacate(void *value, struct vacate *vacate)
+{
+    struct stream *stream = vacate_block(vacate, value);
+    id_map_vacate(&stream->nodes, vacate, STREAM_VACATE_NODES, vacate_node);
+    stream_groups_vacate(&stream->groups, vacate);
+    return stream;
+}
+
 const struct value_kind stream_kind = {
     .name = "stream",
     .destroy = kind_destroy,
@@ -543,4 +558,5 @@ const struct value_kind stream_kind = {
     .encoding = kind_encoding,
     .reader_open = kind_reader_open,
     .reader_close = kind_reader_close,
+    .vacate = kind_vacate,
 };

@@ -5,6 +5,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "types/stream_parts.h"
+#include "types/vacate.h"
 
 /* ---- sorted arrays of what begins with a name ---- */
 
@@ -419,4 +420,52 @@ size_t stream_groups_free_effort(const struct stream_group_list *groups)
             effort += 3 + id_map_chunks(&group->consumers[j]->pending);
     }
     return effort;
+}
+
+/* ---- defragmentation ---- */
+
+/* Each pending entry points to its consumer, and all must follow it in one slice. A consumer with
+ * more of them than this stays: it is small beside them. */
+#define MOVED_PENDING_MAX 128
+
+static struct stream_consumer *consumer_vacate(struct stream_group *group,
+                                               struct stream_consumer *consumer,
+                                               struct vacate *vacate)
+{
+    consumer->name.data = vacate_block(vacate, (char *)consumer->name.data);
+    id_map_vacate(&consumer->pending, vacate, STREAM_VACATE_CONSUMER_PENDING, NULL);
+    if (consumer->pending.count > MOVED_PENDING_MAX) return consumer;
+    struct stream_consumer *moved = vacate_block(vacate, consumer);
+    if (moved == consumer) return consumer;
+    struct id_place place;
+    const struct stream_id *id = id_map_first(&moved->pending, &place);
+    for (; id != NULL; id = id_map_next(&moved->pending, &place)) {
+        struct stream_pending *pending = stream_pending_edit(group, *id);
+        ensure(pending != NULL);
+        pending->consumer = moved;
+        vacate->limit -= vacate->limit > 0; /* a search costs as much as a look at an allocation */
+    }
+    return moved;
+}
+
+static struct stream_group *group_vacate(struct stream_group *group, struct vacate *vacate)
+{
+    group = vacate_block(vacate, group);
+    group->name.data = vacate_block(vacate, (char *)group->name.data);
+    group->consumers = vacate_block(vacate, group->consumers);
+    id_map_vacate(&group->pending, vacate, STREAM_VACATE_GROUP_PENDING, NULL);
+    for (size_t i; vacate_next(vacate, STREAM_VACATE_CONSUMERS, group->consumer_count, &i);) {
+        group->consumers[i] = consumer_vacate(group, group->consumers[i], vacate);
+        vacate_done(vacate, STREAM_VACATE_CONSUMERS, i);
+    }
+    return group;
+}
+
+void stream_groups_vacate(struct stream_group_list *groups, struct vacate *vacate)
+{
+    groups->items = vacate_block(vacate, groups->items);
+    for (size_t i; vacate_next(vacate, STREAM_VACATE_GROUPS, groups->count, &i);) {
+        groups->items[i] = group_vacate(groups->items[i], vacate);
+        vacate_done(vacate, STREAM_VACATE_GROUPS, i);
+    }
 }

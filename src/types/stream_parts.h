@@ -23,6 +23,15 @@ struct stream {
     struct stream_group_list groups;
 };
 
+/* The loops that defragment a stream (vacate.h). */
+enum stream_vacate_level {
+    STREAM_VACATE_NODES,
+    STREAM_VACATE_GROUPS,
+    STREAM_VACATE_GROUP_PENDING,
+    STREAM_VACATE_CONSUMERS,
+    STREAM_VACATE_CONSUMER_PENDING,
+};
+
 /* ---- stream_groups.c, for stream.c ---- */
 
 void stream_groups_fini(struct stream_group_list *groups);
@@ -30,5 +39,6 @@ void stream_groups_copy(const struct stream_group_list *from, struct stream_grou
 void stream_groups_freeze(const struct stream_group_list *from, struct stream_group_list *to);
 size_t stream_groups_memory(const struct stream_group_list *groups);
 size_t stream_groups_free_effort(const struct stream_group_list *groups);
+void stream_groups_vacate(struct stream_group_list *groups, struct vacate *vacate);
 
 #endif

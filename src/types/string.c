@@ -7,6 +7,7 @@
 #include "base/blocks.h"
 #include "base/ensure.h"
 #include "base/memory.h"
+#include "types/vacate.h"
 #include "types/value_kind.h"
 
 struct string {
@@ -85,8 +86,8 @@ bool string_may_adopt(const struct buffer *buffer, struct bytes bytes)
         bytes.data >= buffer->data && bytes.data + bytes.size <= buffer->data + buffer->size;
     /* The rest of the request may just cross into the next block size. */
     size_t slack = bytes.size / 128;
-    return is_inside && buffer->capacity <= MAX(block_size(sizeof(struct string) + bytes.size),
-                                                bytes.size + slack);
+    return is_inside && buffer->capacity <=
+                            MAX(block_size(sizeof(struct string) + bytes.size), bytes.size + slack);
 }
 
 struct string *string_create(struct bytes bytes)
@@ -225,6 +226,13 @@ static const char *encoding_of_string(const void *value)
     return "raw";
 }
 
+static void *vacate_string(void *value, struct vacate *vacate)
+{
+    struct string *string = value;
+    vacate_count(vacate, string_vacate(&string));
+    return string;
+}
+
 const struct value_kind string_kind = {
     .name = "string",
     .destroy = destroy_string,
@@ -232,4 +240,5 @@ const struct value_kind string_kind = {
     .memory = memory_of_string,
     .free_effort = free_effort_of_string,
     .encoding = encoding_of_string,
+    .vacate = vacate_string,
 };

@@ -63,6 +63,11 @@ const struct table *value_table(enum value_type type, const void *value)
     return kind->table == NULL ? NULL : kind->table(value);
 }
 
+void *value_vacate(enum value_type type, void *value, struct vacate *vacate)
+{
+    return kind_of(type)->vacate(value, vacate);
+}
+
 const char *value_encoding(enum value_type type, const void *value)
 {
     ensure(kind_of(type)->encoding != NULL);

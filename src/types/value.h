@@ -60,6 +60,10 @@ size_t value_memory(enum value_type type, const void *value, size_t samples);
 size_t value_free_effort(enum value_type type, const void *value);
 /* The table that its elements stand in, borrowed; NULL while it has a form without one. */
 const struct table *value_table(enum value_type type, const void *value);
+struct vacate;
+/* Defragments one slice of it (vacate.h), and returns its address, new or not. No other pointer
+ * into it stays valid, except counted references to its strings. */
+void *value_vacate(enum value_type type, void *value, struct vacate *vacate);
 /* What OBJECT ENCODING answers: "listpack", "quicklist" ... Static storage. */
 const char *value_encoding(enum value_type type, const void *value);
 

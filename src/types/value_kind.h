@@ -6,6 +6,8 @@
 #include "base/units.h"
 #include "types/value_reader.h"
 
+struct vacate;
+
 /* The functions of value.h, with the type known. */
 struct value_kind {
     const char *name;
@@ -17,6 +19,7 @@ struct value_kind {
     const struct table *(*table)(const void *value); /* NULL: no form of it has one */
     struct value_reader *(*reader_open)(void *value);
     void (*reader_close)(struct value_reader *reader);
+    void *(*vacate)(void *value, struct vacate *vacate);
 };
 
 extern const struct value_kind list_kind;

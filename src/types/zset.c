@@ -7,6 +7,7 @@
 #include "base/table_reserve.h"
 #include "types/btree_reader.h"
 #include "types/pack.h"
+#include "types/vacate.h"
 #include "types/value_kind.h"
 
 #include <math.h>
@@ -585,6 +586,20 @@ static struct value_reader *kind_reader_open(void *value)
     return btree_reader_open(value, &large->readers, &large->tree, &large->rules);
 }
 
+static void *vacate_element(struct vacate *vacate, void *tree, void *entry)
+{
+    return btree_vacate_element(tree, entry, vacate);
+}
+
+static void *kind_vacate(void *value, struct vacate *vacate)
+{
+    if (!is_large(value)) return pack_vacate(small_of(value), vacate);
+    struct large *large = vacate_block(vacate, large_of(value));
+    vacate_table(vacate, &large->table, vacate_element, &large->tree);
+    btree_vacate_nodes(&large->tree, vacate, 1);
+    return large_tagged(large);
+}
+
 const struct value_kind zset_kind = {
     .name = "zset",
     .destroy = kind_destroy,
@@ -595,4 +610,5 @@ const struct value_kind zset_kind = {
     .table = kind_table,
     .reader_open = kind_reader_open,
     .reader_close = btree_reader_close,
+    .vacate = kind_vacate,
 };

@@ -29,7 +29,8 @@ many_clusters = ['cluster/election/transfer', 'cluster/group/switch', 'cluster/l
   'cluster/placement/agreement']
 
 # These have cases for the allocator that sanitizers replace.
-of_slabs = ['base/slabs', 'base/slabs_purge', 'keyspace/keyspace', 'types/hash', 'types/set']
+of_slabs = ['base/slabs', 'base/slabs_purge', 'keyspace/keyspace', 'persist/defragmented',
+  'types/hash', 'types/set']
 
 unit_main = static_library('unit_main', '../lib/unit.c',
   include_directories: tests_inc, dependencies: [base_dep, check_dep], c_args: test_c_args)

@@ -13,7 +13,7 @@
 
 #define LOOK_PERIOD_MS 1000
 #define REST_MS        60000 /* after a pass that won less than a twentieth */
-#define KEYS_A_STEP    64
+#define BLOCKS_A_STEP  64
 
 #define PURGE_PERIOD_MS 2 /* a region each: up to 1 GB a second */
 
@@ -140,7 +140,7 @@ static bool step(struct node *node)
         bool walks = state == SLABS_LEAVING || defrag->walks_anyway;
         defrag->phase = walks ? DEFRAG_WALKS : DEFRAG_ENDS;
     } else if (defrag->phase == DEFRAG_WALKS) {
-        if (!keyspace_defrag_step(node->keyspace, &defrag->walk, KEYS_A_STEP, &defrag->counts))
+        if (!keyspace_defrag_step(node->keyspace, &defrag->walk, BLOCKS_A_STEP, &defrag->counts))
             defrag->phase = DEFRAG_ENDS;
     } else {
         return !slabs_vacate_end();

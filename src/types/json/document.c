@@ -6,6 +6,7 @@
 #include "base/slabs.h"
 #include "types/json/internal.h"
 #include "types/json/reader.h"
+#include "types/vacate.h"
 #include "types/value_kind.h"
 
 struct json_document {
@@ -173,18 +174,6 @@ void json_document_edit(struct json_document **document, struct json_edits *edit
     buffer_fini(&buffer);
 }
 
-/* Moves a JSON document's memory for defragmentation. A large document keeps its own address,
- * because a running snapshot may point to it; only the blocks inside it move. */
-size_t json_document_vacate(struct json_document **document, size_t offset)
-{
-    struct json_document *old = *document;
-    struct json_node *node = node_of(old);
-    if (node != NULL) return json_node_vacate(node, offset, JSON_VACATE_BYTES);
-    if (offset == 0 && !json_block_is_long(old->text_size))
-        *document = slabs_vacate(old, block_size(old->text_size));
-    return *document != old;
-}
-
 /* ---- The callbacks of the JSON value type ---- */
 
 static void document_destroy(void *value)
@@ -225,6 +214,24 @@ static void document_reader_close(struct value_reader *reader)
     if (json_reader_close(reader)) json_document_destroy(document);
 }
 
+/* The loop counts bytes of the document's text, this many at a time. */
+#define VACATE_BYTES (32 * RUN_SIZE)
+
+static void *document_vacate(void *value, struct vacate *vacate)
+{
+    struct json_document *document = value;
+    document = vacate_object(vacate, document, block_size(document->text_size));
+    void *node = node_of(document);
+    if (node == NULL) return document;
+    for (size_t last; vacate_next(vacate, 0, json_node_size(node), &last);) {
+        size_t start = last / VACATE_BYTES * VACATE_BYTES;
+        node = json_node_vacate(node, start, last + 1 - start, vacate);
+        vacate_done(vacate, 0, start);
+    }
+    memcpy(document->text, &node, sizeof(node));
+    return document;
+}
+
 const struct value_kind json_kind = {
     .name = "ReJSON-RL",
     .destroy = document_destroy,
@@ -234,4 +241,5 @@ const struct value_kind json_kind = {
     .encoding = document_encoding,
     .reader_open = document_reader_open,
     .reader_close = document_reader_close,
+    .vacate = document_vacate,
 };

@@ -22,12 +22,6 @@ void json_document_destroy(struct json_document *document);
 /* Returns the size of the document's JSON text. */
 size_t json_document_size(const struct json_document *document);
 
-/* Defragments a part of a JSON document: the memory blocks that hold JSON_VACATE_BYTES of its text
- * from `offset` on. Moves the blocks that need it, and returns how many it moved. `*document`
- * itself moves only if the document is small. */
-#define JSON_VACATE_BYTES (64 * KIB)
-size_t json_document_vacate(struct json_document **document, size_t offset);
-
 /* The totals of all JSON documents in this process. */
 struct json_totals {
     size_t count;

@@ -5,6 +5,7 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "types/json/internal.h"
+#include "types/vacate.h"
 
 #define SLOTS_MIN 16
 
@@ -52,6 +53,12 @@ size_t json_index_memory(const struct json_index *index)
     /* Nothing is added for the allocator's rounding: the size of the hash table's array is a power
      * of two, which is allocated exactly. */
     return sizeof(*index) + slots_size(index);
+}
+
+struct json_index *json_index_vacate(struct json_index *index, struct vacate *vacate)
+{
+    index->slots = vacate_block(vacate, index->slots);
+    return vacate_block(vacate, index);
 }
 
 /* ---- Slots ---- */

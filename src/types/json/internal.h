@@ -118,7 +118,11 @@ void json_node_destroy(struct json_node *node);
 struct json_node *json_node_copy(const struct json_node *node);
 size_t json_node_memory(const struct json_node *node);
 void json_node_print(const struct json_node *node, size_t start, size_t size, struct buffer *into);
-size_t json_node_vacate(struct json_node *node, size_t start, size_t size);
+struct vacate;
+/* Defragments the runs and nodes that begin in this part of the node's text. Returns the node's
+ * address, new or not. */
+struct json_node *json_node_vacate(struct json_node *node, size_t start, size_t size,
+                                   struct vacate *vacate);
 
 /* Splits `children`, the text of JSON elements or members, into runs, and inserts them before the
  * run `next`. It stops at the end of the text, or at a closing bracket. */
@@ -140,6 +144,7 @@ struct json_index *json_index_create(const struct hash_key *key);
 void json_index_destroy(struct json_index *index);
 struct json_index *json_index_copy(const struct json_index *index);
 size_t json_index_memory(const struct json_index *index);
+struct json_index *json_index_vacate(struct json_index *index, struct vacate *vacate);
 /* These functions add a run's member names to an object's index under `id`, and remove them. */
 void json_index_add(struct json_index *index, const struct json_run *run, uint32_t id);
 void json_index_remove(struct json_index *index, const struct json_run *run, uint32_t id);

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/slabs.h"
 #include "types/json/internal.h"
+#include "types/vacate.h"
 
 /* ---- Runs ---- */
 
@@ -227,24 +228,26 @@ void json_node_print(const struct json_node *node, size_t start, size_t size, st
     print_text(closer, 1, &range, into);
 }
 
-size_t json_node_vacate(struct json_node *node, size_t start, size_t size)
+struct json_node *json_node_vacate(struct json_node *node, size_t start, size_t size,
+                                   struct vacate *vacate)
 {
+    if (start == 0) {
+        node = vacate_block(vacate, node);
+        node->tree.runs = vacate_block(vacate, node->tree.runs);
+        if (node->index != NULL) node->index = json_index_vacate(node->index, vacate);
+    }
     struct text_range range = { start, size };
-    size_t moved = 0;
     (void)range_take(&range, 1);
     for (uint32_t id = range_seek(&range, node); id != NO_RUN && range.size > 0;
          id = json_tree_next(&node->tree, id)) {
         struct json_run *run = &node->tree.runs[id];
-        const char *before = run->text;
-        if (range.start == 0 && !json_block_is_long(run->text_size))
-            run->text = slabs_vacate(run->text, run->text_size);
-        moved += run->text != before;
+        if (range.start == 0) run->text = vacate_object(vacate, run->text, run_block_size(run));
         (void)range_take(&range, run->text_size - (run->child != NULL));
         struct text_range part =
             range_take(&range, run->child == NULL ? 0 : json_node_size(run->child));
         if (run->child != NULL && part.size > 0)
-            moved += json_node_vacate(run->child, part.start, part.size);
+            run->child = json_node_vacate(run->child, part.start, part.size, vacate);
         (void)range_take(&range, 1);
     }
-    return moved;
+    return node;
 }

@@ -96,5 +96,64 @@ class ActiveDefrag(eirtest.TestCase):
             self.check_kept(client, staying)
 
 
+# Lua that adds the member `i` with the text `v` to the key `k`, and Lua that removes it.
+TYPES = {
+    "string": ("c('SET', k, v)", None),
+    "hash": ("c('HSET', k, i, v)", "c('HDEL', k, i)"),
+    "hash with expiry": ("c('HSETEX', k, 'EX', 9999, 'FIELDS', 1, i, v)", "c('HDEL', k, i)"),
+    "set": ("c('SADD', k, v)", "c('SREM', k, v)"),
+    "sorted set": ("c('ZADD', k, i % 1000, v)", "c('ZREM', k, v)"),
+    "list": ("c('RPUSH', k, v)", None),
+    "stream": ("c('XADD', k, i, 'f', v) redis.pcall('XGROUP', 'CREATE', k, 'g', 0) "
+               "c('XREADGROUP', 'GROUP', 'g', 'c', 'STREAMS', k, '>')", None),
+    "JSON": ("c('JSON.SET', k, '$', '{}', 'NX') c('JSON.SET', k, '$.m' .. i, cjson.encode(v))",
+             "c('JSON.DEL', k, '$.m' .. i)"),
+}
+
+
+class EveryType(eirtest.TestCase):
+    def check(self, keys):
+        """Spreads members over so many keys. Four fifths go: as members where there is one key,
+        and else with their keys."""
+        for name, (add, remove) in TYPES.items():
+            if (keys == 1 and remove is None) or (name == "string" and keys < COUNT):
+                continue
+            with self.subTest(name):
+                server = self.start_server(
+                    active_defrag_ignore_bytes="1mb", active_defrag_cycle_min="50",
+                    stream_node_max_entries="2", list_max_listpack_size="2",
+                    enable_debug_command="yes")
+                with server.client(timeout=60.0) as client:
+                    self.check_type(client, keys, add, remove if keys == 1 else "c('DEL', k)")
+                server.stop()
+
+    def check_type(self, client, keys, add, remove):
+        def unused():
+            info = client.info("memory")
+            return int(info["allocator_active"]) - int(info["allocator_allocated"])
+        if client.info("memory")["mem_allocator"] == "libc":
+            self.skipTest("the allocator of a sanitizer build keeps no pages")
+        for body in (add, "if i %% 5 ~= 0 then %s end" % remove):
+            script = ("local c = redis.call for i = ARGV[1], ARGV[2] do "
+                      "local k, v = i %% %d, i .. string.rep('v', 600) %s end" % (keys, body))
+            for first in range(1, COUNT, 5000):
+                client.call("EVAL", script, 0, first, first + 4999)
+        eirtest.wait_until(lambda: memory(client, "lazyfree_pending_objects") == 0)
+        digest = client.call("DEBUG", "DIGEST")
+        client.call("CONFIG", "SET", "activedefrag", "yes")
+        eirtest.wait_until(lambda: unused() < COUNT * 600 // 6, 60)
+        self.assertEqual(client.call("DEBUG", "DIGEST"), digest)
+
+    def test_small_keys(self):
+        self.check(COUNT)
+
+    @eirtest.long
+    def test_large_keys(self):
+        self.check(10)
+
+    def test_one_key(self):
+        self.check(1)
+
+
 if __name__ == "__main__":
     eirtest.main()

@@ -5,6 +5,7 @@
 #include "base/slabs.h"
 #include "types/json/internal.h"
 #include "types/json/plan.h"
+#include "types/vacate.h"
 #include "types/value_kind.h"
 
 static const struct hash_key key = { { 1, 2 } };
@@ -159,7 +160,8 @@ static void check_document(struct bytes expected, size_t piece_size)
 {
     struct json_value root = json_root(document);
     for (size_t at = 0; at < root.size; at += piece_size) {
-        (void)json_document_vacate(&document, at);
+        struct vacate slice = { .cursor.left = { at + 2 } };
+        document = json_kind.vacate(document, &slice);
         root = json_root(document);
         json_value_print_part(&root, at, MIN(piece_size, root.size - at), &text);
     }
