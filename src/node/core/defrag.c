@@ -9,6 +9,7 @@
 #include "node/core/defrag.h"
 
 #include "base/slabs.h"
+#include "node/core/effects.h"
 #include "node/core/state.h"
 
 #define LOOK_PERIOD_MS 1000
@@ -16,6 +17,7 @@
 #define BLOCKS_A_STEP  64
 
 #define PURGE_PERIOD_MS 2 /* a region each: up to 1 GB a second */
+#define SHIFT_BYTES     (2 * MEMORY_REGION_BYTES)
 
 #define SAMPLE_AGE_MAX_NS 10000000 /* Valkey's are up to 100 ms old */
 #define SAMPLE_DRIFT_MAX  (256 * KIB)
@@ -148,10 +150,35 @@ static bool step(struct node *node)
     return true;
 }
 
+static void purge_allocator(void *unused)
+{
+    (void)unused;
+    memory_purge();
+}
+
+/* The allocator keeps freed pages for ten seconds, but they are too scattered to make a region of.
+ * So while small values replace large ones, the node would hold the memory of both. That shows as
+ * slabs that grow while the memory in use does not. */
+static void purge_after_shift(struct node *node)
+{
+    struct defrag *defrag = node->defrag;
+    struct slabs_stats slabs;
+    slabs_stats_read(&slabs);
+    bool has_grown = slabs.object_bytes >= defrag->slab_bytes_seen + SHIFT_BYTES;
+    if (!has_grown && slabs.object_bytes + SHIFT_BYTES > defrag->slab_bytes_seen) return;
+    size_t used = memory_used();
+    if (has_grown && used < defrag->used_seen + SHIFT_BYTES / 2)
+        node_free_later(node, defrag, purge_allocator);
+    defrag->slab_bytes_seen = slabs.object_bytes;
+    defrag->used_seen = used;
+}
+
 static void purge(struct node *node)
 {
     struct defrag *defrag = node->defrag;
     if (node->clock.now_ms < defrag->next_purge_ms) return;
+    if (node->options.measure == NULL) return; /* simulated nodes share one allocator */
+    purge_after_shift(node);
     defrag->is_purging = slabs_purge();
     if (!defrag->is_purging) return;
     defrag->next_purge_ms = node->clock.now_ms + PURGE_PERIOD_MS;

@@ -38,6 +38,8 @@ struct defrag {
     size_t active_before; /* bytes in active pages when the pass began */
     bool is_purging;      /* the slabs have more to give back to the system */
     time_ms next_purge_ms;
+    /* Bytes in slabs, and in use altogether, when the slabs last had changed by a step. */
+    size_t slab_bytes_seen, used_seen;
     struct process_sample sample;
 };
 
