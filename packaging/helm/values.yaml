@@ -80,6 +80,7 @@ resources:
 maxmemoryPercent: 60
 
 # Further options of valkey.conf, such as `appendfsync: always`. A change restarts the pods one by one.
+# activedefrag is on, because the pods have a memory limit.
 # cluster-accept-loss is auto for a store and yes for a cache, unless it is set here.
 # Passwords, such as sentinel-password, go into a Secret of the release.
 # Put a password in quotes if it looks like a number or a boolean.

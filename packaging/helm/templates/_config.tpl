@@ -63,6 +63,7 @@ primary-port 6380
 
 {{- define "eir.options" -}}
 save ""
+activedefrag yes
 {{- if .Values.persistence.enabled }}
 appendonly yes
 {{- else }}

@@ -148,6 +148,8 @@ class Templates(unittest.TestCase):
         self.assertNotIn("volumeClaimTemplates", cache["StatefulSet/eir"]["spec"])
         self.assertIn("cluster-accept-loss yes", cache["ConfigMap/eir"]["data"]["eir.conf"])
         self.assertNotIn("cluster-accept-loss", self.usual["ConfigMap/eir"]["data"]["eir.conf"])
+        for release in (cache, self.usual):
+            self.assertIn("activedefrag yes", release["ConfigMap/eir"]["data"]["eir.conf"])
 
     def test_wrong_values_are_refused_with_the_reason(self):
         for values, reason in (
