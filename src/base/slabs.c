@@ -12,34 +12,16 @@
  * through their first two bytes. Counted as memory in use are the objects alone: heads and holes
  * are the allocator's, here as elsewhere.
  *
- * A page consists of 16 pieces, each as large as a page of the system. A piece without an object
- * may be purged, which loses its bytes. So a free object that touches a purged piece is in no
- * chain. It is chained again when its page has no other room left.
- *
  * A sanitizer build hands every object to the C library instead, which then watches it. */
 #include "base/slabs.h"
 
 #include "base/ensure.h"
-#include "base/list.h"
-#include "base/memory.h"
-#include <stdatomic.h>
+#include "base/slabs_internal.h"
 #include <string.h>
-
-#define PAGE_BYTES   SLAB_PAGE_BYTES
-#define REGION_PAGES (MEMORY_REGION_BYTES / PAGE_BYTES)
-#define ALL_FREE     UINT32_MAX
-#define HEAD_BYTES   ((size_t)64)
-#define FINE_CLASSES (SLAB_FINE_MAX / SLAB_STEP + 1)
-#define CLASSES      (FINE_CLASSES + (SLAB_SIZE_MAX - SLAB_FINE_MAX) / SLAB_WIDE_STEP)
-#define NO_OBJECT    UINT16_MAX
-#define PIECE_BYTES  ((size_t)4096) /* the smallest page of any system */
-#define PAGE_PIECES  (PAGE_BYTES / PIECE_BYTES)
 
 /* Taken in by one call: some hundred microseconds. */
 #define COLLECT_OBJECTS 4096
 #define COLLECT_PAGES   64
-_Static_assert(REGION_PAGES == 32, "a bit for each page");
-_Static_assert(PAGE_PIECES == 16, "a bit for each piece");
 
 static inline size_t step_up(size_t size)
 {
@@ -112,16 +94,6 @@ void slabs_stats_read(struct slabs_stats *stats)
     *stats = (struct slabs_stats){ 0 };
 }
 
-void slabs_use_discard(slabs_discard discard)
-{
-    (void)discard;
-}
-
-bool slabs_purge(void)
-{
-    return false;
-}
-
 static bool all_leave; /* so that whoever keeps a pointer too long is found */
 
 void slabs_vacate_begin(void)
@@ -153,84 +125,11 @@ bool slabs_vacate_end(void)
 
 #else
 
-struct page {
-    struct list_link link; /* among those of its class that have room */
-    uint32_t used;
-    uint16_t object_bytes;
-    uint16_t capacity;
-    uint16_t fresh;      /* objects from here on were never given out */
-    uint16_t free_first; /* of the chain of freed ones */
-};
-
-/* At the very start of its memory. */
-struct region {
-    struct page first;     /* the head of the first page, while it holds objects */
-    struct list_link link; /* among those that have a free page */
-    uint32_t free_pages;   /* a bit for each */
-    uint32_t whole_pages;  /* those given out whole */
-    uint32_t index;        /* in the array of all */
-    uint8_t fill;          /* of FILLS, when it was last looked at */
-    bool is_large;
-    bool is_leaving; /* is in no list, and neither are its pages */
-};
-_Static_assert(sizeof(struct region) <= HEAD_BYTES, "the head has its place");
-
-/* What purging knows of a region, for which its head has no room. */
-struct region_record {
-    struct region *region;
-    uint16_t purged[REGION_PAGES]; /* for each page, a bit for each piece */
-    uint32_t purged_bytes;
-    uint32_t idle_floor; /* idle bytes that the last look could not purge */
-};
-
-/* Memory is idle if it is neither in use nor purged. A sweep looks at each region once. */
-struct purging {
-    slabs_discard discard;
-    size_t regions_left; /* of the sweep that is under way */
-    size_t idle_floor;   /* idle bytes that the last sweep could not purge */
-    size_t purged_bytes;
-};
-
-struct pages_of_class {
-    struct list with_room;
-    size_t page_count;
-    size_t object_count;
-};
-
-#define FILLS 64 /* steps in which it is told how full a region is */
-
-struct vacating {
-    enum slabs_vacating state;
-    bool is_choosing; /* else still counting */
-    size_t next;      /* region to look at */
-    size_t live_bytes;
-    size_t counts[FILLS + 1]; /* of regions, by their fill */
-    unsigned fill_leaving;    /* below this all leave, and of this */
-    size_t more_leaving;      /* so many */
-};
-
-static struct slabs {
-    bool is_ready;
-    struct pages_of_class classes[CLASSES];
-    struct list regions;  /* with a free page */
-    void *returned;       /* a chain of what other threads have freed and is not taken in yet */
-    void *returned_pages; /* the same of whole pages */
-    void *ahead;          /* owned; the next region */
-    size_t pages_undue;   /* in use when the last one ahead was not needed */
-
-    struct region_record *all; /* owned */
-    size_t region_count;
-    size_t region_places;
-    struct vacating vacating;
-    struct purging purging;
-    size_t page_count;
-    size_t whole_count; /* of these, given out whole */
-    size_t object_bytes;
-} slabs;
+struct slabs slabs;
+_Atomic(void *) slabs_touched;
 static _Thread_local bool is_owner;
 static _Atomic(void *) freed_elsewhere; /* a chain through the objects' first eight bytes */
 static _Atomic(void *) pages_freed_elsewhere;
-static _Atomic(void *) touched; /* the region that another thread is at; it stays meanwhile */
 
 static inline struct pages_of_class *class_of(size_t object_bytes)
 {
@@ -242,16 +141,6 @@ static inline struct pages_of_class *class_of(size_t object_bytes)
 static struct page *page_of(const void *object)
 {
     return (struct page *)((uintptr_t)object & ~(uintptr_t)(PAGE_BYTES - 1));
-}
-
-static struct region *region_of(const void *page)
-{
-    return (struct region *)((uintptr_t)page & ~(uintptr_t)(MEMORY_REGION_BYTES - 1));
-}
-
-static uint32_t page_bit(const void *page)
-{
-    return 1u << ((uintptr_t)page & (MEMORY_REGION_BYTES - 1)) / PAGE_BYTES;
 }
 
 static void become_owner(void)
@@ -306,16 +195,6 @@ static void region_close(struct region *region)
     memory_region_free(region, region->is_large);
 }
 
-static uint16_t *purged_of(const void *page)
-{
-    return &slabs.all[region_of(page)->index].purged[__builtin_ctz(page_bit(page))];
-}
-
-static size_t pieces_bytes(unsigned pieces)
-{
-    return (size_t)__builtin_popcount(pieces) * PIECE_BYTES;
-}
-
 /* The purged pieces of this page will be used again. A region that has none left asks for a large
  * page again, which the kernel puts together in the background. */
 static void page_unpurge(const void *page)
@@ -364,7 +243,8 @@ static void page_put_free(void *page)
     slabs.page_count--;
     if (region->free_pages != ALL_FREE) return;
     list_remove(&region->link);
-    if (region == atomic_load(&touched) || (list_is_empty(&slabs.regions) && !region->is_leaving)) {
+    bool is_last = list_is_empty(&slabs.regions) && !region->is_leaving;
+    if (region == atomic_load(&slabs_touched) || is_last) {
         list_append(&slabs.regions, &region->link);
         return;
     }
@@ -431,25 +311,6 @@ void slabs_page_free(void *page)
 }
 
 /* ---- Objects ---- */
-
-static inline char *object_at(struct page *page, size_t place)
-{
-    return (char *)page + HEAD_BYTES + place * page->object_bytes;
-}
-
-/* The pieces of its page that an object touches, a bit for each. */
-static unsigned object_pieces(const struct page *page, size_t place)
-{
-    size_t start = HEAD_BYTES + place * page->object_bytes;
-    return 1u << start / PIECE_BYTES | 1u << (start + page->object_bytes - 1) / PIECE_BYTES;
-}
-_Static_assert(SLAB_SIZE_MAX <= PIECE_BYTES, "an object touches two pieces at most");
-
-static inline void page_chain(struct page *page, void *object, size_t place)
-{
-    memcpy(object, &page->free_first, sizeof(page->free_first));
-    page->free_first = (uint16_t)place;
-}
 
 /* All free objects of the page touch purged pieces: they are chained again. */
 static __attribute__((noinline, cold)) void page_refill(struct page *page)
@@ -531,6 +392,11 @@ static void *chain_take(void **chain, _Atomic(void *) *elsewhere)
     return first;
 }
 
+bool slabs_is_owner(void)
+{
+    return is_owner;
+}
+
 bool slabs_collect(void)
 {
     if (!is_owner) return true;
@@ -581,9 +447,9 @@ void *slabs_region_ahead(void)
     if (!is_owner || slabs.ahead != NULL || slabs.region_count < AHEAD_FROM) return NULL;
     size_t free_pages = slabs.region_count * REGION_PAGES - slabs.page_count;
     if (free_pages > AHEAD_PAGES || slabs.page_count == slabs.pages_undue) return NULL;
-    if (atomic_load(&touched) != NULL) return NULL; /* the one before it */
+    if (atomic_load(&slabs_touched) != NULL) return NULL; /* the one before it */
     slabs.ahead = memory_region_alloc(true);
-    atomic_store(&touched, slabs.ahead);
+    atomic_store(&slabs_touched, slabs.ahead);
     return slabs.ahead;
 }
 
@@ -595,197 +461,22 @@ void slabs_touch(void *region)
         char zero = 0;
         (void)atomic_compare_exchange_strong(&bytes[at], &zero, 0);
     }
-    atomic_store(&touched, NULL);
+    atomic_store(&slabs_touched, NULL);
 }
 
 bool slabs_drop_ahead(void)
 {
     if (slabs.ahead == NULL) return true;
-    if (atomic_load(&touched) != NULL) return false;
+    if (atomic_load(&slabs_touched) != NULL) return false;
     memory_region_free(slabs.ahead, true);
     slabs.ahead = NULL;
     slabs.pages_undue = slabs.page_count;
     return true;
 }
 
-/* ---- Purging ---- */
-
-#define REGIONS_A_STEP  8
-
-/* A node with less idle memory than this, or than this part of its objects, is not swept. */
-#define IDLE_BYTES_MIN  (2 * MEMORY_REGION_BYTES)
-#define IDLE_PART_MIN   32
-/* A region gives up its large page only for this much, a sixteenth of it. */
-#define PURGE_BYTES_MIN (2 * PAGE_BYTES)
-
-static struct page *page_at(const struct region *region, unsigned place)
-{
-    return (struct page *)(void *)((uintptr_t)region + place * PAGE_BYTES);
-}
-
-/* It has a head, and objects. */
-static bool page_has_objects(const struct region *region, unsigned place)
-{
-    return !((region->free_pages | region->whole_pages) >> place & 1);
-}
-
-static size_t region_live_bytes(const struct region *region)
-{
-    size_t bytes = (size_t)__builtin_popcount(region->whole_pages) * PAGE_BYTES;
-    for (unsigned i = 0; i < REGION_PAGES; i++) {
-        if (!page_has_objects(region, i)) continue;
-        const struct page *page = page_at(region, i);
-        bytes += (size_t)page->used * page->object_bytes;
-    }
-    return bytes;
-}
-
-/* The objects of a page that are free, a bit for each. */
-struct holes {
-    uint64_t bits[PAGE_BYTES / SLAB_STEP / 64];
-};
-
-/* Returns the pieces that hold neither an object nor the head. */
-static uint16_t page_find_holes(struct page *page, struct holes *holes)
-{
-    *holes = (struct holes){ 0 };
-    for (uint16_t place = page->free_first; place != NO_OBJECT;) {
-        ensure(place < page->fresh);
-        holes->bits[place / 64] |= (uint64_t)1 << place % 64;
-        memcpy(&place, object_at(page, place), sizeof(place));
-    }
-    unsigned purged = *purged_of(page), used_pieces = 1, used = 0;
-    for (size_t place = 0; place < page->capacity; place++) {
-        unsigned pieces = object_pieces(page, place);
-        if (place >= page->fresh || pieces & purged)
-            holes->bits[place / 64] |= (uint64_t)1 << place % 64;
-        if (holes->bits[place / 64] >> place % 64 & 1) continue;
-        used_pieces |= pieces;
-        used++;
-    }
-    ensure(used == page->used); /* or an object in use would be purged */
-    return (uint16_t)~used_pieces;
-}
-
-/* Takes the objects that touch these pieces out of the page's chain. */
-static void page_unchain(struct page *page, unsigned pieces)
-{
-    struct holes holes;
-    unsigned unused = page_find_holes(page, &holes);
-    ensure((pieces & ~unused) == 0);
-    page->free_first = NO_OBJECT;
-    page->fresh = page->capacity;
-    for (size_t place = page->capacity; place-- > 0;) {
-        if (holes.bits[place / 64] >> place % 64 & 1 && !(object_pieces(page, place) & pieces))
-            page_chain(page, object_at(page, place), place);
-    }
-}
-
-/* The pieces of a page that can be purged and are not yet. */
-static uint16_t page_idle_pieces(const struct region_record *record, unsigned place)
-{
-    const struct region *region = record->region;
-    uint16_t kept = record->purged[place] | (place == 0); /* the region's head stays */
-    if (region->free_pages >> place & 1) return (uint16_t)~kept;
-    if (!page_has_objects(region, place)) return 0;
-    struct page *page = page_at(region, place);
-    size_t busy_bytes = (size_t)page->used * page->object_bytes + pieces_bytes(kept);
-    if (busy_bytes > PAGE_BYTES - 2 * PIECE_BYTES) return 0; /* not worth a walk of its chain */
-    struct holes holes;
-    return page_find_holes(page, &holes) & (uint16_t)~kept;
-}
-
-/* One call of the system for each run of neighbouring pieces. */
-static void region_discard(struct region *region, const uint16_t *pieces, bool may_be_large)
-{
-    size_t count = REGION_PAGES * PAGE_PIECES, run = 0;
-    for (size_t i = 0; i <= count; i++) {
-        if (i < count && pieces[i / PAGE_PIECES] >> i % PAGE_PIECES & 1) {
-            run++;
-        } else if (run > 0) {
-            char *start = (char *)region + (i - run) * PIECE_BYTES;
-            slabs.purging.discard(start, run * PIECE_BYTES, may_be_large);
-            may_be_large = false;
-            run = 0;
-        }
-    }
-}
-
-/* Returns the bytes that the system has got back. */
-static size_t region_purge(struct region_record *record)
-{
-    struct region *region = record->region;
-    uint16_t pieces[REGION_PAGES];
-    size_t bytes = 0;
-    for (unsigned i = 0; i < REGION_PAGES; i++) {
-        pieces[i] = page_idle_pieces(record, i);
-        bytes += pieces_bytes(pieces[i]);
-    }
-    bool is_whole = record->purged_bytes == 0;
-    if (is_whole && bytes < PURGE_BYTES_MIN) return 0;
-    for (unsigned i = 0; i < REGION_PAGES; i++) {
-        if (pieces[i] != 0 && page_has_objects(region, i))
-            page_unchain(page_at(region, i), pieces[i] | record->purged[i]);
-        record->purged[i] |= pieces[i];
-    }
-    /* Otherwise the kernel would fill the gaps again, to make a large page of the region. */
-    if (region->is_large) memory_region_advise(region, false);
-    region->is_large = false;
-    region_discard(region, pieces, is_whole);
-    record->purged_bytes += (uint32_t)bytes;
-    return bytes;
-}
-
-/* Purges the region if enough has been freed in it since the last look. That is an eighth of what
- * is left, because the last few objects pin the most. So the chains of a region that empties are
- * walked some dozens of times at most. Returns whether they were walked. */
-static bool purge_look(struct purging *purging, struct region_record *record)
-{
-    if (record->region == atomic_load(&touched)) return false;
-    size_t live = region_live_bytes(record->region);
-    size_t idle = MEMORY_REGION_BYTES - live - record->purged_bytes;
-    record->idle_floor = (uint32_t)MIN((size_t)record->idle_floor, idle);
-    if (idle <= record->idle_floor + MIN(live / 8, PURGE_BYTES_MIN)) return false;
-    size_t bytes = region_purge(record);
-    record->idle_floor = (uint32_t)(idle - bytes);
-    purging->purged_bytes += bytes;
-    purging->idle_floor -= MIN(bytes, purging->idle_floor);
-    return true;
-}
-
-/* Begins a sweep if much is idle, and noticeably more than the last sweep had to leave. */
-static bool sweep_begin(struct purging *purging)
-{
-    size_t live = slabs.object_bytes + slabs.whole_count * PAGE_BYTES;
-    size_t idle = slabs.region_count * MEMORY_REGION_BYTES - live - purging->purged_bytes;
-    purging->idle_floor = MIN(purging->idle_floor, idle);
-    if (idle < IDLE_BYTES_MIN || idle < live / IDLE_PART_MIN) return false;
-    if (idle <= purging->idle_floor + live / IDLE_PART_MIN / 4) return false;
-    purging->idle_floor = idle;
-    purging->regions_left = slabs.region_count;
-    return true;
-}
-
-void slabs_use_discard(slabs_discard discard)
-{
-    slabs.purging.discard = discard;
-}
-
-bool slabs_purge(void)
-{
-    struct purging *purging = &slabs.purging;
-    if (purging->discard == NULL || !is_owner) return false;
-    if (purging->regions_left == 0 && !sweep_begin(purging)) return false;
-    /* A bulk deletion that is still being collected is likely to empty whole regions. */
-    if (slabs.returned != NULL) return true;
-    /* The sweep goes downwards, because the last region takes the place of one that is closed. */
-    purging->regions_left = MIN(purging->regions_left, slabs.region_count);
-    for (int i = 0; i < 4 * REGIONS_A_STEP && purging->regions_left > 0; i++)
-        if (purge_look(purging, &slabs.all[--purging->regions_left])) break;
-    return true;
-}
-
 /* ---- Vacating ---- */
+
+#define REGIONS_A_STEP 8
 
 static void region_leave(struct region *region)
 {
@@ -842,7 +533,7 @@ void slabs_vacate_begin(void)
 
 static void vacate_look(struct vacating *vacating, struct region *region)
 {
-    if (region == atomic_load(&touched)) return;
+    if (region == atomic_load(&slabs_touched)) return;
     if (!vacating->is_choosing) {
         size_t live_bytes = region_live_bytes(region);
         region->fill = (uint8_t)(live_bytes * FILLS / MEMORY_REGION_BYTES);
