@@ -1,4 +1,5 @@
-"""Measures a server's memory use per key, and its peak memory for one large value."""
+"""Measures a server's memory use per key, and its peak memory for one large value and for a cache
+whose value sizes shift."""
 import itertools
 
 import eirtest
@@ -22,3 +23,12 @@ def large_value(sizes: Sizes) -> Figures:
             eirtest.wait_replicated(primary)
             yield Figure("large-value-primary", side, [memory_bytes(primary, "VmHWM")])
             yield Figure("large-value-replica", side, [memory_bytes(replica, "VmHWM")])
+
+
+def shifting_cache(sizes: Sizes) -> Figures:
+    limit = "--maxmemory %dmb" % sizes.cache_mb
+    rows = compare("--scenario", "cache", "--server-args", limit, "--compare-args", limit)["rows"]
+    totals = [row for row in rows if row["value_size"] is None]
+    for side, row in zip(SIDES, totals, strict=True):
+        yield Figure("cache-hits", side, [100 * row["hit_ratio"]])
+        yield Figure("cache-peak", side, [row["peak_rss_per_maxmemory"]])

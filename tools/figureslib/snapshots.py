@@ -1,5 +1,5 @@
-"""Measures how much memory BGSAVE needs, and how much it slows reading clients. Each key's value
-has 64 bytes."""
+"""Measures how much memory BGSAVE needs, and how much it slows clients: with many values of 64
+bytes, and with one large key."""
 import contextlib
 import subprocess
 import time
@@ -10,6 +10,7 @@ from typing import Any
 import eirtest
 from eirtest import Server
 
+from .cpu import compare
 from .servers import SIDES, Figure, Figures, benchmark, info, memory_bytes, server
 from .sizes import Sizes
 
@@ -87,3 +88,11 @@ def bgsave(sizes: Sizes) -> Figures:
             windows = [_read_while_saving(node, keys) for _ in range(sizes.slow_rounds)]
             yield Figure("bgsave-p999", side, [one["p999_ms"] / 1000 for one in windows])
             yield Figure("bgsave-slowest", side, [one["max_ms"] / 1000 for one in windows])
+
+
+def large_key(sizes: Sizes) -> Figures:
+    rows = compare("--scenario", "snapshot", "-t", "hash", "-r", sizes.members,
+                   "--rounds", sizes.slow_rounds)["rows"]
+    for side, row in zip(SIDES, rows, strict=True):
+        yield Figure("large-key-wait", side, [row["longest_wait_ms"] / 1000])
+        yield Figure("large-key-memory", side, [row["extra_bytes"]])

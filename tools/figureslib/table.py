@@ -1,7 +1,7 @@
 """What is measured, and what docs/figures.md says.
 
 To add a figure, yield it from a measurement and give it a row. Texts may quote the fields of Sizes.
-The measurements' seconds must add up to less than ten minutes."""
+The measurements' seconds must add up to less than eleven minutes."""
 from functools import partial
 
 from . import (backup, cpu, failovers, large_cluster, memory, migration, rates, snapshots, stops,
@@ -20,6 +20,7 @@ MEASUREMENTS = [
     Measurement("sweep", cpu.sweep, 50),
     Measurement("memory", memory.per_key, 15),
     Measurement("large-value", memory.large_value, 5),
+    Measurement("cache", memory.shifting_cache, 35),
     Measurement("crash", partial(failovers.at_defaults, "crash"), 35),
     Measurement("silence", partial(failovers.at_defaults, "silence"), 35),
     Measurement("short-timeout", failovers.with_short_timeout, 35),
@@ -31,6 +32,7 @@ MEASUREMENTS = [
     Measurement("large-valkey", partial(large_cluster.large_cluster, VALKEY), 85),
     Measurement("large-eir", partial(large_cluster.large_cluster, EIR), 60),
     Measurement("bgsave", snapshots.bgsave, 40),
+    Measurement("large-key", snapshots.large_key, 20),
     Measurement("backup", backup.backup, 30),
 ]
 
@@ -112,6 +114,12 @@ SECTIONS = [
         Row("Overhead of a key, value of 64 bytes", "key-64", BYTES),
         Row("Peak of the primary", "large-value-primary", BYTES),
         Row("Peak of the replica", "large-value-replica", BYTES)]),
+    Section("", """
+        `eir-benchmark --scenario cache` reads ten million keys with a Zipf distribution, and sets
+        those that it misses. Values have about 400, then 5,000, then 1,000 bytes. The servers have
+        `maxmemory {cache_mb}mb` and `allkeys-lru`.""", [
+        Row("Hit ratio", "cache-hits", PERCENT),
+        Row("Peak resident memory, relative to `maxmemory`", "cache-peak", NUMBER)]),
     Section("Snapshots", """
         `BGSAVE` of {snapshot_keys:,} values of 64 bytes. Time and memory are those of one save
         under SETs at full speed. Latencies are those of the first two seconds, at 20,000 GETs and
@@ -120,6 +128,11 @@ SECTIONS = [
         Row("Additional memory", "bgsave-memory", PERCENT),
         Row("p99.9 of GET", "bgsave-p999", TIME),
         Row("Slowest GET", "bgsave-slowest", TIME)]),
+    Section("", """
+        `eir-benchmark --scenario snapshot` saves one hash of {members:,} fields, while a client
+        changes it about once a millisecond. The memory includes the pages that a fork copies.""", [
+        Row("Slowest write to the hash", "large-key-wait", TIME),
+        Row("Memory added by the save", "large-key-memory", BYTES)]),
     Section("Failover", """
         The time from the loss of a primary until a replica accepts a write, in new clusters
         of three shards with two nodes each (rounds: {rounds}). A crash is SIGKILL. Silence is

@@ -29,6 +29,20 @@ class Figures(eirtest.TestCase):
             self.assertGreater(peak, results["sizes"]["large_value_mb"] * 10**6)
         self.assertRegex(again.stdout, r"\| Peak of the replica \| [\d,.]+ MB \| [\d,.]+ MB \|")
 
+    @eirtest.needs_peer
+    def test_the_cache_and_the_large_key_have_figures_for_both_servers(self):
+        with tempfile.NamedTemporaryFile() as kept:
+            run = figures("--quick", "--json", kept.name, "cache", "large-key")
+            self.assertEqual(run.returncode, 0, run.stderr)
+            results = json.load(kept)["figures"]
+            page = figures("--from", kept.name).stdout
+        for side in "eir", "valkey":
+            self.assertTrue(10 < results["cache-hits"][side][0] < 90, results)
+            self.assertGreater(results["cache-peak"][side][0], 0.9)
+            self.assertGreater(results["large-key-wait"][side][0], 0)
+        for label in "Hit ratio", "Peak resident memory", "Slowest write to the", "Memory added":
+            self.assertRegex(page, r"\| %s[^|]*\| \d[^|]*\| \d" % label)
+
     @eirtest.soak
     @eirtest.needs_peer
     def test_every_rate_gets_its_latency(self):
