@@ -95,7 +95,7 @@ static void edit_stream(struct stream *stream, struct prng *prng, struct bytes t
     struct bytes consumer_name = text_of(prng_below(prng, 1 + prng_below(prng, 9)), true, name);
     (void)stream_consumer_create(group, consumer_name, 1);
     struct stream_consumer *consumer = stream_consumer_find(group, consumer_name);
-    struct stream_pending *pending = stream_pending_find(group, any);
+    struct stream_pending *pending = stream_pending_edit(group, any);
     if (adds) {
         struct stream_id id = { last.ms + 1, 0 };
         ensure(stream_append(stream, &rules, id, (struct bytes[]){ BYTES("f"), text }, 1));
