@@ -109,7 +109,8 @@ struct value_reader *chain_reader_open(void *value, struct chain *chain);
 void chain_reader_close(struct value_reader *base);
 /* Returns the next node, borrowed until the next call; NULL at the end. */
 const struct node_ref *chain_reader_next(struct value_reader *base);
-void chain_readers_keep_node(struct chain *chain, struct place place);
+/* Cold, so that the compiler leaves it out of the functions that edit a list. */
+void chain_readers_keep_node(struct chain *chain, struct place place) __attribute__((cold));
 
 /* The only way to a node that is to be changed, compressed, unpacked or freed. */
 static inline struct node_ref *chain_edit(struct chain *chain, struct place place)

@@ -144,8 +144,8 @@ static struct bytes key_of(const void *entry)
 
 static struct large *large_create(const struct hash_key *hash_key)
 {
-    struct large *large = memory_alloc_zero(sizeof(*large));
-    large->rules = (struct table_rules){ .key_of = key_of, .hash_key = *hash_key };
+    struct large *large = slabs_alloc(sizeof(*large));
+    *large = (struct large){ .rules = { .key_of = key_of, .hash_key = *hash_key } };
     return large;
 }
 
@@ -160,7 +160,7 @@ static void large_destroy(struct large *large)
     ensure(large->readers == NULL);
     btree_fini(&large->tree);
     table_destroy(large->table, release_element, NULL);
-    memory_free_sized(large, sizeof(*large));
+    slabs_free(large, sizeof(*large));
 }
 
 /* Every change of an element stands between these two calls. */
@@ -560,7 +560,7 @@ static size_t kind_memory(const void *value, size_t samples)
     for (; seen < wanted && zset_next(&cursor, &item); seen++)
         bytes += slabs_class(element_size(item.member.size));
     if (seen > 0) bytes = (size_t)((double)bytes / (double)seen * (double)count);
-    return memory_class(sizeof(*large)) + table_memory(large->table) + large->tree.node_bytes +
+    return slabs_class(sizeof(*large)) + table_memory(large->table) + large->tree.node_bytes +
            bytes;
 }
 
@@ -594,7 +594,7 @@ static void *vacate_element(struct vacate *vacate, void *tree, void *entry)
 static void *kind_vacate(void *value, struct vacate *vacate)
 {
     if (!is_large(value)) return pack_vacate(small_of(value), vacate);
-    struct large *large = vacate_block(vacate, large_of(value));
+    struct large *large = vacate_object(vacate, large_of(value), sizeof(*large));
     vacate_table(vacate, &large->table, vacate_element, &large->tree);
     btree_vacate_nodes(&large->tree, vacate, 1);
     return large_tagged(large);
