@@ -134,8 +134,9 @@ const struct command node_server_rows[] = {
       .group = GROUP_SERVER, .since = "1.0.0",
       .complexity = "O(N) where N is the total number of keys in all databases",
       .summary = "Synchronously saves the database(s) to disk." },
+    /* The snapshot opens at the end of the turn, so no command may follow BGSAVE in that turn. */
     { .name = "bgsave", .run = run_bgsave, .arity = -1,
-      .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_NO_ASYNC_LOADING, .group = GROUP_SERVER,
+      .flags = CMD_ADMIN | CMD_NO_SCRIPT | CMD_NO_ASYNC_LOADING | CMD_LAST, .group = GROUP_SERVER,
       .args = "[operation(SCHEDULE@3.2.2|CANCEL@8.1.0)]", .since = "1.0.0", .complexity = "O(1)",
       .summary = "Asynchronously saves the database(s) to disk.",
       .history = "3.2.2 Added the `SCHEDULE` option.\n8.1.0 Added the `CANCEL` option." },

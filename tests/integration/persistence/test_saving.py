@@ -59,6 +59,15 @@ class Saves(eirtest.TestCase):
         server.start()
         self.assertEqual(server.call("GET", "k"), b"before")
 
+    def test_bgsave_leaves_out_what_is_pipelined_behind_it(self):
+        server = self.start_server()
+        with server.client() as client:
+            client.pipeline([("SET", "k", "before"), ("BGSAVE",), ("FLUSHDB",)])
+            wait_until(lambda: client.info("persistence")["rdb_saves"] == "1", 30)
+        server.kill()
+        server.start()
+        self.assertEqual(server.call("GET", "k"), b"before")
+
     def test_a_save_point_saves_by_itself(self):
         server = self.start_server(save=["1 3"])
         with server.client() as client:
