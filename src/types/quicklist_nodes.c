@@ -239,6 +239,7 @@ struct value_reader *chain_reader_open(void *value, struct chain *chain)
         number_map_put(&reader->live_chunks, (uintptr_t)chunk, kept);
     }
     value_reader_attach(&reader->base, value, &chain->readers, chain->node_count);
+    reader->base.own_size = memory_usable(reader);
     return &reader->base;
 }
 

@@ -402,6 +402,23 @@ TEST_LOOP(one_write_to_a_large_collection_encodes_nothing_and_keeps_little, 0, F
     buffer_fini(&written);
 }
 
+TEST(the_copy_of_a_streams_consumers_does_not_count_for_maxmemory)
+{
+    struct writes writes = { 0 };
+    struct snapshot snapshot;
+    writes_begin(&writes, 1);
+    ck_assert(writes_run(&writes, "XGROUP CREATE x g 0 MKSTREAM"));
+    for (unsigned i = 0; i < 20000; i++) run_numbered(&writes, "XGROUP CREATECONSUMER x g c%I", i);
+    snapshot_open(&snapshot, writes.world, FORMAT_RDB);
+    size_t before = memory_used() - memory_waiting(MEMORY_SNAPSHOTS);
+    ck_assert(writes_run(&writes, "XADD x * f v"));
+    ck_assert_uint_gt(memory_waiting(MEMORY_SNAPSHOTS), MIB);
+    ck_assert_uint_lt(memory_used() - memory_waiting(MEMORY_SNAPSHOTS), before + 100 * KIB);
+    snapshot_close(&snapshot);
+    ck_assert_uint_eq(memory_waiting(MEMORY_SNAPSHOTS), 0);
+    world_destroy(writes.world);
+}
+
 /* A reader keeps a document's text in pages of 8 KiB. Random edits seldom hit a page's border. */
 TEST(a_json_edit_may_remove_a_comma_from_the_neighbouring_page)
 {
