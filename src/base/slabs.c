@@ -237,14 +237,17 @@ static void *page_take_free(uint32_t except)
 static void page_put_free(void *page)
 {
     struct region *region = region_of(page);
-    /* In front of one that is free altogether, which stays as long as no other has room. */
+    /* In front of one that is free altogether, which is the spare. */
     if (region->free_pages == 0 && !region->is_leaving) list_prepend(&slabs.regions, &region->link);
     region->free_pages |= page_bit(page);
     slabs.page_count--;
     if (region->free_pages != ALL_FREE) return;
     list_remove(&region->link);
-    bool is_last = list_is_empty(&slabs.regions) && !region->is_leaving;
-    if (region == atomic_load(&slabs_touched) || is_last) {
+    /* Without a spare region, objects that grow through the classes would open and close one again
+     * and again, and the allocator keeps each of those for ten seconds. */
+    size_t free_elsewhere = (slabs.region_count - 1) * REGION_PAGES - slabs.page_count;
+    bool is_spare = free_elsewhere < REGION_PAGES && !region->is_leaving;
+    if (region == atomic_load(&slabs_touched) || is_spare) {
         list_append(&slabs.regions, &region->link);
         return;
     }

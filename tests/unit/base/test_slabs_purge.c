@@ -167,3 +167,19 @@ TEST_LOOP(objects_keep_their_bytes_while_sizes_shift, 0, 3)
     }
     ck_assert_int_eq(discarded_bytes > 0, HAS_REGIONS);
 }
+
+TEST(pages_that_come_and_go_at_the_end_of_a_region_open_no_new_ones)
+{
+    enum { REGION_PAGES = MEMORY_REGION_BYTES / SLAB_PAGE_BYTES, PAGES = 3 * (REGION_PAGES - 1) };
+    for (size_t i = 0; i < PAGES; i++) create(&objects[i], SLAB_PAGE_BYTES);
+    struct slabs_stats first, now;
+    for (size_t round = 0; round < REGION_PAGES; round++) {
+        create(&objects[PAGES], SLAB_PAGE_BYTES);
+        if (round == 0) slabs_stats_read(&first);
+        destroy(&objects[round]);
+        destroy(&objects[PAGES]);
+        slabs_stats_read(&now);
+        ck_assert_uint_eq(now.regions, first.regions);
+        create(&objects[round], SLAB_PAGE_BYTES);
+    }
+}
