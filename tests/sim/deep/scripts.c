@@ -381,6 +381,47 @@ static void former_without_quorum(struct deep *deep, struct episode *episode)
     deep_run(deep, 2 * deep->options.node_timeout_ms);
 }
 
+/* A restarted primary waits for an absent replica. Meanwhile its other replica, which has reported
+ * more data, restarts without them, and hangs before it answers on its new link. The primary must
+ * not go by the old report. */
+static void stale_report(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned primary = episode->primary, ahead = draw_replica(deep, primary, 0);
+    node_set shard = look_shard(deep, primary);
+    pause_clients(deep);
+    operator_call(deep, primary, "SAVE");
+    write_at(deep, episode, primary);
+    deep_run(deep, 100);
+    operator_call(deep, ahead, "SAVE");
+    cut_power(deep, shard);
+    deep_start(deep, primary);
+    deep_start(deep, ahead);
+    deep_run(deep, 500);
+    harm_apply(deep, HARM_KILL, ahead);
+    fault_lose_data_files(deep, ahead);
+    deep_start(deep, ahead);
+    deep_stop(deep, ahead, 500);
+    deep_run(deep, 1000);
+}
+
+/* A primary restarts from an old snapshot, gives up its absent replica, and then a slot leaves the
+ * shard. The ledger must not expect the slot's target to have what only that replica had. */
+static void move_after_loss(struct deep *deep, struct episode *episode)
+{
+    avoid_leader(deep, episode);
+    unsigned primary = episode->primary, replica = draw_replica(deep, primary, 0);
+    pause_clients(deep);
+    operator_call(deep, primary, "SAVE");
+    write_at_both(deep, episode, primary, replica);
+    operator_call(deep, replica, "SAVE");
+    cut_power(deep, NODE_BIT(primary) | NODE_BIT(replica));
+    deep_start(deep, primary);
+    deep_run(deep, 2 * deep->options.node_timeout_ms);
+    fault_begin_move(deep, episode, fault_draw_target(deep, episode));
+    deep_run(deep, deep->options.node_timeout_ms);
+}
+
 /* The primary stops while one replica, just after a full sync, writes the base file of its AOF.
  * That replica has reported the highest offset, but if it were promoted, clients' writes would wait
  * until the base file is complete. */
@@ -809,6 +850,8 @@ const struct script scripts[] = {
     { { "late-reply-after-move", late_reply_after_move }, { CONSENSUS } },
     { { "promoted-orphans", promoted_orphans }, { .has_consensus = false } },
     { { "former-without-quorum", former_without_quorum }, { CONSENSUS, .saves = true } },
+    { { "stale-report", stale_report }, { CONSENSUS, .saves = true, .replicas = 2 } },
+    { { "move-after-loss", move_after_loss }, { CONSENSUS, .saves = true } },
     { { "idle-blackout", idle_blackout }, { SYNCHRONOUS, SYNCED_AOF, .shards = 1 } },
     { { "stop-ahead-of-set", stop_ahead_of_set }, { SYNCHRONOUS, .saves = true } },
     { { "stop-now-ahead-of-set", stop_now_ahead_of_set }, { SYNCHRONOUS, .saves = true } },
