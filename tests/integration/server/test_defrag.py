@@ -144,6 +144,7 @@ class EveryType(eirtest.TestCase):
         eirtest.wait_until(lambda: unused() < COUNT * 600 // 6, 60)
         self.assertEqual(client.call("DEBUG", "DIGEST"), digest)
 
+    @eirtest.long
     def test_small_keys(self):
         self.check(COUNT)
 
