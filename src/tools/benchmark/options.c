@@ -231,7 +231,7 @@ void benchmark_options_print_help(void)
            "  elements memory overhead of a million elements in one key, and of ten per key\n"
            "  cache    hit ratio and peak RSS of a full cache: skewed reads of ten million keys,\n"
            "           with values of about 400, then 5000, then 1000 bytes (-d). It uses\n"
-           "           allkeys-lru and 200mb, unless the servers' options say otherwise\n"
+           "           allkeys-lru and 200mb, unless the servers have another limit or evict\n"
            "  snapshot a writer's longest wait, and the extra memory, during BGSAVE of one key\n"
            "           with a million members (-r); -t hash,set,zset,list,stream selects types\n"
            "  fairness PING latency while 256 clients send pipelines of 1000 ZADDs\n"
