@@ -333,6 +333,12 @@ size_t memory_used(void)
     return (size_t)counters_sum();
 }
 
+int64_t memory_used_by_thread(void)
+{
+    if (!counter_slot_asked) counter_slot_ask();
+    return atomic_load_explicit(&counters[counter_slot].used, memory_order_relaxed);
+}
+
 size_t memory_peak(void)
 {
     peak_raise(memory_used());

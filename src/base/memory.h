@@ -57,6 +57,9 @@ size_t memory_usable(const void *block);
 
 /* Bytes in use now, by size class, and the highest value of that. */
 size_t memory_used(void);
+/* What the calling thread has allocated, less what it has freed. The difference of two calls is the
+ * cost of the code between them. Threads beyond the sixty-third share one count. */
+int64_t memory_used_by_thread(void);
 size_t memory_peak(void);
 void memory_peak_reset(void);
 

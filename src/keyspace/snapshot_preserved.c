@@ -30,6 +30,7 @@ struct large_value {
     /* A counted reference that keeps the value alive for the snapshot after its key is gone. NULL
      * while a key still owns the value. */
     struct shared_garbage *shared_garbage;
+    size_t own_size; /* the bytes of this record, the shell and the reader when it opened */
 };
 
 /* ---- Garbage that is still read ---- */
@@ -93,6 +94,8 @@ static struct large_value *large_find(const struct preserved *preserved, const v
 
 static void large_destroy(struct preserved *preserved, struct large_value *large)
 {
+    preserved->kept_size -= large->own_size;
+    memory_waits(MEMORY_SNAPSHOTS, -(int64_t)large->own_size);
     number_map_remove(&preserved->large_by_value, (uintptr_t)large->value);
     list_remove(&large->link);
     /* The reader must be closed before the value can go to another thread to be freed. */
@@ -122,6 +125,7 @@ bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_k
     if (value_memory(content.type, content.pointer, PARTS_SAMPLED) <= ITERATOR_PIECE_BYTES)
         return false;
 
+    int64_t used_before = memory_used_by_thread();
     struct large_value *large = memory_alloc_zero(sizeof(*large));
     struct value_reader *reader =
         value_reader_open(content.type, content.pointer, &preserved->kept_size);
@@ -134,6 +138,11 @@ bool preserved_add(struct preserved *preserved, const struct snapshot_iterator_k
     };
     list_append(&preserved->large, &large->link);
     number_map_put(&preserved->large_by_value, (uintptr_t)large->value, large);
+    /* Thousands of readers, or one of a stream with many consumers, must cause no eviction. */
+    int64_t taken = memory_used_by_thread() - used_before;
+    large->own_size = (size_t)MAX(taken, (int64_t)0);
+    preserved->kept_size += large->own_size;
+    memory_waits(MEMORY_SNAPSHOTS, (int64_t)large->own_size);
     return true;
 }
 

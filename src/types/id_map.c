@@ -239,7 +239,7 @@ size_t id_map_memory(const struct id_map *map)
 {
     size_t size = memory_class(map->line_capacity * sizeof(*map->lines));
     if (map->line_count == 0) return 0;
-    for (uint32_t i = 0; !map->is_frozen && i < map->line_count; i++)
+    for (uint32_t i = 0; i < map->line_count; i++)
         size += memory_class(chunk_size(map, line_at(map, i)->chunk->capacity));
     return size;
 }

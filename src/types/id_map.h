@@ -62,7 +62,6 @@ void id_map_fini(struct id_map *map);
 void id_map_copy(const struct id_map *from, struct id_map *to);
 /* Makes a copy that never changes, and shares all chunks with `from` until that changes them. */
 void id_map_freeze(const struct id_map *from, struct id_map *to);
-/* A frozen copy counts without the chunks, which it only shares. */
 size_t id_map_memory(const struct id_map *map);
 /* How many allocations it stands on. */
 size_t id_map_chunks(const struct id_map *map);

@@ -239,7 +239,6 @@ struct value_reader *chain_reader_open(void *value, struct chain *chain)
         number_map_put(&reader->live_chunks, (uintptr_t)chunk, kept);
     }
     value_reader_attach(&reader->base, value, &chain->readers, chain->node_count);
-    reader->base.own_size = memory_usable(reader);
     return &reader->base;
 }
 
@@ -266,11 +265,13 @@ static void keep_chunk(struct chain_reader *reader, const struct chunk *chunk)
     number_map_remove(&reader->live_chunks, (uintptr_t)chunk);
     *kept = (struct kept_chunk){ .nodes = memory_alloc(chunk->used * sizeof(*kept->nodes)),
                                  .count = chunk->used };
+    size_t cells_before = reader->live_nodes.capacity;
     for (size_t i = 0; i < kept->count; i++) {
         kept->nodes[i] = (struct kept_node){ .ref = chunk->refs[i] };
         number_map_put(&reader->live_nodes, (uintptr_t)chunk->refs[i].node, &kept->nodes[i]);
     }
-    value_reader_account(&reader->base, (int64_t)(kept->count * sizeof(*kept->nodes)));
+    size_t grown = (reader->live_nodes.capacity - cells_before) * sizeof(struct number_map_cell);
+    value_reader_account(&reader->base, (int64_t)(memory_usable(kept->nodes) + grown));
 }
 
 static void keep_node(struct chain_reader *reader, const struct listnode *node)
@@ -314,7 +315,7 @@ const struct node_ref *chain_reader_next(struct value_reader *base)
     node->is_copy = false;
     value_reader_advance(base, 1);
     if (reader->node_at == chunk->count) {
-        value_reader_account(base, -(int64_t)(chunk->count * sizeof(*chunk->nodes)));
+        value_reader_account(base, -(int64_t)memory_usable(chunk->nodes));
         memory_free(chunk->nodes);
         reader->chunk_at++;
         reader->node_at = 0;

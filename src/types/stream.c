@@ -525,9 +525,7 @@ static const char *kind_encoding(const void *value)
 static struct value_reader *kind_reader_open(void *value)
 {
     struct value_reader *reader = memory_alloc_zero(sizeof(*reader));
-    struct stream *frozen = stream_freeze(value);
-    reader->value = frozen;
-    reader->own_size = id_map_memory(&frozen->nodes) + stream_groups_memory(&frozen->groups);
+    reader->value = stream_freeze(value);
     return reader;
 }
 

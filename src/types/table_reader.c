@@ -95,7 +95,7 @@ void table_reader_close(struct value_reader *base)
 
 static int64_t kept_size_of(const struct table_reader *reader, const void *entry)
 {
-    return (int64_t)(reader->kind->memory(entry) + sizeof(entry));
+    return (int64_t)reader->kind->memory(entry);
 }
 
 /* Returns false if the entry is not among those that were written after the reader opened. */
@@ -131,8 +131,10 @@ void table_readers_before_change(struct value_reader *first, uint64_t hash, cons
             is_ahead ? !newer_remove(reader, hash, entry) : batch_remove(reader, entry);
         if (!is_needed) continue;
         void *copy = reader->kind->copy(entry);
+        size_t capacity = reader->kept.capacity;
         stack_push(&reader->kept, copy);
-        value_reader_account(base, kept_size_of(reader, copy));
+        int64_t grown = (int64_t)(reader->kept.capacity - capacity);
+        value_reader_account(base, kept_size_of(reader, copy) + grown);
     }
 }
 

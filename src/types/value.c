@@ -79,13 +79,11 @@ struct value_reader *value_reader_open(enum value_type type, void *value, size_t
     ensure(kind_of(type)->reader_open != NULL);
     struct value_reader *reader = kind_of(type)->reader_open(value);
     reader->kept_total = kept_total;
-    value_reader_account(reader, (int64_t)reader->own_size);
     return reader;
 }
 
 void value_reader_close(enum value_type type, struct value_reader *reader)
 {
-    value_reader_account(reader, -(int64_t)reader->own_size);
     kind_of(type)->reader_close(reader);
 }
 

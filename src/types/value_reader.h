@@ -19,8 +19,7 @@ struct value_reader {
     size_t count;          /* the elements, list nodes or bytes of JSON that the reader yields */
     size_t left;           /* how many of those are still to come */
     size_t volatile_count; /* how many of a hash's fields had an expiry time */
-    size_t own_size;       /* the bytes that it took when it opened, as far as they can be many */
-    size_t kept_size;      /* those, and the bytes of old state that the reader holds */
+    size_t kept_size;      /* the bytes of old state that the reader holds */
     size_t *kept_total;    /* borrowed; the sum of `kept_size` over the readers of one snapshot */
     struct value_reader **first; /* the value's list of readers; NULL for a frozen copy */
     struct value_reader *next;

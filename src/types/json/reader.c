@@ -39,7 +39,6 @@ struct value_reader *json_reader_open(void *document, struct value_reader **firs
     reader->text = text;
     reader->page_count = page_count;
     value_reader_attach(&reader->base, document, first, size);
-    reader->base.own_size = memory_usable(reader);
     return &reader->base;
 }
 

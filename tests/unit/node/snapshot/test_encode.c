@@ -419,6 +419,39 @@ TEST(the_copy_of_a_streams_consumers_does_not_count_for_maxmemory)
     world_destroy(writes.world);
 }
 
+/* Each row fills a key with a member, and writes to it without making it larger. */
+static const char *const medium_keys[][2] = {
+    { "HSET k%u f%u %0200d", "HSET k%u f1 %0200d" },
+    { "SADD k%u %u:%0200d", "SREM k%u 1:%0200d" },
+    { "ZADD k%u 1 %u:%0200d", "ZADD k%u 2 1:%0200d" },
+    { "RPUSH k%u %u:%0200d", "LSET k%u 1 1:%0200d" },
+    { "XADD k%u 1-%u f %0200d", "XDEL k%u 1-%d1" },
+};
+
+TEST_LOOP(the_readers_of_many_keys_do_not_count_for_maxmemory, 0, (int)COUNT_OF(medium_keys))
+{
+    enum { KEYS = 100, MEMBERS = 150 };
+    struct writes writes = { 0 };
+    struct snapshot snapshot;
+    char line[300];
+    writes_begin(&writes, 1);
+    for (unsigned i = 0; i < KEYS * MEMBERS; i++) {
+        (void)snprintf(line, sizeof(line), medium_keys[_i][0], i % KEYS, 1 + i / KEYS, 0);
+        ck_assert(writes_run(&writes, line));
+    }
+    snapshot_open(&snapshot, writes.world, FORMAT_RDB);
+    size_t before = 0;
+    for (unsigned i = 0; i < KEYS; i++) {
+        (void)snprintf(line, sizeof(line), medium_keys[_i][1], i, 0);
+        ck_assert(writes_run(&writes, line));
+        if (i == 0) before = memory_used() - memory_waiting(MEMORY_SNAPSHOTS);
+    }
+    ck_assert_uint_lt(memory_used() - memory_waiting(MEMORY_SNAPSHOTS), before + (size_t)KEYS * 16);
+    snapshot_close(&snapshot);
+    ck_assert_uint_eq(memory_waiting(MEMORY_SNAPSHOTS), 0);
+    world_destroy(writes.world);
+}
+
 /* A reader keeps a document's text in pages of 8 KiB. Random edits seldom hit a page's border. */
 TEST(a_json_edit_may_remove_a_comma_from_the_neighbouring_page)
 {
