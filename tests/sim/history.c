@@ -648,13 +648,22 @@ static void heal_all(struct sim *sim)
     }
 }
 
+static bool knows_a_member(const struct sim *sim, const struct sim_node *node)
+{
+    size_t known = cluster_peer_count(node->core) - 1;
+    for (uint32_t i = sim->member_count; i < sim->node_count; i++)
+        known -= cluster_peer_find(node->core, &sim->nodes[i].id) >= 0;
+    return known > 0;
+}
+
 /* An operator whose MEET went nowhere, because of a cut, would try again. */
 static void introduce_the_lonely(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->member_count; i++) {
         struct sim_node *node = &sim->nodes[i];
         if (sim->options.by_formation && !node->was_reset) continue; /* it has its seeds */
-        if (node->core == NULL || cluster_peer_count(node->core) > 1) continue;
+        if (node->core == NULL || knows_a_member(sim, node)) continue;
+        COVERAGE_MARK("lonely-node-has-met-a-stranger", cluster_peer_count(node->core) > 1);
         COVERAGE_MARK("reset-node-is-introduced-again", node->was_reset);
         exempt(EXEMPT_OPERATOR_MEETS);
         introduce(sim, i);

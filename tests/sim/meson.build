@@ -304,6 +304,10 @@ pinned_seeds = [
   [[], '80974213', 'addslots-outlives-group'],
   # A primary gets BUMPEPOCH just after it was cut off, and its successor is elected with that epoch.
   [[], '1799064036204', 'successor-has-bumped-epoch'],
+  # A primary loses power, and the only node that sees it becomes a voter afterwards.
+  [[], '1799076991425', 'only-a-later-voter-saw-the-failure'],
+  # A node is reset, its MEET is lost, and it is then introduced to a node outside the cluster.
+  [[], '1799300031274', 'lonely-node-has-met-a-stranger'],
   # A member of an in-sync set is wiped, its successor stops, and nothing is committed meanwhile.
   [[], '105011060', 'successor-of-set-member-is-absent'],
   # A primary without files is wiped. Its successor loses power or hangs before it is admitted.

@@ -92,7 +92,8 @@ struct outage_shard {
         /* When the primary's tenure began, and when that primary's process last ran. */
         time_ms began_ms, ran_ms;
         enum sight sights[OUTAGE_NODES_MAX];
-    } last; /* the shard's latest tenure in the metadata */
+        bool was_voter[OUTAGE_NODES_MAX]; /* when that process last ran */
+    } last;                               /* the shard's latest tenure in the metadata */
     bool has_in_sync_set;
     /* A member of the in-sync set has lost its disk, and the cluster has not yet admitted the
      * fresh node that replaces it. */

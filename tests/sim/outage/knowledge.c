@@ -9,6 +9,7 @@
 
 #include "cluster/in_sync_view.h"
 #include "cluster/state/rules.h"
+#include "sim/exemptions.h"
 
 /* The time in which two running nodes meet, and save what they have learnt from each other. */
 #define SETTLE_MS 2500
@@ -52,6 +53,7 @@ static void refresh_sights(struct outage *outage, struct outage_shard *shard)
     NODES_EACH(outage, node)
     {
         enum sight *sight = &shard->last.sights[node->who];
+        if (process != NULL) shard->last.was_voter[node->who] = is_voter(outage, node);
         if (process != NULL && (node->core != NULL || *sight == SIGHT_FAILED)) {
             bool have_met = has_settled(outage, node) && has_settled(outage, process) &&
                             outage->now_ms - shard->last.began_ms >= 10 * OUTAGE_POLL_MS;
@@ -170,7 +172,7 @@ bool knowledge_has_failed(struct outage *outage, const struct outage_shard *shar
     if (settings->earlier >> primary->who & 1) return false;
     if (knowledge_has_crashed_load(outage, primary, at_best) && (at_best || primary->core != NULL))
         return true;
-    unsigned struck = 0, crashed = 0, witnesses = 0;
+    unsigned struck = 0, crashed = 0, witnesses = 0, later_voters = 0;
     NODES_EACH(outage, node)
     {
         enum sight sight = shard->last.sights[node->who];
@@ -178,13 +180,18 @@ bool knowledge_has_failed(struct outage *outage, const struct outage_shard *shar
                   node->struck_ms + OUTAGE_POLL_MS >= shard->last.began_ms;
         if (!is_voter(outage, node) || !node->is_heard) continue;
         crashed += sight == SIGHT_RAN_UNTIL_CRASH;
-        witnesses += sight == SIGHT_RUNS || sight == SIGHT_FAILED;
+        if (sight != SIGHT_RUNS && sight != SIGHT_FAILED) continue;
+        *(shard->last.was_voter[node->who] ? &witnesses : &later_voters) += 1;
     }
     bool was_struck = primary->struck_incarnation >= shard->last.incarnation;
     if (at_best) return was_struck || struck > outage->voters.count / 2;
     if (!was_struck || primary->stopped_incarnation >= shard->last.incarnation) return false;
     bool have_most_crashed = crashed > 1 && crashed > outage->voters.count / 2;
-    return settings->earlier == 0 && (witnesses > 0 || have_most_crashed);
+    if (settings->earlier != 0) return false;
+    if (witnesses > 0 || have_most_crashed) return true;
+    COVERAGE_MARK("only-a-later-voter-saw-the-failure", later_voters > 0);
+    (void)exempt_if(EXEMPT_LATER_VOTER, later_voters > 0);
+    return false;
 }
 
 bool knowledge_is_recent(struct outage *outage, const struct outage_node *node, bool at_best)
