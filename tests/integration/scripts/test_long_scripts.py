@@ -274,7 +274,11 @@ class BetweenTwoWrites(Case):
 
     def test_bgsave(self):
         server = self.start_server()
-        with begin_behind(server, "BGSAVE"):
+        with server.client() as caller:
+            # Only in a transaction does a script begin between BGSAVE and its snapshot.
+            caller.pipeline([("MULTI",), ("BGSAVE",), ("EVAL", TWO_WRITES, 2, *KEYS)])
+            caller.send("EXEC")
+            wait_running(server, 1)
             release(server)
             wait_until(lambda: info(server, "persistence")["rdb_saves"] == "1")
         server.kill()
