@@ -1,9 +1,11 @@
 /* CONFIG: GET, INFO, SET, REWRITE, RESETSTAT. What the options mean stands in config_rows_*.c. */
+#include "admin/info.h"
 #include "admin/rows.h"
 #include "base/log.h"
 #include "base/number.h"
 #include "base/text.h"
 #include "cluster/group/sync_settings.h"
+#include "engine/intercept.h"
 #include "node/aof/aof.h"
 #include "node/auth/secret.h"
 #include "node/bus/nodes_conf.h"
@@ -23,9 +25,28 @@ struct config_reply {
     size_t count;
 };
 
+/* Returns an option's value for a client of proxy-port. Options by which a client could find the
+ * cluster, or another way into it, say what INFO says there. The result may point into `text`. */
+static struct bytes value_for_proxy(const struct call *call, struct bytes name, struct bytes value,
+                                    char text[NUMBER_TEXT_MAX])
+{
+    int64_t port;
+    if (bytes_is_word(name, "cluster-enabled"))
+        return call_sees_cluster(call) ? value : BYTES("no");
+    if (bytes_is_word(name, "replicaof") || bytes_is_word(name, "slaveof") ||
+        bytes_is_word(name, "unixsocket"))
+        return BYTES("");
+    bool is_port = bytes_is_word(name, "port") || bytes_is_word(name, "tls-port");
+    if (!is_port || !number_parse(value, &port)) return value;
+    return bytes_of(text, number_print(info_shown_port(node_of(call), port, true), text));
+}
+
 static void reply_option(void *context, struct bytes name, struct bytes value)
 {
     struct config_reply *reply = context;
+    char text[NUMBER_TEXT_MAX];
+    if (call_origin(reply->call) != ORIGIN_DIRECT)
+        value = value_for_proxy(reply->call, name, value, text);
     reply_bytes(reply->call, name);
     reply_bytes(reply->call, value);
     reply->count++;

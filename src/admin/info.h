@@ -73,6 +73,9 @@ const struct node_io_stats *info_io_stats(const struct node *node);
 /* info_server.c: what this process is and uses */
 void info_server(struct node *node, struct info_sink *sink);
 void info_memory(struct node *node, struct info_sink *sink);
+/* Returns what a reader is told in place of `port` or `tls-port`. For a client of the proxy that is
+ * proxy-port, because the node's own ports would redirect it. */
+int64_t info_shown_port(const struct node *node, int64_t port, bool is_for_proxy);
 void info_tls(struct node *node, struct info_sink *sink);
 void info_engines(struct node *node, struct info_sink *sink);
 void info_cpu(struct node *node, struct info_sink *sink);

@@ -133,13 +133,17 @@ static void print_replica(void *context, const struct follower_view *view)
 
 static void print_replicas(struct node *node, struct info_sink *sink)
 {
+    /* Clients read from the replicas that INFO names. Those of this node speak the cluster
+     * protocol, and may hold other keys than those of the proxy's client. */
+    bool is_shown = !sink->is_for_proxy;
     struct replica_printer printer = { .sink = sink };
-    primary_each(node->primary, node->clock.now_ms, print_replica, &printer);
+    if (is_shown) primary_each(node->primary, node->clock.now_ms, print_replica, &printer);
     const struct info_row count = {
         "connected_slaves", INT(printer.count),
         GAUGE("connected_slaves", "Replicas that are connected"),
     };
     info_add(sink, &count, 1);
+    if (!is_shown) return;
     const struct info_row good = {
         "min_slaves_good_slaves", INT(primary_count_good(node->primary, node->clock.now_ms)),
         GAUGE("min_slaves_good_slaves", "Replicas that count for min-replicas-to-write"),

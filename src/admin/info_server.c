@@ -25,15 +25,23 @@ static void print_port(const struct config *config, const char *name, int64_t po
     buffer_printf(into, ",port=%lld\r\n", (long long)port);
 }
 
+int64_t info_shown_port(const struct node *node, int64_t port, bool is_for_proxy)
+{
+    return is_for_proxy && port != 0 ? node->config->standalone.proxy_port : port;
+}
+
 /* Numbered by kind, as in Valkey. */
 static void print_listeners(const struct node *node, struct info_sink *sink)
 {
     const struct config *config = node->config;
     if (sink->page != NULL) return;
-    print_port(config, "listener0:name=tcp", config->port, sink->info);
-    if (config->unixsocket[0] != 0)
+    bool is_for_proxy = sink->is_for_proxy;
+    print_port(config, "listener0:name=tcp", info_shown_port(node, config->port, is_for_proxy),
+               sink->info);
+    if (config->unixsocket[0] != 0 && !is_for_proxy)
         buffer_printf(sink->info, "listener1:name=unix,bind=%s\r\n", config->unixsocket);
-    print_port(config, "listener2:name=tls", config->tls_port, sink->info);
+    print_port(config, "listener2:name=tls", info_shown_port(node, config->tls_port, is_for_proxy),
+               sink->info);
 }
 
 /* clang-format off */
@@ -70,7 +78,8 @@ void info_server(struct node *node, struct info_sink *sink)
         { "process_id", INT(node->options.process_id), GAUGE("process_id", "Process id") },
         { "process_supervised", TEXT(node->options.manager) },
         { "run_id", TEXT(run_id) },
-        { "tcp_port", INT(config_port(node->config, false)) },
+        { "tcp_port",
+          INT(info_shown_port(node, config_port(node->config, false), sink->is_for_proxy)) },
         { "server_time_usec", INT(node->clock.wall_ms * 1000) },
         { "uptime_in_seconds", INT(up_ms / 1000),
           GAUGE("uptime_in_seconds", "Seconds since the start") },

@@ -55,6 +55,9 @@ static bool has_any_reply(const struct proxy_request *request)
 static void note_why(struct proxy_client *client, struct bytes why)
 {
     if (why.size == 0) return;
+    /* The reason may end up in an error for the client, which must not look like a redirect. */
+    if (bytes_starts_with(why, BYTES("MOVED ")) || bytes_starts_with(why, BYTES("ASK ")))
+        why = BYTES("the slot is moving to another node");
     bytes_to_text(why, client->why, sizeof(client->why));
     for (char *at = client->why; *at != '\0'; at++)
         if (*at < ' ' || *at > '~') *at = ' ';

@@ -224,7 +224,9 @@ static void run_role(struct call *call)
     struct replica_view view;
     replica_look(node->replica, &view);
     const struct lineage *lineage = backlog_lineage(node->backlog);
-    bool follows = view.state != REPLICA_IDLE && call_origin(call) == ORIGIN_DIRECT;
+    /* A client of proxy-port is told of no other node: it could not use that node's own port. */
+    bool is_direct = call_origin(call) == ORIGIN_DIRECT;
+    bool follows = view.state != REPLICA_IDLE && is_direct;
     if (follows || !call_sees_primary(call)) {
         reply_array(call, 5);
         reply_text(call, "slave");
@@ -235,12 +237,12 @@ static void run_role(struct call *call)
         return;
     }
     size_t count = 0;
-    primary_each(node->primary, call->now_ms, count_replica, &count);
+    if (is_direct) primary_each(node->primary, call->now_ms, count_replica, &count);
     reply_array(call, 3);
     reply_text(call, "master");
     reply_integer(call, lineage->offset);
     reply_array(call, count);
-    primary_each(node->primary, call->now_ms, reply_replica, call);
+    if (is_direct) primary_each(node->primary, call->now_ms, reply_replica, call);
 }
 
 /* ---- WAIT --------------------------------------------------------------------------------- */

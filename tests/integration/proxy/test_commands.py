@@ -1,5 +1,6 @@
 """What a client of proxy-port gets for each kind of command, while the cluster is at rest."""
 import hashlib
+import re
 import socket
 import time
 
@@ -57,6 +58,28 @@ class Commands(eirtest.TestCase):
         self.assertRegex(client.info("all")["db0"], "^keys=1,")
         self.assertEqual(client.call("RESET"), "RESET")
         self.assertEqual(client.call("HGETALL", "h"), [b"a", b"1"])
+
+    def test_no_reply_names_a_port_that_redirects(self):
+        own_ports = "|".join(str(node.port) for node in self.cluster.nodes)
+        named = re.compile(r"(port[:=]|127\.0\.0\.1[: ])(%s)\b" % own_ports)
+        options = ("CONFIG", "GET", "port", "replicaof", "slaveof", "cluster-enabled")
+        proxy_ports = [b"%d" % proxies.proxy_port(node) for node in self.cluster.nodes]
+        for node in self.replica, *self.primaries:
+            client = self.connect(PINNED, node, protocol=3)
+            self.assertEqual(int(client.info("server")["tcp_port"]), proxies.proxy_port(node))
+            requests = [("INFO", "everything"), ("ROLE",), options]
+            queued = client.pipeline([("MULTI",), *requests, ("EXEC",)])[-1]
+            scripted = client.call("EVAL", "return redis.call('INFO', 'everything')", 0)
+            for info, role, values in client.pipeline(requests), queued, (scripted, *queued[1:]):
+                text = bytes(info).decode()
+                self.assertNotRegex(text, named)
+                self.assertIn("connected_slaves:0\r\n", text)
+                self.assertNotIn("cluster_known_nodes", text)
+                self.assertEqual((role[0], role[2]), (b"master", []))
+                self.assertIn(values[b"port"], proxy_ports)
+                self.assertEqual({**values, b"port": None}, {
+                    b"port": None, b"replicaof": b"", b"slaveof": b"", b"cluster-enabled": b"no"})
+        self.assertEqual(len(self.primaries[0].call("ROLE")[2]), 1)
 
     def test_what_cannot_be_atomic_is_refused_before_it_runs(self):
         client = self.connect()
