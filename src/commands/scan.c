@@ -268,18 +268,16 @@ static void clusterscan(struct call *call)
 
 /* --- SCAN -------------------------------------------------------------------------------- */
 
-/* Through the proxy a cursor goes from node to node:
- *
- *    52           38 37                14 13     0
- *   | config epoch  | position in the slot | slot |
- *
- * With another epoch the slot is begun again. */
+/* Through the proxy a cursor goes from node to node, so it has the epoch above its position
+ * (scan_elements.c). With another epoch the slot is begun again. The position's low 14 bits are the
+ * slot, by which the proxy routes. A pinned database needs no slot there, and since its one table
+ * may be large, it leaves out these `slot_bits`. */
 
 /* The position's high bits are its fine ones, so they become zero again after some buckets. */
-static bool scan_to_short_position(struct scan *scan, struct cursor *cursor)
+static bool scan_to_short_position(struct scan *scan, struct cursor *cursor, unsigned slot_bits)
 {
     bool has_more = scan_slots(scan, cursor);
-    for (scan->count = 1; has_more && cursor->place >> CURSOR_EPOCH_SHIFT != 0;)
+    for (scan->count = 1; has_more && cursor->place >> slot_bits >> CURSOR_POSITION_BITS != 0;)
         has_more = scan_slots(scan, cursor);
     return has_more;
 }
@@ -290,14 +288,18 @@ static void scan_for_proxy(struct scan *scan)
     uint32_t db = (uint32_t)call->session->db;
     struct cursor cursor = { .slot = (uint32_t)(scan->cursor % SLOT_COUNT),
                              .place = cursor_position(call, scan->cursor) };
-    if (keyspace_is_pinned(call->keyspace, db))
+    unsigned slot_bits = 0;
+    if (keyspace_is_pinned(call->keyspace, db)) {
         scan->slot = (int32_t)(cursor.slot = pinned_slot(db));
+        slot_bits = (unsigned)__builtin_ctz(SLOT_COUNT);
+        cursor.place = cursor.place << slot_bits | cursor.slot;
+    }
 
     struct output_mark start = resp_begin(call->writer);
     struct output_mark keys = resp_begin(call->writer);
     uint64_t next = 0;
-    if (scan_to_short_position(scan, &cursor))
-        next = cursor.place == 0 ? cursor.slot : cursor_with_epoch(call, cursor.place);
+    if (scan_to_short_position(scan, &cursor, slot_bits))
+        next = cursor.place == 0 ? cursor.slot : cursor_with_epoch(call, cursor.place >> slot_bits);
     resp_end_array(call->writer, keys, scan->found);
     char text[NUMBER_TEXT_MAX];
     resp_insert_bulk(call->writer, start, bytes_of(text, number_print_unsigned(next, text)));

@@ -6,18 +6,34 @@
 #include "engine/intercept.h"
 
 #define SCAN_COUNT_DEFAULT 10
-#define EPOCH_MASK         0x7fff /* 53 bits in all are exact in JavaScript */
+
+/* A cursor through the proxy has 46 bits, because Lua prints only 14 digits of a number:
+ *
+ *    45              38  37  36             30 29        0
+ *   | epoch, bits 14-7 | 1 | epoch, bits 6-0  | position |
+ *
+ * Releases 0.4 and 0.5 have the whole epoch from bit 38 on. Neither side may take the other's
+ * cursor for its own, or it would skip elements. Such a release finds a 128th of our epoch there,
+ * while the later owner of a slot has the higher epoch. It sets bit 37 only in a slot of more than
+ * 60 million keys.
+ *
+ * A table of more than 8 billion elements has positions of 31 bits. Bit 46 takes the last one. */
+#define POSITION_MASK ((UINT64_C(1) << CURSOR_POSITION_BITS) - 1)
+#define CURSOR_BITS   46
 
 uint64_t cursor_with_epoch(const struct call *call, uint64_t position)
 {
-    ensure(position >> CURSOR_EPOCH_SHIFT == 0);
-    uint64_t epoch = engine_permit(call->engine)->owner_stamp & EPOCH_MASK;
-    return epoch << CURSOR_EPOCH_SHIFT | position;
+    ensure(position >> (CURSOR_POSITION_BITS + 1) == 0);
+    uint64_t epoch = engine_permit(call->engine)->owner_stamp;
+    uint64_t stamp = (epoch >> 7 & 0xff) << 8 | 0x80 | (epoch & 0x7f);
+    return position >> CURSOR_POSITION_BITS << CURSOR_BITS | stamp << CURSOR_POSITION_BITS |
+           (position & POSITION_MASK);
 }
 
 uint64_t cursor_position(const struct call *call, uint64_t cursor)
 {
-    uint64_t position = cursor & ((UINT64_C(1) << CURSOR_EPOCH_SHIFT) - 1);
+    uint64_t position = (cursor >> CURSOR_BITS & 1) << CURSOR_POSITION_BITS;
+    position |= cursor & POSITION_MASK;
     return cursor == cursor_with_epoch(call, position) ? position : 0;
 }
 

@@ -27,8 +27,8 @@ void scan_reply_end(struct call *call, struct scan_reply *reply, uint64_t cursor
 void scan_reply_empty(struct call *call);
 
 /* Through the proxy a cursor can reach another process, whose tables have another order. So it has
- * the config epoch above this bit, and a scan begins again with another epoch. */
-#define CURSOR_EPOCH_SHIFT 38
+ * the config epoch above a position of this many bits. With another epoch a scan begins again. */
+#define CURSOR_POSITION_BITS 30
 uint64_t cursor_with_epoch(const struct call *call, uint64_t position);
 uint64_t cursor_position(const struct call *call, uint64_t cursor); /* 0 for another epoch */
 

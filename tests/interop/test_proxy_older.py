@@ -1,9 +1,10 @@
-"""The proxies of release 0.4 and of this one forward to each other's nodes."""
+"""The proxies of earlier releases and of this one forward to each other's nodes."""
 import eirtest
 import proxies
+import voters
 from eirtest import key_in_slot, wait_until
-from mixed import EIR, FOURTH_RELEASE, program_of
-from proxies import connect
+from mixed import EIR, FIFTH_RELEASE, FOURTH_RELEASE, program_of
+from proxies import PINNED, connect
 
 KEYS = [key_in_slot(slot) for slot in (0, 8000, 16000)]
 
@@ -40,6 +41,37 @@ class Mixed(proxies.ProxyCase):
         wait_until(lambda: self.new.call("PUBSUB", "NUMSUB", "news")[1] == 1)
         self.old.call("DEBUG", "CLUSTERLINK", "KILL", "TO", self.new.id)
         self.assertEqual(client.read_until_closed().count(b"news"), 1)
+
+
+@eirtest.needs_release(5)
+class Fifth(proxies.ProxyCase):
+    def setUp(self):
+        super().setUp()
+        self.cluster = self.form(1, 3, proxy_timeout=2000, programs=[
+            program_of(kind) for kind in (EIR, FIFTH_RELEASE, EIR)])
+        self.new, self.old, self.third = self.cluster.nodes
+
+    def make_primary(self, node):
+        if self.cluster.primary_of(0) is not node:
+            voters.promote(self.cluster, node)
+
+    def test_a_walk_goes_on_at_a_primary_of_the_other_release(self):
+        names = {b"{a}%d" % number for number in range(2000)}
+        clients = [connect(self.new), connect(self.old), connect(self.new, PINNED),
+                   connect(self.old, PINNED)]
+        for client in clients[::2]:
+            client.pipeline([("SET", name, 1) for name in names] + [("SADD", "set", *names)])
+        self.make_primary(self.new)
+        for successor in self.old, self.new:
+            begun = [(client, words, *client.call(*words, 0, "COUNT", 700))
+                     for client in clients for words in (("SCAN",), ("SSCAN", "set"))]
+            self.make_primary(successor)
+            for client, words, cursor, found in begun:
+                self.assertNotEqual(cursor, b"0")
+                while cursor != b"0":
+                    cursor, some = client.call(*words, cursor, "COUNT", 300)
+                    found += some
+                self.assertEqual(names - set(found), set())
 
 
 if __name__ == "__main__":

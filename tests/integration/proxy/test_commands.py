@@ -172,7 +172,7 @@ class Commands(eirtest.TestCase):
         found, cursor = [], None
         while cursor != b"0":
             cursor, some = client.call("SCAN", cursor or 0)
-            self.assertLess(int(cursor), 2 ** 53)
+            self.assertLess(int(cursor), 10 ** 14)
             found += some
         self.assertEqual(sorted(found), sorted(keys))
 

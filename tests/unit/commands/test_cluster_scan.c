@@ -1,4 +1,5 @@
 /* SCAN and CLUSTERSCAN over slots: every key once, redirects where a slot is elsewhere. */
+#include "base/digest.h"
 #include "commands/commands.h"
 #include "unit/engine/runner.h"
 #include <stdio.h>
@@ -121,6 +122,69 @@ START_TEST(a_pattern_with_a_tag_looks_at_its_slot_only)
 }
 END_TEST
 
+/* The commands of a walk through the proxy: over the keys of one slot, and over a set. */
+static const char *const walks_on_hop[] = { "SCAN", "SSCAN {a}set" };
+
+static void fill_for_hop(void)
+{
+    char line[64];
+    for (int i = 0; i < 600; i++) {
+        snprintf(line, sizeof(line), "SET {a}key:%d v", i);
+        world_ask(world, line);
+        snprintf(line, sizeof(line), "SADD {a}set key:%d", i);
+        world_ask(world, line);
+    }
+    world->me->intercept.origin = ORIGIN_HOP;
+}
+
+/* Makes one step of a walk, marks its names in `seen`, and returns the next cursor. */
+static uint64_t step(const char *command, uint64_t cursor, int seen[600])
+{
+    char line[96], next[64];
+    snprintf(line, sizeof(line), "%s %llu", command, (unsigned long long)cursor);
+    take_page(world_ask(world, line), next, sizeof(next), seen);
+    return strtoull(next, NULL, 10);
+}
+
+static void expect_whole_walk_from(const char *command, uint64_t cursor)
+{
+    int seen[600] = { 0 };
+    do {
+        cursor = step(command, cursor, seen);
+        ck_assert_uint_lt(cursor, 100000000000000);
+    } while (cursor != 0);
+    for (int i = 0; i < 600; i++) ck_assert_int_eq(seen[i], 1);
+}
+
+START_TEST(a_cursor_through_the_proxy_has_at_most_14_digits)
+{
+    static const uint64_t stamps[] = { 0, 1, 364, 32767, 32768, UINT64_MAX };
+    fill_for_hop();
+    for (size_t i = 0; i < 2 * COUNT_OF(stamps); i++) {
+        permit->owner_stamp = stamps[i / 2];
+        expect_whole_walk_from(walks_on_hop[i % 2], 0);
+    }
+}
+END_TEST
+
+START_TEST(a_cursor_of_another_epoch_or_release_begins_the_slot_again)
+{
+    int seen[600] = { 0 };
+    fill_for_hop();
+    for (size_t i = 0; i < 2; i++) {
+        uint64_t position = i == 0 ? 5 * SLOT_COUNT + key_slot(BYTES("a")) : 5;
+        permit->owner_stamp = 3;
+        uint64_t earlier = step(walks_on_hop[i], i == 0 ? key_slot(BYTES("a")) : 0, seen);
+        ck_assert_uint_lt(earlier >> 38, 3); /* where release 0.5 looks for its later epoch */
+        for (permit->owner_stamp = 4; permit->owner_stamp < 400; permit->owner_stamp++) {
+            uint64_t first = step(walks_on_hop[i], i == 0 ? key_slot(BYTES("a")) : 0, seen);
+            ck_assert_uint_eq(step(walks_on_hop[i], earlier, seen), first);
+            ck_assert_uint_eq(step(walks_on_hop[i], UINT64_C(3) << 38 | position, seen), first);
+        }
+    }
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {
@@ -128,6 +192,8 @@ int main(void)
         clusterscan_meets_every_key_once,
         clusterscan_leads_to_the_next_slot_of_others,
         a_cursor_of_another_node_starts_its_slot_again,
+        a_cursor_through_the_proxy_has_at_most_14_digits,
+        a_cursor_of_another_epoch_or_release_begins_the_slot_again,
         options_are_looked_at_before_the_cursor,
         a_pattern_with_a_tag_looks_at_its_slot_only,
     };
