@@ -478,6 +478,16 @@ static bool take_frame(struct node *node, struct proxy_hop *hop, struct request_
     return true;
 }
 
+/* Whether a standby has refused a write. The code may stand behind that of EXEC or of a script. A
+ * client that has come back before its name led to the other site must be closed once more. */
+static bool is_refused_by_standby(const struct node *node, struct bytes reply)
+{
+    if (!node->is_standby || reply.data[0] != RESP_ERROR) return false;
+    for (; reply.size > 0; reply = bytes_from(reply, 1))
+        if (bytes_starts_with(reply, BYTES("READONLY "))) return true;
+    return false;
+}
+
 static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes reply)
 {
     struct request_part *part = LIST_FIRST(&hop->sent, struct request_part, link);
@@ -496,6 +506,7 @@ static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes repl
         hop->guards_cache = hop->is_tracking;
         hop->client->knows_ready = true;
     }
+    if (is_refused_by_standby(node, reply)) forward_send_away(node, hop->client);
     if (flags & FORWARD_WRITES) fanout_note_write(node, hop, part);
     if (flags & FORWARD_WATCHES && reply.data[0] == RESP_SIMPLE) note_watch(node, hop, part);
     replies_answer(node, hop->client, part, reply);

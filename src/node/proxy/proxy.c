@@ -202,9 +202,24 @@ static bool can_serve_queue(const struct node *node)
     return !list_is_empty(&node->proxy->queue) && proxy_hops_have_room(node);
 }
 
+/* Closes the clients of a site that has become the standby. A library looks its server's name up
+ * again only when its connection ends. The port stays open, because a standby serves reads. */
+static void follow_site(struct node *node)
+{
+    struct proxy *proxy = node->proxy;
+    bool has_yielded = node->is_standby && !proxy->was_standby;
+    proxy->was_standby = node->is_standby;
+    if (!has_yielded || proxy->client_count == 0) return;
+    log_notice("Closing %zu clients of proxy-port: this cluster is no longer active",
+               proxy->client_count);
+    LIST_EACH(&proxy->clients, struct proxy_client, client, in_proxy)
+    forward_send_away(node, client);
+}
+
 static void settle_clients(struct node *node)
 {
     struct proxy *proxy = node->proxy;
+    follow_site(node);
     if (proxy->client_count == 0) (void)proxy_reports_take_gap(node);
     if (!is_in_use(proxy)) return;
     if (proxy->subscriptions.count > 0 && doubts_metadata_version(node) != proxy->metadata_version)

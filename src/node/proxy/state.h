@@ -285,6 +285,7 @@ struct proxy {
     bool may_publish;   /* the other nodes know that this process runs, so PUBLISH need not wait */
     time_ms doubted_ms; /* since when this node has not known the cluster's state; 0: it does */
     bool had_others;    /* this node has at some time known another node of the cluster */
+    bool was_standby;   /* the cluster was a standby in the last turn */
     const char *why_closed; /* static; why proxy-port is closed, or NULL if it is open */
     time_ms warned_ms;
     enum proxy_plant TEST_FIELD(plant);
