@@ -5,8 +5,7 @@
 
 static void module_list(struct call *call)
 {
-    reply_array(call, 1);
-    reply_module(call, JSON_MODULE_NAME, JSON_MODULE_VERSION);
+    reply_modules(call);
 }
 
 static void module_refuse(struct call *call)

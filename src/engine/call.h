@@ -187,8 +187,8 @@ void reply_verbatim(struct call *call, struct bytes text);
 /* HELP: "<NAME> <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", the lines, and those of
  * HELP itself. `lines` ends with NULL. */
 void reply_help(struct call *call, const char *const *lines);
-/* What HELLO and MODULE LIST say of something that is a module in Valkey, and built in here. */
-void reply_module(struct call *call, const char *name, int64_t version);
+/* The list of modules for HELLO and MODULE LIST: JSON, which libraries look for there. */
+void reply_modules(struct call *call);
 
 /* Errors: the whole text with its code. Counted in the statistics; the call has failed. */
 void reply_error(struct call *call, const char *text);

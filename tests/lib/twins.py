@@ -13,9 +13,10 @@ import re
 
 from resp_client import Client, Push
 
-# HELLO of Eir names JSON as a second module, which the Valkey of the tests has not loaded.
-JSON_MODULE = re.compile(rb"(modules\r\n)\*2(\r\n.{0,99}?args\r\n\*0\r\n)"
-                         rb"(?:\*8|%4)\r\n\$4\r\nname\r\n\$4\r\njson\r\n.*?\*0\r\n", re.DOTALL)
+# The one module in HELLO is JSON for Eir, and Lua for the Valkey of the tests.
+JSON_MODULE = re.compile(rb"(modules\r\n\*1\r\n(?:\*8|%4)\r\n\$4\r\nname\r\n)\$4\r\njson\r\n"
+                         rb"\$3\r\nver\r\n:\d+\r\n\$4\r\npath\r\n\$4\r\njson\r\n")
+LUA_MODULE = rb"\1$3\r\nlua\r\n$3\r\nver\r\n:1\r\n$4\r\npath\r\n$3\r\nlua\r\n"
 
 END = "end-of-the-script"
 IDS_FROM = 300
@@ -98,7 +99,7 @@ class Conversation:
 
 
 def without_json_module(data):
-    return JSON_MODULE.sub(rb"\1*1\2", data)
+    return JSON_MODULE.sub(LUA_MODULE, data)
 
 
 def split(request):

@@ -110,24 +110,18 @@ static void auth(struct call *call)
 
 /* --- HELLO ------------------------------------------------------------------------------- */
 
-void reply_module(struct call *call, const char *name, int64_t version)
+void reply_modules(struct call *call)
 {
+    reply_array(call, 1);
     reply_map(call, 4);
     reply_text(call, "name");
-    reply_text(call, name);
+    reply_text(call, JSON_MODULE_NAME);
     reply_text(call, "ver");
-    reply_integer(call, version);
+    reply_integer(call, JSON_MODULE_VERSION);
     reply_text(call, "path");
-    reply_text(call, name);
+    reply_text(call, JSON_MODULE_NAME);
     reply_text(call, "args");
     reply_array(call, 0);
-}
-
-static void reply_modules(struct call *call)
-{
-    reply_array(call, 2);
-    reply_module(call, "lua", 1);
-    reply_module(call, JSON_MODULE_NAME, JSON_MODULE_VERSION);
 }
 
 static void reply_greeting(struct call *call)

@@ -275,6 +275,7 @@ class Commands(eirtest.TestCase):
         for words in ("JSON.DEL", "d"), ("GET", "d"):
             self.assertIn(b"no permissions", call("ACL", "DRYRUN", "reader", *words))
         self.assertEqual(call("MODULE", "LIST")[0][:4], [b"name", b"json", b"ver", 10002])
+        self.assertEqual(call("HELLO")[-2:], [b"modules", call("MODULE", "LIST")])
 
     def test_payloads(self):
         call, recorded = self.client.call, json.loads((DATA / "dumps.json").read_text())
