@@ -2,6 +2,7 @@
 #include "engine/inner.h"
 
 #include "base/error_text.h"
+#include "engine/intercept.h"
 #include "engine/internal.h"
 
 static const char not_allowed[] = "ERR This Valkey command is not allowed from script";
@@ -51,6 +52,9 @@ static const char *refused_by_slot(struct engine *engine, struct call *call,
         refusal_slot_of(engine, (uint32_t)call->session->db, call->entry, call->argv, call->argc);
     bool is_on_hop = engine->running->intercept.origin == ORIGIN_HOP;
     const char *text = is_on_hop ? refused_on_hop(engine, call, &keys) : NULL;
+    const struct interceptor *by = engine->running->intercept.by;
+    if (text == error_proxy_script_key || text == error_proxy_whole_database)
+        by->note_script_refusal(engine, engine->running, call->entry, text);
     if (text != NULL || keys.slot < 0) return text;
     text = refused_by_cluster(&engine->permit, call->entry->flags);
     /* A script that began while the primary had its lease may go on reading without one, because

@@ -24,6 +24,9 @@ struct interceptor {
     /* Called when `error` refuses a request, or ends its blocking. Returns true if the interceptor
      * has answered in place of the error. */
     bool (*take_refusal)(struct engine *engine, struct session *session, const char *error);
+    /* Called when a script's command gets `error` for keys that may be on another shard. */
+    void (*note_script_refusal)(struct engine *engine, const struct session *session,
+                                const struct command_entry *entry, const char *error);
     /* Called when the client's input has ended. */
     void (*end_input)(struct engine *engine, struct session *session);
     /* Pings the proxy that forwards this session's requests, to learn whether it is still there.

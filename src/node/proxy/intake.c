@@ -69,6 +69,16 @@ static enum offer refuse(const struct intake *intake, const char *error)
     return refuse_with(intake, error, intake->call->entry->name);
 }
 
+/* Refuses a request that would have run in another kind of database. */
+static enum offer refuse_in_database(const struct intake *intake, const char *error)
+{
+    enum offer offer = refuse(intake, error);
+    if (offer != OFFER_WAITS)
+        refusal_log_note(intake->node, intake->call->session, intake->call->entry,
+                         intake->refusal->text);
+    return offer;
+}
+
 static bool is_pinned(const struct intake *intake)
 {
     return keyspace_is_pinned(intake->node->keyspace, (uint32_t)intake->call->session->db);
@@ -205,8 +215,8 @@ static enum offer forward_keys(const struct intake *intake)
     uint32_t flags = flags_of_row(intake);
     if (keys.slot < 0) return forward_keyless(intake, slot_for_keyless(intake));
     if (!keys.is_crossing) return forward_call(intake, keys.slot, flags);
-    if (!(flags & FORWARD_PARALLEL) || intake->route->key_step == 0)
-        return refuse(intake, error_proxy_cross_slot);
+    if (intake->route->key_step == 0) return refuse_in_database(intake, error_proxy_unsplittable);
+    if (!(flags & FORWARD_PARALLEL)) return refuse_in_database(intake, error_proxy_cross_slot);
     if (!has_whole_pairs(intake->route, call->argc))
         return refuse(intake, "ERR wrong number of arguments for '%s' command");
     if (must_wait(intake, flags)) return OFFER_WAITS;
@@ -252,7 +262,8 @@ static enum offer queue(const struct intake *intake)
 {
     enum route_kind kind = intake->route->kind;
     if (!intake->route->is_queued) return refuse(intake, error_proxy_in_transaction);
-    if (kind >= ROUTE_SCAN && !is_pinned(intake)) return refuse(intake, error_proxy_whole_database);
+    if (kind >= ROUTE_SCAN && !is_pinned(intake))
+        return refuse_in_database(intake, error_proxy_whole_database);
     return run_here(intake, OFFER_UNCHECKED);
 }
 
@@ -262,7 +273,7 @@ static enum offer watch(const struct intake *intake)
     if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
     struct slot_keys keys = refusal_slot_of_call(intake->call);
     if (keys.is_crossing || (client->watch_hop != 0 && keys.slot != client->watch_slot))
-        return refuse(intake, error_proxy_cross_slot);
+        return refuse_in_database(intake, error_proxy_unsplittable);
     return forward_call(intake, keys.slot, FORWARD_ALONE | FORWARD_WATCHES);
 }
 
@@ -287,12 +298,14 @@ static enum offer split_transaction(const struct intake *intake, uint32_t flags)
 {
     const struct call *call = intake->call;
     uint32_t count = call->session->queue_count;
-    if (!(flags & FORWARD_PARALLEL) || flags & FORWARD_WATCHED || multi_has_conditions(call))
-        return refuse(intake, error_proxy_cross_slot);
+    if (flags & FORWARD_WATCHED || multi_has_conditions(call))
+        return refuse_in_database(intake, error_proxy_unsplittable);
     struct split_command *commands = memory_alloc(count * sizeof(*commands));
-    if (!collect_queued(intake, commands)) {
+    bool can_split = collect_queued(intake, commands);
+    if (!can_split || !(flags & FORWARD_PARALLEL)) {
         memory_free(commands);
-        return refuse(intake, error_proxy_cross_slot);
+        return refuse_in_database(intake,
+                                  can_split ? error_proxy_cross_slot : error_proxy_unsplittable);
     }
     struct request_draft *draft = &intake->node->proxy->draft;
     struct buffer before = { 0 }, after = { 0 };
@@ -384,7 +397,7 @@ static enum offer flush(const struct intake *intake)
     uint32_t first = is_all ? 0 : (uint32_t)intake->call->session->db;
     for (uint32_t db = first; db < (is_all ? layout->count : first + 1); db++)
         if (database_layout_kind(layout, db) == DATABASE_ORDINARY && !is_split(node, db))
-            return refuse(intake, error_proxy_flush);
+            return refuse_in_database(intake, error_proxy_flush);
     return fan_out(intake, REACH_PRIMARIES);
 }
 

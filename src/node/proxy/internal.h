@@ -12,6 +12,7 @@
  *   peers.c          the members and the slot map
  *   doubts.c         which members may have had the events of slots that have changed hands
  *   contact.c        since when a member has been silent, and when it counts as gone
+ *   refusal_log.c    logs the first requests that need a pinned database
  *   hop.c            one connection to a member, up to whole replies
  *
  * and the pure ones: pipeline, route, split, merge, request and protocol. */
@@ -72,6 +73,12 @@ bool proxy_hops_close_idle(struct node *node, size_t look_count, time_ms idle_ms
 /* Whether the proxy may log a warning now. True at most once in ten seconds, because the same
  * failure repeats for each client. */
 bool proxy_may_warn(struct node *node);
+
+/* ---- refusal_log.c ---- */
+
+/* Notes that a command of the session's client has got `error`, which names the cure. */
+void refusal_log_note(struct node *node, const struct session *session,
+                      const struct command_entry *entry, const char *error);
 
 /* ---- contact.c ---- */
 

@@ -88,6 +88,13 @@ static bool take_refusal(struct engine *engine, struct session *session, const c
     return false;
 }
 
+/* The primary logs this refusal, because the script may keep the error from the proxy. */
+static void note_script_refusal(struct engine *engine, const struct session *session,
+                                const struct command_entry *entry, const char *error)
+{
+    refusal_log_note(engine_host(engine), session, entry, error);
+}
+
 /* ---- messages ------------------------------------------------------------------------------ */
 
 /* Returns why the hop may not run requests as the client's user, or NULL. The proxy's node has
@@ -501,6 +508,7 @@ static void destroy(struct engine *engine, struct session *session)
 static const struct interceptor interceptor = {
     .offer = offer,
     .take_refusal = take_refusal,
+    .note_script_refusal = note_script_refusal,
     .end_input = end_input,
     .ping = ping,
     .invalidate = invalidate,

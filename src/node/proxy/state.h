@@ -244,6 +244,15 @@ struct proxy_subscriptions {
     struct buffer key; /* scratch space for the table key of a channel or pattern */
 };
 
+/* The commands whose refusal this process has logged. */
+struct refusal_log {
+    struct logged_refusal {
+        const struct command_entry *entry;
+        int32_t db;
+    } logged[16];
+    size_t count;
+};
+
 struct proxy {
     struct list clients;
     size_t client_count;
@@ -288,6 +297,7 @@ struct proxy {
     bool was_standby;   /* the cluster was a standby in the last turn */
     const char *why_closed; /* static; why proxy-port is closed, or NULL if it is open */
     time_ms warned_ms;
+    struct refusal_log refusal_log;
     enum proxy_plant TEST_FIELD(plant);
 };
 

@@ -60,6 +60,42 @@ class Others(proxies.ProxyCase):
         with voters.stopped(cluster.primary_of(8000)):
             self.assertEqual(key_count(client.text("INFO")), 2)
 
+    def test_a_refusal_advises_a_split_database_only_if_that_would_help(self):
+        entry = self.form(2, 1).nodes[0]
+
+        def advises_split(database, *requests):
+            error = connect(entry, database).pipeline(requests)[-1]
+            self.assertRegex(str(error), "CROSSSLOT.*cluster-pinned-databases")
+            return "proxy-split-databases" in str(error)
+        for database in proxies.ORDINARY, proxies.SPLIT:
+            self.assertFalse(advises_split(database, ("RENAME", "a", "b")))
+            self.assertFalse(advises_split(database, ("WATCH", "a", "b")))
+            self.assertFalse(advises_split(database, ("MULTI",), ("INCR", "a"), ("INCR", "b"),
+                                           ("EXEC",)))
+        self.assertTrue(advises_split(proxies.ORDINARY, ("MGET", "a", "b")))
+        self.assertTrue(advises_split(proxies.ORDINARY, ("MULTI",), ("GET", "a"), ("GET", "b"),
+                                      ("EXEC",)))
+
+    def test_the_first_refusals_in_a_split_database_are_logged_with_their_cure(self):
+        entry = self.form(2, 1).primary_of(eirtest.key_slot("a"))
+        client, forged = connect(entry, proxies.SPLIT), "b\r\nforged %s"
+
+        def logged():
+            return [line for line in entry.log().splitlines() if "proxy-port has refused" in line]
+        for _ in range(3):
+            client.pipeline([("MULTI",), ("INCR", "a"), ("INCR", forged), ("EXEC",),
+                             ("EVAL", "redis.pcall('INCR', ARGV[1])", 1, "a", forged)])
+        wait_until(lambda: len(logged()) >= 2)
+        for line, command in zip(logged(), ("exec", "incr"), strict=True):
+            self.assertRegex(line, "'%s' in database 1 .* of cluster-pinned-databases" % command)
+        for database in proxies.ORDINARY, proxies.SPLIT:
+            connect(entry, database).pipeline([(name, "a", forged) for name in (
+                "RENAME", "RENAMENX", "SINTER", "SUNION", "SDIFF", "SINTERSTORE", "SUNIONSTORE",
+                "SDIFFSTORE", "RPOPLPUSH", "PFMERGE", "PFCOUNT", "COPY")])
+        wait_until(lambda: "No further refusals" in entry.log())
+        self.assertEqual(len(logged()), 16)
+        self.assertNotIn("forged", entry.log())
+
     def test_subscribers_are_counted_on_all_nodes(self):
         nodes = self.form(3, 1).nodes
         subscribers = [connect(node) for node in (*nodes, nodes[0], nodes[0])]
