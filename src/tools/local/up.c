@@ -6,6 +6,7 @@
 #include "os/directory.h"
 #include "os/process.h"
 #include "os/terminal.h"
+#include "tools/common/info_reply.h"
 #include <stdlib.h>
 
 #define VERSION_TIMEOUT_MS 10000
@@ -171,6 +172,27 @@ static void say_ports(struct local *local, const char *name, int64_t first)
     local_say(local, "\n");
 }
 
+/* Prints the proxy's address with the first pinned database, since only such a database takes every
+ * transaction and script. The node is asked, because --option may have pinned others, or none. */
+static void say_proxy_address(struct local *local)
+{
+    const struct local_state *state = &local->state;
+    struct resp_value *info = ask_node(local, &state->nodes[0], "INFO cluster");
+    struct bytes pinned = info_reply_find(info, "eir_pinned_databases");
+    int size = 0;
+    while ((size_t)size < pinned.size && pinned.data[size] >= '0' && pinned.data[size] <= '9')
+        size++;
+    const char *scheme = state->has_tls ? "rediss" : "redis";
+    char *address = mapping_address(&state->mapping, state->plain_port);
+    if (size > 0)
+        local_say(local, "Address for any client: %s://%s/%.*s\n", scheme, address, size,
+                  pinned.data);
+    if (size == 0 || pinned.data[0] != '0')
+        local_say(local, "Address for a cache on all shards: %s://%s/0\n", scheme, address);
+    memory_free(address);
+    if (info != NULL) resp_value_destroy(info);
+}
+
 bool local_up(struct local *local)
 {
     const struct local_state *state = &local->state;
@@ -192,10 +214,7 @@ bool local_up(struct local *local)
     }
     if (state->has_proxy) {
         say_ports(local, "proxy-port", state->plain_port);
-        char *address = mapping_address(&state->mapping, state->plain_port);
-        local_say(local, "Address for any client: %s://%s\n", state->has_tls ? "rediss" : "redis",
-                  address);
-        memory_free(address);
+        say_proxy_address(local);
     }
     if (state->http_port != 0) say_ports(local, "http-port", state->http_port);
     char *line = local_connect_line(local);

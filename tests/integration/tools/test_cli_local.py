@@ -85,7 +85,8 @@ class Verbs(Local):
     def test_with_a_proxy_any_client_uses_all_shards_at_any_node(self):
         self.port = eirtest.free_ports(103)
         said = self.local("up", "--proxy", "--shards", "2", "--replicas", "0")
-        self.assertIn("any client: redis://127.0.0.1:%d\n" % (self.port + 100), said)
+        self.assertRegex(said, "any client: redis://127.0.0.1:{0}/1\n.* cache .*:{0}/0\n"
+                         .format(self.port + 100))
         self.assertTrue(said.endswith("eir-cli -p %d\n" % (self.port + 100)), said)
         with eirtest.Client(self.port + 100) as client:
             self.assertEqual(client.pipeline([("MSET", "a", 1, "b", 2), ("SELECT", 15),
