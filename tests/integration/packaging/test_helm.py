@@ -117,6 +117,13 @@ class Templates(unittest.TestCase):
         self.assertIn("\nproxy-port 6380\n", pod["metadata"]["annotations"]["eir/config"])
         self.assertEqual(objects["NetworkPolicy/eir"], self.full["NetworkPolicy/eir"])
 
+    def test_the_notes_give_a_pinned_database_as_the_address_of_the_proxy(self):
+        for pinned, text in (("3-15", "redis://eir.shop.svc.cluster.local:6380/3,"),
+                             (0, ":6380/0,"), ("", "set pinnedDatabases=1-15")):
+            done = helm(["install", "eir", "--namespace", "shop", "--dry-run=client"],
+                        {"proxy": {"enabled": True}, "pinnedDatabases": pinned})
+            self.assertIn(text, done.stdout.partition("NOTES:")[2], done.stderr)
+
     def test_the_service_keeps_a_client_on_one_pod_only_if_asked(self):
         """The Service has no session affinity by default, since all clients behind one NAT would
         share a pod."""
