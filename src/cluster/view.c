@@ -133,6 +133,11 @@ time_ms cluster_peer_silent_ms(const struct cluster *cluster, size_t index)
     return peer->ping_sent_ms == 0 ? 0 : MAX(peer->ping_sent_ms, peer->data_received_ms);
 }
 
+bool cluster_peer_has_crashed(const struct cluster *cluster, size_t index)
+{
+    return peer_at(cluster, index)->evidence.has_crashed;
+}
+
 const struct database_set *cluster_peer_pinned(const struct cluster *cluster, size_t index)
 {
     static const struct database_set none;

@@ -55,6 +55,16 @@ class Fifth(proxies.ProxyCase):
         if self.cluster.primary_of(0) is not node:
             voters.promote(self.cluster, node)
 
+    def test_an_idle_crash_closes_subscribers_if_either_node_knows_no_idle_lease(self):
+        for entry, victim in (self.new, self.old), (self.old, self.third):
+            self.make_primary(entry)
+            subscriber = connect(entry)
+            subscriber.call("SUBSCRIBE", "news")
+            victim.kill()
+            self.assertEqual(subscriber.read_until_closed(), b"")
+            victim.start()
+            self.settle(self.cluster)
+
     def test_a_walk_goes_on_at_a_primary_of_the_other_release(self):
         names = {b"{a}%d" % number for number in range(2000)}
         clients = [connect(self.new), connect(self.old), connect(self.new, PINNED),

@@ -15,6 +15,16 @@ struct planned_failover {
     uint64_t from, to;
 };
 
+/* The state of the idle leases between the sender and the receiver (node/bus/idle_lease.h). */
+struct idle_report {
+    bool is_present; /* false from release 0.5, and the other fields are zero then */
+    /* The sender as the holder: its last request, or 0, and the last that it has released. */
+    uint64_t request, released;
+    /* The sender as the grantor: the last request that it has had, and from which process. */
+    uint64_t holder_run, answered;
+    bool is_granted;
+};
+
 struct proxy_report {
     uint64_t run; /* identifies the sender's process, to tell its restarts apart; never 0 */
     /* How many PUBLISH messages the sender has published without putting them on this link. The
@@ -22,6 +32,7 @@ struct proxy_report {
     uint64_t elsewhere_count;
     struct planned_failover failover; /* the planned failover that promoted the report's sender */
     bool is_last; /* The sender is exiting, and will publish no more Pub/Sub messages. */
+    struct idle_report idle;
 };
 
 /* Proxy reports are written and read as whole messages, including the bus header. */

@@ -126,6 +126,10 @@ enum cluster_plant {
     PLANT_READ_WITHOUT_BARRIER,
     PLANT_SYNC_FROM_LOWER_EPOCH, /* test bug: a replica syncs from a primary whose data are older */
 
+    /* Planted bugs in the idle leases of the proxy, for the deep simulator. */
+    PLANT_PUBLISH_UNDER_LEASE, /* test bug: PUBLISH is acknowledged before a lease is released */
+    PLANT_IGNORES_IDLE_LEASE,  /* test bug: the crash of an idle node closes subscribers */
+
     /* Planted bugs in a pair of an active and a standby cluster, for the deep simulator. */
     PLANT_YIELD_TIMES_OUT,        /* test bug: a yielding cluster resumes on a timeout */
     PLANT_YIELD_IGNORES_REPLICAS, /* test bug: a switch does not wait for the standby's replicas */

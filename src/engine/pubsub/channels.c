@@ -107,6 +107,7 @@ static void count_proxied(struct pubsub *pubsub, const struct session *session,
 {
     if (session->intercept.origin != ORIGIN_PROXY_PORT) return;
     channel->proxied_count += (size_t)change;
+    pubsub->proxied_count += (size_t)change;
     if (pubsub->on_proxied_count != NULL) pubsub->on_proxied_count(pubsub->host, channel);
 }
 

@@ -150,6 +150,8 @@ static void publish_as(struct call *call, bool is_sharded)
     struct bytes channel = call_arg(call, 1), payload = call_arg(call, 2);
     unsigned audience = AUDIENCE_DIRECT | (is_sharded ? AUDIENCE_FEEDS : AUDIENCE_PROXY_PORT);
     size_t count = pubsub_publish(call->engine, is_sharded, audience, channel, payload);
+    struct session *client = call->engine->running != NULL ? call->engine->running : call->session;
+    client->has_published |= !is_sharded && call->engine->permit.is_cluster;
     if (call->engine->permit.is_cluster)
         pubsub_carry(call->engine, is_sharded, channel, payload);
     else

@@ -30,6 +30,7 @@ struct pubsub {
     struct table_rules subscription_rules;
     size_t client_count; /* sessions with at least one subscription */
     size_t fed_count;    /* subscriptions of sessions with ORIGIN_FEED */
+    size_t proxied_count; /* and of those with ORIGIN_PROXY_PORT */
     void (*on_proxied_count)(void *host, const struct channel *channel);
     void *host;
     /* What the bus must carry. */

@@ -6,17 +6,22 @@
  * besides those of the present link. That must be the number which the receiver has had on earlier
  * links. So a link can be replaced without a false alarm, and a message costs one increment.
  *
- * A node that stops says that its report is the last. If a node ends in any other way, messages may
- * be lost. Earlier releases send no reports, so each beginning and end of their links counts as a
- * gap in the messages. */
+ * A node that stops says that its report is the last. So is the report of a node that is proved to
+ * have crashed while this one held its idle lease (idle_lease.h). If a node ends in any other way,
+ * messages may be lost. Releases before 0.5 send no reports, so each beginning and end of their
+ * links counts as a gap in the messages. */
 #include "node/bus/proxy_reports.h"
 
 #include "base/digest.h"
 #include "base/memory.h"
 #include "base/number_map.h"
+#include "base/test_hooks.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
+#include "engine/pubsub/pubsub.h"
 #include "node/bus/gap_notices.h"
+#include "node/bus/idle_lease.h"
+#include "node/core/commit.h"
 #include "node/core/state.h"
 
 /* A peer that leaves a PING unanswered for this long counts as silent: the answer is not merely in
@@ -42,6 +47,8 @@ struct reporter {
      * subscribers have yet to be disconnected for that; otherwise 0. */
     uint64_t notice_run;
     time_ms notice_ms; /* when the peer last reported a PUBLISH that this node has missed */
+    struct idle_lease lease;
+    bool has_crashed_idle; /* `report.is_last` rests on the signs of a crash, not on its word */
 };
 
 struct proxy_reports {
@@ -50,6 +57,16 @@ struct proxy_reports {
     uint64_t publication_count; /* how many pub/sub messages this process has published */
     struct gap_notices notices;
     const char *why_gap;
+
+    /* This node's last request for idle leases, and the first one since a pause; 0: none. */
+    time_ms asked_ms, first_asked_ms;
+    time_ms idle_from_ms; /* when this node may grant an idle lease again */
+    /* The end of the grants to nodes that have been removed, which can release nothing. */
+    time_ms removed_until_ms;
+    bool has_granted; /* since this node has last published */
+    bool has_answer;
+    bool is_report_due; /* all nodes get a report at the end of this turn */
+    bool has_lost_link; /* in this turn, so the cluster core may have proved a crash */
 };
 
 static uint64_t key_of(const struct node_id *id)
@@ -93,11 +110,93 @@ struct planned_failover proxy_reports_failover(const struct node *node, size_t i
     return reporter != NULL ? reporter->report.failover : (struct planned_failover){ 0 };
 }
 
+/* ---- idle leases ---- */
+
+static void hold_publishers(struct node *node)
+{
+    time_ms until_ms = node->proxy_reports->removed_until_ms;
+    LIST_EACH(&node->proxy_reports->reporters, struct reporter, reporter, link)
+    {
+        until_ms = MAX(until_ms, idle_lease_revoked_until_ms(&reporter->lease));
+    }
+    ensure(until_ms <= node->clock.now_ms + IDLE_LEASE_MS);
+    commit_on_idle_leases(node, until_ms);
+}
+
+static void revoke_leases(struct node *node)
+{
+    struct proxy_reports *reports = node->proxy_reports;
+    reports->idle_from_ms = node->clock.now_ms + IDLE_LEASE_MS;
+    if (!reports->has_granted) return;
+    reports->has_granted = false;
+    LIST_EACH(&reports->reporters, struct reporter, reporter, link)
+    {
+        reports->is_report_due |= idle_lease_revoke(&reporter->lease);
+    }
+    hold_publishers(node);
+}
+
+static void ask_for_leases(struct node *node)
+{
+    struct proxy_reports *reports = node->proxy_reports;
+    time_ms age_ms = reports->asked_ms != 0 ? node->clock.now_ms - reports->asked_ms : TIME_NEVER;
+    if (age_ms < IDLE_LEASE_MS / IDLE_LEASE_REQUESTS) return;
+    if (age_ms >= IDLE_LEASE_MS / 2) reports->first_asked_ms = node->clock.now_ms;
+    reports->asked_ms = node->clock.now_ms;
+    reports->is_report_due = true;
+}
+
+bool proxy_reports_await_leases(struct node *node, time_ms patience_ms)
+{
+    const struct proxy_reports *reports = node->proxy_reports;
+    ask_for_leases(node);
+    if (node->clock.now_ms - reports->first_asked_ms >= patience_ms) return false;
+    LIST_EACH(&reports->reporters, struct reporter, reporter, link)
+    {
+        if (reporter->connection != 0 && reporter->report.idle.is_present &&
+            reporter->lease.answered < (uint64_t)reports->first_asked_ms)
+            return true;
+    }
+    return false;
+}
+
+bool proxy_reports_take_answer(struct node *node)
+{
+    bool has_answer = node->proxy_reports->has_answer;
+    node->proxy_reports->has_answer = false;
+    return has_answer;
+}
+
+/* Notes that a peer's process has ended. If this node holds its idle lease, the last report has
+ * counted every message that the process has acknowledged. */
+static void note_end(struct node *node, struct reporter *reporter)
+{
+    bool was_idle = idle_lease_is_held(&reporter->lease, node->clock.now_ms) &&
+                    !TEST_HOOK(node->options.cluster_plant == PLANT_IGNORES_IDLE_LEASE);
+    idle_lease_release(&reporter->lease);
+    if (!was_idle || reporter->report.is_last) return;
+    COVERAGE_MARK("crash-under-idle-lease", true);
+    reporter->report.is_last = reporter->has_crashed_idle = true;
+}
+
+static void note_crashes(struct node *node)
+{
+    for (size_t index = 1; index < cluster_peer_count(node->cluster); index++) {
+        if (!cluster_peer_has_crashed(node->cluster, index)) continue;
+        struct reporter *reporter = find_reporter(node, cluster_peer_id(node->cluster, index));
+        if (reporter == NULL) continue;
+        note_end(node, reporter);
+        idle_lease_forget_holder(&reporter->lease);
+    }
+    hold_publishers(node);
+}
+
 /* ---- sending ---- */
 
 void proxy_reports_count_publication(struct node *node)
 {
     node->proxy_reports->publication_count++;
+    revoke_leases(node);
 }
 
 /* Whether this node tells its peers how many messages it has published, by which proxies detect
@@ -107,6 +206,16 @@ static bool sends_reports(const struct node *node)
 {
     return node->cluster != NULL && (node->config->standalone.proxy_port != 0 ||
                                      !list_is_empty(&node->proxy_reports->reporters));
+}
+
+static struct idle_report idle_report_for(const struct node *node, const struct link *link)
+{
+    static const struct idle_lease none;
+    struct node_id id;
+    const struct reporter *reporter =
+        cluster_link_peer(node->cluster, link->bus_link, &id) ? find_reporter(node, &id) : NULL;
+    return idle_lease_report(reporter != NULL ? &reporter->lease : &none,
+                             (uint64_t)node->proxy_reports->asked_ms);
 }
 
 static void report_if_changed(struct node *node, struct link *link,
@@ -119,6 +228,7 @@ static void report_if_changed(struct node *node, struct link *link,
         .elsewhere_count = node->proxy_reports->publication_count - link->publication_count,
         .failover = failover,
         .is_last = node->stop.is_finished,
+        .idle = idle_report_for(node, link),
     };
     struct buffer message = { 0 };
     proxy_report_write(&report, &message);
@@ -134,6 +244,7 @@ static void report_if_changed(struct node *node, struct link *link,
 static void report_to_all(struct node *node)
 {
     struct planned_failover failover = own_failover(node);
+    node->proxy_reports->is_report_due = false;
     for (uint32_t place = 0; place < node->links.count; place++)
         report_if_changed(node, node->links.items[place], failover);
 }
@@ -178,7 +289,9 @@ static void take_notice(struct node *node, const struct gap_notice *notice)
      * before, and is not marked FAIL. The message counts in its reports, or its silence, will
      * reveal any lost message. */
     bool has_failed = index > 0 && cluster_peer_flags(node->cluster, (size_t)index) & NODE_FAIL;
-    if (reporter->report.run == notice->run && !has_failed) return;
+    /* The notice may overtake the report that revokes the lease, which a crash would then lose. */
+    if (reporter->report.run == notice->run) idle_lease_release(&reporter->lease);
+    if (reporter->report.run == notice->run && !has_failed && !reporter->has_crashed_idle) return;
     settle_notice(node, reporter, notice->run);
     reporter->notice_run = notice->run;
     reporter->notice_ms = node->clock.now_ms;
@@ -199,6 +312,26 @@ static bool misses_another(const struct node *node, const struct reporter *excep
     return false;
 }
 
+/* Takes the part of the peer's latest report that is about idle leases, and answers at once. */
+static void take_idle_report(struct node *node, struct reporter *reporter)
+{
+    struct proxy_reports *reports = node->proxy_reports;
+    const struct proxy_report *report = &reporter->report;
+    struct idle_lease *lease = &reporter->lease, before = *lease;
+    time_ms now_ms = node->clock.now_ms;
+    idle_lease_take_answer(lease, &report->idle, node->run_stamp, now_ms);
+    idle_lease_take_request(lease, &report->idle, report->run, now_ms >= reports->idle_from_ms,
+                            now_ms);
+    if (report->is_last) idle_lease_forget_holder(lease);
+    reports->has_granted |= lease->is_granted;
+    reports->has_answer |= lease->answered != before.answered;
+    if (idle_lease_revoked_until_ms(lease) != idle_lease_revoked_until_ms(&before))
+        hold_publishers(node);
+    if (lease->request == before.request && lease->released == before.released) return;
+    struct link *link = node_link_to_peer(node, &reporter->id);
+    if (link != NULL) report_if_changed(node, link, own_failover(node));
+}
+
 /* Processes a peer's report of its PUBLISH count, once the cluster core knows which node is on this
  * link. The report is kept until then, because the peer sends it only once. */
 static void take_pending_report(struct node *node, struct link *link)
@@ -215,6 +348,7 @@ static void take_pending_report(struct node *node, struct link *link)
     if (reporter->connection != 0 && reporter->connection != link->number)
         leave_link(reporter, node_link_find(node, reporter->connection));
     bool has_restarted = reporter->report.run != 0 && report.run != reporter->report.run;
+    if (has_restarted) note_end(node, reporter);
     if (has_restarted && !reporter->report.is_last) note_gap(node, "a node has crashed");
     if (report.elsewhere_count != (has_restarted ? 0 : reporter->report.elsewhere_count))
         note_gap(node, "a node has published while its bus link was down");
@@ -224,6 +358,8 @@ static void take_pending_report(struct node *node, struct link *link)
     reporter->report = report;
     reporter->seen_running_ms = 0;
     reporter->connection = link->number;
+    reporter->has_crashed_idle = false;
+    take_idle_report(node, reporter);
 }
 
 void proxy_reports_receive(struct node *node, struct link *link, struct bytes message)
@@ -296,6 +432,7 @@ void proxy_reports_on_message(struct node *node, struct link *link,
 
 void proxy_reports_on_released(struct node *node, const struct link *link)
 {
+    node->proxy_reports->has_lost_link = true;
     if (node_link_is_outbound(link)) return;
     if (link->is_of_member && !link->takes_additions)
         note_gap(node, "the bus link of a node of an earlier release has closed");
@@ -320,7 +457,12 @@ static void review_reporter(struct node *node, struct reporter *reporter)
     if (index < 0) {
         if (!reporter->report.is_last || reporter->seen_running_ms != 0)
             note_gap(node, "a node was removed that has not stopped");
-        remove_reporter(node->proxy_reports, reporter);
+        struct proxy_reports *reports = node->proxy_reports;
+        (void)idle_lease_revoke(&reporter->lease);
+        reports->removed_until_ms =
+            MAX(reports->removed_until_ms, idle_lease_revoked_until_ms(&reporter->lease));
+        remove_reporter(reports, reporter);
+        hold_publishers(node);
         return;
     }
     time_ms silent_ms = silent_for_ms(node, (size_t)index);
@@ -350,6 +492,7 @@ static void review_reporter(struct node *node, struct reporter *reporter)
 static void proxy_reports_cron(struct node *node)
 {
     if (!sends_reports(node)) return;
+    if (engine_pubsub(node->engine)->proxied_count > 0) ask_for_leases(node);
     report_to_all(node);
     LIST_EACH(&node->proxy_reports->reporters, struct reporter, reporter, link)
     review_reporter(node, reporter);
@@ -358,8 +501,11 @@ static void proxy_reports_cron(struct node *node)
 static void proxy_reports_end_turn(struct node *node)
 {
     if (!sends_reports(node)) return;
-    gap_notices_send(node, &node->proxy_reports->notices, node->proxy_reports->publication_count);
-    if (node->stop.is_finished) report_to_all(node);
+    struct proxy_reports *reports = node->proxy_reports;
+    if (reports->has_lost_link) note_crashes(node);
+    reports->has_lost_link = false;
+    gap_notices_send(node, &reports->notices, reports->publication_count);
+    if (reports->is_report_due || node->stop.is_finished) report_to_all(node);
 }
 
 static void proxy_reports_create(struct node *node)

@@ -14,6 +14,12 @@ const char *proxy_reports_take_gap(struct node *node);
  * has reported it. */
 struct planned_failover proxy_reports_failover(const struct node *node, size_t index);
 
+/* Asks the other nodes for idle leases, on behalf of a client that is about to subscribe. Returns
+ * true while this node awaits the first answers, which it does for at most `patience_ms`. */
+bool proxy_reports_await_leases(struct node *node, time_ms patience_ms);
+/* Whether a node has answered a request for an idle lease since the last call. */
+bool proxy_reports_take_answer(struct node *node);
+
 /* Counts a message that this node publishes. The caller, bus.c, itself counts the PUBLISH messages
  * sent on each link, in the link's `publication_count`. */
 void proxy_reports_count_publication(struct node *node);

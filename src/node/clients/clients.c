@@ -317,6 +317,7 @@ static void take_ready(struct node *node, bool is_bounded)
         if (is_bounded && link->kind == CONNECTION_CLIENT) client_memory_measure(node, link);
         if (session->fault != FAULT_NONE) limits_tell_fault(node, session);
         if (session->uncommitted != NULL) commit_defer_uncommitted(node, link);
+        if (session->has_published) commit_defer_for_publication(node, link);
         bool closes_now = session->close == SESSION_CLOSES_NOW ||
                           (session->close == SESSION_CLOSES_FLUSHED && link->is_gone);
         if (link->kind == CONNECTION_PRIMARY)

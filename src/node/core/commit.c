@@ -52,6 +52,7 @@ struct commit {
     bool is_sync_requested;
     bool are_slots_lost;
     bool is_flush_unsaved;
+    time_ms idle_until_ms; /* no PUBLISH is acknowledged before this time */
 
     /* The primary's tenure in which the pending barriers (markers that the in-sync set must
      * acknowledge) were added to the replication stream. 0: no barrier can be confirmed. */
@@ -614,6 +615,7 @@ enum condition {
     CONDITION_AOF,
     CONDITION_BARRIER,
     CONDITION_SNAPSHOT,
+    CONDITION_IDLE_LEASE,
     CONDITION_COUNT
 };
 
@@ -716,6 +718,12 @@ static enum verdict judge_snapshot(struct node *node, struct link *link)
     return node->commit->is_flush_unsaved ? VERDICT_WAIT : VERDICT_RELEASE;
 }
 
+static enum verdict judge_idle_lease(struct node *node, struct link *link)
+{
+    (void)link;
+    return node->clock.now_ms < node->commit->idle_until_ms ? VERDICT_WAIT : VERDICT_RELEASE;
+}
+
 static const struct {
     enum verdict (*judge)(struct node *node, struct link *link);
     /* Whether all of a client's output waits for this condition. If false, the replies before its
@@ -726,6 +734,7 @@ static const struct {
     [CONDITION_AOF] = { judge_aof, false },
     [CONDITION_BARRIER] = { judge_barrier, false },
     [CONDITION_SNAPSHOT] = { judge_snapshot, true },
+    [CONDITION_IDLE_LEASE] = { judge_idle_lease, true },
 };
 
 /* ---- deferred replies --------------------------------------------------------------------- */
@@ -768,6 +777,20 @@ void commit_defer_for_snapshot(struct node *node)
          * that it comes from another node's relay, and it would then lose its session. */
         if (link != NULL && link->has_spoken) defer(node, link, CONDITION_SNAPSHOT);
     }
+}
+
+void commit_on_idle_leases(struct node *node, time_ms until_ms)
+{
+    node->commit->idle_until_ms = HAS_PLANT(node, PLANT_PUBLISH_UNDER_LEASE) ? 0 : until_ms;
+}
+
+void commit_defer_for_publication(struct node *node, struct link *link)
+{
+    /* The bus takes the messages of a script only when that has ended. */
+    if (link->session->is_suspended) return;
+    link->session->has_published = false;
+    if (link->kind == CONNECTION_CLIENT && judge_idle_lease(node, link) == VERDICT_WAIT)
+        defer(node, link, CONDITION_IDLE_LEASE);
 }
 
 static bool is_send_without_lease(const struct node *node, const struct node_effect *effect)

@@ -85,6 +85,9 @@ void commit_on_replica_ack(struct node *node);
 void commit_on_slots_lost(struct node *node);
 /* Call this when FLUSHALL need no longer wait for the old RDB file to be replaced. */
 void commit_on_flush_saved(struct node *node);
+/* Sets until when no PUBLISH may be acknowledged, because another node may still rely on an idle
+ * lease (bus/idle_lease.h). */
+void commit_on_idle_leases(struct node *node, time_ms until_ms);
 
 /* ---- requests for progress ---- */
 
@@ -193,6 +196,9 @@ void commit_defer_uncommitted(struct node *node, struct link *link);
 /* Holds back the replies of all clients that ran a command in this turn, until the snapshot that
  * follows a FLUSHALL is on disk (commit_on_flush_saved). */
 void commit_defer_for_snapshot(struct node *node);
+/* Holds back the replies of a client that has published, as commit_on_idle_leases demands. The bus
+ * must have taken the message. */
+void commit_defer_for_publication(struct node *node, struct link *link);
 /* The lease ended during this turn: defers the replies of all clients that wrote in it until there
  * is a new lease, and removes their sends from the turn's effects. */
 void commit_defer_for_lease(struct node *node);

@@ -405,6 +405,7 @@ void proxy_subscriptions_turn(struct node *node)
         gaps_close_subscribers(node, (struct gap){ 0 }, "a primary was removed");
     if (subscriptions->has_doubts) follow_doubts(node);
     subscriptions->has_gap = subscriptions->has_doubts = false;
+    subscriptions->has_news |= proxy_reports_take_answer(node);
     if (!subscriptions->has_news) return;
     subscriptions->has_news = false;
     LIST_EACH(&subscriptions->subscribing, struct proxy_client, client, in_subscribing)

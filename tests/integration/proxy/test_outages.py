@@ -7,6 +7,7 @@ would outlast it."""
 import re
 import select
 import signal
+import time
 import unittest
 
 import eirtest
@@ -326,8 +327,40 @@ class Away(Case):
                                    for row in eirtest.cluster_nodes(other.client())))
             other.call("PUBLISH", "news", "still here")
             self.assertEqual(subscriber.read()[2], b"still here")
-        other.kill()
+        other.kill()  # it has just published, so it has granted no idle lease
         self.assertEqual(subscriber.read_until_closed(), b"")
+
+    def test_a_subscriber_stays_when_an_idle_node_crashes(self):
+        self.form_shards(2, proxy_timeout=300, node_timeout_ms=2000)
+        other, = self.cluster.replicas_of(self.primary)
+        name, subscriber = other.id, self.subscribe()
+        other.kill()
+        wait_until(lambda: re.search(name + " .*marked FAIL", self.primary.log()))
+        for _ in range(2):
+            connect(self.primary).call("PUBLISH", "news", "still here")
+            self.assertEqual(subscriber.read()[2], b"still here")
+            if other not in self.cluster.running():
+                other.start()
+                self.settle(self.cluster)
+        self.assertEqual(counter(self.entry, "lost_subscribers"), 0)
+
+    def test_a_publish_is_not_acknowledged_while_a_node_relies_on_its_idle_lease(self):
+        """The subscriber's node hangs, and cannot release the lease. Other clients are served,
+        but the publishers get their replies only when the lease has run out."""
+        self.form_shards(2, node_timeout_ms=NEVER_MS, proxy_timeout=NEVER_MS)
+        direct, other = self.primary.client(), self.primary.client()
+        scripted = connect(self.primary)
+        scripted.call("GET", KEY)
+        asked = time.monotonic()
+        subscriber = self.subscribe()
+        with outages.stopped(self.entry):
+            direct.send("PUBLISH", "news", 1)
+            scripted.send("EVAL", "redis.call('PUBLISH', 'news', 2) return 7", 1, KEY)
+            wait_until(lambda: "calls=2," in other.info("commandstats")["cmdstat_publish"])
+            answered = select.select([direct.socket, scripted.socket], [], [], 0)[0]
+            self.assertTrue(not answered or time.monotonic() - asked > 1.8)
+            self.assertEqual((direct.read(), scripted.read()), (0, 7))
+        self.assertCountEqual([subscriber.read()[2] for _ in range(2)], [b"1", b"2"])
 
 
 @unittest.skipUnless(HAS_CABLES, "no namespaces or nftables here")

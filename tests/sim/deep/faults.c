@@ -202,6 +202,10 @@ const struct fault faults[] = {
       .needs = NEEDS_SYNC | NEEDS_NO_BACKUP | NEEDS_TWO_REPLICAS },
     { "maintenance",     fault_maintenance,     .weight = 16, .is_planned = true,
       .has_points = true, .needs = NEEDS_PROXY | NEEDS_TWO_SHARDS },
+    { "idle-crash",      fault_idle_crash,      .weight = 3,
+      .needs = NEEDS_PROXY | NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
+    { "first-message",   fault_first_message,   .weight = 3,
+      .needs = NEEDS_PROXY | NEEDS_TWO_SHARDS | NEEDS_FIXED_ROLES },
     { .name = NULL },
 };
 /* clang-format on */

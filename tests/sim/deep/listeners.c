@@ -2,8 +2,13 @@
 #include "listeners.h"
 
 #include "client.h"
+#include "commits.h"
+#include "faults.h"
 #include "ledger.h"
 #include "look.h"
+#include "node/bus/idle_lease.h"
+#include "node/core/state.h"
+#include "operator.h"
 #include "resp/read.h"
 #include "trace.h"
 
@@ -52,6 +57,7 @@ struct listeners {
     struct listener all[ROLE_COUNT];
     struct buffer messages; /* a struct message for each published message, indexed by its number */
     size_t audited_count;
+    node_set idle_nodes; /* the publisher avoids these */
 };
 
 static struct message *messages_of(const struct deep *deep, size_t *count)
@@ -110,10 +116,9 @@ static void connect_anywhere(struct deep *deep, struct listener *listener)
 
 /* ---- requests ---- */
 
-static void publish(struct deep *deep, struct listener *publisher, struct buffer *text)
+/* Returns the number of a new message for this subscriber. */
+static size_t add_message(struct deep *deep, enum role role)
 {
-    if (publisher->count > 0) return;
-    enum role role = prng_chance(&deep->prng, 1, 2) ? SUBSCRIBER : SHARD_SUBSCRIBER;
     const struct listener *subscriber = &deep->listeners->all[role];
     struct message message = { role, subscriber->is_ready ? subscriber->wire : 0 };
     /* Do not expect an SPUBLISH message to arrive while two primaries may serve one slot. Writes
@@ -122,6 +127,14 @@ static void publish(struct deep *deep, struct listener *publisher, struct buffer
     size_t number;
     (void)messages_of(deep, &number);
     buffer_append(&deep->listeners->messages, bytes_of(&message, sizeof(message)));
+    return number;
+}
+
+static void publish(struct deep *deep, struct listener *publisher, struct buffer *text)
+{
+    if (publisher->count > 0 || deep->listeners->idle_nodes & NODE_BIT(publisher->target)) return;
+    enum role role = prng_chance(&deep->prng, 1, 2) ? SUBSCRIBER : SHARD_SUBSCRIBER;
+    size_t number = add_message(deep, role);
     publisher->awaited[publisher->count++] = (unsigned)number;
     buffer_printf(text, "%s news %zu\r\n", role == SUBSCRIBER ? "PUBLISH" : "SPUBLISH", number);
 }
@@ -245,6 +258,64 @@ void listener_received(struct deep *deep, unsigned who, const struct deep_event 
         resp_value_destroy(value);
     }
     if (!stays) listener->incarnation = 0; /* makes the client disconnect in its next turn */
+}
+
+/* ---- the crash of an idle node ---- */
+
+/* Keeps the publisher away from a replica until that has had the time to grant its idle leases.
+ * Returns the replica, or DEEP_NOBODY if the subscriber is at no other node then, or the quorum
+ * needs the replica. */
+static unsigned make_replica_idle(struct deep *deep, const struct episode *episode)
+{
+    const struct listener *subscriber = &deep->listeners->all[SUBSCRIBER];
+    unsigned victim = harm_draw_node(deep, look_replicas(deep, episode->primary));
+    if (victim == DEEP_NOBODY) return DEEP_NOBODY;
+    deep->listeners->idle_nodes = NODE_BIT(victim);
+    deep_run(deep, prng_between(&deep->prng, 2 * IDLE_LEASE_MS, 3 * IDLE_LEASE_MS));
+    if (subscriber->is_ready && subscriber->target != victim &&
+        commits_survive(deep, NODE_BIT(victim)))
+        return victim;
+    deep->listeners->idle_nodes = 0;
+    return DEEP_NOBODY;
+}
+
+/* A replica at which nothing is published crashes. The subscriber must stay. */
+void fault_idle_crash(struct deep *deep, struct episode *episode)
+{
+    const struct listener *subscriber = &deep->listeners->all[SUBSCRIBER];
+    unsigned victim = make_replica_idle(deep, episode);
+    if (victim == DEEP_NOBODY) return;
+    uint64_t wire = subscriber->wire;
+    time_ms timeout_ms = deep->nodes[victim].node->config->standalone.proxy_timeout_ms;
+    harm_apply(deep, prng_chance(&deep->prng, 1, 3) ? HARM_RESTART : HARM_KILL, victim);
+    deep_run(deep, timeout_ms + IDLE_LEASE_MS);
+    deep->listeners->idle_nodes = 0;
+    if (subscriber->wire != wire)
+        deep_violate(deep, "needless close: the subscriber is gone, though n%u was idle", victim);
+}
+
+/* An idle replica publishes behind a cut, and crashes. The audit then demands that the subscriber
+ * has the message or is closed, if the PUBLISH was acknowledged. */
+void fault_first_message(struct deep *deep, struct episode *episode)
+{
+    unsigned victim = make_replica_idle(deep, episode);
+    if (victim == DEEP_NOBODY) return;
+    unsigned entry = deep->listeners->all[SUBSCRIBER].target;
+    deep_cut(deep, NODE_BIT(victim), prng_chance(&deep->prng, 1, 3) ? NODE_BIT(entry) : ALL_NODES,
+             CUT_BUS);
+    /* A link that stays open delivers the message, or a notice of it, when the cut ends. */
+    node_set closed = prng_chance(&deep->prng, 2, 3) ? look_members(deep) & ~NODE_BIT(victim) : 0;
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (closed & NODE_BIT(who))
+            (void)operator_ask(deep, victim, "DEBUG CLUSTERLINK KILL TO %.40s", ID_OF(deep, who));
+    size_t number = add_message(deep, SUBSCRIBER), count;
+    bool is_accepted = operator_call(deep, victim, "PUBLISH news %zu", number);
+    messages_of(deep, &count)[number].is_accepted = is_accepted;
+    deep_run(deep, prng_between(&deep->prng, 1, 300));
+    deep_mend(deep, NODE_BIT(victim));
+    harm_apply(deep, HARM_KILL, victim);
+    deep_run(deep, harm_draw_duration(deep));
+    deep->listeners->idle_nodes = 0;
 }
 
 /* ---- the audit ---- */

@@ -94,6 +94,8 @@ static const struct plant {
     { "wait-any-tenure", NULL, "confirmed write lost", .proxy_plant = PROXY_PLANT_WAIT_ANY_TENURE },
     { "keeps-cache", NULL, "stale cache", .proxy_plant = PROXY_PLANT_KEEPS_CACHE },
     { "invalidates-early", NULL, "stale cache", .proxy_plant = PROXY_PLANT_INVALIDATES_EARLY },
+    { "publish-under-lease", NULL, "silent gap", .cluster_plant = PLANT_PUBLISH_UNDER_LEASE },
+    { "ignores-idle-lease", NULL, "needless close", .cluster_plant = PLANT_IGNORES_IDLE_LEASE },
     { "keeps-subscribers", NULL, "silent gap", .proxy_plant = PROXY_PLANT_KEEPS_SUBSCRIBERS },
     { "yield-times-out", NULL, "two writers", .cluster_plant = PLANT_YIELD_TIMES_OUT },
     { "yield-ignores-replicas", NULL, "write lost", .cluster_plant = PLANT_YIELD_IGNORES_REPLICAS },

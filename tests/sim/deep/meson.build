@@ -146,7 +146,8 @@ endforeach
 foreach plant : [['retry-by-error-text', 'maintenance', '1'], ['retry-in-doubt', 'kill', '1'],
     ['runs-after-not-run', 'maintenance', '2'], ['new-map-at-once', 'maintenance', '2'],
     ['wait-any-tenure', 'cut,partition,cut-one-way', '3'], ['keeps-cache', 'kill', '1'],
-    ['invalidates-early', 'pause', '1'], ['keeps-subscribers', 'cut-bus', '1']]
+    ['invalidates-early', 'pause', '1'], ['keeps-subscribers', 'cut-bus', '1'],
+    ['publish-under-lease', 'first-message', '1'], ['ignores-idle-lease', 'idle-crash', '1']]
   deep_runs += {'finds ' + plant[0]: ['--proxy', '--plant', plant[0], '--only', plant[1], '--seed',
     plant[2], '--histories', '30'] + (plant[1] == 'maintenance' ? ['--point', '2'] : [])}
 endforeach
