@@ -259,6 +259,8 @@ static size_t deliver(struct engine *engine, enum pubsub_kind kind, const struct
     size_t count = 0;
     LIST_EACH(&channel->subscribers, struct subscription, subscription, in_channel)
     {
+        if (message->audience & AUDIENCE_COUNTS_FEEDS && is_feed(subscription->session))
+            count += subscription->client_count;
         if (!(message->audience & 1u << subscription->session->intercept.origin)) continue;
         struct resp_writer *writer = session_push_writer(engine, subscription->session);
         resp_push(writer, kind == PUBSUB_PATTERN ? 4 : 3);
@@ -284,8 +286,10 @@ static size_t publish_plain(struct engine *engine, enum pubsub_kind kind, struct
 static size_t publish_to_patterns(struct engine *engine, struct message *message)
 {
     size_t count = 0;
+    bool needs_feeds = message->audience & (AUDIENCE_FEEDS | AUDIENCE_COUNTS_FEEDS);
     LIST_EACH(&engine->pubsub.spaces[PUBSUB_PATTERN].order, struct channel, pattern, order)
     {
+        if (!needs_feeds && pattern->feed_count == pattern->subscriber_count) continue;
         if (glob_matches(channel_name(pattern), message->name))
             count += deliver(engine, PUBSUB_PATTERN, pattern, message);
     }

@@ -1,6 +1,7 @@
 /* Publish and subscribe: the rows. */
 #include "base/digest.h"
 #include "base/glob.h"
+#include "engine/intercept.h"
 #include "engine/internal.h"
 #include "engine/pubsub/pubsub.h"
 
@@ -149,6 +150,7 @@ static void publish_as(struct call *call, bool is_sharded)
 {
     struct bytes channel = call_arg(call, 1), payload = call_arg(call, 2);
     unsigned audience = AUDIENCE_DIRECT | (is_sharded ? AUDIENCE_FEEDS : AUDIENCE_PROXY_PORT);
+    if (!is_sharded && call_origin(call) != ORIGIN_DIRECT) audience |= AUDIENCE_COUNTS_FEEDS;
     size_t count = pubsub_publish(call->engine, is_sharded, audience, channel, payload);
     struct session *client = call->engine->running != NULL ? call->engine->running : call->session;
     client->has_published |= !is_sharded && call->engine->permit.is_cluster;

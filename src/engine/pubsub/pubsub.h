@@ -104,6 +104,8 @@ enum audience {
     AUDIENCE_DIRECT = 1 << ORIGIN_DIRECT,
     AUDIENCE_PROXY_PORT = 1 << ORIGIN_PROXY_PORT,
     AUDIENCE_FEEDS = 1 << ORIGIN_FEED,
+    /* The subscribers behind the feeds are counted, and get the message from the bus. */
+    AUDIENCE_COUNTS_FEEDS = AUDIENCE_FEEDS << 1,
 };
 /* As engine_publish, for a mask of enum audience. */
 size_t pubsub_publish(struct engine *engine, bool is_sharded, unsigned audience,

@@ -23,9 +23,6 @@
 #include <stdio.h>
 
 #define ANY_SLOT (-2) /* a request without a fixed slot: the proxy picks one at each sending */
-/* How long a subscription waits for answers that it can do without. Less than the bus needs to
- * doubt a node, and more than a round trip between zones. */
-#define OPTIONAL_ANSWERS_MS 250
 
 struct intake {
     struct node *node;
@@ -481,10 +478,10 @@ static enum offer subscribe(const struct intake *intake)
     struct node *node = intake->node;
     struct proxy_client *client = intake->client;
     if (must_wait(intake, FORWARD_ALONE)) return OFFER_WAITS;
-    const char *why = proxy_subscriptions_prepare(node, intake->call);
     if (client->subscribing_ms == 0) client->subscribing_ms = node->clock.now_ms;
     /* Without idle leases, a crash right after the subscription would close the client. */
     bool is_early = proxy_reports_await_leases(node, OPTIONAL_ANSWERS_MS);
+    const char *why = proxy_subscriptions_prepare(node, intake->call, &is_early);
     time_ms patience_ms = why != NULL ? proxy_timeout_ms(node) : is_early ? OPTIONAL_ANSWERS_MS : 0;
     if (node_waited_ms(node, client->subscribing_ms) < patience_ms) {
         list_remove(&client->in_subscribing);

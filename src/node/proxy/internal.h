@@ -25,6 +25,10 @@
 #include "node/proxy/state.h"
 #include "node/relay/relay.h"
 
+/* How long a subscription waits for answers that it can do without. Less than the bus needs to
+ * doubt a node, and more than a round trip between zones. */
+#define OPTIONAL_ANSWERS_MS 250
+
 static inline time_ms proxy_timeout_ms(const struct node *node)
 {
     return node->config->standalone.proxy_timeout_ms;
@@ -206,8 +210,8 @@ void gaps_close_subscribers(struct node *node, struct gap gap, const char *why);
 void proxy_subscriptions_init(struct node *node);
 void proxy_subscriptions_fini(struct proxy_subscriptions *subscriptions);
 /* Prepares the subscription links for a call that subscribes. Returns why the call has to wait, or
- * NULL. */
-const char *proxy_subscriptions_prepare(struct node *node, const struct call *call);
+ * NULL. Sets `is_early` if a PUBLISH at some member would not count the subscriber yet. */
+const char *proxy_subscriptions_prepare(struct node *node, const struct call *call, bool *is_early);
 void proxy_subscriptions_turn(struct node *node);
 void proxy_subscriptions_cron(struct node *node);
 

@@ -4,7 +4,10 @@
  * The bus carries PUBLISH to all nodes, but not these messages. So while a client subscribes to
  * any, this node keeps one connection to each member that can hold data, and repeats the
  * subscriptions on it. A member passes on only what arises there. Replicas and spares have a
- * subscription link too, so that no event is missed when they get slots. */
+ * subscription link too, so that no event is missed when they get slots.
+ *
+ * Other channels and patterns are repeated only so that PUBLISH can count their subscribers,
+ * wherever it runs. Nothing fails or closes if a link for these is missing. */
 #include "node/proxy/internal.h"
 
 #include "base/memory.h"
@@ -19,6 +22,9 @@
 /* How long the proxy stays subscribed to a channel or pattern that none of its clients has. A
  * client may still be waiting for its subscription to complete. */
 #define KEPT_MS 1000
+/* Each repeated name takes memory at every member. A mere count is worth 400 KB for each node. */
+#define COUNTED_NAMES_MAX     1000
+#define COUNTED_NAME_SIZE_MAX 256
 
 struct subscribed_name {
     struct list_link link;
@@ -63,26 +69,21 @@ static bool is_open(const struct proxy_hop *hop)
     return hop != NULL && hop->phase == HOP_OPEN;
 }
 
+/* Sends a HOP_SUBSCRIBE or HOP_UNSUBSCRIBE. A PUBLISH at this node reaches its subscribers
+ * directly, and must not count them again for the link to itself. */
+static void tell_link(struct node *node, struct proxy_hop *hop, struct hop_message message)
+{
+    if (hop->peer->is_myself && message.kind != PUBSUB_SHARD) message.number = 0;
+    proxy_hop_tell(node, hop, &message);
+}
+
 static void tell_links(struct node *node, const struct hop_message *message)
 {
     const struct proxy *proxy = node->proxy;
     for (size_t i = 0; i < proxy->peer_count; i++) {
         struct proxy_hop *hop = proxy->peers[i]->subscription.hop;
-        if (is_open(hop)) proxy_hop_tell(node, hop, message);
+        if (is_open(hop)) tell_link(node, hop, *message);
     }
-}
-
-/* Tells the members each change in the number of a shard channel's subscribers at this proxy,
- * because SPUBLISH replies with the number of subscribers. The subscription links carry a shard
- * channel while it has subscribers. */
-static void tell_count(void *host, const struct channel *channel)
-{
-    struct node *node = host;
-    if (channel->kind != PUBSUB_SHARD || node->effects == NULL) return;
-    tell_links(node, &(struct hop_message){ .type = HOP_SUBSCRIBE,
-                                            .kind = PUBSUB_SHARD,
-                                            .text = channel_name(channel),
-                                            .number = channel->proxied_count });
 }
 
 /* Looks up a channel or pattern among those that the proxy subscribes to on its subscription links;
@@ -97,6 +98,19 @@ static struct subscribed_name *find_name(struct proxy_subscriptions *subscriptio
     struct table_cell *cell = table_find(subscriptions->names, &subscriptions->rules,
                                          hash_bytes(&subscriptions->rules.hash_key, key), key);
     return cell != NULL ? table_cell_entry(cell) : NULL;
+}
+
+/* Tells the members each change in the number of subscribers at this proxy, because PUBLISH and
+ * SPUBLISH reply with that number. */
+static void tell_count(void *host, const struct channel *channel)
+{
+    struct node *node = host;
+    if (node->effects == NULL) return;
+    const struct subscribed_name *name =
+        find_name(&node->proxy->subscriptions, channel->kind, channel_name(channel));
+    if (name == NULL) return;
+    struct hop_message message = message_of(node, name, HOP_SUBSCRIBE);
+    tell_links(node, &message);
 }
 
 void proxy_subscriptions_init(struct node *node)
@@ -155,8 +169,7 @@ static void link_opened(struct node *node, struct proxy_hop *hop)
 {
     LIST_EACH(&node->proxy->subscriptions.order, struct subscribed_name, name, link)
     {
-        struct hop_message message = message_of(node, name, HOP_SUBSCRIBE);
-        proxy_hop_tell(node, hop, &message);
+        tell_link(node, hop, message_of(node, name, HOP_SUBSCRIBE));
     }
     hop->peer->subscription.asked_ms = 0;
     send_sync(node, hop);
@@ -297,6 +310,21 @@ static const struct proxy_peer *find_lagging(const struct node *node,
     return NULL;
 }
 
+/* Whether a member that answers has yet to confirm the subscriptions up to `number`. */
+static bool is_any_behind(const struct node *node, uint64_t number)
+{
+    for (size_t i = 0; i < node->proxy->peer_count; i++) {
+        const struct proxy_peer *peer = node->proxy->peers[i];
+        if (peer->subscription.synced >= number || peer->is_silent_on_bus) continue;
+        /* The first link to a member has to wait for the key of the two nodes. */
+        bool has_link = peer->subscription.hop != NULL;
+        time_ms since_ms = has_link ? peer->silent_ms : peer->asked_ms;
+        if (since_ms == 0 ? has_link : node_waited_ms(node, since_ms) < OPTIONAL_ANSWERS_MS)
+            return true;
+    }
+    return false;
+}
+
 /* ---- names --------------------------------------------------------------------------------- */
 
 static struct subscribed_name *need_name(struct node *node, enum pubsub_kind kind,
@@ -319,7 +347,14 @@ static struct subscribed_name *need_name(struct node *node, enum pubsub_kind kin
     return name;
 }
 
-const char *proxy_subscriptions_prepare(struct node *node, const struct call *call)
+static bool may_count(struct proxy_subscriptions *subscriptions, enum pubsub_kind kind,
+                      struct bytes text)
+{
+    if (text.size > COUNTED_NAME_SIZE_MAX) return false;
+    return subscriptions->count < COUNTED_NAMES_MAX || find_name(subscriptions, kind, text) != NULL;
+}
+
+const char *proxy_subscriptions_prepare(struct node *node, const struct call *call, bool *is_early)
 {
     struct proxy_subscriptions *subscriptions = &node->proxy->subscriptions;
     bool is_shard = call->entry->key_shape != KEYS_ABSENT;
@@ -328,15 +363,17 @@ const char *proxy_subscriptions_prepare(struct node *node, const struct call *ca
     const struct proxy_peer *peer = NULL;
     uint64_t number = 0;
     for (uint32_t i = 1; i < call->argc; i++) {
-        if (!gaps_needs_subscription_links(kind, call->argv[i])) continue;
+        bool is_needed = gaps_needs_subscription_links(kind, call->argv[i]);
+        if (!is_needed && !may_count(subscriptions, kind, call->argv[i])) continue;
         struct subscribed_name *name = need_name(node, kind, call->argv[i]);
         name->kept_until_ms = node->clock.now_ms + KEPT_MS;
         number = MAX(number, name->number);
-        if (peer == NULL) peer = find_lagging(node, name);
+        if (peer == NULL && is_needed) peer = find_lagging(node, name);
     }
     if (number == 0) return NULL;
     if (number > subscriptions->last_number) sync_links(node);
     open_links(node);
+    *is_early |= is_any_behind(node, number);
     if (peer == NULL) return NULL;
     return peer->retry_ms != 0 ? peer->failure : "a primary has not confirmed the subscription";
 }

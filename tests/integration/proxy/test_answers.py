@@ -141,7 +141,7 @@ class Others(proxies.ProxyCase):
         subscriber.call("SUBSCRIBE", "news")
         runner.send("EVAL", "redis.call('PUBLISH', 'news', 'script') while true do end", 0)
         long_scripts.wait_running(entry)
-        self.assertEqual(connect(entry).call("PUBLISH", "news", "client"), 0)
+        self.assertEqual(connect(entry).call("PUBLISH", "news", "client"), 1)
         self.assertEqual(subscriber.read()[2], b"client")
         entry.call("SCRIPT", "KILL")
         self.assertEqual(subscriber.read()[2], b"script")

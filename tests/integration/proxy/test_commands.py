@@ -289,6 +289,36 @@ class Commands(eirtest.TestCase):
             subscriber.close()
             wait_until(lambda: client.call("SPUBLISH", SPREAD[1], "s") == 0)
 
+    def test_publish_counts_each_subscriber_once_wherever_it_runs(self):
+        def counts(node, channel):
+            client, request = self.connect(PINNED, node), ("PUBLISH", channel, "m")
+            return {client.call(*request), client.pipeline([("MULTI",), request, ("EXEC",)])[2][0],
+                    client.call("EVAL", "return redis.call('PUBLISH', '%s', 'm')" % channel, 0)}
+        nodes = self.replica, self.cluster.primary_of(proxies.pinned_slot(PINNED))
+        subscribers = [self.connect(node=node) for node in (*nodes, self.replica)]
+        for subscriber, request in zip(subscribers, [("SUBSCRIBE", "tally"), ("SUBSCRIBE", "tally"),
+                                                     ("PSUBSCRIBE", "tal*")]):
+            subscriber.call(*request)
+        self.assertEqual([counts(node, "tally") for node in nodes], [{3}, {3}])
+        self.assertEqual(nodes[1].call("PUBLISH", "tally", "last"), 1)
+        for subscriber in subscribers:
+            self.assertCountEqual([subscriber.read()[-1] for _ in range(7)], [b"m"] * 6 + [b"last"])
+            subscriber.close()
+        wait_until(lambda: counts(self.replica, "tally") == {0})
+
+    def test_only_a_bounded_number_of_channels_is_repeated_for_counting(self):
+        subscriber, names = self.connect(), ["many:%d" % number for number in range(1500)]
+        subscriber.send("SUBSCRIBE", *names)
+        for _ in names:
+            subscriber.read()
+        replies = self.connect().pipeline([("PUBLISH", name, "m") for name in names])
+        self.assertEqual(replies, [1] * 1500)
+        replies = self.connect(node=self.primaries[0]).pipeline(
+            [("PUBLISH", name, "m") for name in names])
+        self.assertTrue(900 < sum(replies) <= 1000)
+        subscriber.close()
+        wait_until(lambda: self.primaries[0].client().info()["pubsub_channels"] == "0")
+
     def test_subscribers_and_clients_of_all_nodes_are_listed(self):
         for number, node in enumerate(self.cluster.nodes):
             subscriber = self.connect(node=node)
