@@ -85,11 +85,10 @@ enum err connect_tcp(const char *host, uint16_t port, enum connect_family family
                      time_ms timeout_ms, int *fd)
 {
     static const int families[] = { AF_UNSPEC, AF_INET, AF_INET6 };
-    struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM };
     struct addrinfo *list;
     char service[8];
     snprintf(service, sizeof(service), "%u", port);
-    int error = getaddrinfo(host, service, &hints, &list);
+    int error = resolve_and_wait(host, service, &list);
     if (error != 0) return resolve_error_is_answer(error) ? ERR_NOT_FOUND : ERR_BUSY;
     bool is_multipath = (family & CONNECT_MULTIPATH) != 0;
     for (struct addrinfo *at = list; is_multipath && at != NULL; at = at->ai_next)
@@ -108,9 +107,8 @@ enum err connect_tcp(const char *host, uint16_t port, enum connect_family family
 
 enum err connect_resolve(const char *host, char *ip, size_t capacity)
 {
-    struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM };
     struct addrinfo *list;
-    if (getaddrinfo(host, NULL, &hints, &list) != 0) return ERR_NOT_FOUND;
+    if (resolve_and_wait(host, NULL, &list) != 0) return ERR_NOT_FOUND;
     /* `localhost` is often ::1 first, where clients that say 127.0.0.1 find nobody. */
     const struct addrinfo *chosen = list;
     while (chosen != NULL && chosen->ai_family != AF_INET) chosen = chosen->ai_next;

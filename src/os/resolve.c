@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <pthread.h>
+#include <resolv.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -46,6 +47,22 @@ bool resolve_error_is_answer(int error)
     if (error == EAI_NODATA) return true;
 #endif
     return error == EAI_NONAME;
+}
+
+/* glibc asks the sources of nsswitch.conf in turn, and reports the result of the last. So with
+ * "hosts: files dns myhostname", a failing name server ends as EAI_NONAME. The result of `dns`
+ * itself stays in the thread's resolver state, which the other sources do not write. A second query
+ * could not tell that: the name server may be back by then, or be no source for this name. */
+int resolve_and_wait(const char *host, const char *service, struct addrinfo **found)
+{
+    const struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM };
+#ifdef __GLIBC__
+    _res.res_h_errno = NETDB_SUCCESS;
+    int error = getaddrinfo(host, service, &hints, found);
+    return resolve_error_is_answer(error) && _res.res_h_errno == TRY_AGAIN ? EAI_AGAIN : error;
+#else
+    return getaddrinfo(host, service, &hints, found);
+#endif
 }
 
 void resolved_fini(struct resolved *resolved)
@@ -92,9 +109,8 @@ static void answer_fill(struct resolved *answer, const struct addrinfo *found)
 
 static void look_up(struct resolved *answer)
 {
-    struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM };
     struct addrinfo *found = NULL;
-    int result = getaddrinfo(answer->host, NULL, &hints, &found);
+    int result = resolve_and_wait(answer->host, NULL, &found);
     if (result != 0) {
         answer->why = result == EAI_SYSTEM ? "system error" : gai_strerror(result);
         answer->has_failed = !resolve_error_is_answer(result);

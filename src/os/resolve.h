@@ -6,6 +6,7 @@
 
 #define RESOLVE_IP_SIZE 46
 
+struct addrinfo;
 struct resolver;
 
 struct resolved {
@@ -17,6 +18,9 @@ struct resolved {
     char (*addresses)[RESOLVE_IP_SIZE]; /* owned; numeric, in the order that the system prefers */
 };
 
+/* getaddrinfo for TCP, on the calling thread. EAI_AGAIN whenever a name server has failed and no
+ * other source knows the name. */
+int resolve_and_wait(const char *host, const char *service, struct addrinfo **found);
 /* Whether this error of getaddrinfo is an answer: the name does not exist, or has no address. */
 bool resolve_error_is_answer(int error);
 

@@ -15,8 +15,8 @@ from eirtest import wait_until
 from hosts.environments import Place, may_unshare
 
 NODATA, SERVFAIL, NXDOMAIN, REFUSED = 0, 2, 3, 5
-MOUNT = ('mount --bind "$FOLDER/resolv.conf" /etc/resolv.conf && '
-         'mount --bind "$FOLDER/hosts" /etc/hosts || exit 9')
+MOUNT = ('for name in resolv.conf hosts nsswitch.conf; do '
+         'mount --bind "$FOLDER/$name" /etc/$name || exit 9; done')
 
 
 class NameServer(threading.Thread):
@@ -47,6 +47,7 @@ class NameServer(threading.Thread):
 @unittest.skipUnless(may_unshare(), "skipped: no namespaces can be made here")
 class Lookups(Place):
     SHAPE = {"cluster_enabled": "yes", "cluster_shards": 1, "cluster_replicas_per_shard": 0}
+    SOURCES = "files dns"
 
     def setUp(self):
         super().setUp()
@@ -58,6 +59,7 @@ class Lookups(Place):
                                  cluster_seeds="seed.example:%d" % seed_port)
         pathlib.Path(node.folder, "resolv.conf").write_text("nameserver %s\n" % self.name_server.ip)
         pathlib.Path(node.folder, "hosts").write_text("127.0.0.1 localhost\n")
+        pathlib.Path(node.folder, "nsswitch.conf").write_text("hosts: %s\n" % self.SOURCES)
         return node
 
     def wait_held(self, node):
@@ -92,6 +94,11 @@ class Lookups(Place):
                  eirtest.eir_cli()], env={**os.environ, "FOLDER": folder}, capture_output=True,
                 text=True, check=False)
             self.assertIn(words, done.stderr, code)
+
+
+class LookupsWithASourceBehindDns(Lookups):
+    """glibc reports only the result of the last source, such as myhostname on RHEL."""
+    SOURCES = "dns files"
 
 
 if __name__ == "__main__":
