@@ -132,18 +132,6 @@ void connect_close(int fd)
     close(fd);
 }
 
-void connect_watch_host(int fd, time_ms limit_ms)
-{
-    /* With both set, TCP_USER_TIMEOUT decides when unanswered keepalives end it (tcp(7)). */
-    int yes = 1;
-    int period_s = 1;
-    unsigned timeout_ms = (unsigned)MIN(limit_ms, INT32_MAX);
-    setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &yes, sizeof(yes));
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &period_s, sizeof(period_s));
-    setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &period_s, sizeof(period_s));
-    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
-}
-
 enum err connect_send_some(int fd, struct bytes bytes, size_t *sent)
 {
     ssize_t count = send(fd, bytes.data, bytes.size, MSG_NOSIGNAL);

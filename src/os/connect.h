@@ -25,9 +25,6 @@ NODISCARD enum err connect_resolve(const char *host, char *ip, size_t capacity);
 NODISCARD enum err connect_unix(const char *path, int *fd);
 void connect_close(int fd);
 
-/* The kernel ends the connection when the other host has acknowledged nothing for about so long. */
-void connect_watch_host(int fd, time_ms limit_ms);
-
 /* These two return ERR_UNREACHABLE after `timeout_ms` without progress; it may be TIME_NEVER. */
 /* Everything is sent when it returns. */
 NODISCARD enum err connect_send(int fd, struct bytes bytes, time_ms timeout_ms);

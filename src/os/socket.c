@@ -229,9 +229,25 @@ void socket_set_keepalive(int fd, int seconds)
     set_keepalive(fd, seconds, MAX(seconds / 3, 1), 3);
 }
 
-void socket_probe_often(int fd)
+void socket_probe_for(int fd, time_ms limit_ms)
 {
-    set_keepalive(fd, 5, 5, 120); /* ten minutes in all, as with the default of tcp-keepalive */
+    ensure(limit_ms >= 1000);
+    /* Linux takes at most 127 probes, at most 32767 s apart. */
+    const int probes_max = 120;
+    int limit_s = (int)MIN(limit_ms / 1000, (time_ms)probes_max * INT16_MAX);
+    int period_s = (limit_s + probes_max - 1) / probes_max;
+    set_keepalive(fd, period_s, period_s, limit_s / period_s);
+}
+
+bool socket_is_cut(int fd, time_ms limit_ms)
+{
+    struct tcp_info info = { 0 };
+    socklen_t size = sizeof(info);
+    if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) < 0) return false;
+    /* The time alone says nothing: the probes of a full window come up to two minutes apart. And a
+     * single packet may be lost, or still on its way. An answer resets both counters. */
+    bool is_unanswered = info.tcpi_retransmits >= 2 || info.tcpi_probes >= 2;
+    return is_unanswered && info.tcpi_last_ack_recv >= limit_ms;
 }
 
 void socket_limit_unsent(int fd, int size)
@@ -262,13 +278,6 @@ void socket_reset_at_close(int fd)
 {
     struct linger linger = { .l_onoff = 1, .l_linger = 0 };
     (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
-}
-
-void socket_watch_path(int fd, unsigned limit_ms, int idle_s)
-{
-    /* With both set, TCP_USER_TIMEOUT decides when unanswered keepalives end it (tcp(7)). */
-    socket_set_keepalive(fd, idle_s);
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof(limit_ms));
 }
 
 void socket_end_output(int fd)

@@ -31,11 +31,13 @@ void socket_set_keepalive(int fd, int seconds);
 void socket_limit_unsent(int fd, int size);
 /* Closing it sends a reset, and discards what has not been sent. */
 void socket_reset_at_close(int fd);
-/* The socket breaks when the other host has taken no waiting byte for `limit_ms`, or does not
- * answer the keepalives that begin after `idle_s`. */
-void socket_watch_path(int fd, unsigned limit_ms, int idle_s);
-/* An idle socket outlasts a cut, and finds within 5 s afterwards whether its peer is gone. */
-void socket_probe_often(int fd);
+/* An idle socket breaks when the other host has answered no keepalive for `limit_ms`. Probes are
+ * frequent, so it outlasts a shorter cut, and finds soon afterwards whether its peer is gone. */
+void socket_probe_for(int fd, time_ms limit_ms);
+/* Whether the other host has left all that was sent to it, data or probes, unanswered for
+ * `limit_ms`. A peer that only reads nothing is not cut off. TCP_USER_TIMEOUT cannot tell the two
+ * apart: it also ends a connection whose window stays full (tcp(7)). */
+bool socket_is_cut(int fd, time_ms limit_ms);
 /* The peer reads an end of file behind what has been sent. */
 void socket_end_output(int fd);
 

@@ -377,13 +377,32 @@ static void connection_lost(struct server *server, struct connection *connection
     input->cause = close_cause_of(cause);
 }
 
-/* A firewall or NAT can forget one hop while the member answers on all others, and TCP would try
- * for a quarter of an hour. The voters wait as long as this for a primary that reads nothing. */
-#define HOP_LIMIT_MS    30000
-#define HOP_KEEPALIVE_S 10
-/* A relay's idle hop may be a blocked worker's, whose job the primary has sent into the cut. So it
- * outlasts a cut of minutes, as a client's own connection does. */
-#define RELAY_KEEPALIVE_S 300
+/* An idle hop may be a blocked worker's, whose job the primary has sent into a cut. So it outlasts
+ * a cut of ten minutes, as a client's own connection does with the default of tcp-keepalive. */
+#define HOP_PROBES_MS 600000
+/* A firewall or NAT can forget one hop of the proxy while the member answers on all others. TCP
+ * would try for a quarter of an hour, and all subscribers of a node may depend on that hop. Each
+ * hop is checked once in a round, so it ends within 30 s. */
+#define HOP_CUT_MS   25000
+#define HOP_ROUND_MS 4000
+#define HOP_STEP_MS  100
+
+void connections_end_cut_hops(struct server *server)
+{
+    time_ms passed_ms = MIN(server->clock.now_ms - server->hops_checked_ms, HOP_ROUND_MS);
+    if (passed_ms < HOP_STEP_MS) return;
+    server->hops_checked_ms = server->clock.now_ms;
+    size_t capacity = server->connection_capacity;
+    size_t count = (capacity * (size_t)passed_ms + HOP_ROUND_MS - 1) / HOP_ROUND_MS;
+    for (; count > 0; count--) {
+        server->hops_checked_place = (server->hops_checked_place + 1) % capacity;
+        const struct connection *connection = &server->connections[server->hops_checked_place];
+        /* An I/O thread may just have closed the descriptor, and another socket have its number.
+         * That does no harm: the question changes nothing, and this hop has ended anyway. */
+        if (connection->is_checked && socket_is_cut(connection->checked_fd, HOP_CUT_MS))
+            connection_end(server, connection->number);
+    }
+}
 
 void connection_watch_path(struct server *server, connection_number number)
 {
@@ -393,7 +412,7 @@ void connection_watch_path(struct server *server, connection_number number)
     if (connection->must_return)
         io_order_send(server, connection);
     else if (connection->handle != LOOP_HANDLE_NONE)
-        socket_probe_often(loop_descriptor(server->loop, connection->handle));
+        socket_probe_for(loop_descriptor(server->loop, connection->handle), HOP_PROBES_MS);
 }
 
 static void connection_made(struct server *server, struct connection *connection,
@@ -408,8 +427,9 @@ static void connection_made(struct server *server, struct connection *connection
         /* Short-lived clients would leave all local ports in TIME_WAIT. And after a cut the kernel
          * would deliver requests that were given up, behind the client's newer ones. */
         socket_reset_at_close(names->fd);
-        int idle_s = connection->kind == CONNECTION_RELAY ? RELAY_KEEPALIVE_S : HOP_KEEPALIVE_S;
-        socket_watch_path(names->fd, HOP_LIMIT_MS, idle_s);
+        socket_probe_for(names->fd, HOP_PROBES_MS);
+        connection->is_checked = connection->kind == CONNECTION_HOP;
+        connection->checked_fd = names->fd;
     }
     names->is_tls = connection->secure != NULL;
     if (names->is_tls)

@@ -56,12 +56,14 @@ struct connection {
 
     bool is_held, is_preferred; /* as the node has asked */
     bool needs_watch;           /* NODE_WATCH_PATH is still to be done */
+    bool is_checked;            /* by connections_end_cut_hops */
     bool stays_on_main;         /* once it is there: it is preferred, or ends */
     uint8_t thread;             /* the I/O thread that has its socket; 0: none */
     bool is_encrypted_by_thread;
     bool must_return; /* from its thread, as soon as no send is pending */
     bool is_moving;   /* it is leaving the main loop, or IO_RETURN is ordered */
     uint32_t active_in, received_in; /* the last such period and iteration of struct io_threads */
+    int checked_fd; /* with is_checked: its socket, on whichever thread that is */
 };
 
 enum purpose {
@@ -96,6 +98,8 @@ struct server {
 
     struct connection *connections; /* owned; by place of the number */
     size_t connection_capacity;
+    time_ms hops_checked_ms; /* when connections_end_cut_hops last went on, and where it stopped */
+    size_t hops_checked_place;
 
     struct io_threads *io; /* owned; NULL: io-threads has always been 1 */
     struct node_io_stats io_stats;
@@ -186,6 +190,8 @@ void connection_close_at_exit(struct server *server, connection_number number);
 void connection_end_output(struct server *server, connection_number number);
 void connection_hold(struct server *server, connection_number number, bool is_held);
 void connection_watch_path(struct server *server, connection_number number);
+/* After each turn: ends the hops of the proxy on which the member's host no longer answers. */
+void connections_end_cut_hops(struct server *server);
 void connection_prefer(struct server *server, connection_number number);
 /* NODE_RESPOND: it goes to the thread that answers heartbeats. */
 void connection_to_responder(struct server *server, const struct node_effect *effect);

@@ -223,6 +223,7 @@ static void server_turn(struct server *server)
     for (size_t i = 0; i < server->effects.count; i++)
         server_perform(server, &server->effects.items[i]);
     node_effects_clear(&server->effects);
+    connections_end_cut_hops(server);
     if (server->encryption.is_used) encryption_after_turn(server);
     if (server->io != NULL) io_threads_after_turn(server);
     if (server->lingering.size > 0) lingering_close_overdue(server);

@@ -4,9 +4,9 @@
  * primary. All waiting clients share one timer, so none has to find out anew that the primary is
  * gone.
  *
- * Unlike the proxy, the relay keeps its open connections to a silent primary, until TCP's timeouts
- * end them. The primary cannot ping such a connection. If it missed the connection's reset, it
- * would hand queued jobs to a blocked client that is gone. */
+ * Unlike the proxy, the relay keeps its open connections to a silent primary, until the cluster
+ * doubts or replaces it (relay.c), or TCP gives up. The primary cannot ping such a connection. If
+ * it missed the connection's reset, it would hand queued jobs to a blocked client that is gone. */
 #include "node/relay/internal.h"
 
 #include "node/relay/verdict.h"

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "os/channel.h"
+#include "os/socket.h"
 #include "resp/reply.h"
 #include "tools/common/info_reply.h"
 #include <stdarg.h>
@@ -109,9 +110,9 @@ bool server_connect(struct remote_node *server, const struct cli_options *option
         cli_link_close(&server->link);
         return false;
     }
-    /* Have the kernel end the connection if the host becomes unreachable, even during a request
-     * with a long timeout. */
-    connect_watch_host(server->link.channel.fd, MAX(timeout_of(server), TIMEOUT_DEFAULT_MS));
+    /* The kernel ends the wait for a reply if the host becomes unreachable, however long the
+     * request's timeout is. For a request that the host has not taken yet, that timeout holds. */
+    socket_probe_for(server->link.channel.fd, MAX(timeout_of(server), TIMEOUT_DEFAULT_MS));
     return true;
 }
 

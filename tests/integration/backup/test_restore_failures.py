@@ -2,11 +2,14 @@
 tool reports, and how an operator can recover."""
 import json
 import os
+import pathlib
 import subprocess
 import tempfile
+import threading
 
 import backups
 import eirtest
+import voters
 from cluster_cli import eir, run
 from eirtest import wait_until
 from restores import bitmap, is_closed, restore_in_steps, snapshot_of
@@ -68,6 +71,24 @@ class WaysOut(FailureCase):
             eirtest.wait_replicated(node)
         self.assertIn("unknown command", eir("restore", node.address, self.path, "--cluster-flush",
                                              node.address, status=1))
+        self.assertEqual(node.call("DBSIZE"), KEYS)
+
+    @eirtest.long
+    def test_a_node_that_stands_still_gets_the_whole_timeout(self):
+        """The node's window is full for longer than the tool waits for a host that is gone."""
+        source, node = self.start_server(rdbcompression="no"), self.start_server()
+        source.call("DEBUG", "POPULATE", KEYS, "key", 10000)
+        data = pathlib.Path(snapshot_of(source, self.folder)).read_bytes()
+        first = 100000  # too little to make the kernel enlarge the node's receive buffer
+        self.data = data[:first + 100]
+        tool = self.begin(node)
+        with voters.stopped(node):
+            rest = threading.Thread(target=tool.stdin.write, args=[data[first:-100]])
+            rest.start()
+            source.client(timeout=60).call("BLPOP", "nothing", 14)
+        rest.join()
+        self.data = data
+        self.finish(tool, 0)
         self.assertEqual(node.call("DBSIZE"), KEYS)
 
     def test_a_stalled_download_outlasts_the_idle_timeout(self):

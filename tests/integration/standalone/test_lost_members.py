@@ -1,6 +1,7 @@
 """Tests that clients are disconnected when the node that they depend on is lost: the clients that a
 lost member has relayed, and the subscribers and caching clients of a primary that was replaced
 without hearing of it."""
+import re
 import subprocess
 import unittest
 
@@ -80,27 +81,54 @@ class Relays(Case):
         self.assertIsNone(self.primary.call("GET", "k"))
 
     @eirtest.long
-    def test_a_cut_of_the_client_port_ends_requests_and_loses_no_job(self):
+    def test_clients_outlast_a_long_cut_of_the_client_port(self):
         """Cuts only the relay's connections to the primary's client port. The relaying node still
         answers on the bus, so the primary still pops list elements for relayed clients that wait in
         BRPOP. No element may be lost."""
         self.start(cluster_node_timeout=60000)
-        worker, leaver, writer = (Client(self.lost.options["primary-port"], timeout=90)
-                                  for _ in range(3))
+        worker, leaver, writer, subscriber = (
+            Client(self.lost.options["primary-port"], timeout=90) for _ in range(4))
         worker.send("BRPOP", "during", 0)
         leaver.send("BRPOP", "after", 0)
         writer.call("PING")
+        subscriber.call("SUBSCRIBE", "news")
         wait_until(lambda: blocked_count(self.primary) == 2)
         with self.without_goodbyes():
             leaver.close()
-            # Wait three seconds before `writer` sends, so that its relayed connection to the
-            # primary times out after those of the other clients.
-            self.primary.call("BLPOP", "nothing", 3)
-            writer.send("SET", "k", "old")
-            self.assertEqual(writer.read_until_closed(), b"")
+            writer.send("INCR", "k")
+            self.primary.client(timeout=90).call("BLPOP", "nothing", 35)
+            self.assertGreater(self.lost_keepalives(), 3)
             self.primary.call("LPUSH", "during", "job")
         self.assertEqual(worker.read(), [b"during", b"job"])
+        self.assertEqual(self.primary.call("PUBLISH", "news", "back"), 1)
+        self.assertEqual(subscriber.read(), [b"message", b"news", b"back"])
+        self.assertEqual(writer.read(), 1)
         wait_until(lambda: blocked_count(self.primary) == 0, 15, "the leaver is closed")
+
+    def lost_keepalives(self):
+        """The most unanswered keepalives on any connection from the relay to the primary."""
+        sockets = subprocess.check_output(
+            ["ss", "-tnoH", "src", outages.address_of(self.lost), "dport", "=",
+             str(self.primary.port)], text=True)
+        return max(map(int, re.findall(r"keepalive,[^,]*,(\d+)", sockets)))
+
+    @eirtest.long
+    def test_a_pipeline_behind_a_blocked_request_waits_as_long_as_that(self):
+        """The primary does not read the pipeline meanwhile, so the hop's window stays full."""
+        self.start(client_query_buffer_limit="1mb")
+        client = Client(self.lost.options["primary-port"], timeout=90)
+        client.send("BLPOP", "nothing", 35)
+        for _ in range(200):
+            client.send("SET", "k", bytes(50000))
+        self.assertEqual([client.read() for _ in range(201)], [None] + ["OK"] * 200)
+
+    def test_a_request_ends_when_its_primary_is_failed_and_not_replaced(self):
+        self.start(cluster_node_timeout=2000, cluster_replica_no_failover="yes")
+        client = Client(self.lost.options["primary-port"], timeout=60)
+        client.call("PING")
+        with outages.cut(self.primary):
+            client.send("PING")
+            self.assertEqual(client.read_until_closed(), b"")
 
     def test_idle_clients_of_a_primary_that_has_restarted_unnoticed_are_closed(self):
         self.start(cluster_node_timeout=60000, cluster_replica_no_failover="yes", appendonly="yes")
