@@ -25,7 +25,7 @@ void connection_forget(struct server *server, struct connection *connection)
     }
     secure_destroy(connection->secure);
     handoff_destroy(connection->handoff);
-    dialing_destroy(connection->dialing);
+    dialing_end(server, connection);
     *connection = (struct connection){ .handle = LOOP_HANDLE_NONE };
 }
 

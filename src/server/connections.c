@@ -420,8 +420,7 @@ static void connection_made(struct server *server, struct connection *connection
 {
     if (!connection_kind_is_hop(connection->kind))
         loop_prefer(server->loop, event->handle); /* a link of the bus, or to our primary */
-    dialing_destroy(connection->dialing);
-    connection->dialing = NULL;
+    if (connection->dialing != NULL) dialing_note_answer(server, connection->dialing);
     struct endpoint_names *names = names_of(server, event);
     if (connection_kind_is_hop(connection->kind)) {
         /* Short-lived clients would leave all local ports in TIME_WAIT. And after a cut the kernel
@@ -471,6 +470,7 @@ static bool judge(struct server *server, struct connection *connection,
 static void connection_received(struct server *server, struct connection *connection,
                                 const struct loop_event *event)
 {
+    if (connection->dialing != NULL) dialing_note_answer(server, connection->dialing);
     if (connection->is_unjudged && !judge(server, connection, event)) return;
     if (connection->secure != NULL) {
         if (secure_received(server, connection, event->bytes)) connection_send(server, event->tag);

@@ -1,7 +1,8 @@
 /* Outbound connections, to an IP address or to a host name.
  *
  * The node requests a connection and gets one result. A host name is resolved again for each
- * request, since its addresses may change, and they are tried in order until one accepts.
+ * request, since its addresses may change, and they are tried in order until one accepts. The host
+ * of a frozen process accepts too, so addresses that have been silent before come last.
  * connections.c calls this file and owns the table of connections. */
 #include "server/internal.h"
 
@@ -11,6 +12,9 @@
 #include "os/socket.h"
 
 #define WARN_PERIOD_MS 10000
+/* An address counts as silent if its connection ends after this long without a byte. That is less
+ * than the three seconds in which a host must accept, and than any timeout of these links. */
+#define SILENT_MS 2500
 
 struct dialing {
     struct resolved resolved;
@@ -19,13 +23,65 @@ struct dialing {
     /* Some address of the host failed other than by refusing the connection. The whole attempt is
      * then reported as unreachable, and not as refused. */
     bool was_unreachable;
+    bool is_made;     /* the address before `next` has accepted */
+    time_ms heard_ms; /* when that address was dialled, or last sent a byte; 0: none is in use */
 };
 
-void dialing_destroy(struct dialing *dialing)
+static bool is_same_address(const struct socket_address *address, const char *ip, uint16_t port)
 {
-    if (dialing == NULL) return;
-    resolved_fini(&dialing->resolved);
-    memory_free(dialing);
+    return address->port == port && strcmp(address->ip, ip) == 0;
+}
+
+/* Ends the use of an address. Only the links to a primary and to another site have regular traffic,
+ * so the silence of any other says nothing. */
+static void leave_address(struct server *server, const struct connection *connection)
+{
+    struct dialing *dialing = connection->dialing;
+    bool has_traffic =
+        connection->kind == CONNECTION_PRIMARY || connection->kind == CONNECTION_SITE;
+    bool is_silent =
+        dialing->heard_ms != 0 && server->clock.now_ms - dialing->heard_ms >= SILENT_MS;
+    dialing->heard_ms = 0;
+    if (!has_traffic || !is_silent) return;
+    ensure(dialing->next > 0);
+    const char *ip = dialing->resolved.addresses[dialing->next - 1];
+    struct socket_address *silent = server->silent_addresses;
+    size_t last = COUNT_OF(server->silent_addresses) - 1, at = last;
+    while (at > 0 && !is_same_address(&silent[at], ip, dialing->port)) at--;
+    memmove(silent + at, silent + at + 1, (last - at) * sizeof(*silent));
+    silent[last] = (struct socket_address){ .port = dialing->port };
+    bytes_to_text(bytes_text(ip), silent[last].ip, sizeof(silent[last].ip));
+}
+
+/* The address that was silent most recently becomes the very last. */
+static void put_silent_last(const struct server *server, struct dialing *dialing)
+{
+    char(*ips)[RESOLVE_IP_SIZE] = dialing->resolved.addresses;
+    size_t count = dialing->resolved.count;
+    for (size_t i = 0; i < COUNT_OF(server->silent_addresses); i++) {
+        const struct socket_address *silent = &server->silent_addresses[i];
+        size_t at = 0;
+        while (at < count && !is_same_address(silent, ips[at], dialing->port)) at++;
+        if (at == count) continue;
+        memmove(ips + at, ips + at + 1, (count - at - 1) * sizeof(*ips));
+        bytes_to_text(bytes_text(silent->ip), ips[count - 1], sizeof(*ips));
+    }
+}
+
+void dialing_note_answer(struct server *server, struct dialing *dialing)
+{
+    ensure(dialing->next > 0);
+    dialing->is_made = true;
+    dialing->heard_ms = server->clock.now_ms;
+}
+
+void dialing_end(struct server *server, struct connection *connection)
+{
+    if (connection->dialing == NULL) return;
+    leave_address(server, connection);
+    resolved_fini(&connection->dialing->resolved);
+    memory_free(connection->dialing);
+    connection->dialing = NULL;
 }
 
 /* Returns the source address for an outgoing connection, or NULL to let the kernel choose. Peers
@@ -73,6 +129,7 @@ static bool dial_next(struct server *server, struct connection *connection)
         };
         bytes_to_text(bytes_text(ip), address.ip, sizeof(address.ip));
         enum err err = dial(server, &address, connection->number, &connection->handle);
+        dialing->heard_ms = err ? 0 : server->clock.now_ms;
         if (!err) return true;
         connection->handle = LOOP_HANDLE_NONE;
         dialing->was_unreachable |= err != ERR_REFUSED;
@@ -101,7 +158,8 @@ void resolved_say_unknown(struct server *server, const struct resolved *resolved
 bool dialing_goes_on(struct server *server, struct connection *connection, enum err *cause)
 {
     struct dialing *dialing = connection->dialing;
-    if (dialing == NULL) return false;
+    if (dialing == NULL || dialing->is_made) return false;
+    leave_address(server, connection);
     dialing->was_unreachable |= *cause != ERR_REFUSED;
     if (dial_next(server, connection)) return true;
     if (dialing->was_unreachable) *cause = ERR_UNREACHABLE;
@@ -114,6 +172,7 @@ bool dialing_resolved(struct server *server, struct connection *connection,
     struct dialing *dialing = connection->dialing;
     ensure(dialing->resolved.addresses == NULL);
     dialing->resolved = *resolved;
+    put_silent_last(server, dialing);
     dialing->was_unreachable = resolved->count == 0;
     if (resolved->count == 0) resolved_say_unknown(server, resolved);
     *cause = ERR_REFUSED;

@@ -52,7 +52,7 @@ struct connection {
     uint32_t peer;           /* ours of the bus: bus_gate_peer */
     struct secure *secure;   /* owned; NULL: it is plain */
     struct handoff *handoff; /* owned; NULL unless it is about to go to the heartbeat thread */
-    struct dialing *dialing; /* owned; NULL unless a name is being tried */
+    struct dialing *dialing; /* owned; NULL unless it was opened by a name */
 
     bool is_held, is_preferred; /* as the node has asked */
     bool needs_watch;           /* NODE_WATCH_PATH is still to be done */
@@ -137,6 +137,7 @@ struct server {
     bool was_ready;
     char unknown_host[256]; /* the last name that had no address, and when that was said */
     time_ms unknown_said_ms;
+    struct socket_address silent_addresses[16]; /* of names, oldest first: see dialing.c */
     bool misses_source; /* bind-source-addr did not fit, and that was said */
     bool lacks_responder; /* it could not be started, and that was said */
     bool wants_exit;
@@ -252,7 +253,10 @@ bool dialing_resolved(struct server *server, struct connection *connection,
 /* A connection that was not up has ended: true when the next address is being tried. Else `cause`
  * becomes that of all of them. */
 bool dialing_goes_on(struct server *server, struct connection *connection, enum err *cause);
-void dialing_destroy(struct dialing *dialing); /* NULL is allowed */
+/* The address has accepted the connection, or sent bytes on it. */
+void dialing_note_answer(struct server *server, struct dialing *dialing);
+/* The connection ends, whether it was opened by a name or not. */
+void dialing_end(struct server *server, struct connection *connection);
 /* In the log: no address was found. */
 void resolved_say_unknown(struct server *server, const struct resolved *resolved);
 

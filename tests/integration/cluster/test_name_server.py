@@ -11,6 +11,7 @@ import threading
 import unittest
 
 import eirtest
+import voters
 from eirtest import wait_until
 from hosts.environments import Place, may_unshare
 
@@ -99,6 +100,28 @@ class Lookups(Place):
 class LookupsWithASourceBehindDns(Lookups):
     """glibc reports only the result of the last source, such as myhostname on RHEL."""
     SOURCES = "dns files"
+
+
+@unittest.skipUnless(may_unshare(), "skipped: no namespaces can be made here")
+class SeveralAddresses(Place):
+    def test_a_link_leaves_the_address_of_a_frozen_process(self):
+        """A standby's links are opened in the same way as a replica's."""
+        port = eirtest.free_port()
+        primaries = {ip: self.new_server(port=port, bind=ip, repl_diskless_sync_delay=0,
+                                         repl_ping_replica_period=1).start()
+                     for ip in ("127.0.0.1", "127.0.0.2")}
+        replica = self.place_server('mount --bind "$FOLDER/hosts" /etc/hosts || exit 9',
+                                    prefix="unshare -m", repl_timeout=4,
+                                    environment={"RESOLV_MULTI": "on"},
+                                    replicaof=("both.example", port))
+        pathlib.Path(replica.folder, "hosts").write_text(
+            "".join("%s both.example\n" % ip for ip in primaries))
+        for ip in primaries:
+            wait_until(lambda ip=ip: eirtest.Client(port, host=ip).call("SET", "address", ip))
+        replica.start()
+        first = wait_until(lambda: replica.call("GET", "address"), 20).decode()
+        with voters.stopped(primaries[first]):
+            wait_until(lambda: replica.call("GET", "address") not in (None, first.encode()), 30)
 
 
 if __name__ == "__main__":
