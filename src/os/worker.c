@@ -25,7 +25,6 @@ struct worker {
     pthread_mutex_t mutex;
     pthread_cond_t wake;
     struct list jobs; /* owned */
-    bool is_nice;
     bool is_ending;
 };
 
@@ -42,9 +41,8 @@ static struct job *worker_take_job(struct worker *worker)
 }
 
 /* Of the calling thread alone: Linux counts threads as processes here. */
-static void be_nice(void)
+void worker_take_lowest_priority(void *unused)
 {
-    if (process_has_filter()) return;
     const struct sched_param none = { 0 };
     (void)pthread_setschedparam(pthread_self(), SCHED_OTHER, &none); /* the loop may be real-time */
     (void)setpriority(PRIO_PROCESS, 0, 19);
@@ -54,16 +52,26 @@ static void be_nice(void)
  * thread that wakes takes the core from nobody. SCHED_IDLE would never finish on a busy machine. */
 void worker_lower_priority(void *unused)
 {
-    if (process_has_filter()) return;
     const struct sched_param none = { 0 };
     (void)pthread_setschedparam(pthread_self(), SCHED_BATCH, &none);
     (void)setpriority(PRIO_PROCESS, 0, MIN(getpriority(PRIO_PROCESS, 0) + 7, 19));
 }
 
+static enum err try_priorities(const void *unused)
+{
+    worker_lower_priority(NULL);
+    worker_take_lowest_priority(NULL);
+    return ERR_NONE;
+}
+
+bool worker_may_change_priority(void)
+{
+    return !process_has_filter() || process_try_in_child(try_priorities, NULL) == ERR_NONE;
+}
+
 static void *worker_run(void *context)
 {
     struct worker *worker = context;
-    if (worker->is_nice) be_nice();
     for (struct job *job; (job = worker_take_job(worker)) != NULL;) {
         job->run(job->context);
         memory_free(job);
@@ -99,10 +107,9 @@ pthread_t worker_thread(const char *name, void *(*run)(void *context), void *con
     return thread;
 }
 
-static struct worker *worker_start(const char *name, bool is_nice)
+struct worker *worker_try_create(const char *name)
 {
     struct worker *worker = memory_alloc_zero(sizeof(*worker));
-    worker->is_nice = is_nice;
     list_init(&worker->jobs);
     pthread_mutex_init(&worker->mutex, NULL);
     pthread_cond_init(&worker->wake, NULL);
@@ -111,21 +118,11 @@ static struct worker *worker_start(const char *name, bool is_nice)
     return NULL;
 }
 
-struct worker *worker_try_create(const char *name)
-{
-    return worker_start(name, false);
-}
-
 struct worker *worker_create(const char *name)
 {
-    struct worker *worker = worker_start(name, false);
+    struct worker *worker = worker_try_create(name);
     ensure(worker != NULL);
     return worker;
-}
-
-struct worker *worker_create_nice(const char *name)
-{
-    return worker_start(name, true);
 }
 
 void worker_destroy(struct worker *worker)

@@ -10,9 +10,6 @@ struct worker;
 struct worker *worker_create(const char *name);
 /* NULL where the system has no thread to give. */
 struct worker *worker_try_create(const char *name);
-/* One that leaves the core to the loop whenever both want it, where the system lets it: for what
- * need not be in time. May be NULL, likewise. */
-struct worker *worker_create_nice(const char *name);
 /* Runs everything that is queued, then joins the thread. NULL is allowed. */
 void worker_destroy(struct worker *worker);
 /* Runs job(context) on the thread, in order; it must touch nothing that the loop's thread owns. */
@@ -24,7 +21,13 @@ pthread_t worker_thread(const char *name, void *(*run)(void *context), void *con
 /* False where the system has no thread to give. */
 bool worker_try_thread(const char *name, void *(*run)(void *context), void *context,
                        pthread_t *thread);
+/* False: a system call filter would kill the process for one of the two jobs below, as systemd's
+ * can. Those of container runtimes allow them. Under a filter this forks, so ask at the start. */
+bool worker_may_change_priority(void);
 /* A job: from then on its thread, which computes for long, lets others go first. */
 void worker_lower_priority(void *unused);
+/* A job: from then on its thread leaves the core to the loop whenever both want it. For work that
+ * need not be in time. */
+void worker_take_lowest_priority(void *unused);
 
 #endif

@@ -3,7 +3,7 @@
  * A thread that wakes on a busy CPU often waits for the scheduler's next tick, up to 4 ms. Without
  * yields, the snapshot thread delays the event loop in this way, and both delay local clients,
  * which causes most of the tail latency during a snapshot. Priorities (nice, SCHED_BATCH,
- * SCHED_IDLE) alone do not fix that, and cannot be changed under a seccomp filter.
+ * SCHED_IDLE) alone do not fix that, and a seccomp filter may forbid them.
  *
  * But a yield to a CPU-bound process gives the CPU away until the next tick, so a thread that
  * always yielded would get only 1 % of the CPU. Therefore the time lost in long yields is limited

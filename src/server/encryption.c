@@ -9,7 +9,7 @@ void encryption_init(struct server *server)
 {
     list_init(&server->encryption.handshakes);
     list_init(&server->encryption.finished);
-    server->encryption.queues = worker_queues_create(server->loop);
+    server->encryption.queues = worker_queues_create(server);
 }
 
 void encryption_fini(struct server *server)

@@ -135,6 +135,7 @@ struct server {
     struct node_clock clock; /* of the turn */
     bool is_ending; /* a connection whose last bytes are on their way, and then it is closed */
     bool was_ready;
+    bool may_change_priority; /* of its threads */
     char unknown_host[256]; /* the last name that had no address, and when that was said */
     time_ms unknown_said_ms;
     struct socket_address silent_addresses[16]; /* of names, oldest first: see dialing.c */
@@ -152,7 +153,7 @@ struct node_input *server_add_input(struct server *server, enum node_input_type 
 /* ---- worker_queues.c ---- */
 
 /* The loop is woken when a job has run. */
-struct worker_queues *worker_queues_create(struct loop *loop);
+struct worker_queues *worker_queues_create(const struct server *server);
 /* Whatever was submitted is run before it returns. NULL is allowed. */
 void worker_queues_destroy(struct worker_queues *queues);
 void worker_queues_submit(struct worker_queues *queues, struct node_job *job);

@@ -366,7 +366,9 @@ static bool server_start_threads(struct server *server, const struct config *con
     }
     report_loop(server->loop, config->loop_backend);
     server->freeing = worker_try_create("eir-free");
-    server->touching = worker_create_nice("eir-touch");
+    server->touching = worker_try_create("eir-touch");
+    if (server->touching != NULL && server->may_change_priority)
+        worker_submit(server->touching, worker_take_lowest_priority, NULL);
     server->resolver = resolver_create(server_wake, server);
     if (server->freeing != NULL && server->touching != NULL && server->resolver != NULL)
         return true;
@@ -377,6 +379,7 @@ static bool server_start_threads(struct server *server, const struct config *con
 static bool server_open(struct server *server, struct config *config)
 {
     process_prepare_signals();
+    server->may_change_priority = worker_may_change_priority();
     crash_report_begin(server);
     settle_pages(config);
     memory_use_background_thread(config->jemalloc_bg_thread); /* after signals: it inherits them */
@@ -385,7 +388,7 @@ static bool server_open(struct server *server, struct config *config)
         return false;
     }
     server->disk = os_disk_create();
-    server->queues = worker_queues_create(server->loop);
+    server->queues = worker_queues_create(server);
     encryption_init(server);
     node_effects_init(&server->effects);
     orphans_remove();

@@ -8,6 +8,7 @@ struct worker_queues {
     struct worker *workers[QUEUE_COUNT]; /* owned; the worker thread of each job queue */
     pthread_mutex_t mutex;
     struct list ran; /* owned: finished jobs; protected by the mutex */
+    bool may_change_priority;
     bool has_warned;
 };
 
@@ -25,10 +26,11 @@ static const char *const thread_names[QUEUE_COUNT] = {
     [QUEUE_CERTIFICATES] = "eir-tls-files",
 };
 
-struct worker_queues *worker_queues_create(struct loop *loop)
+struct worker_queues *worker_queues_create(const struct server *server)
 {
     struct worker_queues *queues = memory_alloc_zero(sizeof(*queues));
-    queues->loop = loop;
+    queues->loop = server->loop;
+    queues->may_change_priority = server->may_change_priority;
     list_init(&queues->ran);
     pthread_mutex_init(&queues->mutex, NULL);
     return queues;
@@ -55,18 +57,19 @@ static void run_and_return(void *context)
     loop_wake(queues->loop);
 }
 
-static struct worker *queue_start(enum node_queue queue)
+static struct worker *queue_start(const struct worker_queues *queues, enum node_queue queue)
 {
     struct worker *worker = worker_try_create(thread_names[queue]);
     bool computes = queue == QUEUE_SNAPSHOT || queue == QUEUE_STREAM;
-    if (worker != NULL && computes) worker_submit(worker, worker_lower_priority, NULL);
+    if (worker != NULL && computes && queues->may_change_priority)
+        worker_submit(worker, worker_lower_priority, NULL);
     return worker;
 }
 
 void worker_queues_submit(struct worker_queues *queues, struct node_job *job)
 {
     struct worker **worker = &queues->workers[job->queue];
-    if (*worker == NULL) *worker = queue_start(job->queue);
+    if (*worker == NULL) *worker = queue_start(queues, job->queue);
     job->shell = queues;
     if (*worker != NULL) {
         worker_submit(*worker, run_and_return, job);

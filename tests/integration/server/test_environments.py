@@ -4,6 +4,7 @@ on a host without IPv6 or /proc.
 Each environment is a few lines of shell in front of the server's command line. Those that need
 root are skipped for other users."""
 import os
+import pathlib
 import unittest
 
 import eirtest
@@ -64,6 +65,20 @@ class Filters(Place):
                     if server is primary or words[0] != "FLUSHALL":
                         client.call(*words)
             self.assertEqual(server.stop(), 0)
+
+    def test_a_snapshot_has_a_lower_priority_unless_the_filter_kills_for_that(self):
+        for rule, is_lowered in (("acct=KILL", True), (OWN_UNIT, True), ("setpriority=KILL", False),
+                                 ("sched_setscheduler=KILL", False), ("setpriority=EPERM", False)):
+            with self.subTest(rule):
+                server = self.behind(rule).start()
+                self.save(server)
+                pid = server.process.pid
+                lower = [thread for thread in map(int, os.listdir("/proc/%d/task" % pid))
+                         if os.getpriority(os.PRIO_PROCESS, thread)
+                         > os.getpriority(os.PRIO_PROCESS, pid)]
+                names = {pathlib.Path("/proc/%d/comm" % thread).read_text() for thread in lower}
+                self.assertEqual("eir-snapshot\n" in names, is_lowered, names)
+                self.assertEqual(server.stop(), 0)
 
     def test_a_cluster_of_services_forms_and_fails_over(self):
         program = self.behind(OWN_UNIT).program
