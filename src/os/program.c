@@ -5,11 +5,14 @@
 #include "base/number.h"
 #include "os/clock.h"
 #include "os/terminal.h"
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -196,6 +199,67 @@ enum err program_start(const struct program_start *start)
     err = spawn(start, output, &child);
     close(output);
     return err;
+}
+
+/* Appends the absolute `path` as the kernel prints it: without symbolic links, as far as it still
+ * exists. */
+static void append_real_path(struct buffer *into, const char *path)
+{
+    char real[PATH_MAX];
+    size_t size = strlen(path);
+    for (bool exists = false; !exists && size > 0;) {
+        char *start = bytes_copy_text(bytes_of(path, size));
+        exists = realpath(start, real) != NULL;
+        memory_free(start);
+        while (!exists && path[--size] != '/') continue;
+    }
+    if (size > 0 && strcmp(real, "/") != 0) buffer_append_text(into, real);
+    buffer_append_text(into, path + size);
+}
+
+/* Empty if the link cannot be read, as that of another user's process. */
+static struct bytes read_proc_link(int64_t pid, const char *name, char target[PATH_MAX])
+{
+    char path[64];
+    (void)snprintf(path, sizeof(path), "/proc/%lld/%s", (long long)pid, name);
+    ssize_t size = readlink(path, target, PATH_MAX);
+    return bytes_of(target, size > 0 ? (size_t)size : 0);
+}
+
+/* The path of a deleted file that is the output of a process which `become` has set up; or empty.
+ * In another mount namespace, the same path is another file. */
+static struct bytes find_deleted_output(int64_t pid, char target[PATH_MAX])
+{
+    const struct bytes mark = BYTES(" (deleted)"); /* proc(5) */
+    char own[PATH_MAX];
+    if (getsid((pid_t)pid) != pid) return BYTES_EMPTY;
+    struct bytes mounts = read_proc_link(pid, "ns/mnt", target);
+    if (!bytes_equal(mounts, read_proc_link(getpid(), "ns/mnt", own))) return BYTES_EMPTY;
+    struct bytes path = read_proc_link(pid, "fd/1", target);
+    if (path.size < mark.size || !bytes_equal(bytes_from(path, path.size - mark.size), mark))
+        return BYTES_EMPTY;
+    return bytes_of(path.data, path.size - mark.size);
+}
+
+void program_each_without_log(const char *directory, program_visitor visit, void *context)
+{
+    DIR *processes = directory[0] == '/' ? opendir("/proc") : NULL;
+    if (processes == NULL) return;
+    struct buffer start = { 0 };
+    append_real_path(&start, directory);
+    buffer_append_byte(&start, '/');
+    for (struct dirent *at; (at = readdir(processes)) != NULL;) {
+        int64_t pid;
+        if (!number_parse(bytes_text(at->d_name), &pid)) continue;
+        /* Identified first, so that a later process with this id is never taken for it. */
+        struct program program = identify((pid_t)pid);
+        char target[PATH_MAX];
+        struct bytes log = find_deleted_output(pid, target);
+        if (bytes_starts_with(log, buffer_bytes(&start)))
+            visit(program, bytes_from(log, start.size), context);
+    }
+    buffer_fini(&start);
+    closedir(processes);
 }
 
 static bool read_to_end(int fd, time_ms deadline_ms, struct buffer *output)

@@ -40,6 +40,10 @@ struct program_start {
 /* Starts argv[0] in a session of its own, in `directory`, and appends its output to the file `log`
  * there. It inherits no other descriptor. With `ends_with_caller` it cannot outlive the caller. */
 NODISCARD enum err program_start(const struct program_start *start);
+/* Visits the programs that program_start has started with a log below the absolute `directory`, and
+ * whose log has been deleted since. `log` is the rest of its path. */
+typedef void (*program_visitor)(struct program program, struct bytes log, void *context);
+void program_each_without_log(const char *directory, program_visitor visit, void *context);
 /* Runs argv[0] to its end, and collects the beginning of its output. ERR_INVALID: its exit status
  * is not 0. ERR_UNREACHABLE: it was killed, at the timeout or because of Ctrl-C. */
 NODISCARD enum err program_run(char *const *argv, const char *directory, time_ms timeout_ms,

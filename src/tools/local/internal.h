@@ -1,9 +1,9 @@
 /* The parts of eir-cli --cluster local, from the bottom up.
  *
  * No daemon keeps a cluster: each run reads cluster.json in the cluster's directory, and a run that
- * changes it locks the directory. Only processes that are recorded there are signalled, and only
- * directories that are recorded there are removed. A function that returns false has printed why,
- * unless it answers a question. */
+ * changes it locks the directory. Only processes that are recorded there, or were until it was
+ * deleted, are signalled. Only directories that are recorded there are removed. A function that
+ * returns false has printed why, unless it answers a question. */
 #ifndef EIR_TOOLS_LOCAL_INTERNAL_H
 #define EIR_TOOLS_LOCAL_INTERNAL_H
 
@@ -218,6 +218,8 @@ bool nodes_signal(struct local *local, const struct local_node *node, const char
 bool nodes_await_end(struct node_range range, time_ms timeout_ms);
 /* Sends SIGTERM, and SIGKILL after `grace_ms`; with 0 only SIGKILL. Waits for the nodes to end. */
 bool nodes_end(struct local *local, struct node_range range, time_ms grace_ms);
+/* Kills the nodes that were started in this directory before it was deleted, and counts them. */
+bool nodes_end_forgotten(struct local *local, size_t *count);
 /* Fails if one of the nodes has exited. If that node exited by itself, the error shows the last
  * lines of its log. */
 bool nodes_check_running(struct local *local, struct node_range range);

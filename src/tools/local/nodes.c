@@ -219,6 +219,32 @@ bool nodes_end(struct local *local, struct node_range range, time_ms grace_ms)
            local_fail(local, "a node still runs %d s after SIGKILL", KILL_TIMEOUT_MS / 1000);
 }
 
+static void note_forgotten(struct program process, struct bytes log, void *context)
+{
+    const struct bytes prefix = BYTES("node-");
+    struct bytes directory;
+    int64_t index;
+    if (!bytes_next_part(&log, '/', &directory) || !bytes_equal(log, BYTES("log")) ||
+        !bytes_starts_with(directory, prefix) ||
+        !number_parse(bytes_from(directory, prefix.size), &index))
+        return;
+    struct local_node node = { .index = (int)index, .process = process };
+    buffer_append(context, bytes_of(&node, sizeof(node)));
+}
+
+/* The record of these nodes is gone, but each still has its deleted log open. */
+bool nodes_end_forgotten(struct local *local, size_t *count)
+{
+    struct buffer found = { 0 };
+    program_each_without_log(local->directory, note_forgotten, &found);
+    struct local_node *nodes = (struct local_node *)found.data;
+    *count = found.size / sizeof(*nodes);
+    bool have_ended =
+        *count == 0 || nodes_end(local, (struct node_range){ nodes, nodes + *count }, 0);
+    buffer_fini(&found);
+    return have_ended;
+}
+
 bool nodes_check_running(struct local *local, struct node_range range)
 {
     for (const struct local_node *node = range.first; node != range.end; node++) {

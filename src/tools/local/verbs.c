@@ -167,11 +167,15 @@ bool local_logs(struct local *local)
 
 bool local_down(struct local *local)
 {
+    size_t count;
+    if (!nodes_end_forgotten(local, &count)) return false;
+    if (count > 0)
+        local_say(local, "%zu node%s stopped, whose files were gone.\n", count, plural(count));
     if (local->state.node_count == 0) {
-        local_say(local, "There is no cluster in %s.\n", local->directory);
+        if (count == 0) local_say(local, "There is no cluster in %s.\n", local->directory);
         return true;
     }
-    size_t count = nodes_count_running(local);
+    count = nodes_count_running(local);
     /* The nodes are killed at once: their data are removed, so no failover or save is needed. */
     if (!nodes_end(local, local_nodes_from(local, 0), 0) || !store_remove(local)) return false;
     store_remove_directory(local);

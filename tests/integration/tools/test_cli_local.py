@@ -2,6 +2,7 @@
 test_cluster_tool.py runs the other verbs through tools/cluster."""
 import json
 import os
+import select
 import shutil
 import signal
 import socket
@@ -19,6 +20,10 @@ ONE = ("--shards", "1", "--replicas", "0")
 def start_time(pid):
     with open("/proc/%d/stat" % pid, encoding="utf-8") as file:
         return int(file.read().rsplit(")", 1)[1].split()[19])
+
+
+def has_ended(pidfd):
+    return bool(select.select([pidfd], [], [], 0)[0])
 
 
 class Local(unittest.TestCase):
@@ -56,8 +61,8 @@ class Local(unittest.TestCase):
             file.write(text)
         return path
 
-    def bystander(self):
-        process = subprocess.Popen(["sleep", "600"])
+    def bystander(self, **arguments):
+        process = subprocess.Popen(["sleep", "600"], **arguments)
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process
@@ -260,6 +265,27 @@ class Guards(Local):
         self.assertIsNone(node.poll())
         self.assertEqual(os.listdir(self.place), ["eir-cluster"])
         self.assertEqual(os.listdir(self.folder + "/node-0"), ["log"])
+
+    def test_down_ends_the_nodes_of_a_deleted_directory_and_nobody_else(self):
+        os.symlink(self.place, self.place + "/link")
+        self.local("up", "--shards", "1", "--replicas", "1")
+        nodes = [os.pidfd_open(pid) for pid in self.column("pid")]
+        for node in nodes:
+            self.addCleanup(os.close, node)
+            self.addCleanup(lambda node=node: has_ended(node)
+                            or signal.pidfd_send_signal(node, signal.SIGKILL))
+        others = []
+        for path, leads_session in (("eir-cluster/node-0/log", False), ("eir-cluster/log", True),
+                                    ("eir-cluster2/node-0/log", True)):
+            with open(self.write(self.place, path), "ab") as log:
+                others.append(self.bystander(stdout=log, start_new_session=leads_session,
+                                             cwd=self.folder + "/node-0"))
+        shutil.rmtree(self.folder)
+        shutil.rmtree(self.folder + "2")
+        self.assertIn("2 nodes stopped", self.local("down", "--dir", "link/eir-cluster"))
+        self.assertTrue(all(map(has_ended, nodes)))
+        self.assertEqual([other.poll() for other in others], [None] * 3)
+        self.assertIn("no cluster", self.local("down"))
 
     def test_files_of_others_stay(self):
         for name, words in (("node-0/data", ()), ("tls/key", ("--tls",)), ("cluster.json", ())):
