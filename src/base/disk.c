@@ -11,6 +11,14 @@ enum err disk_open(struct disk *disk, const char *name, enum disk_mode mode, str
     return err;
 }
 
+enum err disk_create_like(struct disk *disk, const char *name, const char *model,
+                          struct file **file)
+{
+    *file = NULL;
+    if (disk->ops->create_like == NULL) return disk_open(disk, name, DISK_CREATE, file);
+    return disk->ops->create_like(disk, name, model, file);
+}
+
 enum err disk_rename(struct disk *disk, const char *from, const char *to)
 {
     return disk->ops->rename(disk, from, to, true);
@@ -19,6 +27,12 @@ enum err disk_rename(struct disk *disk, const char *from, const char *to)
 enum err disk_rename_unsynced(struct disk *disk, const char *from, const char *to)
 {
     return disk->ops->rename(disk, from, to, false);
+}
+
+enum err disk_exchange(struct disk *disk, const char *from, const char *to)
+{
+    if (disk->ops->exchange == NULL) return disk_rename(disk, from, to);
+    return disk->ops->exchange(disk, from, to);
 }
 
 enum err disk_remove(struct disk *disk, const char *name)

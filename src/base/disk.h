@@ -16,6 +16,9 @@ enum disk_mode {
     DISK_READ,   /* must exist */
     DISK_APPEND, /* created when absent; writes go to the end */
     DISK_CREATE, /* created or emptied, for writing */
+    /* Must exist. Writes begin at its start, and go into the blocks that it has. The caller must
+     * truncate it behind them. */
+    DISK_OVERWRITE,
 };
 
 /* Of a file system, in bytes. */
@@ -41,6 +44,7 @@ struct disk_ops {
      * is a link, or has some. NULL where files have no owners. */
     enum err (*create_like)(struct disk *disk, const char *name, const char *model,
                             struct file **file);
+    enum err (*exchange)(struct disk *disk, const char *from, const char *to); /* may be NULL */
 };
 
 struct file_ops {
@@ -68,10 +72,15 @@ struct file {
 
 NODISCARD enum err disk_open(struct disk *disk, const char *name, enum disk_mode mode,
                              struct file **file);
+/* A new file for writing, as `create_like` makes it. */
+NODISCARD enum err disk_create_like(struct disk *disk, const char *name, const char *model,
+                                    struct file **file);
 /* Atomic; the directory is synced before it returns. */
 NODISCARD enum err disk_rename(struct disk *disk, const char *from, const char *to);
 /* Atomic too, and without waiting for the disk: after a crash `to` may be what it was before. */
 NODISCARD enum err disk_rename_unsynced(struct disk *disk, const char *from, const char *to);
+/* Like disk_rename, but the replaced file lives on as `from`, where the file system can do that. */
+NODISCARD enum err disk_exchange(struct disk *disk, const char *from, const char *to);
 NODISCARD enum err disk_remove(struct disk *disk, const char *name);
 /* Calls visit for every name in the directory; "." is the working directory. */
 NODISCARD enum err disk_list(struct disk *disk, const char *directory,
@@ -89,8 +98,8 @@ NODISCARD enum err file_append(struct file *file, struct bytes bytes);
 NODISCARD enum err file_read(struct file *file, uint64_t offset, char *into, size_t capacity,
                              size_t *got);
 NODISCARD enum err file_truncate(struct file *file, uint64_t size);
-/* Sets room aside for a file that is never read or written, up to this size; truncating it gives
- * room back. Not every file system can. */
+/* Gives an empty file this size and the blocks for it, or more of both; truncating it gives room
+ * back. Not every file system can. */
 NODISCARD enum err file_allocate(struct file *file, uint64_t size);
 NODISCARD enum err file_size(struct file *file, uint64_t *size);
 NODISCARD enum err file_sync(struct file *file);

@@ -30,9 +30,7 @@ static enum err copy_write(struct disk *disk, const char *stem, const char *mode
     buffer_printf(name, "%s.tmp", stem);
     buffer_append_byte(name, '\0');
     struct file *file;
-    enum err err = disk->ops->create_like != NULL
-                       ? disk->ops->create_like(disk, name->data, model, &file)
-                       : disk_open(disk, name->data, DISK_CREATE, &file);
+    enum err err = disk_create_like(disk, name->data, model, &file);
     if (!err) err = fill_and_close(file, content);
     if (err) discard(disk, name->data);
     return err;

@@ -20,6 +20,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define FILE_MAGIC 0x66696c65u
@@ -200,6 +201,7 @@ static enum err os_disk_open(struct disk *disk, const char *name, enum disk_mode
         [DISK_READ] = O_RDONLY,
         [DISK_APPEND] = O_RDWR | O_CREAT | O_APPEND,
         [DISK_CREATE] = O_RDWR | O_CREAT | O_TRUNC | O_APPEND,
+        [DISK_OVERWRITE] = O_WRONLY | O_NOFOLLOW,
     };
     if (pipe_file_was_read(name)) return ERR_CLOSED;
     if (mode == DISK_READ && pipe_file_is_pipe(name)) return open_pipe(name, file);
@@ -317,6 +319,19 @@ static enum err os_disk_rename(struct disk *disk, const char *from, const char *
     return is_synced ? sync_directory_of(to) : ERR_NONE;
 }
 
+/* A file with a second link is somebody's copy, which must not be overwritten later. musl has no
+ * wrapper for renameat2, and file systems such as NFS refuse the flag. */
+static enum err os_disk_exchange(struct disk *disk, const char *from, const char *to)
+{
+    const unsigned exchange = 2; /* RENAME_EXCHANGE */
+    struct stat about;
+    keep_mode(from, to);
+    if (lstat(to, &about) == 0 && S_ISREG(about.st_mode) && about.st_nlink == 1 &&
+        syscall(SYS_renameat2, AT_FDCWD, from, AT_FDCWD, to, exchange) == 0)
+        return sync_directory_of(to);
+    return os_disk_rename(disk, from, to, true);
+}
+
 static enum err os_disk_remove(struct disk *disk, const char *name)
 {
     (void)disk;
@@ -430,6 +445,7 @@ static const struct disk_ops os_disk_ops = {
     .open = os_disk_open,
     .create_like = os_disk_create_like,
     .rename = os_disk_rename,
+    .exchange = os_disk_exchange,
     .remove = os_disk_remove,
     .list = os_disk_list,
     .make_directory = os_disk_make_directory,

@@ -20,6 +20,7 @@ struct node {
     struct buffer data;
     size_t durable_size;
     struct buffer cut;
+    uint64_t allocated; /* blocks that it owns, also behind its data; they take no memory */
     size_t doomed_from, doomed_to; /* a failed sync lost these; they are there until a crash */
 };
 
@@ -54,7 +55,6 @@ struct handle {
     uint64_t era;
     bool is_writable;
     bool is_lock;
-    uint64_t allocated; /* takes room and no memory */
 };
 
 static struct node *node_create(bool is_directory)
@@ -157,13 +157,26 @@ static enum err operation(struct memory_disk *disk, enum memory_disk_operation k
     return disk->operations[kind].always;
 }
 
+static uint64_t node_size(const struct node *node)
+{
+    return MAX(node->data.size, node->allocated);
+}
+
+static bool node_has_name(const struct memory_disk *disk, const struct node *node)
+{
+    for (size_t i = 0; i < disk->name_count; i++)
+        if (disk->names[i].live == node) return true;
+    return false;
+}
+
 static uint64_t bytes_taken(const struct memory_disk *disk)
 {
     uint64_t taken = 0;
     for (size_t i = 0; i < disk->name_count; i++)
-        if (disk->names[i].live != NULL) taken += disk->names[i].live->data.size;
+        if (disk->names[i].live != NULL) taken += node_size(disk->names[i].live);
     for (const struct handle *handle = disk->handles; handle != NULL; handle = handle->next)
-        if (handle->era == disk->era) taken += handle->allocated;
+        if (handle->era == disk->era && !node_has_name(disk, handle->node))
+            taken += handle->node->allocated;
     return taken;
 }
 
@@ -184,6 +197,7 @@ static enum err file_append_op(struct file *file, struct bytes bytes)
     if (disk->capacity != 0) {
         uint64_t taken = bytes_taken(disk);
         uint64_t room = disk->capacity > taken ? disk->capacity - taken : 0;
+        room += node_size(handle->node) - handle->node->data.size;
         if (bytes.size > room) {
             bytes.size = (size_t)room;
             if (!err) err = ERR_NO_SPACE;
@@ -229,13 +243,10 @@ static enum err file_truncate_op(struct file *file, uint64_t size)
     if (disk == NULL || !(handle->is_writable || handle->is_lock)) return ERR_IO;
     enum err err = handle->is_lock ? ERR_NONE : operation(disk, MEMORY_DISK_TRUNCATE);
     if (err) return err;
-    if (handle->allocated > 0) {
-        handle->allocated = MIN(handle->allocated, size);
-        return ERR_NONE;
-    }
     struct node *node = handle->node;
-    if (size <= node->data.size) {
-        node_cut(node, (size_t)size);
+    if (size <= node_size(node)) {
+        node->allocated = MIN(node->allocated, size);
+        node_cut(node, MIN((size_t)size, node->data.size));
         return ERR_NONE;
     }
     size_t more = (size_t)size - node->data.size;
@@ -258,8 +269,9 @@ static enum err file_allocate_op(struct file *file, uint64_t size)
     struct handle *handle = (struct handle *)file;
     struct memory_disk *disk = handle_disk(handle);
     if (disk == NULL || !handle->is_writable) return ERR_IO;
-    if (size > handle->allocated + disk_room_op(&disk->disk, ".").free) return ERR_NO_SPACE;
-    handle->allocated = MAX(handle->allocated, size);
+    struct node *node = handle->node;
+    if (size > node_size(node) + disk_room_op(&disk->disk, ".").free) return ERR_NO_SPACE;
+    node->allocated = MAX(node->allocated, size);
     return ERR_NONE;
 }
 
@@ -267,7 +279,7 @@ static enum err file_size_op(struct file *file, uint64_t *size)
 {
     struct handle *handle = (struct handle *)file;
     if (handle_disk(handle) == NULL) return ERR_IO;
-    *size = handle->node->data.size;
+    *size = node_size(handle->node);
     return ERR_NONE;
 }
 
@@ -338,11 +350,17 @@ static enum err disk_open_op(struct disk *base, const char *name, enum disk_mode
     enum err err = operation(disk, MEMORY_DISK_OPEN);
     if (err) return err;
     struct node *node = live_find(disk, name);
-    if (node == NULL && (mode == DISK_READ || !directory_exists(disk, name, directory_size(name))))
+    bool must_exist = mode == DISK_READ || mode == DISK_OVERWRITE;
+    if (node == NULL && (must_exist || !directory_exists(disk, name, directory_size(name))))
         return ERR_NOT_FOUND;
     if (node != NULL && node->is_directory) return ERR_IO;
     if (node == NULL) point(&name_ask(disk, name)->live, node = node_create(false));
-    if (mode == DISK_CREATE) node_cut(node, 0);
+    /* To overwrite is to empty a file but keep its blocks: a crash leaves the old content, or any
+     * part of the new. */
+    if (mode == DISK_CREATE || mode == DISK_OVERWRITE) {
+        node->allocated = mode == DISK_OVERWRITE ? node_size(node) : 0;
+        node_cut(node, 0);
+    }
 
     struct handle *handle = handle_create(disk, node);
     handle->is_writable = mode != DISK_READ;
@@ -381,6 +399,17 @@ static enum err disk_sync_name_op(struct disk *base, const char *name)
     enum err err = operation(disk, MEMORY_DISK_SYNC);
     if (!err) directory_sync(disk, name);
     return err;
+}
+
+/* As on a real disk, the names have changed even if their sync fails. */
+static enum err disk_exchange_op(struct disk *base, const char *from, const char *to)
+{
+    struct memory_disk *disk = (struct memory_disk *)base;
+    struct node *replaced = node_hold(live_find(disk, to));
+    enum err err = disk_rename_op(base, from, to, false);
+    if (!err && replaced != NULL) point(&name_ask(disk, from)->live, replaced);
+    node_drop(replaced);
+    return err ? err : disk_sync_name_op(base, to);
 }
 
 static enum err disk_remove_op(struct disk *base, const char *name)
@@ -438,6 +467,7 @@ static enum err disk_lock_op(struct disk *base, const char *name, struct file **
 static const struct disk_ops memory_disk_ops = {
     .open = disk_open_op,
     .rename = disk_rename_op,
+    .exchange = disk_exchange_op,
     .remove = disk_remove_op,
     .list = disk_list_op,
     .make_directory = disk_make_directory_op,
@@ -565,6 +595,7 @@ static struct node *node_copy(const struct node *node)
     buffer_append(&copy->data, buffer_bytes(&node->data));
     buffer_append(&copy->cut, buffer_bytes(&node->cut));
     copy->durable_size = node->durable_size;
+    copy->allocated = node->allocated;
     copy->doomed_from = node->doomed_from;
     copy->doomed_to = node->doomed_to;
     return copy;

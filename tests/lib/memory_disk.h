@@ -52,7 +52,8 @@ void memory_disk_fail(struct memory_disk *memory_disk, enum memory_disk_operatio
 /* Every operation of this kind fails until set to ERR_NONE. */
 void memory_disk_fail_always(struct memory_disk *memory_disk, enum memory_disk_operation operation,
                              enum err err);
-/* ERR_NO_SPACE for what would take all files together over this; 0 lifts the limit. */
+/* ERR_NO_SPACE for what would take all files together over this; 0 lifts the limit. Under a limit
+ * of 1, freeing space never helps, as on ext4 after root has filled it. */
 void memory_disk_set_capacity(struct memory_disk *memory_disk, uint64_t bytes_max);
 /* A mark that whoever drives the world reads: it holds back answers while the disk stalls. */
 void memory_disk_set_stalled(struct memory_disk *memory_disk, bool is_stalled);

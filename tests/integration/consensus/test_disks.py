@@ -6,11 +6,12 @@ import pathlib
 import resource
 import shutil
 import socket
+import subprocess
 
 import eirtest
 import voters
 from eirtest import wait_until
-from hosts.small_disks import small_disk
+from hosts.small_disks import UNPRIVILEGED, small_disk, small_ext4
 from planner import Data, PlannerCase, order, wait_plan
 from web.pages import PagesCase, ask
 
@@ -290,6 +291,28 @@ class FullDisk(PlannerCase):
         cluster.primary_of(0).kill()
         self.expect_healed(cluster)
         self.assertEqual(len(cluster.running()), 2)
+
+    def test_nodes_fail_over_again_and_again_on_an_ext4_that_root_has_filled(self):
+        """Every block that a node frees goes to the share of root."""
+        cluster, disk = self.new_cluster(1, 3), small_ext4(self)
+        for number, node in enumerate(cluster.nodes):
+            node.options["cluster-config-file"] = str(disk / ("%d.conf" % number))
+            wrapper = pathlib.Path(node.folder, "eir-server")
+            wrapper.write_text('#!/bin/sh\nexec %s "%s" "$@"\n' % (UNPRIVILEGED, node.program))
+            wrapper.chmod(0o755)
+            node.program = str(wrapper)
+        self.settle(cluster.start())
+        subprocess.run(["setpriv", "--groups=65534", "dd", "if=/dev/zero", "of=%s/filler" % disk,
+                        "bs=4k"], capture_output=True, check=False)
+        self.assertLess(os.statvfs(disk).f_bfree, os.statvfs(disk).f_blocks // 8)
+        for _ in range(3):
+            primary = cluster.primary_of(0)
+            eirtest.wait_replicated(primary, 2)
+            replica = cluster.replicas_of(primary)[0]
+            self.fail_over(replica, "FORCE")
+            voters.wait_follows(primary, replica)
+        cluster.primary_of(0).kill()
+        self.expect_healed(cluster)
 
 
 class Unreadable(eirtest.TestCase):
