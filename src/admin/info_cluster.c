@@ -275,7 +275,7 @@ static void print_eir_fields(const struct node *node, const struct cluster_statu
 
 void info_cluster_info(struct node *node, struct info_sink *sink)
 {
-    if (node->cluster == NULL || sink->is_for_proxy) return;
+    if (node->cluster == NULL) return;
     struct cluster_status status;
     cluster_status(node->cluster, &status);
     struct cluster_failures failures = cluster_count_failures(node->cluster);

@@ -143,13 +143,13 @@ static void print_replicas(struct node *node, struct info_sink *sink)
         GAUGE("connected_slaves", "Replicas that are connected"),
     };
     info_add(sink, &count, 1);
-    if (!is_shown) return;
     const struct info_row good = {
         "min_slaves_good_slaves", INT(primary_count_good(node->primary, node->clock.now_ms)),
         GAUGE("min_slaves_good_slaves", "Replicas that count for min-replicas-to-write"),
     };
     if (node->config->min_replicas_to_write > 0 && node->config->min_replicas_max_lag_s > 0)
         info_add(sink, &good, 1);
+    if (!is_shown) return;
     printer = (struct replica_printer){ .sink = sink, .prints = true };
     primary_each(node->primary, node->clock.now_ms, print_replica, &printer);
     info_label(sink, NULL, 0);

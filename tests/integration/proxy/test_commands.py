@@ -74,7 +74,6 @@ class Commands(eirtest.TestCase):
                 text = bytes(info).decode()
                 self.assertNotRegex(text, named)
                 self.assertIn("connected_slaves:0\r\n", text)
-                self.assertNotIn("cluster_known_nodes", text)
                 self.assertEqual((role[0], role[2]), (b"master", []))
                 self.assertIn(values[b"port"], proxy_ports)
                 self.assertEqual({**values, b"port": None}, {
