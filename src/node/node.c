@@ -28,7 +28,7 @@
 #include "node/bus/peer_stats.h"
 #include "node/bus/pending_orders.h"
 #include "node/bus/position.h"
-#include "node/bus/proxy_reports.h"
+#include "node/publish/proxy_reports.h"
 #include "node/bus/set_aside.h"
 #include "node/bus/slot_stats.h"
 #include "node/bus/voters.h"

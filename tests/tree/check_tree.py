@@ -47,8 +47,8 @@ LAYERS: dict[str, list[str]] = {
 # The sub-directories of a directory, from the bottom up: a file may use its own and those before
 # it. "" is the directory itself. Names in one tuple are one layer, and may use each other.
 SUBLAYERS: dict[str, list] = {
-    "node": ["core", "snapshot", "backup", "aof", "auth", "repl", "bus", "migrate", "restore",
-             "clients", "relay", "sentinel", "share", "standby", "proxy", ""],
+    "node": ["core", "snapshot", "backup", "aof", "auth", "repl", "publish", "bus", "migrate",
+             "restore", "clients", "relay", "sentinel", "share", "standby", "proxy", ""],
     "cluster": ["codec", "consensus", "planner", "state", "liveness", "gossip", "election",
                 "group", "placement", ""],
     "admin": ["", "status"],
@@ -647,7 +647,7 @@ FAILOVER_DIRECTORIES = ["src/cluster/election/", "src/cluster/group/", "src/clus
 ELIGIBILITY = "src/cluster/state/eligibility.h"
 RECOVERY_RULES = "src/cluster/election/recovery_rules.h"
 # A fault is first a question to the existing rules. Lower a limit when a rule goes; raise none.
-TIMES_MAX = 108
+TIMES_MAX = 105
 OBSTACLES_MAX = 15
 RECOVERY_INPUTS_MAX = 32
 

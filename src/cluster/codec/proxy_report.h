@@ -1,5 +1,5 @@
 /* What a node tells the proxy of another node, on the bus link that it has opened to that node.
- * The cluster core never sees this message (node/bus/proxy_reports.c). */
+ * The cluster core never sees this message (node/publish/proxy_reports.c). */
 #ifndef EIR_CLUSTER_CODEC_PROXY_REPORT_H
 #define EIR_CLUSTER_CODEC_PROXY_REPORT_H
 
@@ -15,7 +15,7 @@ struct planned_failover {
     uint64_t from, to;
 };
 
-/* The state of the idle leases between the sender and the receiver (node/bus/idle_lease.h). */
+/* The state of the idle leases between the sender and the receiver (node/publish/idle_lease.h). */
 struct idle_report {
     bool is_present; /* false from release 0.5, and the other fields are zero then */
     /* The sender as the holder: its last request, or 0, and the last that it has released. */

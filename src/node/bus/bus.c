@@ -22,7 +22,7 @@
 #include "node/bus/nodes_conf.h"
 #include "node/bus/peer_stats.h"
 #include "node/bus/pending_orders.h"
-#include "node/bus/proxy_reports.h"
+#include "node/publish/proxy_reports.h"
 #include "node/core/commit.h"
 #include "node/core/data.h"
 #include "node/core/effects.h"

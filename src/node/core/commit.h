@@ -86,7 +86,7 @@ void commit_on_slots_lost(struct node *node);
 /* Call this when FLUSHALL need no longer wait for the old RDB file to be replaced. */
 void commit_on_flush_saved(struct node *node);
 /* Sets until when no PUBLISH may be acknowledged, because another node may still rely on an idle
- * lease (bus/idle_lease.h). */
+ * lease (publish/idle_lease.h). */
 void commit_on_idle_leases(struct node *node, time_ms until_ms);
 
 /* ---- requests for progress ---- */

@@ -80,7 +80,7 @@ struct link {
     /* BUS: the peer has proved a member key, which is stored once the peer is a known node. */
     bool has_unrecorded_key;
     bool takes_health; /* BUS: this node sends its health reports on this link */
-    bool is_of_member; /* on a bus link: the peer is a known cluster member (bus/proxy_reports.c) */
+    bool is_of_member; /* on a bus link: the peer is a known member (publish/proxy_reports.c) */
     uint64_t publication_count; /* BUS: PUBLISH messages sent or received on this link */
     uint64_t report_digest; /* BUS: digest of the last proxy report sent on this link; 0: none */
     struct link_secret *secret; /* BUS: owned; the link's authentication state; NULL until needed */

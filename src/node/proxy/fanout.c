@@ -8,7 +8,7 @@
 #include "node/proxy/internal.h"
 
 #include "cluster/view.h"
-#include "node/bus/proxy_reports.h"
+#include "node/publish/proxy_reports.h"
 
 /* Where and when a client has written in one shard, which the proxy remembers for WAIT. */
 struct written_shard {

@@ -2,7 +2,7 @@
  *
  * A subscriber of a stand-alone server learns of such a gap by losing its connection, and the proxy
  * behaves the same way. Messages can be lost on the subscription link to a member (subscriptions.c)
- * or on the bus (node/bus/proxy_reports.h). */
+ * or on the bus (node/publish/proxy_reports.h). */
 #include "node/proxy/internal.h"
 
 #include "base/digest.h"

@@ -16,8 +16,8 @@
 #include "engine/multi.h"
 #include "engine/pubsub/tracking.h"
 #include "node/auth/secret.h"
-#include "node/bus/proxy_reports.h"
 #include "node/proxy/split.h"
+#include "node/publish/proxy_reports.h"
 #include "node/share/share.h"
 #include "script/scripts.h"
 #include <stdio.h>

@@ -7,8 +7,8 @@
 #include "base/memory.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
-#include "node/bus/proxy_reports.h"
 #include "node/proxy/internal.h"
+#include "node/publish/proxy_reports.h"
 
 #define HOP_IDLE_MS 60000
 /* The most connections that the proxy opens to cluster members in one turn. Thousands of connects

@@ -13,7 +13,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "base/table.h"
-#include "node/bus/proxy_reports.h"
+#include "node/publish/proxy_reports.h"
 
 #define RETRY_MS 100
 /* The longer pause after a member has refused a subscription link: a member of an earlier release

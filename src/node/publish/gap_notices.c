@@ -1,5 +1,5 @@
 /* Sends and forwards notices that a node has missed a PUBLISH. proxy_reports.c receives them. */
-#include "node/bus/gap_notices.h"
+#include "node/publish/gap_notices.h"
 
 #include "base/memory.h"
 #include "cluster/view.h"
@@ -9,9 +9,9 @@
 /* The most nodes that are asked to forward a notice of a missed PUBLISH. The limit is low because
  * every publishing node sends such notices while any node is down. */
 #define FORWARDERS_MAX 8
-/* How often a node that publishes many Pub/Sub messages checks for missing bus links, within the
- * time that one notice covers. Each check walks over all links. */
-#define REVIEWS 10
+/* How often a node that publishes many Pub/Sub messages checks for missing bus links. Each check
+ * walks over all links. */
+#define REVIEW_MS 100
 
 /* Whether a PUBLISH sent on this link reaches the peer. An open connection is not enough: a hung
  * peer's kernel accepts it, but the peer never learns which node connected. */
@@ -80,7 +80,7 @@ void gap_notices_send(struct node *node, struct gap_notices *notices, uint64_t p
     bool is_sent =
         receivers.size > 0 && send_to_forwarders(node, notices, buffer_bytes(&receivers));
     if (is_sent || receivers.size == 0) notices->publication_count = publication_count;
-    notices->next_ms = node->clock.now_ms + (is_sent ? GAP_NOTICE_MS : GAP_NOTICE_MS / REVIEWS);
+    notices->next_ms = node->clock.now_ms + (is_sent ? GAP_NOTICE_MS : REVIEW_MS);
     buffer_fini(&receivers);
 }
 

@@ -1,7 +1,7 @@
 /* Tells a node, by way of other nodes, that it has missed a PUBLISH. The publishing node has no
  * link on which to say so directly, and may exit before it gets one. */
-#ifndef EIR_NODE_BUS_GAP_NOTICES_H
-#define EIR_NODE_BUS_GAP_NOTICES_H
+#ifndef EIR_NODE_PUBLISH_GAP_NOTICES_H
+#define EIR_NODE_PUBLISH_GAP_NOTICES_H
 
 #include "cluster/codec/proxy_report.h"
 #include "node/core/service.h"

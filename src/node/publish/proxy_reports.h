@@ -1,7 +1,7 @@
 /* What the proxy needs to know of the other nodes, and the cluster core does not keep: whether all
  * their PUBLISH messages have arrived, and whether a failover was planned. */
-#ifndef EIR_NODE_BUS_PROXY_REPORTS_H
-#define EIR_NODE_BUS_PROXY_REPORTS_H
+#ifndef EIR_NODE_PUBLISH_PROXY_REPORTS_H
+#define EIR_NODE_PUBLISH_PROXY_REPORTS_H
 
 #include "cluster/codec/message.h"
 #include "cluster/codec/proxy_report.h"

@@ -1,5 +1,5 @@
 /* The rules of idle leases (idle_lease.h). proxy_reports.c carries their messages. */
-#include "node/bus/idle_lease.h"
+#include "node/publish/idle_lease.h"
 
 #include "base/ensure.h"
 

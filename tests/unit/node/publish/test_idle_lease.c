@@ -2,7 +2,7 @@
  * no PUBLISH. */
 #include "base/prng.h"
 #include "lib/unit.h"
-#include "node/bus/idle_lease.h"
+#include "node/publish/idle_lease.h"
 
 #define RUN 7
 

@@ -7,8 +7,8 @@
  * lease ends first. A request is named by its time on the holder's clock.
  *
  * Each report repeats the whole state. So reports may be lost, or overtake each other. */
-#ifndef EIR_NODE_BUS_IDLE_LEASE_H
-#define EIR_NODE_BUS_IDLE_LEASE_H
+#ifndef EIR_NODE_PUBLISH_IDLE_LEASE_H
+#define EIR_NODE_PUBLISH_IDLE_LEASE_H
 
 #include "cluster/codec/proxy_report.h"
 

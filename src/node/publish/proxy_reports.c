@@ -10,7 +10,7 @@
  * have crashed while this one held its idle lease (idle_lease.h). If a node ends in any other way,
  * messages may be lost. Releases before 0.5 send no reports, so each beginning and end of their
  * links counts as a gap in the messages. */
-#include "node/bus/proxy_reports.h"
+#include "node/publish/proxy_reports.h"
 
 #include "base/digest.h"
 #include "base/memory.h"
@@ -19,10 +19,10 @@
 #include "cluster/group_view.h"
 #include "cluster/view.h"
 #include "engine/pubsub/pubsub.h"
-#include "node/bus/gap_notices.h"
-#include "node/bus/idle_lease.h"
 #include "node/core/commit.h"
 #include "node/core/state.h"
+#include "node/publish/gap_notices.h"
+#include "node/publish/idle_lease.h"
 
 /* A peer that leaves a PING unanswered for this long counts as silent: the answer is not merely in
  * transit. */
