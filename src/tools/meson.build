@@ -37,9 +37,9 @@ json_read_lib = static_library('eir_json_read', files('common/json_read.c'),
 local_input_lib = static_library('eir_local_input',
   files('local/mapping.c', 'local/options.c', 'local/state.c', 'local/words.c'),
   include_directories: src_inc, link_with: [json_read_lib, option_table_lib],
-  dependencies: base_dep)
+  dependencies: [resp_dep, base_dep])
 local_input_dep = declare_dependency(link_with: local_input_lib, include_directories: src_inc,
-  dependencies: base_dep)
+  dependencies: [resp_dep, base_dep])
 
 # What restore and verify need beyond those formats. Without libarchive it is disabled, with all
 # that uses it.

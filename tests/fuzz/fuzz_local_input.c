@@ -47,6 +47,10 @@ static void read_options(struct bytes text)
         ensure(options.shards > 0);
         ensure(options.replicas >= 0);
         ensure(options.timeout_ms >= 0);
+        struct buffer password = { 0 };
+        bool has_password = server_options_find_password(&options.server_options, &password);
+        ensure(has_password || password.size == 0);
+        buffer_fini(&password);
     }
     memory_free(fault);
     local_options_fini(&options);

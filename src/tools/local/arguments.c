@@ -52,10 +52,14 @@ void arguments_add_isolation(const struct local_state *state, const struct local
 
 static void add_user_option(struct word_list *argv, const char *option)
 {
-    option += strspn(option, "-");
-    struct bytes name = bytes_of(option, strcspn(option, "="));
-    words_adopt(argv, word_format("--%.*s", (int)name.size, option));
-    struct bytes rest = bytes_text(option + name.size + (option[name.size] == '=')), value;
+    struct bytes name = server_option_name(option);
+    const char *after = name.data + name.size;
+    if (after[0] == ' ') {
+        words_adopt(argv, word_format("--%s", name.data));
+        return;
+    }
+    words_adopt(argv, word_format("--%.*s", (int)name.size, name.data));
+    struct bytes rest = bytes_text(after + (after[0] == '=')), value;
     /* An option's value is split at spaces, unless it is a password. */
     char separator = bytes_is_word(name, "requirepass") ? '\0' : ' ';
     while (bytes_next_part(&rest, separator, &value)) words_adopt(argv, bytes_copy_text(value));

@@ -43,19 +43,16 @@ void ask_link_init(struct local *local, const struct local_node *node, struct cl
 static bool log_in(struct local *local, struct cli_link *link, bool with_own)
 {
     const char *user = with_own ? NULL : local->cli->user;
-    const char *password = with_own ? NULL : local->cli->password;
-    for (size_t i = 0; with_own && i < local->state.options.count; i++) {
-        const char *option = local->state.options.items[i];
-        option += strspn(option, "-");
-        if (bytes_starts_with(bytes_text(option), BYTES("requirepass=")))
-            password = strchr(option, '=') + 1;
-    }
-    if (password == NULL) return false;
+    struct buffer own = { 0 };
+    bool has_password = with_own ? server_options_find_password(&local->state.options, &own)
+                                 : local->cli->password != NULL;
+    if (!has_password) return false;
     struct bytes argv[] = { BYTES("AUTH"), bytes_text(user != NULL ? user : "default"),
-                            bytes_text(password) };
+                            with_own ? buffer_bytes(&own) : bytes_text(local->cli->password) };
     struct resp_value *reply = NULL;
     bool is_in = !cli_link_ask(link, COUNT_OF(argv), argv, &reply) && reply->type != RESP_ERROR;
     resp_value_destroy(reply);
+    buffer_fini(&own);
     return is_in;
 }
 

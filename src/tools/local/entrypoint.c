@@ -84,7 +84,7 @@ static bool list_cluster(const char *program, char **words, bool are_for_server,
     if (!add_variables(argv)) return false;
     if (are_for_server) words_add(argv, "--", (char *)NULL);
     for (; *words != NULL; words++) {
-        if (bytes_equal(bytes_of(*words, strcspn(*words, "=")), BYTES("--dir"))) {
+        if (bytes_equal(bytes_of(*words, strcspn(*words, "= ")), BYTES("--dir"))) {
             (void)fputs("eir-cli: the cluster is kept in the working directory; use --workdir\n",
                         stderr);
             return false;

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "base/spelling.h"
+#include "resp/request.h"
 #include "tools/common/option_table.h"
 #include "tools/local/state.h"
 
@@ -210,25 +211,61 @@ static char *take_word(struct local_options *options, const char *word)
     return NULL;
 }
 
-/* Adds the server options in `argv` to `list` as name=value: "--save 60 1" becomes "save=60 1". */
+/* Adds the server options in `argv` to `list` as lines of a configuration, by the rules of the
+ * server's own command line (config/arguments.c): an option may have its values in the same word,
+ * and the word after a bare name is a value, even if it begins with "--". */
 static char *take_server_options(struct word_list *list, size_t argc, char **argv)
 {
-    size_t first = list->count;
-    bool has_value = false;
+    size_t first = list->count, size;
+    bool wants_value = false;
     for (size_t i = 0; i < argc; i++) {
         if (strcmp(argv[i], "--") == 0) continue;
-        if (bytes_starts_with(bytes_text(argv[i]), BYTES("--"))) {
-            words_adopt(list, word_format("%s=", argv[i] + 2));
-            has_value = false;
+        if (!wants_value && bytes_starts_with(bytes_text(argv[i]), BYTES("--"))) {
+            words_add(list, argv[i] + 2, (char *)NULL);
+            wants_value =
+                strpbrk(argv[i], "= ") == NULL && !bytes_is_word(bytes_text(argv[i]), "--save");
             continue;
         }
         if (list->count == first) return word_format("'%s' is no option of the server", argv[i]);
-        char *before = list->items[list->count - 1];
-        list->items[list->count - 1] = word_format("%s%s%s", before, has_value ? " " : "", argv[i]);
-        memory_free(before);
-        has_value = true;
+        struct buffer line = { 0 };
+        buffer_printf(&line, "%s ", list->items[list->count - 1]);
+        buffer_append_quoted(&line, bytes_text(argv[i]));
+        memory_free(list->items[list->count - 1]);
+        list->items[list->count - 1] = buffer_take(&line, &size);
+        wants_value = false;
     }
     return NULL;
+}
+
+struct bytes server_option_name(const char *option)
+{
+    option += strspn(option, "-");
+    return bytes_of(option, strcspn(option, "= "));
+}
+
+bool server_option_read_password(const char *option, struct buffer *password)
+{
+    struct bytes name = server_option_name(option);
+    if (!bytes_is_word(name, "requirepass")) return false;
+    const char *rest = name.data + name.size;
+    struct request line;
+    request_init(&line);
+    bool is_line = rest[0] == ' ';
+    bool is_valid = !is_line || (request_split_line(bytes_text(rest), &line) && line.argc == 1);
+    if (is_valid) {
+        buffer_clear(password);
+        buffer_append(password, is_line ? line.argv[0] : bytes_text(rest + (rest[0] == '=')));
+    }
+    request_fini(&line);
+    return is_valid;
+}
+
+bool server_options_find_password(const struct word_list *options, struct buffer *password)
+{
+    bool is_found = false;
+    for (size_t i = 0; i < options->count; i++)
+        is_found |= server_option_read_password(options->items[i], password);
+    return is_found;
 }
 
 static char *complete(struct local_options *options, const bool *given)

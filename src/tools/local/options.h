@@ -39,7 +39,7 @@ struct local_options {
     const char *server; /* the path of the server program; NULL: search for it */
     const char *form;
     const char *signal;
-    struct word_list server_options; /* options for the servers, each as NAME=VALUE */
+    struct word_list server_options; /* options for the servers: see server_option_name */
     int64_t shards, replicas; /* the requested numbers of shards and replicas; -1: not given */
     int64_t port, http_port, proxy_port;
     int64_t lines, keys;
@@ -57,5 +57,13 @@ void local_options_fini(struct local_options *options);
 /* Parses the command line. Returns NULL, or an error message that the caller owns. */
 char *local_options_read(struct local_options *options, size_t argc, char **argv);
 void local_options_append_help(struct buffer *into);
+
+/* An option of the server is kept as "name=value", as --option takes it, or as a line of a
+ * configuration: "name value...", with the quoting of that file. */
+struct bytes server_option_name(const char *option);
+/* Whether the option is a valid requirepass. If so, its value replaces that of `password`. */
+bool server_option_read_password(const char *option, struct buffer *password);
+/* The same for a list of options, of which the last requirepass counts. */
+bool server_options_find_password(const struct word_list *options, struct buffer *password);
 
 #endif

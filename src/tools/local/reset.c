@@ -95,8 +95,7 @@ static bool replace_all(struct local *local)
 static bool has_own_users(const struct local_state *state)
 {
     for (size_t i = 0; i < state->options.count; i++) {
-        const char *option = state->options.items[i] + strspn(state->options.items[i], "-");
-        struct bytes name = bytes_of(option, strcspn(option, "="));
+        struct bytes name = server_option_name(state->options.items[i]);
         if (bytes_is_word(name, "user") || bytes_is_word(name, "aclfile") ||
             bytes_is_word(name, "include"))
             return true;

@@ -158,6 +158,7 @@ class Image(unittest.TestCase):
         for words, variables, said in (
                 (["cluster", "--requirepass", "x"], {}, "--option requirepass=VALUE"),
                 (["cluster", "--dir=x"], {}, "use --workdir"),
+                (["--dir x"], {"EIR_CLUSTER": "yes"}, "use --workdir"),
                 ([], {"EIR_CLUSTER": "perhaps"}, "EIR_CLUSTER must be yes or no"),
                 ([], {"EIR_CLUSTER": "1", "EIR_CLUSTER_HOST": "a b"}, "is no host for clients")):
             self.container.start(*words, **variables)
