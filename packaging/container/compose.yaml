@@ -15,9 +15,9 @@ x-node: &node
     docker-entrypoint.sh valkey-server --cluster-enabled yes
     --cluster-seeds node-1:6379 node-2:6379 node-3:6379 node-4:6379 node-5:6379 node-6:6379
     --cluster-shards 3 --cluster-replicas-per-shard 1 --cluster-rebalance yes
-  # Makes `up --wait` return once the cluster is up.
+  # Makes `up --wait` return once the cluster is up. The entry point gives valkey-cli the password, if any.
   healthcheck:
-    test: valkey-cli cluster info | grep -q cluster_state:ok
+    test: docker-entrypoint.sh valkey-cli cluster info | grep -q cluster_state:ok
     interval: 2s
     timeout: 5s
     retries: 15

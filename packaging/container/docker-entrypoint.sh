@@ -29,6 +29,7 @@ case $is_server:${EIR_CLUSTER:-no} in
     no:*) [ "$1" != cluster ] || is_cluster=yes ;;
     yes:[Nn][Oo] | yes:[Ff]alse | yes:FALSE | yes:0)
         [ -z "${EIR_CLUSTER_PASSWORD-}" ] || warn "EIR_CLUSTER_PASSWORD is ignored without EIR_CLUSTER=yes"
+        unset EIR_CLUSTER_PASSWORD # or eir-cli would warn again
         ;;
     *) is_cluster=yes is_server=no ;;
 esac
@@ -41,7 +42,12 @@ fi
 # Make data files private to the server's user, unless the container was given its own umask.
 if [ "$(umask)" = 0022 ]; then umask 0077; fi
 
-[ $is_server = yes ] || [ $is_cluster = yes ] || exec "$@"
+# eir-cli reads the password, as it does in the slim image, and then runs the command that follows.
+with_password=
+[ -z "${EIR_PASSWORD-}${EIR_PASSWORD_FILE-}" ] || with_password="eir-cli --entrypoint"
+
+# shellcheck disable=SC2086
+[ $is_server = yes ] || [ $is_cluster = yes ] || exec $with_password "$@"
 
 # Disable globbing: the unquoted variables below are only split at spaces.
 set -f
@@ -73,8 +79,9 @@ if [ $may_write = no ] && ! $as_user test -w .; then
         "the server cannot save there"
 fi
 
+# The password's file is read before the user changes, because only root may be allowed to.
 # shellcheck disable=SC2086
-[ $is_cluster = no ] || exec $as_user eir-cli --entrypoint "$@"
+[ "$is_cluster$with_password" = no ] || exec ${as_user:+$with_password $as_user} eir-cli --entrypoint "$@"
 
 # The flags are not evaluated: a $ in a password is kept, and the server itself parses ''.
 # shellcheck disable=SC2086

@@ -6,7 +6,7 @@ set -eu
 
 # Process 1 is the entry point at first, and stays an init process under `docker run --init`.
 case ${EIR_CLUSTER:-no}:$(tr '\0' ' ' < /proc/1/cmdline) in
-    *'docker-entrypoint.sh cluster '* | *'eir-cli --entrypoint '* | *' --cluster local up --foreground --option bind='*) ;;
+    *'docker-entrypoint.sh cluster '* | *'eir-cli --entrypoint '*) ;;
     [Nn][Oo]:* | [Ff]alse:* | FALSE:* | 0:*) exit ;;
 esac
 exec eir-cli --cluster local status --check

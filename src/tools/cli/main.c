@@ -109,12 +109,10 @@ static void ask_password(struct cli_options *options)
     buffer_fini(&secret);
 }
 
-int main(int argc, char **argv)
+static int run_cli(int argc, char **argv)
 {
     struct cli_options options;
     int status = 1;
-    /* The words after it are a container's command, and no options of this program. */
-    if (argc > 1 && strcmp(argv[1], "--entrypoint") == 0) return entrypoint_run(argv[0], argv + 2);
     terminal_prepare();
     if (cli_options_read(&options, argc, argv)) {
         if (options.shows_password && !options.is_quiet_of_password)
@@ -134,4 +132,12 @@ int main(int argc, char **argv)
     }
     cli_options_fini(&options);
     return status;
+}
+
+int main(int argc, char **argv)
+{
+    /* The words after it are a container's command, and no options of this program. */
+    if (argc > 1 && strcmp(argv[1], "--entrypoint") == 0)
+        return entrypoint_run(argv[0], argv + 2, run_cli);
+    return run_cli(argc, argv);
 }

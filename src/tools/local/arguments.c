@@ -52,6 +52,10 @@ void arguments_add_isolation(const struct local_state *state, const struct local
 
 static void add_user_option(struct word_list *argv, const char *option)
 {
+    struct buffer password = { 0 };
+    bool is_password = server_option_read_password(option, &password);
+    buffer_fini(&password);
+    if (is_password) return; /* It is in LOCAL_PASSWORD_FILE. */
     struct bytes name = server_option_name(option);
     const char *after = name.data + name.size;
     if (after[0] == ' ') {
@@ -60,9 +64,7 @@ static void add_user_option(struct word_list *argv, const char *option)
     }
     words_adopt(argv, word_format("--%.*s", (int)name.size, name.data));
     struct bytes rest = bytes_text(after + (after[0] == '=')), value;
-    /* An option's value is split at spaces, unless it is a password. */
-    char separator = bytes_is_word(name, "requirepass") ? '\0' : ' ';
-    while (bytes_next_part(&rest, separator, &value)) words_adopt(argv, bytes_copy_text(value));
+    while (bytes_next_part(&rest, ' ', &value)) words_adopt(argv, bytes_copy_text(value));
 }
 
 /* The nodes that form the cluster get node 0 as their only seed. A node that is added later gets
@@ -113,6 +115,11 @@ struct word_list arguments_list(const struct local *local, const struct local_st
 {
     struct word_list argv = { 0 }, pairs = { 0 };
     words_add(&argv, state->server, place->config_file, (char *)NULL);
+    /* The file is named before --dir, and relative to the working directory. With the directory's
+     * path, a '[' in it would make the name a pattern, and the node would start without a password.
+     */
+    if (place->has_password_file && !place->is_rewritten)
+        words_add(&argv, "--include", LOCAL_PASSWORD_FILE, (char *)NULL);
     /* A node always gets its paths on the command line, even after CONFIG REWRITE, because the
      * cluster's directory may have been copied. */
     words_add(&argv, "--dir", place->directory, (char *)NULL);

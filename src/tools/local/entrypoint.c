@@ -1,19 +1,25 @@
 /* The entry point of the slim container image. The entry script of the other image calls it to
- * start the test cluster.
+ * start the test cluster, and for a password.
  *
  * Environment variables can select the test cluster too, because many CI systems pass no arguments
  * to a service. Their names avoid the endings of the variables that Kubernetes and Docker's links
- * set for a service called eir or eir-cluster, such as EIR_CLUSTER_PORT. */
+ * set for a service called eir or eir-cluster, such as EIR_CLUSTER_PORT.
+ *
+ * A password from a variable or file never becomes an argument of a process, because every user of
+ * the host can read those. */
 #include "tools/local/entrypoint.h"
 
+#include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "os/disk.h"
 #include "os/program.h"
-#include "tools/local/words.h"
+#include "tools/local/options.h"
 #include <stdio.h>
 #include <stdlib.h>
 
-#define STATUS_NOT_RUN 127
+#define STATUS_NOT_RUN    127
+#define PASSWORD_FILE_MAX (4 * KIB)
 
 /* An empty variable counts as unset: that is how a CI system passes a variable which it lacks. */
 static const char *variable(const char *name)
@@ -36,6 +42,49 @@ static bool read_switch(const char *name, bool *is_on)
     return false;
 }
 
+/* Returns why the file has no password, or NULL. Editors and `echo` end a file with a line break,
+ * so the last one is no part of the password. */
+static const char *read_password_file(const char *path, struct buffer *password)
+{
+    struct disk *disk = os_disk_create();
+    enum err err = disk_read_whole(disk, path, PASSWORD_FILE_MAX, password);
+    os_disk_destroy(disk);
+    if (err) return err_text(err);
+    if (password->size > 0 && password->data[password->size - 1] == '\n') {
+        password->size--;
+        if (password->size > 0 && password->data[password->size - 1] == '\r') password->size--;
+    }
+    /* An empty password would admit everybody. */
+    if (password->size == 0) return "the file is empty";
+    if (bytes_index_of(buffer_bytes(password), '\0') >= 0) return "the file has a zero byte";
+    buffer_append_byte(password, '\0');
+    return NULL;
+}
+
+/* Replaces EIR_PASSWORD_FILE by EIR_PASSWORD, and lets the command-line tools log in with it. This
+ * is done for any command, so docker-entrypoint.sh can have root read the file before it changes
+ * the user. */
+static bool export_password(void)
+{
+    const char *path = variable("EIR_PASSWORD_FILE");
+    if (path != NULL) {
+        struct buffer password = { 0 };
+        const char *why = variable("EIR_PASSWORD") != NULL ? "EIR_PASSWORD is set too"
+                                                           : read_password_file(path, &password);
+        if (why != NULL)
+            (void)fprintf(stderr, "eir-cli: cannot use EIR_PASSWORD_FILE %s: %s\n", path, why);
+        else
+            ensure(setenv("EIR_PASSWORD", password.data, 1) == 0);
+        buffer_fini(&password);
+        if (why != NULL) return false;
+        ensure(unsetenv("EIR_PASSWORD_FILE") == 0);
+    }
+    const char *password = variable("EIR_PASSWORD");
+    if (password != NULL && getenv("REDISCLI_AUTH") == NULL)
+        ensure(setenv("VALKEYCLI_AUTH", password, 0) == 0);
+    return true;
+}
+
 static bool add_variables(struct word_list *argv)
 {
     static const struct {
@@ -44,6 +93,7 @@ static bool add_variables(struct word_list *argv)
                  { "EIR_CLUSTER_REPLICAS", "--replicas=" },
                  { "EIR_CLUSTER_FIRST_PORT", "--port=" },
                  { "EIR_CLUSTER_HOST", "--announce=" },
+                 { "EIR_PASSWORD", "--option=requirepass=" },
                  { "EIR_CLUSTER_PASSWORD", "--option=requirepass=" } };
     for (size_t i = 0; i < COUNT_OF(rows); i++)
         if (variable(rows[i].name) != NULL)
@@ -73,8 +123,7 @@ static void add_extra_flags(struct word_list *argv)
 }
 
 /* The nodes listen on the container's addresses, where published ports arrive. They redirect
- * clients to 127.0.0.1, where the host has those ports, unless `announce` says otherwise.
- * docker-healthcheck.sh knows the cluster by the beginning of this command. */
+ * clients to 127.0.0.1, where the host has those ports, unless `announce` says otherwise. */
 static bool list_cluster(const char *program, char **words, bool are_for_server,
                          struct word_list *argv)
 {
@@ -108,33 +157,61 @@ static bool names_server(const char *word)
            strcmp(name, "redis-server") == 0;
 }
 
-static void list_server(const char *server, char **words, struct word_list *argv)
+static bool add_password(struct word_list *argv)
+{
+    if (variable("EIR_PASSWORD") == NULL) return true;
+    struct buffer text = { 0 }, path = { 0 };
+    server_option_print_password(bytes_text(variable("EIR_PASSWORD")), &text);
+    enum err err = program_hand_over(buffer_bytes(&text), &path);
+    if (err) {
+        (void)fprintf(stderr, "eir-cli: cannot pass the password on: %s\n", err_text(err));
+    } else {
+        words_add(argv, "--include", (char *)NULL);
+        words_adopt(argv, bytes_copy_text(buffer_bytes(&path)));
+    }
+    buffer_fini(&path);
+    buffer_fini(&text);
+    return !err;
+}
+
+static bool is_question(const char *word)
+{
+    return strcmp(word, "--version") == 0 || strcmp(word, "-v") == 0 ||
+           strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0;
+}
+
+/* The entry point's own options stand between the configuration file and the container's options.
+ * So they override the file, and those options override them. */
+static bool list_server(const char *server, char **words, struct word_list *argv)
 {
     if (variable("EIR_CLUSTER_PASSWORD") != NULL)
         (void)fputs("eir-cli: EIR_CLUSTER_PASSWORD is ignored without EIR_CLUSTER=yes\n", stderr);
     words_add(argv, server, (char *)NULL);
-    /* Protected mode is turned off, since a container's clients are never local. The option is left
-     * out with a configuration file, which it would override, and with --version or --help, which
-     * must come first. */
-    const char *first = words[0] != NULL ? words[0] : "--";
-    if (strncmp(first, "--", 2) == 0 && strcmp(first, "--version") != 0 &&
-        strcmp(first, "--help") != 0)
+    bool asks = words[0] != NULL && is_question(words[0]);
+    /* Protected mode is turned off, since a container's clients are never local. That is left to a
+     * configuration file, if there is one. */
+    if (asks || (words[0] != NULL && strncmp(words[0], "--", 2) != 0))
+        words_add(argv, *words++, (char *)NULL);
+    else
         words_add(argv, "--protected-mode", "no", (char *)NULL);
+    if (!asks && !add_password(argv)) return false;
     for (; *words != NULL; words++) words_add(argv, *words, (char *)NULL);
+    return true;
 }
 
-static bool list_command(const char *program, char **words, struct word_list *argv)
+static bool list_command(const char *program, char **words, struct word_list *argv,
+                         bool *is_cluster)
 {
-    bool wants_cluster, is_good = true;
+    bool is_good = true;
     bool has_server = words[0] != NULL && names_server(words[0]);
-    if (words[0] != NULL && strcmp(words[0], "cluster") == 0) {
+    *is_cluster = words[0] != NULL && strcmp(words[0], "cluster") == 0;
+    if (*is_cluster) {
         is_good = list_cluster(program, words + 1, false, argv);
     } else if (words[0] == NULL || has_server || words[0][0] == '-' || is_file(words[0])) {
-        if (!read_switch("EIR_CLUSTER", &wants_cluster)) return false;
-        if (wants_cluster)
-            is_good = list_cluster(program, words + has_server, true, argv);
-        else
-            list_server(has_server ? words[0] : "eir-server", words + has_server, argv);
+        if (!read_switch("EIR_CLUSTER", is_cluster)) return false;
+        is_good = *is_cluster
+                      ? list_cluster(program, words + has_server, true, argv)
+                      : list_server(has_server ? words[0] : "eir-server", words + has_server, argv);
     } else {
         for (; *words != NULL; words++) words_add(argv, *words, (char *)NULL);
         return true;
@@ -143,11 +220,16 @@ static bool list_command(const char *program, char **words, struct word_list *ar
     return is_good;
 }
 
-int entrypoint_run(const char *program, char **words)
+int entrypoint_run(const char *program, char **words, int (*run_cli)(int argc, char **argv))
 {
     struct word_list argv = { 0 };
+    bool is_cluster = false;
+    bool is_good = export_password() && list_command(program, words, &argv, &is_cluster);
     int status = 1;
-    if (list_command(program, words, &argv)) {
+    if (is_good && is_cluster) {
+        /* This command line may hold the password, so it stays in the process's memory. */
+        status = run_cli((int)argv.count, argv.items);
+    } else if (is_good) {
         enum err err = program_become(argv.items);
         (void)fprintf(stderr, "eir-cli: cannot run %s: %s\n", argv.items[0], err_text(err));
         status = STATUS_NOT_RUN;

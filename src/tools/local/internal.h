@@ -117,6 +117,10 @@ void store_read_log(const struct local *local, int index, int64_t lines, struct 
 void store_read_id(const struct local *local, int index, char id[MEMBER_ID_SIZE + 1]);
 /* Creates the empty configuration file of a node, unless it exists. */
 bool store_prepare_config(struct local *local, const char *path, bool *has_content);
+/* Writes the cluster's password, if it has one, to this file in a node's directory. Every user of
+ * the machine can read a command line. */
+#define LOCAL_PASSWORD_FILE "password.conf"
+bool store_write_password(struct local *local, const char *directory, bool *has_password);
 
 /* --- ports.c --- */
 
@@ -145,6 +149,7 @@ struct node_place {
     const char *directory;
     const char *config_file; /* the path of the node's configuration file; NULL: it has none */
     bool is_rewritten;       /* CONFIG REWRITE has filled config_file */
+    bool has_password_file;  /* `directory` has LOCAL_PASSWORD_FILE */
 };
 
 struct word_list arguments_list(const struct local *local, const struct local_state *state,

@@ -153,8 +153,9 @@ static bool launch(struct local *local, struct local_node *node, const char *dir
     struct node_place place = { .directory = directory,
                                 .config_file =
                                     is_script(local->state.server) ? NULL : config_file };
-    bool is_prepared =
-        place.config_file == NULL || store_prepare_config(local, config_file, &place.is_rewritten);
+    bool is_prepared = store_write_password(local, directory, &place.has_password_file) &&
+                       (place.config_file == NULL ||
+                        store_prepare_config(local, config_file, &place.is_rewritten));
     struct word_list argv =
         is_prepared ? arguments_list(local, &local->state, node, &place) : (struct word_list){ 0 };
     memory_free(config_file);

@@ -268,6 +268,13 @@ bool server_options_find_password(const struct word_list *options, struct buffer
     return is_found;
 }
 
+void server_option_print_password(struct bytes password, struct buffer *into)
+{
+    buffer_append_text(into, "requirepass ");
+    buffer_append_quoted(into, password);
+    buffer_append_byte(into, '\n');
+}
+
 static char *complete(struct local_options *options, const bool *given)
 {
     if (options->verb == VERB_COUNT) return word_format("a verb is missing");

@@ -65,5 +65,7 @@ struct bytes server_option_name(const char *option);
 bool server_option_read_password(const char *option, struct buffer *password);
 /* The same for a list of options, of which the last requirepass counts. */
 bool server_options_find_password(const struct word_list *options, struct buffer *password);
+/* Appends the line of a configuration that sets this password. */
+void server_option_print_password(struct bytes password, struct buffer *into);
 
 #endif

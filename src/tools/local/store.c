@@ -291,3 +291,20 @@ bool store_prepare_config(struct local *local, const char *path, bool *has_conte
     *has_content = size > 0;
     return !err || local_fail(local, "cannot use %s: %s", path, err_text(err));
 }
+
+bool store_write_password(struct local *local, const char *directory, bool *has_password)
+{
+    struct buffer password = { 0 }, text = { 0 };
+    *has_password = server_options_find_password(&local->state.options, &password);
+    if (!*has_password) return true;
+    server_option_print_password(buffer_bytes(&password), &text);
+    char *path = word_format("%s/" LOCAL_PASSWORD_FILE, directory);
+    struct disk *disk = os_disk_create();
+    enum err err = disk_replace_private(disk, path, buffer_bytes(&text));
+    if (err) local_fail(local, "cannot write %s: %s", path, err_text(err));
+    os_disk_destroy(disk);
+    memory_free(path);
+    buffer_fini(&text);
+    buffer_fini(&password);
+    return !err;
+}

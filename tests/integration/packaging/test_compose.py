@@ -35,13 +35,14 @@ class Compose(eirtest.TestCase):
         programs = os.path.join(node.folder, "programs")
         os.mkdir(programs)
         os.symlink(eirtest.eir_server(), os.path.join(programs, "valkey-server"))
+        os.symlink(eirtest.eir_cli(), os.path.join(programs, "eir-cli"))
         client = os.path.join(programs, "valkey-cli")
         with open(client, "w", encoding="utf-8") as file:
             file.write('#!/bin/sh\nexec %s -p %d "$@"\n' % (shlex.quote(eirtest.eir_cli()), port))
         os.chmod(client, 0o755)
         node.environment = dict(service.get("environment", {}))
         flags = node.environment.get("VALKEY_EXTRA_FLAGS", "")
-        node.environment.update(PATH=programs + ":" + os.environ["PATH"],
+        node.environment.update(PATH=":".join([programs, FOLDER, os.environ["PATH"]]),
                                 VALKEY_EXTRA_FLAGS="%s --port %d --bind 127.0.0.1" % (flags, port))
         return node
 
@@ -77,10 +78,10 @@ class Compose(eirtest.TestCase):
     def test_a_password_is_a_matter_of_the_environment(self):
         """Environment variables alone set up a password, as docs/reference/packaging.md
         describes."""
-        for service in self.services.values():
-            service["environment"] = {
-                "VALKEY_EXTRA_FLAGS": "--requirepass secret",
-                "VALKEYCLI_AUTH": "secret"}
+        ways = [{"EIR_PASSWORD": "secret"},
+                {"VALKEY_EXTRA_FLAGS": "--requirepass secret", "VALKEYCLI_AUTH": "secret"}]
+        for index, service in enumerate(self.services.values()):
+            service["environment"] = ways[index % 2]
         for node in self.start_all().values():
             with node.client() as client:
                 self.assertEqual(client.ask("PING").code, "NOAUTH")

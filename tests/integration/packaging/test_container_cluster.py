@@ -21,6 +21,7 @@ from hosts.namespaces import Namespace
 from resp_client import ClusterClient
 
 USER = "daemon"  # the local user that stands in for "valkey", the container image's user
+PASSWORD = b"--hunter2 \"'\\x41 $a #\n\t\xc3\xa4\xff "
 # The container's start script. It prints its process id on the host, and waits until its network is
 # set up.
 CONTAINER = """read -r pid _ < /proc/self/stat
@@ -123,6 +124,64 @@ class Container(unittest.TestCase):
                              "PONG\n")
         self.local("kill", "all")
         self.assertFalse(self.is_healthy())
+
+    def expect_password(self, port):
+        """Checks that the password is needed, and that no process shows it."""
+        said = ""
+        for line in self.runtime.stdout:
+            said += line
+            if "Ready to accept connections" in line:
+                break
+        self.assertTrue(self.is_healthy())
+        with eirtest.Client(port) as client:
+            self.assertEqual(client.ask("PING").code, "NOAUTH")
+            client.call("AUTH", PASSWORD)
+        self.assertEqual(self.execute("docker-entrypoint.sh", "eir-cli", "-p", str(port),
+                                      "PING").stdout, "PONG\n")
+        shown = self.execute("sh", "-c", "cat /proc/[0-9]*/cmdline; cat eir-cluster/*/log").stdout
+        self.assertIn("--set-proc-title", shown)
+        self.assertNotIn("hunter2", said + shown)
+
+    def write_password(self, content):
+        """Only root can read the file."""
+        path = self.data + "/../password"
+        with open(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o400), "wb") as file:
+            file.write(content)
+        self.environment["EIR_PASSWORD_FILE"] = path
+
+    def test_a_server_takes_its_password_from_a_variable(self):
+        self.environment["EIR_PASSWORD"] = os.fsdecode(PASSWORD)
+        with open(self.data + "/my.conf", "w", encoding="utf-8") as file:
+            file.write("requirepass other\nport 7000\n")
+        self.start("eir-server", "my.conf", "--set-proc-title", "no")
+        self.expect_password(7000)
+
+    def test_a_server_takes_its_password_from_a_file(self):
+        self.write_password(PASSWORD + b"\n")
+        self.start("eir-server", VALKEY_EXTRA_FLAGS="--port 7000 --set-proc-title no")
+        self.expect_password(7000)
+        self.assertEqual(self.execute("stat", "-c", "%U", "/proc/1").stdout, USER + "\n")
+        self.assertEqual(self.execute("docker-entrypoint.sh", "eir-server", "-v").returncode, 0)
+
+    def test_the_cluster_takes_its_password_from_a_file(self):
+        self.write_password(PASSWORD + b"\r\n")
+        self.start("cluster", "--shards=1", VALKEY_EXTRA_FLAGS="--set-proc-title no")
+        self.expect_password(7001)
+        self.local("restart", "0")
+        with eirtest.Client(7000) as client:
+            self.assertEqual(client.ask("PING").code, "NOAUTH")
+
+    def test_no_server_starts_without_the_password_that_was_meant(self):
+        for content, variables, why in (
+                (b"\n", {}, "is empty"), (b"a\0b", {}, "zero byte"), (b"a" * 5000, {}, "large"),
+                (b"a", {"EIR_PASSWORD": "b"}, "is set too"),
+                (b"a", {"EIR_PASSWORD_FILE": "missing"}, "missing: ")):
+            self.write_password(content)
+            done = subprocess.run(["docker-entrypoint.sh", "eir-server"], cwd=self.data, text=True,
+                                  env=dict(self.environment, **variables), capture_output=True,
+                                  timeout=60, check=False)
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, "cannot use EIR_PASSWORD_FILE .*" + why)
 
     def test_another_command_is_healthy(self):
         self.start("sh", "-c", "echo; read -r _", "cluster")
