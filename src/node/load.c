@@ -238,6 +238,11 @@ static void load_slice(struct node *node)
     case LOAD_REFUSED: break;
     }
     if (!err) return;
+    /* A repair of the file gives up writes, and no tool runs in a container that has ended. */
+    bool is_damage = err == ERR_MALFORMED || err == ERR_TRUNCATED || err == ERR_CHECKSUM;
+    if (is_damage && node->config->cluster_enabled)
+        log_warning("If another node of this shard serves all its data, replace this node instead "
+                    "(docs/cluster.md). On Kubernetes, delete its claim and its pod.");
     node->load_stage = LOAD_REFUSED;
     node_add_effect(node, NODE_EXIT)->count = 1;
 }
