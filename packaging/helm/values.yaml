@@ -13,8 +13,9 @@ commonLabels: {}
 image:
   # global.imageRegistry takes its place. That leaves a repository alone that begins with a host.
   registry: ""
-  # Required. No registry has the image yet: push that of a release to yours.
+  # Empty: the image that was published with this chart. A chart from an archive or the source needs a value.
   repository: ""
+  # Empty: the chart's appVersion. The chart in the source has none.
   tag: ""
   # Such as sha256:0123..., beside the tag or instead of it.
   digest: ""
@@ -46,16 +47,20 @@ pinnedDatabases: ""
 auth:
   # false: no password and no Secret, for development. Only for a single pod, and fixed at the installation.
   enabled: true
-  # Required: a Secret with the keys `password` and `cluster-secret`. Each has one value on a line, or two
-  # during a rotation.
+  # A Secret with the keys `password` and `cluster-secret`. Each has one value on a line, or two during a rotation.
+  # Empty: `helm install` generates the Secret NAME-generated-auth. `helm template` and Argo CD need a value.
   secret: ""
   # A Secret with the key `users.acl`: an ACL file that does not name the user `default`.
   usersSecret: ""
+  # Other names for those keys.
+  keys: {password: "", clusterSecret: "", users: ""}
 
 tls:
   # A Secret with the keys `tls.crt`, `tls.key` and `ca.crt`. It turns on TLS for clients and between nodes,
   # and cannot be added or removed after the installation.
   secret: ""
+  # Other names for those keys.
+  keys: {cert: "", key: "", ca: ""}
   # Whether clients need a certificate of that CA too.
   authClients: false
 
@@ -94,7 +99,8 @@ strictSpread: false
 # These replace the chart's own constraints. One without a labelSelector gets that of the release's nodes.
 topologySpreadConstraints: []
 
-# How long a rollout waits after a pod is ready. CoreDNS may give out its former address for 30 seconds.
+# The pace of a rollout or a drain: a deleted pod serves on until all others have run for so long, because CoreDNS
+# may give out their former addresses for 30 seconds. It waits at most half of terminationGracePeriodSeconds.
 minReadySeconds: 30
 
 # What the hook before an upgrade refuses.
@@ -119,6 +125,8 @@ standby:
   # A Secret with the key `password`; or else the password itself.
   secret: ""
   password: ""
+  # Another name for that key.
+  keys: {password: ""}
   # Whether the other site expects TLS: true, false, or auto for "if this one does". It needs tls.secret.
   tls: auto
   # This site's address for the other one. It takes the same values as `service`.

@@ -10,6 +10,7 @@ pods. A step installs the release that it needs, so any can run alone. The first
 run, and leaves its namespace for `tests/kubernetes/node run kubectl`. CI does not run this.
 """
 import argparse
+import base64
 import hashlib
 import os
 import pathlib
@@ -428,6 +429,52 @@ def single_pod(site: Site) -> None:
     site.remove(single)
 
 
+def generated_password(site: Site) -> None:
+    """a generated password outlasts an upgrade, a rollback and a new installation"""
+    def password() -> str:
+        data = site.namespace.items("secrets")["eir-copy-generated-auth"]["data"]
+        return base64.b64decode(data["password"]).decode()
+
+    require("from the Secret auth" in site.refused_upgrade({"auth.secret": ""}), "no reason")
+    single = site.new_release("eir-copy", {"replicas": 0, "auth.secret": ""})
+    single.deploy("install", {})
+    single.login.password = password()
+    with Connections(single.login) as client:
+        client.call("SET", "key:0", 0)
+    single.deploy("upgrade", {"config.timeout": 100})
+    single.helm("rollback", "--wait")
+    single.helm("uninstall", "--wait")
+    wait_for(lambda: "pods are left" if single.pods() else "")
+    single.deploy("install", {})
+    require(password() == single.login.password, "the password has changed")
+    wait_for(lambda: "the key is lost" if lost_keys(single.login, range(1)) else "", 30)
+    site.remove(single)
+
+
+def pace(site: Site) -> None:
+    """a rollout leaves minReadySeconds between the starts of two pods"""
+    before = site.release.values["minReadySeconds"]
+    site.upgrade(minReadySeconds=20)
+    show = ("--", "cat", "/etc/eir/stop")
+    for pod in site.release.pods():
+        wait_for(lambda: "" if "SECONDS=20" in site.namespace.kubectl("exec", pod, *show)
+                 else f"{pod} has the former script")
+    site.release.restart()
+    first, second = (int(site.release.node(pod).info("server")["uptime_in_seconds"])
+                     for pod in ("eir-1", "eir-0"))
+    require(first - second >= 20, f"the pods started {first - second} s apart")
+    site.upgrade(minReadySeconds=before)
+
+
+def replace_volume(site: Site) -> None:
+    """a pod whose claim is deleted takes its place again, with a new volume"""
+    before = site.volumes()
+    site.namespace.kubectl("delete", "pvc", "data-eir-3", "--wait=false")
+    site.namespace.kubectl("delete", "pod", "eir-3")
+    site.release.settle()
+    require(len(site.volumes() - before) == 1, "the pod has its former volume")
+
+
 def witness(site: Site) -> None:
     """a second replica takes the place of the witness, and gives it back"""
     site.upgrade(replicas=2)
@@ -438,9 +485,9 @@ Step = Callable[[Site], None]
 PLAN: dict[str, list[Step]] = {
     "store": [install, restart, delete_pods, scale, rollback, no_fit, failed_upgrade,
               fixed_values, mistyped_option, former_chart, backup, sync, rotate_password,
-              rotate_secret, rotate_certificate, proxy, reinstall],
+              rotate_secret, rotate_certificate, proxy, pace, replace_volume, reinstall],
     "cache": [restart, pending_pod, scale, delete_pods],
-    "standalone": [restart, delete_pods, witness, single_pod],
+    "standalone": [restart, delete_pods, witness, single_pod, generated_password],
 }
 STEPS = {f"{kind}/{step.__name__.replace('_', '-')}": (kind, step)
          for kind, steps in PLAN.items() for step in steps}

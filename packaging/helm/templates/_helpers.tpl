@@ -113,13 +113,28 @@ app.kubernetes.io/component: node
 {{- with .Values.serviceAccount }}{{ .name | default (ternary (include "eir.name" $) "" (not (not .create))) }}{{ end }}
 {{- end }}
 
+{{/*
+tools/publish notes the default image in Chart.yaml, and not in values.yaml. `helm upgrade --reuse-values` would
+keep the old chart's tag there, and a default of image.registry would be put before the user's own repository.
+*/}}
+{{- define "eir.publishedImage" -}}
+{{ get (.Chart.Annotations | toJson | fromJson | default dict) "eir/image" }}
+{{- end }}
+
 {{- define "eir.image" -}}
 {{- $image := .Values.image }}
 {{- $registry := (.Values.global).imageRegistry | default $image.registry }}
+{{- $repository := $image.repository }}
 {{- /* A repository that begins with a host is complete. Chart 0.1 had no other way to name a registry. */}}
-{{- $isComplete := and (not $image.registry) (regexMatch "^(localhost|[^/]*[.:][^/]*)/" $image.repository) }}
-{{- if and $registry (not $isComplete) }}{{ trimSuffix "/" $registry }}/{{ end }}{{ $image.repository }}
-{{- with $image.tag }}:{{ . }}{{ end }}{{ with $image.digest }}@{{ . }}{{ end }}
+{{- if and (not $image.registry) (regexMatch "^(localhost|[^/]*[.:][^/]*)/" $repository) }}{{ $registry = "" }}{{ end }}
+{{- if not $repository }}
+{{- $published := splitn "/" 2 (include "eir.publishedImage" .) }}
+{{- $registry = $registry | default $published._0 }}
+{{- $repository = $published._1 }}
+{{- end }}
+{{- with $registry }}{{ trimSuffix "/" . }}/{{ end }}{{ $repository }}
+{{- with $image.tag | default (ternary .Chart.AppVersion "" (empty $image.digest)) }}:{{ . }}{{ end }}
+{{- with $image.digest }}@{{ . }}{{ end }}
 {{- end }}
 
 {{/* What all pods have in their spec. */}}
@@ -162,26 +177,43 @@ securityContext:
 {{- end }}
 {{- end }}
 
-{{/* Takes a volume's name, a Secret and its keys. A pod does not start while a key is missing. */}}
+{{/* The key that holds each of the Secrets' files, as JSON. A name begins with that of the file's volume. */}}
+{{- define "eir.secretKeys" -}}
+{{- $auth := .Values.auth.keys | default dict }}
+{{- $tls := .Values.tls.keys | default dict }}
+{{- $keys := dict "auth/password" $auth.password "auth/cluster-secret" $auth.clusterSecret
+  "users/users.acl" $auth.users "tls/tls.crt" $tls.cert "tls/tls.key" $tls.key "tls/ca.crt" $tls.ca
+  "standby/password" ((.Values.standby).keys).password "options/secret.conf" "" }}
+{{- range $file, $key := $keys }}{{ $_ := set $keys $file ($key | default (base $file)) }}{{ end }}
+{{- toJson $keys }}
+{{- end }}
+
+{{/* Takes the root, a volume's name, a Secret and its files. A pod does not start while a file's key is missing. */}}
 {{- define "eir.secretVolume" -}}
-- name: {{ first . }}
+{{- $keys := include "eir.secretKeys" (first .) | fromJson -}}
+- name: {{ index . 1 }}
   secret:
-    secretName: {{ index . 1 | quote }}
+    secretName: {{ index . 2 | quote }}
     defaultMode: 288 # 0440
     items:
-      {{- range slice . 2 }}
-      - {key: {{ . }}, path: {{ . }}}
+      {{- range slice . 3 }}
+      - {key: {{ get $keys (printf "%s/%s" (index $ 1) .) | quote }}, path: {{ . }}}
       {{- end }}
 {{- end }}
 
-{{/* Takes the root and the keys of auth.secret. */}}
+{{/* The Secret with the password and the cluster secret: the user's, or that of credentials.yaml. */}}
+{{- define "eir.authSecret" -}}
+{{ .Values.auth.secret | default (printf "%s-generated-auth" (include "eir.name" .)) }}
+{{- end }}
+
+{{/* Takes the root and the files of auth.secret. */}}
 {{- define "eir.secretVolumes" -}}
 {{- $root := first . }}
 {{- if include "eir.hasAuth" $root }}
-{{ include "eir.secretVolume" (concat (list "auth" $root.Values.auth.secret) (rest .)) }}
+{{ include "eir.secretVolume" (concat (list $root "auth" (include "eir.authSecret" $root)) (rest .)) }}
 {{- end }}
 {{- with $root.Values.tls.secret }}
-{{ include "eir.secretVolume" (list "tls" . "tls.crt" "tls.key" "ca.crt") }}
+{{ include "eir.secretVolume" (list $root "tls" . "tls.crt" "tls.key" "ca.crt") }}
 {{- end }}
 {{- end }}
 

@@ -121,13 +121,13 @@ spec:
       emptyDir: {medium: Memory}
     {{- include "eir.secretVolumes" (list . "password" "cluster-secret") | nindent 4 }}
     {{- with .Values.auth.usersSecret }}
-    {{- include "eir.secretVolume" (list "users" . "users.acl") | nindent 4 }}
+    {{- include "eir.secretVolume" (list $root "users" . "users.acl") | nindent 4 }}
     {{- end }}
     {{- if $secretConfig }}
-    {{- include "eir.secretVolume" (list "options" (printf "%s-secret-options" $name) "secret.conf") | nindent 4 }}
+    {{- include "eir.secretVolume" (list $root "options" (printf "%s-secret-options" $name) "secret.conf") | nindent 4 }}
     {{- end }}
     {{- with (.Values.standby).secret }}
-    {{- include "eir.secretVolume" (list "standby" . "password") | nindent 4 }}
+    {{- include "eir.secretVolume" (list $root "standby" . "password") | nindent 4 }}
     {{- end }}
     {{- if not .Values.persistence.enabled }}
     # Voters need a disk, even in a cache.

@@ -16,6 +16,7 @@ data:
     {{- .Files.Get "files/start.sh" | nindent 4 }}
   stop: |
     {{- .Files.Get "files/cli.sh" | nindent 4 }}
+    MIN_READY_SECONDS={{ ternary .Values.minReadySeconds 30 (hasKey .Values "minReadySeconds") | int }}
     {{- .Files.Get "files/stop.sh" | nindent 4 }}
   cli: |
     {{- .Files.Get "files/cli.sh" | nindent 4 }}

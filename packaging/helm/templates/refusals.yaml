@@ -1,9 +1,9 @@
 {{- /* Refuses values that the schema cannot judge, or could not explain. Renders nothing. */ -}}
-{{- if not (and .Values.image.repository (or .Values.image.tag .Values.image.digest)) }}
-{{- fail "set image.repository and image.tag: no registry has Eir's image yet" }}
+{{- if not (or .Values.image.repository (include "eir.publishedImage" .)) }}
+{{- fail "set image.repository: only the chart from the registry has a default" }}
 {{- end }}
-{{- if and (include "eir.hasAuth" .) (not .Values.auth.secret) }}
-{{- fail "set auth.secret to the name of a Secret with the keys password and cluster-secret" }}
+{{- if not (or .Values.image.tag .Values.image.digest .Chart.AppVersion) }}
+{{- fail "set image.tag: only the chart of a release has a default" }}
 {{- end }}
 {{- if and (eq .Values.mode "standalone") (ne (int .Values.shards) 1) }}
 {{- fail "mode standalone has one shard: set shards to 1" }}
@@ -61,7 +61,7 @@
 {{- $remoteSecrets = append $remoteSecrets (.secret).secretName }}
 {{- range (.projected).sources }}{{ $remoteSecrets = append $remoteSecrets (.secret).name }}{{ end }}
 {{- end }}
-{{- range compact (list .Values.auth.secret .Values.auth.usersSecret .Values.tls.secret (.Values.standby).secret) }}
+{{- range compact (list (include "eir.authSecret" .) .Values.auth.usersSecret .Values.tls.secret (.Values.standby).secret) }}
 {{- if has . $remoteSecrets }}
 {{- fail (printf "backup.remote must not use %s, which has the cluster's credentials: give it a Secret of its own" .) }}
 {{- end }}

@@ -23,7 +23,9 @@ spec:
   podManagementPolicy: Parallel
   # Without `rollingUpdate`, Kubernetes recreates a pod below the rollout with its former revision.
   updateStrategy: {type: RollingUpdate}
-  minReadySeconds: {{ ternary .Values.minReadySeconds 30 (hasKey .Values "minReadySeconds") | int }}
+  # The pods pace a rollout themselves, in files/stop.sh. With the policy Parallel, Kubernetes before 1.34 ignores
+  # this field, and from 1.37 it deletes all old pods at once that have been ready for a shorter time.
+  minReadySeconds: 0
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
     matchLabels:

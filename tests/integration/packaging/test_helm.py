@@ -62,7 +62,7 @@ class Templates(unittest.TestCase):
                 "allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True,
                 "capabilities": {"drop": ["ALL"]}})
 
-    def test_credentials_are_files_that_the_chart_never_makes(self):
+    def test_the_users_credentials_are_only_mounted_as_files(self):
         text = json.dumps(self.full)
         for word in ('"kind": "Secret"', "secretKeyRef", "subPath"):
             self.assertNotIn(word, text)

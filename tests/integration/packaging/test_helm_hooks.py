@@ -45,7 +45,7 @@ class Hooks(JobsCase):
             "tls-client-cert-file": "/other/crt", "tls-client-key-file": "/other/key"}))
 
     def test_a_last_copy_is_not_stopped(self):
-        objects = render(shards=2)
+        objects = render(shards=2, minReadySeconds=0)
         nodes = self.start(objects)
         for name in "check", "scale", "verify":
             self.hook(name, objects)
@@ -77,6 +77,43 @@ class Hooks(JobsCase):
         wait_until(lambda: self.state(nodes[0]).get("master_link_status") == "up")
         self.stop(nodes[partner])
         self.hook("check", objects)
+
+    def test_a_pod_serves_on_until_the_others_have_run_for_a_while(self):
+        nodes = self.start(render(shards=3, replicas=0))
+
+        def sleeps(wanted, allowed):
+            script = render(minReadySeconds=wanted)["ConfigMap/eir"]["data"]["stop"]
+            said = subprocess.check_output(
+                ["sh", "-c", moved(script, self.mounts), "stop", str(allowed)], text=True,
+                env={**self.environment, "POD_NAME": "eir-0"})
+            return [int(line.removeprefix("sleep ")) for line in said.splitlines()]
+
+        def uptime():
+            return int(nodes[2].client(password="a").info("server")["uptime_in_seconds"])
+
+        self.stop(nodes[1])
+        wait_until(lambda: uptime() >= 2)
+        before, (pause, last), after = uptime(), sleeps(1000, 2000), uptime()
+        self.assertIn(1000 - pause, range(before, after + 1))
+        self.assertEqual((last, sleeps(1000, 145), sleeps(2, 145)), (5, [145, 5], [5]))
+
+    def test_a_pod_with_a_damaged_aof_is_told_how_to_return(self):
+        nodes = self.start(render(shards=1, replicas=2))
+        primary, replica, _ = sorted(nodes, key=lambda node: (self.state(node)["role"],
+                                                              node is nodes[0]))
+        primary.client(password="a").call("SET", "key", "precious")
+        files = pathlib.Path(replica.folder, "data/node")
+        aof, = wait_until(lambda: [path for path in files.glob("*/*.aof")
+                                   if b"precious" in path.read_bytes()]
+                          or not primary.client(password="a").call("SET", "key", "precious"))
+        self.stop(replica)
+        aof.write_bytes(aof.read_bytes().replace(b"$8\r\nprecious", b"?8\r\nprecious"))
+        self.assertIn("On Kubernetes, delete its claim and its pod", self.refuse_to_start(replica))
+        shutil.rmtree(files)
+        replica.start()
+        wait_until(lambda: self.state(replica).get("master_link_status") == "up")
+        self.assertEqual(replica.client(password="a").call("DBSIZE"), 1)
+        wait_until(lambda: self.state(primary)["cluster_known_nodes"] == "3")
 
     def test_an_installation_over_the_volumes_of_more_shards_fails(self):
         nodes = self.start(render(shards=3, replicas=0))

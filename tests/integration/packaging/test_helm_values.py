@@ -93,10 +93,15 @@ class UsualValues(unittest.TestCase):
 
     def test_a_rollout_gives_the_network_time(self):
         spec = self.objects["StatefulSet/eir"]["spec"]
-        self.assertEqual(spec["minReadySeconds"], 30)
+        self.assertIn("\nMIN_READY_SECONDS=30\n", self.objects["ConfigMap/eir"]["data"]["stop"])
         self.assertEqual(spec["template"]["spec"]["containers"][0]["lifecycle"],
                          {"preStop": {"exec": {"command": ["sh", "/etc/eir/stop", "145"]}}})
-        self.assertEqual(render(minReadySeconds=0)["StatefulSet/eir"]["spec"]["minReadySeconds"], 0)
+
+    def test_kubernetes_counts_a_pod_as_available_once_it_is_ready(self):
+        """Otherwise Kubernetes 1.37 would delete all young pods at once."""
+        slow = render(minReadySeconds=100)["StatefulSet/eir"]
+        self.assertEqual(slow["spec"]["minReadySeconds"], 0)
+        self.assertEqual(slow, render()["StatefulSet/eir"])
 
     def test_images(self):
         digest, mirror = "sha256:" + "0" * 64, {"imageRegistry": "mirror"}

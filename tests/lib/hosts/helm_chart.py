@@ -1,5 +1,6 @@
 """Renders the chart in packaging/helm, and runs its pods as processes."""
 import base64
+import contextlib
 import http.server
 import json
 import os
@@ -47,7 +48,7 @@ for word; do
     pod=${word%%[.:]*}
     case $word in
         nodes) pod=$(ls "$PORTS" | head -n 1) ;;
-        localhost) pod=$POD_NAME ;;
+        localhost | localhost:6379) pod=$POD_NAME ;;
         *.nodes | *.nodes:6379) ;;
         *) words+=("$word") && continue ;;
     esac
@@ -96,11 +97,9 @@ def empty_kubernetes(objects):
     return replies
 
 
-def render_in_cluster(**values):
-    """Renders the chart as `helm install` does: a mock Kubernetes API answers the templates'
-    `lookup` calls."""
-    replies = empty_kubernetes(render(**values).values())
-
+@contextlib.contextmanager
+def serve_kubernetes(replies):
+    """Serves `replies` on loopback, and yields its URL."""
     class Handler(http.server.BaseHTTPRequestHandler):
         def do_GET(self):
             reply = replies.get(self.path.partition("?")[0])
@@ -112,11 +111,30 @@ def render_in_cluster(**values):
     with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server, \
             tempfile.TemporaryDirectory() as cache, mock.patch.dict(os.environ, KUBECACHEDIR=cache):
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        done = helm(["template", "eir", "--namespace", "shop", "--dry-run=server",
-                     "--kubeconfig", os.devnull, "--disable-openapi-validation",
-                     "--kube-apiserver", "http://127.0.0.1:%d" % server.server_port], values)
-        server.shutdown()
-    return objects_of(done)
+        try:
+            yield "http://127.0.0.1:%d" % server.server_port
+        finally:
+            server.shutdown()
+
+
+def helm_in_cluster(values, stored=(), words=(), chart=CHART, kinds=None):
+    """Runs `helm template` as `helm install` renders: a mock Kubernetes API, which has the objects
+    `stored`, answers the templates' `lookup` calls."""
+    others = [{"apiVersion": "v1", "kind": kind} for kind in ("Secret", "PersistentVolumeClaim")]
+    replies = empty_kubernetes([*(kinds or render()).values(), *others])
+    for item in stored:
+        path = "/api%s/%s/namespaces/shop/%ss" % ("s" * ("/" in item["apiVersion"]),
+                                                  item["apiVersion"], item["kind"].lower())
+        replies[path]["items"].append(item)
+        replies[path + "/" + item["metadata"]["name"]] = item
+    with serve_kubernetes(replies) as url:
+        return helm(["template", "eir", "--namespace", "shop", "--dry-run=server", "--kubeconfig",
+                     os.devnull, "--disable-openapi-validation", "--kube-apiserver", url, *words],
+                    values, chart)
+
+
+def render_in_cluster(**values):
+    return objects_of(helm_in_cluster(values, kinds=render(**values)))
 
 
 def pods_of(objects):
