@@ -1,4 +1,5 @@
-# All logic is in .ci/run, tools/test and tools/release. This file has never run: see docs/internals/releasing.md.
+# All logic is in .ci/run, tools/test, tools/release and tools/publish. This file has never run: see
+# docs/internals/releasing.md.
 name: CI
 
 on:
@@ -69,12 +70,22 @@ jobs:
   publish:
     needs: release
     runs-on: ubuntu-24.04
+    timeout-minutes: 60
     permissions:
       contents: write
+      packages: write
     steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
       - uses: actions/download-artifact@v4
         with:
           path: built
+      # The runner has skopeo and Helm. This step can be repeated and the next cannot, so this one is first.
+      - run: tools/publish "ghcr.io/$GITHUB_REPOSITORY" built/*
+        env:
+          REGISTRY_USER: ${{ github.actor }}
+          REGISTRY_PASSWORD: ${{ github.token }}
       # Both machines make the source and the chart: the check fails if they differ.
       - run: |
           mkdir files

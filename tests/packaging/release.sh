@@ -26,6 +26,8 @@ for image in "$files"/*.oci.tar; do
     EIR_IMAGE=$image EIR_FRAMEWORKS=$EIR_FRAMEWORKS EIR_CLI=$work/eir-cli PYTHONPATH=$root/tests/lib \
         /usr/bin/python3 -B "$root/tests/integration/packaging/test_images.py"
 done
+path=$(find_container_tools)
+PATH=$path:$PATH EIR_RELEASE=$files "${python[@]}" "$root/tests/packaging/podman.py"
 build=(buildah --root "$work/root" --runroot "$work/run" --storage-driver vfs)
 container=$("${build[@]}" from --quiet "oci-archive:$files/eir-$version-image-$(uname -m).oci.tar")
 [ "$("${build[@]}" run --isolation chroot "$container" -- docker-entrypoint.sh eir-cli --version)" = "eir-cli $version" ]
