@@ -228,8 +228,14 @@ static char *take_server_options(struct word_list *list, size_t argc, char **arg
         }
         if (list->count == first) return word_format("'%s' is no option of the server", argv[i]);
         struct buffer line = { 0 };
-        buffer_printf(&line, "%s ", list->items[list->count - 1]);
-        buffer_append_quoted(&line, bytes_text(argv[i]));
+        buffer_append_text(&line, list->items[list->count - 1]);
+        /* A user's name has no space, so the word that begins with it may hold the rules too. */
+        char separator = bytes_is_word(buffer_bytes(&line), "user") ? ' ' : '\0';
+        struct bytes rest = bytes_text(argv[i]), value;
+        while (bytes_next_part(&rest, separator, &value)) {
+            buffer_append_byte(&line, ' ');
+            buffer_append_quoted(&line, value);
+        }
         memory_free(list->items[list->count - 1]);
         list->items[list->count - 1] = buffer_take(&line, &size);
         wants_value = false;

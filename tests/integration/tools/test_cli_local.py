@@ -139,12 +139,14 @@ class Verbs(Local):
 
     def test_options_in_the_form_of_the_server_mean_what_they_mean_to_it(self):
         self.local("up", *ONE, "--", '--requirepass "a \\"b"', "--save 900 1 ", "--appendonly yes",
-                   "--dbfilename", "two words.rdb", "--primaryauth", "--x=y")
+                   "--dbfilename", "two words.rdb", "--primaryauth", "--x=y",
+                   "--user", "app on", ">a b", "+ping")
         self.local("restart", "0")
         with eirtest.Client(self.port, password='a "b') as client:
             for name, value in {"save": b"900 1", "appendonly": b"yes", "primaryauth": b"--x=y",
                                 "dbfilename": b"two words.rdb"}.items():
                 self.assertEqual(client.call("CONFIG", "GET", name)[1], value)
+            self.assertEqual(client.call("AUTH", "app", "a b"), "OK")
 
     def test_a_node_that_cannot_start_shows_its_log(self):
         self.assertIn("no-such", self.local("up", "--option", "no-such=1", fails=True))
