@@ -78,6 +78,20 @@ static bool accepts_new_data(struct cluster_restore *restore)
     return true;
 }
 
+/* Such a file does not say which slots it is of, so it would pass for a whole backup. */
+static bool accepts_set_aside(struct cluster_restore *restore)
+{
+    const struct cluster_options *options = restore->run->options;
+    if (options->flush == NULL || options->says_yes || restore->targets.count == 1) return true;
+    if (!source_is_set_aside(&restore->source)) return true;
+    console_print(restore->console, CONSOLE_BAD,
+                  "[ERR] This file has the data of one shard, and --cluster-flush would empty all "
+                  "%zu. To keep the others, start a server on the file, and import from that. To "
+                  "restore it alone, add --cluster-yes.\n" RESTORE_YES_MEANS,
+                  restore->targets.count);
+    return false;
+}
+
 static bool may_flush(struct cluster_restore *restore)
 {
     const char *name = restore->run->options->flush;
@@ -95,7 +109,7 @@ static bool may_flush(struct cluster_restore *restore)
                       "[ERR] %s. To delete all its keys and functions, restore from a directory "
                       "or file with --cluster-flush %s\n",
                       error, restore->targets.name);
-    return error == NULL;
+    return error == NULL && accepts_set_aside(restore);
 }
 
 static bool has_database(struct cluster_restore *restore, uint64_t database)
@@ -222,7 +236,7 @@ static bool takes_libraries(struct cluster_restore *restore)
     if (!is_good && !says_yes)
         console_print(restore->console, CONSOLE_BAD,
                       "[ERR] Not all function libraries would load. To restore without those that "
-                      "fail, add --cluster-yes.\n");
+                      "fail, add --cluster-yes.\n" RESTORE_YES_MEANS);
     return is_good || says_yes;
 }
 
@@ -233,7 +247,8 @@ static bool accepts_gaps(struct cluster_restore *restore)
     if (options->flush != NULL && source_is_one_shard(&restore->source)) is_complete = false;
     if (is_complete || options->says_yes) return true;
     console_print(restore->console, CONSOLE_BAD,
-                  "[ERR] The backup is incomplete. To restore what it has, add --cluster-yes.\n");
+                  "[ERR] The backup is incomplete. To restore what it has, add "
+                  "--cluster-yes.\n" RESTORE_YES_MEANS);
     return false;
 }
 

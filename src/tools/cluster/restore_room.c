@@ -51,8 +51,11 @@ static bool seems_to_fit(struct restore_targets *targets, const struct restore_t
                          const struct backup_source *source)
 {
     uint64_t bytes = target->state.memory_at_start + estimate_bytes(source, &target->slots);
-    if (bytes > target->state.memory_max && !targets->run->options->says_yes)
-        return refuse(targets, target, bytes, "try all the same with --cluster-yes");
+    if (bytes > target->state.memory_max && !targets->run->options->says_yes) {
+        (void)refuse(targets, target, bytes, "try all the same with --cluster-yes");
+        console_print(targets->console, CONSOLE_BAD, RESTORE_YES_MEANS);
+        return false;
+    }
     console_print(targets->console, CONSOLE_WARNING,
                   "*** Node %s is of release 0.3, and cannot measure the backup. The restore fails "
                   "if it reaches maxmemory.\n",
@@ -88,6 +91,7 @@ static bool fits_beside_backlog(struct restore_targets *targets,
                       "replication backlog of %s.%s\n",
                       says_yes ? "***" : "[ERR]", address, backlog_size,
                       says_yes ? "" : " Raise it, lower repl-backlog-size, or add --cluster-yes.");
+        if (!says_yes) console_print(targets->console, CONSOLE_BAD, RESTORE_YES_MEANS);
         return says_yes;
     }
     console_print(targets->console, CONSOLE_WARNING,

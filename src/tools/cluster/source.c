@@ -296,6 +296,13 @@ bool source_is_one_shard(const struct backup_source *source)
            backup_name_is_of_shard(slash != NULL ? slash : source->path);
 }
 
+bool source_is_set_aside(const struct backup_source *source)
+{
+    const char *slash = strrchr(source->path, '/');
+    struct bytes name = bytes_text(slash != NULL ? slash + 1 : source->path);
+    return source->index == SOURCE_ONE_FILE && bytes_starts_with(name, BYTES("removed-"));
+}
+
 size_t source_missing_slot_count(const struct backup_source *source)
 {
     if (source->index == SOURCE_FILES) return 0;

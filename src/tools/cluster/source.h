@@ -47,6 +47,8 @@ void source_fini(struct backup_source *source);
 int64_t source_digest(const struct backup_source *source);
 /* Is the source a single snapshot, under the name that a backup of a cluster has given it? */
 bool source_is_one_shard(const struct backup_source *source);
+/* Whether the source is a single removed-TIME.rdb, which has the data of one shard. */
+bool source_is_set_aside(const struct backup_source *source);
 /* Returns the number of slots that no part of the backup has. */
 size_t source_missing_slot_count(const struct backup_source *source);
 
