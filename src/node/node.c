@@ -359,6 +359,7 @@ static void input_of_link(struct node *node, const struct node_input *input, str
         break;
     default:
         ensure(input->type == NODE_CLOSED);
+        link->tls_failure = input->bytes;
         handler->closed(node, link, input->cause);
         break;
     }

@@ -44,6 +44,8 @@ void connection_end(struct server *server, connection_number number)
     struct node_input *input = server_add_input(server, NODE_CLOSED);
     input->connection = number;
     input->cause = connection->has_said_goodbye ? CLOSE_BY_PEER : CLOSE_LOCAL;
+    if (connection->kind == CONNECTION_SITE && connection->secure != NULL && !connection->is_up)
+        input->bytes = bytes_text(server->encryption.site_failure);
     connection_forget(server, connection);
 }
 

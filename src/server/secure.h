@@ -26,6 +26,7 @@ struct encryption {
     time_ms next_watch_ms;
     time_ms failures_since_ms; /* for rate-limiting the log of failed handshakes */
     unsigned failure_count;
+    char site_failure[160]; /* why the last handshake with the other site of a pair has failed */
 };
 
 /* Makes the connection use `link`, and takes ownership. It is not up until the handshake is

@@ -32,6 +32,9 @@ struct link {
     bool is_up;      /* for an outbound link to a bus peer or to the primary: it is established */
     bool is_secured; /* the TLS handshake has finished */
     struct endpoint_names names;
+    /* While a link to the other site is reported as closed: why its TLS handshake has failed, or
+     * empty. Borrowed. */
+    struct bytes tls_failure;
 
     struct session *session; /* the session of a CLIENT link; owned by the engine */
     /* The replica state of a client that has sent REPLCONF or PSYNC; owned by node->primary. */

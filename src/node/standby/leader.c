@@ -205,6 +205,12 @@ static void site_closed(struct node *node, struct link *link, enum close_cause c
     const char *why = cause == CLOSE_REFUSED
                           ? "the other address refuses the connection"
                           : "the connection failed: check the address, the network and standby-tls";
+    char text[SITE_REASON_SIZE];
+    if (link->tls_failure.size > 0) {
+        (void)snprintf(text, sizeof(text), "the TLS handshake failed: %.*s",
+                       (int)link->tls_failure.size, link->tls_failure.data);
+        why = text;
+    }
     node_link_release(node, link);
     question->connection = 0;
     if (question->is_open) conclude(node, question, NULL, why);
