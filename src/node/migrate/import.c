@@ -356,7 +356,9 @@ static void apply_slice(struct node *node, struct slot_job *job, struct session 
         report_memory(import);
     }
     request_fini(&request);
-    if (rest.size > engine_settings(node->engine)->query_buffer_max)
+    /* A standby's values came by replication, which this limit does not apply to. */
+    size_t limit = engine_settings(node->engine)->query_buffer_max;
+    if (rest.size > (node->is_standby ? MAX(limit, GIB) : limit))
         slot_job_decide(job, END_MEMORY, "A command is larger than client-query-buffer-limit");
     if (rest.size == 0)
         buffer_trim(&import->commands, 4 * SLICE_BYTES);
