@@ -208,8 +208,8 @@ static void print_standby(const struct node *node, struct info_sink *sink)
           ABOUT("In a pair: a number that grows with each switch or promotion") },
         { "eir_standby_peer", TEXT(peer.data), ABOUT("In a pair: the address of the other site") },
         { "eir_standby_state", TEXT(standby_state_text(view.state)),
-          ABOUT("In a pair: this shard's link to the other site: down, reshaping, syncing or "
-                "streaming; none unless the node is a primary with slots") },
+          ABOUT("In a pair: this shard's link to the other site: down, reshaping, syncing, "
+                "streaming or stopped; none unless the node is a primary with slots") },
         { "eir_standby_age_ms", INT(view.age_ms),
           ABOUT("In a pair: the age of the standby's copy of this primary's shard; -1: unknown") },
         { "eir_standby_obstacle", TEXT(view.obstacle),
@@ -225,6 +225,10 @@ static void print_standby(const struct node *node, struct info_sink *sink)
         { NULL, INT(view.state == STANDBY_STREAMING),
           GAUGE("eir_standby_streaming",
                 "On a primary in a pair: whether its shard's writes stream to the standby") },
+        { NULL, INT(view.state == STANDBY_STOPPED),
+          GAUGE("eir_standby_stopped",
+                "On a primary in a pair: whether the standby keeps writes that the active shard "
+                "has lost, and waits for an operator") },
         { NULL, INT(view.age_ms == STANDBY_AGE_UNKNOWN ? -1000 : view.age_ms), MILLISECONDS,
           GAUGE("eir_standby_age_seconds",
                 "On a primary in a pair: the age of its shard at the standby; -1: unknown") },

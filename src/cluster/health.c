@@ -67,6 +67,11 @@ static const struct {
         "run BGSAVE afterwards" },
     [PROBLEM_AOF_BEHIND] = { "aof-behind", WEIGHT_WARNING, "The AOF of node %n is %t behind",
         "Check that node's disk. Until it catches up, a power cut would lose those writes there" },
+    [PROBLEM_STANDBY_STOPPED] = { "standby-stopped", WEIGHT_WARNING,
+        "The standby has stopped copying the shard of %n, to keep writes that the active cluster "
+        "has lost",
+        "Promote the standby, or let it follow: run eir-cli --cluster standby status "
+        HEALTH_ANY_ADDRESS },
     [PROBLEM_NO_CLUSTER] = { "no-cluster", WEIGHT_CAUSE, "%t",
         "Form a cluster, or let this node join one" },
     [PROBLEM_REMOVED] = { "removed", WEIGHT_CAUSE, "Node %n was removed from the cluster",

@@ -15,3 +15,8 @@ bool cluster_own_position(const struct cluster *cluster, struct position *positi
     *position = lineage_position(cluster);
     return cluster->positions.has_facts;
 }
+
+bool cluster_has_loaded_whole_aof(const struct cluster *cluster)
+{
+    return cluster->lineage.has_crashed_safely && !cluster->facts.lacks_aof;
+}

@@ -14,5 +14,8 @@ struct recovery_wait cluster_recovery_wait(const struct cluster *cluster);
 /* Gives the position of this node's data, as a recovery compares it. Returns false while the node
  * loads its files. */
 bool cluster_own_position(const struct cluster *cluster, struct position *position);
+/* Whether this process has started from the AOF of one that crashed, and nothing suggests that the
+ * AOF lacks a write which that one had acknowledged. */
+bool cluster_has_loaded_whole_aof(const struct cluster *cluster);
 
 #endif

@@ -51,6 +51,7 @@ struct backlog {
     struct number_list gaps; /* from, to, from, to ... */
     size_t gaps_taken;
     struct backlog_gap control; /* the latest run of commands that change no data */
+    struct backlog_gap left_out; /* the latest run of bytes of backlog_leave_out, on replicas too */
 };
 
 static size_t block_memory(const struct backlog_block *block)
@@ -150,7 +151,7 @@ static void backlog_drop_all(struct backlog *backlog)
     ensure(backlog->held == 0);
     ensure(backlog->memory == 0);
     backlog->generation++;
-    backlog->control = (struct backlog_gap){ 0 };
+    backlog->control = backlog->left_out = (struct backlog_gap){ 0 };
 }
 
 static void lineage_forget_former(struct lineage *lineage)
@@ -454,6 +455,12 @@ uint64_t backlog_control_size(const struct backlog *backlog)
     return (uint64_t)(backlog->control.to - backlog->control.from);
 }
 
+int64_t backlog_written_offset(const struct backlog *backlog)
+{
+    int64_t offset = backlog->lineage.offset;
+    return backlog->left_out.to == offset ? backlog->left_out.from : offset;
+}
+
 void backlog_forget_db(struct backlog *backlog)
 {
     backlog->lineage.db = BACKLOG_DB_UNKNOWN;
@@ -641,6 +648,9 @@ void backlog_set_idle(struct backlog *backlog, bool is_idle)
 
 void backlog_leave_out(struct backlog *backlog, size_t size)
 {
+    int64_t from = backlog->lineage.offset - (int64_t)size;
+    if (backlog->left_out.to != from) backlog->left_out.from = from;
+    backlog->left_out.to = backlog->lineage.offset;
     if (!backlog->is_logged) return;
     ensure((int64_t)size <= backlog->lineage.offset);
     number_list_add(&backlog->gaps, (uint64_t)backlog->lineage.offset - size);

@@ -105,6 +105,8 @@ void backlog_append_shared(struct backlog *backlog, int db, struct shared_buffer
 void backlog_append_control(struct backlog *backlog, size_t argc, const struct bytes *argv);
 /* Returns how many of the stream's last bytes come from backlog_append_control. */
 uint64_t backlog_control_size(const struct backlog *backlog);
+/* Returns the offset after which the stream is known to have changed no data. */
+int64_t backlog_written_offset(const struct backlog *backlog);
 /* The next command will be preceded by SELECT whatever the database. */
 void backlog_forget_db(struct backlog *backlog);
 /* A replica: bytes of the primary's stream that are applied now; `db` is selected behind them. */

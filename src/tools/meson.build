@@ -144,6 +144,7 @@ if edit_dep.found()
       'cluster/shape.c',
       'cluster/source.c',
       'cluster/standby.c',
+      'cluster/standby_compare.c',
       'cluster/standby_follow.c',
       'cluster/standby_report.c',
       'cluster/standby_site.c',

@@ -39,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     char text[PAIR_HEARTBEAT_TEXT_MAX];
     struct pair_heartbeat heartbeat = pair_heartbeat_parse(input);
     struct pair_heartbeat again = pair_heartbeat_parse(pair_heartbeat_print(&heartbeat, text));
-    ensure(again.mark == heartbeat.mark && again.wall_ms == heartbeat.wall_ms);
+    ensure(pair_heartbeat_is_alike(&again, &heartbeat) && again.wall_ms == heartbeat.wall_ms);
 
     unsigned slot = 0;
     ensure(standby_hello_read(input, &slot) != RELAY_READ_DONE || slot < SLOT_COUNT);
@@ -50,6 +50,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (result == SITE_REFUSED) ensure(strpbrk(why, "\r\n\033") == NULL);
     if (result != SITE_READ) return 0;
     read_slot_map(site.slot_map);
+    struct lineage own = { .offset = 9, .heartbeat = site.data.heartbeat };
+    struct standby_copy facts = { true, .mark = own.heartbeat.mark, .own = &own,
+                                .written_offset = 9, .active = &site.data };
+    enum copy_verdict verdict = copy_decide(&facts);
+    ensure(!copy_is_kept(verdict) || copy_why_kept(verdict) != NULL);
     ensure(site_read(bytes_of(data, size - 1), true, &site, why) == SITE_INCOMPLETE);
     return 0;
 }

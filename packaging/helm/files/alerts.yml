@@ -193,6 +193,15 @@ groups:
   # Both sites of a pair have these metrics, so either notices the loss of the other.
   - name: eir-standby
     rules:
+      # Only an operator ends a stop, and until then the standby gets no new write of that shard.
+      - alert: EirStandbyStopped
+        expr: max by (cluster, namespace, job) (eir_standby_stopped) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The standby in the pair of {{ $labels.job }} has stopped, to keep writes that the active cluster has lost"
+          runbook_url: file:///usr/share/doc/eir/docs/troubleshooting.md#the-standby-has-stopped
+
       # The delay leaves time for the full sync that follows a slot move.
       - alert: EirStandbyBehind
         expr: eir_standby_age_seconds > 30 or eir_standby_age_seconds < 0 or eir_standby_streaming == 0

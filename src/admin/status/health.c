@@ -86,6 +86,11 @@ static bool has_no_standby_link(const struct status_node *node)
     return node->stats.standby.state == STANDBY_DOWN;
 }
 
+static bool has_stopped_standby(const struct status_node *node)
+{
+    return standby_state_of(&node->stats.standby) == STANDBY_STOPPED;
+}
+
 static bool has_old_standby(const struct status_node *node)
 {
     const struct standby_stats *standby = &node->stats.standby;
@@ -264,6 +269,9 @@ static const struct finding {
       "have slots and do not answer" },
     { LEVEL_CRITICAL, "If that lasts, restore the contact between the sites, or promote one",
       .say = say_yielding },
+    { LEVEL_CRITICAL, "Promote the standby, or let it follow: eir-cli --cluster standby status "
+      "says how", NULL, has_stopped_standby, "has a shard whose standby keeps lost writes",
+      "have shards whose standbys keep lost writes" },
     { LEVEL_WARNING, NULL, .say = say_risk },
     { LEVEL_WARNING, start_node, NULL, is_missing, "does not answer", "do not answer" },
     { LEVEL_WARNING, check_disk, NULL, cannot_save,

@@ -132,9 +132,10 @@ static void print_standby_link(struct json *json, const struct node_stats *stats
         json_null(json, "standby");
         return;
     }
+    enum standby_state state = standby_state_of(standby);
     json_open(json, "standby", '{');
     print_optional(json, "state",
-                   standby->state == STANDBY_NO_LINK ? "" : standby_state_text(standby->state));
+                   state == STANDBY_NO_LINK ? "" : standby_state_text(state));
     if (standby->has_age)
         json_integer(json, "age_ms", (int64_t)standby->age_ms);
     else

@@ -17,6 +17,8 @@
 #define DURATION_SIZE 6
 #define UNBOUNDED_MS  (((time_ms)1 << 8 * DURATION_SIZE) - 1)
 
+#define STANDBY_STOPPED "at the standby, its shard has stopped to keep its copy"
+
 static void put_duration(struct buffer *into, time_ms duration_ms)
 {
     put_number(into, (uint64_t)MIN(MAX(duration_ms, 0), UNBOUNDED_MS), DURATION_SIZE);
@@ -52,14 +54,16 @@ void health_report_write(const struct health_report *report, time_ms now_ms, str
 {
     enum problem_kind kind =
         report->kind == PROBLEM_AOF_BEHIND ? PROBLEM_CANNOT_SAVE : report->kind;
+    const char *text = kind == PROBLEM_STANDBY_STOPPED ? STANDBY_STOPPED : report->text;
+    if (kind == PROBLEM_STANDBY_STOPPED) kind = PROBLEM_REFUSES_WRITES;
     ensure(kind < PROBLEM_REPORTED_COUNT);
     struct buffer body = { 0 };
     put_number(&body, kind | (report->cannot_save ? CANNOT_SAVE : 0), 1);
     put_optional_id(&body, &report->awaited);
     put_duration(&body, now_ms - report->since_ms);
     put_duration(&body, report->until_ms - now_ms);
-    put_number(&body, strlen(report->text), 4);
-    for (const char *at = report->text; *at != 0; at++)
+    put_number(&body, strlen(text), 4);
+    for (const char *at = text; *at != 0; at++)
         buffer_append_byte(&body, (char)(is_printable(*at) ? *at : '?'));
     if (report->unacked.count > 0) put_unacked(&body, &report->unacked, now_ms);
     buffer_append_text(into, "RCmb");
@@ -102,6 +106,8 @@ enum err health_report_read(struct bytes message, time_ms now_ms, struct health_
         report->text[i] = text[i];
     }
     if (kind == PROBLEM_CANNOT_SAVE && size > 0) report->kind = PROBLEM_AOF_BEHIND;
+    if (kind == PROBLEM_REFUSES_WRITES && strcmp(report->text, STANDBY_STOPPED) == 0)
+        report->kind = PROBLEM_STANDBY_STOPPED;
     if (cursor.left.size > 0) take_unacked(&cursor, &report->unacked, now_ms);
     return cursor_end(&cursor);
 }

@@ -52,6 +52,7 @@ enum problem_kind {
     /* This problem is sent as PROBLEM_CANNOT_SAVE with a text, because earlier releases drop a
      * report of an unknown kind. */
     PROBLEM_AOF_BEHIND,
+    PROBLEM_STANDBY_STOPPED, /* likewise, as PROBLEM_REFUSES_WRITES with a fixed text */
     PROBLEM_KIND_COUNT
 };
 

@@ -218,6 +218,8 @@ void lineage_init(struct cluster *cluster)
                                  .start_epoch = cluster->me->config_epoch,
                                  .has_stopped_cleanly = kept.boot_id == 0,
                                  .boot_id = cluster->options.boot_id };
+    lineage->has_crashed_safely =
+        !lineage->has_stopped_cleanly && !may_lack_writes(&cluster->options, kept.boot_id);
     if (peer_is_owner(cluster->me) && may_lack_writes(&cluster->options, kept.boot_id))
         lineage->boot_id = kept.boot_id == BOOT_REPLACED ? BOOT_REPLACED : BOOT_IN_DOUBT;
     lineage->is_boot_unsaved = lineage->boot_id != kept.boot_id;

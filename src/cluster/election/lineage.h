@@ -26,6 +26,7 @@ struct lineage {
     bool others_keep_files; /* another node of the shard has an AOF or save points */
     bool is_boot_unsaved; /* nodes.conf had another boot_id at the start */
     bool has_stopped_cleanly;
+    bool has_crashed_safely; /* the last process crashed, and an AOF would have all its writes */
     bool is_record_of_replica; /* this owner has recorded nothing since its promotion */
     uint64_t boot_id;     /* for nodes.conf; 0: the node has stopped cleanly */
     uint64_t start_epoch; /* this node's config epoch in nodes.conf, when the process started */

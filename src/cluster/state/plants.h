@@ -134,7 +134,8 @@ enum cluster_plant {
     PLANT_YIELD_TIMES_OUT,        /* test bug: a yielding cluster resumes on a timeout */
     PLANT_YIELD_IGNORES_REPLICAS, /* test bug: a switch does not wait for the standby's replicas */
     PLANT_STANDBY_IGNORES_SLOTS,  /* test bug: the standby applies a stream of other slots */
-    PLANT_STANDBY_IGNORES_LOSSES, /* test bug: the standby saves no copy after a recorded loss */
+    PLANT_STANDBY_IGNORES_LOSSES, /* test bug: the standby saves no copy before it follows */
+    PLANT_STANDBY_NEVER_STOPS,    /* test bug: the standby follows although its copy is better */
     PLANT_STANDBY_COUNTS,         /* test bug: the standby counts as a replica */
     PLANT_FOREIGN_EPOCH,          /* test bug: the standby takes the active cluster's data epochs */
     PLANT_MINIMUM_STAYS,          /* test bug: a shard's minimum offset outlasts a full sync */

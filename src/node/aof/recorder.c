@@ -123,7 +123,19 @@ bool aof_recorder_has_news(const struct node *node)
     return recorder->batch->size > 0 || lineage->offset != recorder->batch->offset_before ||
            memcmp(recorder->id, lineage->id, REPL_ID_SIZE) != 0 ||
            !data_epoch_equal(&recorder->epoch, &lineage->epoch) ||
-           recorder->is_of_redis != lineage->is_of_redis;
+           recorder->is_of_redis != lineage->is_of_redis ||
+           !pair_heartbeat_is_alike(&recorder->heartbeat, &lineage->heartbeat);
+}
+
+/* The time is left as it was, or an idle standby would write to its disk twice a second. */
+static void record_heartbeat(struct aof_recorder *recorder, const struct pair_heartbeat *heartbeat)
+{
+    _Static_assert(PAIR_HEARTBEAT_TEXT_MAX <= AOF_HEARTBEAT_MAX, "an annotation holds the text");
+    if (!pair_heartbeat_is_alike(&recorder->heartbeat, heartbeat)) {
+        recorder->heartbeat = *heartbeat;
+        pair_heartbeat_print(heartbeat, recorder->heartbeat_text);
+    }
+    memcpy(recorder->batch->heartbeat, recorder->heartbeat_text, AOF_HEARTBEAT_MAX);
 }
 
 /* If the replication id changed while a batch of AOF records was collected, the whole batch gets
@@ -139,6 +151,7 @@ struct aof_batch *aof_recorder_take(struct node *node)
     memcpy(recorder->id, lineage->id, REPL_ID_SIZE);
     batch->epoch = recorder->epoch = lineage->epoch;
     batch->is_of_redis = recorder->is_of_redis = lineage->is_of_redis;
+    record_heartbeat(recorder, &lineage->heartbeat);
     batch->offset = lineage->offset;
     batch->writes = node->aof->recorded_writes;
     recorder->batch = aof_batch_create(lineage->offset, lineage->db);

@@ -20,6 +20,9 @@ struct aof_recorder {
      * records. */
     struct data_epoch epoch;
     bool is_of_redis;  /* the last batch came from a stream that Redis writes */
+    /* The heartbeat of a standby's data when more than its time last changed, and its text. */
+    struct pair_heartbeat heartbeat;
+    char heartbeat_text[AOF_HEARTBEAT_MAX];
     int64_t stamped_s; /* the time in the last #TS annotation */
     /* Set if the current batch of AOF records differs from the replication stream, so that counting
      * its bytes does not give the replication offset. */

@@ -264,6 +264,16 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     return ERR_NONE;
 }
 
+/* The base may have the same heartbeat with a later time. */
+static void take_heartbeat(const struct aof_replay *replay, struct node *node)
+{
+    struct bytes text = bytes_text(replay->summary.heartbeat);
+    struct pair_heartbeat heartbeat = pair_heartbeat_parse(text);
+    if (text.size > 0 &&
+        !pair_heartbeat_is_alike(&heartbeat, &backlog_lineage(node->backlog)->heartbeat))
+        backlog_set_heartbeat(node->backlog, &heartbeat);
+}
+
 static enum err end_part(struct aof_replay *replay, struct node *node)
 {
     if (replay->refusal.size > 0) {
@@ -288,6 +298,7 @@ static enum err end_part(struct aof_replay *replay, struct node *node)
     if (err) return err;
     replay->is_done = is_in_last_part(replay);
     if (replay->is_done) replay->size = replay->size_before;
+    if (replay->is_done) take_heartbeat(replay, node);
     if (replay->is_done && replay->skipped_writes > 0)
         log_warning("The AOF was loaded without the writes that failed. Errors: %llu",
                     (unsigned long long)replay->skipped_writes);

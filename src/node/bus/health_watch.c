@@ -22,6 +22,7 @@
 #include "node/bus/replica_acks.h"
 #include "node/core/events.h"
 #include "node/core/state.h"
+#include "node/repl/follow.h"
 #include <stdio.h>
 
 /* A health report says when its problem is expected to end. A change of that time by less than this
@@ -82,6 +83,8 @@ static void find_own_report(const struct node *node, struct health_report *repor
         report->kind = PROBLEM_REFUSES_WRITES;
     } else if (permit->misconf != NULL || report->cannot_save) {
         report->kind = PROBLEM_CANNOT_SAVE;
+    } else if (node->follow->is_standby_stopped) {
+        report->kind = PROBLEM_STANDBY_STOPPED;
     } else if (aof_print_lag(node, report->text, sizeof(report->text))) {
         report->kind = PROBLEM_AOF_BEHIND;
     }

@@ -163,7 +163,7 @@ static bool copies_are_ready(struct node *node, struct slot_job *job)
 
 /* ---- messages from the source ---- */
 
-/* A standby's shard is as old as its oldest keys, and must be saved if any of them must be. */
+/* A standby's shard is as old as its oldest keys, and is kept or saved if any of them are. */
 static void take_heartbeat(struct node *node, struct bytes text)
 {
     struct pair_heartbeat other = pair_heartbeat_parse(text);

@@ -94,6 +94,7 @@ void follow_take_lineage(struct node *node, const struct snapshot_lineage *linea
     if (lineage->offset < 0 || lineage->db < BACKLOG_DB_UNKNOWN) return;
     if (lineage->db >= keyspace_database_count(node->keyspace)) return;
     backlog_restart(node->backlog, lineage->id, lineage->offset, (int)lineage->db);
+    node->follow->loaded_offset = lineage->offset;
     restore_epoch(node, &lineage->epoch);
     if (lineage->is_of_redis) backlog_note_redis_data(node->backlog);
     /* A log names an id from its first moment. A replica that ended before its first sync was in

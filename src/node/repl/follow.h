@@ -68,6 +68,7 @@ struct follow {
     bool syncs_always;
     /* Whether this node took a new replication id at startup, and has not been a replica since. */
     bool has_own_id;
+    int64_t loaded_offset; /* the offset of the files with which this process started, or 0 */
 
     /* State for keeping JSON documents from replicas that cannot hold them (json.c). */
     bool may_have_unfit_replica;
@@ -95,6 +96,7 @@ struct follow {
     bool is_from_active;   /* with is_from_source: the source is the active cluster of a pair */
     uint64_t copied_slots; /* the digest of the slots for which the link to that one was made */
     uint64_t yield;        /* see struct cluster_facts */
+    bool is_standby_stopped; /* this primary's shard is in the state STANDBY_STOPPED */
 };
 
 void follow_options(const struct node *node, struct replica_options *options);

@@ -1,7 +1,6 @@
 /* What a primary in a pair tells of its data: heartbeats (repl/pair_heartbeat.h), the record of its
  * slots in the stream, and at the standby, that it has all writes of a cluster that yields. */
 #include "base/number.h"
-#include "cluster/loss_view.h"
 #include "node/aof/aof.h"
 #include "node/bus/bus.h"
 #include "node/core/commit.h"
@@ -20,30 +19,6 @@ const char *heartbeats_why_not_fed(const struct node *node)
 {
     if (node->cluster != NULL && is_copied(node) && own_shard_is_served(node)) return NULL;
     return "NOMASTERLINK Can't SYNC: this node is no serving primary of an active cluster";
-}
-
-/* A primary that has left the role of a writer appends nothing to its stream. Its successors start
- * by later commits, so they know of the yield too. */
-static uint64_t own_yield(const struct node *node)
-{
-    const struct pair_record *pair = &node->standby->pair;
-    return pair->role == PAIR_YIELDING && node_is_replica(node) ? pair->generation : 0;
-}
-
-static struct pair_heartbeat own_heartbeat(const struct node *node)
-{
-    struct pair_heartbeat heartbeat = { .mark = node->standby->pair.mark,
-                                        .slots = own_slots_at_rest(node),
-                                        .has_loss = own_slots_were_lost(node, 0),
-                                        .yield = own_yield(node),
-                                        .eviction = own_eviction(node),
-                                        .wall_ms = node->clock.wall_ms };
-    const struct loss_records *losses = cluster_all_losses(node->cluster);
-    for (uint32_t i = 0; i < losses->count; i++) {
-        const struct loss_record *loss = &losses->items[i];
-        heartbeat.losses += crc64((uint64_t)loss->wall_ms, bytes_of(&loss->shard_id, NODE_ID_SIZE));
-    }
-    return heartbeat;
 }
 
 /* Each history gets the record before its first write. The predecessor may have lost slots just

@@ -6,6 +6,7 @@
  *   heartbeats.c  what a primary tells of its data: heartbeats, the record of its slots, a yield
  *   link.c        a standby's primary checks whom it has reached, before it asks for a sync
  *   replace.c     what must happen before a full sync replaces a standby's data
+ *   keep.c        whether a standby's shard keeps its copy and stops: the facts, and the result
  *   own_site.c    what this node says to the other site
  *   site.c        the text of that (pure)
  *
@@ -20,10 +21,12 @@
 #include "node/core/state.h"
 #include "node/repl/follow.h"
 #include "node/standby/site.h"
+#include "repl/pair_skew.h"
 #include "repl/replica.h"
 
 #define STANDBY_PLANTS(node, bug) TEST_HOOK((node)->options.cluster_plant == (bug))
 #define QUESTIONS_MAX             9 /* the leader's, and those of CLUSTER STANDBY CHECK */
+#define STOPPED_WORD              "stopped" /* the argument of a stopped shard's question */
 #define RESTORE_UNFINISHED        "a restore has not finished"
 
 /* A connection on which this node asks the other site about itself. */
@@ -39,6 +42,8 @@ struct standby {
     struct pair_record pair; /* the record on which this node has acted */
     time_ms pair_ms;         /* when its role or generation last changed; 0: before the start */
     bool owes_new_id;        /* the node started with the replication id of its files */
+    bool has_streamed;       /* this node's data have DATA_FROM_STREAM */
+    time_ms told_stop_ms;    /* when the standby last said that this shard has stopped; 0: never */
     /* Since when this process has known the cluster as a standby, without an interruption. */
     time_ms copy_since_wall_ms;
 
@@ -62,13 +67,21 @@ struct standby {
         connection_number asked;   /* the last connection on which this primary has asked */
         connection_number watched; /* the connection whose silence is timed, and since when */
         time_ms watched_ms;
-        /* How far this node's clock is ahead of the active primary's: the least difference in any
-         * message on this link. `old_wall_ms` is the time in the heartbeat from before the link. */
-        time_ms skew_ms, old_wall_ms;
+        struct pair_skew skew;
+        time_ms old_wall_ms; /* the time in the heartbeat from before the link */
         uint64_t used_bytes; /* the memory that the active primary uses */
-        bool may_be_ahead;   /* this node may have writes that the active shard has lost */
+        bool accepts_loss;   /* the other cluster has cluster-accept-loss yes */
         bool is_yielding;    /* the other cluster was yielding when this link was opened */
+        struct active_data active;
     } link;
+
+    /* Where the copy's last write ended at some past heartbeats, which came at least a second
+     * apart. The newest is last, and 0 is unknown. */
+    struct {
+        int64_t offsets[LAST_MOMENTS_S + 1];
+        time_ms noted_ms, wall_ms; /* when the newest was noted; the time in the last heartbeat */
+        uint64_t history;          /* the backlog's generation */
+    } written;
 
     struct {
         bool is_saving;
@@ -109,8 +122,13 @@ static inline bool standby_has_yield(const struct node *node)
  * instead while a slot is open or being imported. */
 uint64_t own_slots(const struct node *node);
 uint64_t own_slots_at_rest(const struct node *node);
-/* Whether this cluster has recorded a loss in one of those slots since that time. */
-bool own_slots_were_lost(const struct node *node, time_ms since_wall_ms);
+/* Returns the time of the newest loss that this cluster has recorded in those slots, or 0. */
+time_ms own_loss_ms(const struct node *node);
+/* Describes the data of this primary of an active cluster. */
+struct pair_heartbeat own_heartbeat(const struct node *node);
+/* Returns the generation in which this primary has yielded, or 0. */
+uint64_t own_yield(const struct node *node);
+bool own_cluster_accepts_loss(const struct node *node);
 /* Whether this node is a primary with slots, and knows that it has not been replaced. */
 bool own_shard_is_served(const struct node *node);
 /* Returns why this primary would refuse writes even in an active cluster, or NULL. */
@@ -118,12 +136,23 @@ const char *own_why_no_writes(const struct node *node);
 /* Describes this node without the slot map. The texts are kept in `texts`. */
 void own_site_describe(const struct node *node, struct site *site, struct buffer *texts);
 void own_site_answer(struct call *call);
-/* Asks the other site about itself, on a new connection after logging in. */
-void own_site_ask(struct node *node, struct link *link, bool is_new);
+/* Asks the other site about itself, on a new connection after logging in. The question
+ * carries `word`, unless that is NULL. */
+void own_site_ask(struct node *node, struct link *link, bool is_new, const char *word);
 /* Asks again, with this cluster's record. The other node must have shown the pair's id. */
 void own_site_tell(struct node *node, struct link *link);
 /* Returns a digest of maxmemory and maxmemory-policy, or 0 if this node never evicts. */
 uint64_t own_eviction(const struct node *node);
+
+/* ---- keep.c ---- */
+
+#define STOPPED_OBSTACLE "the standby keeps writes that the active shard has lost"
+
+/* Whether this node has a copy that its shard keeps until an operator decides. */
+bool keep_has_stopped(const struct node *node);
+/* Compares this primary's copy with link.active. If the copy is to be kept, the shard stops. */
+enum copy_verdict keep_review(struct node *node);
+void keep_cron(struct node *node);
 
 /* ---- replace.c ---- */
 

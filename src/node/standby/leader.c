@@ -13,6 +13,8 @@
 #define ANSWER_MS 4000
 /* Slots move in many small steps, each of which would cost the standby two full syncs. */
 #define STABLE_MS 10000
+/* The two clusters of a new pair get their records one after the other, within this time. */
+#define PAIRING_MS 5000
 
 /* ---- answers ---- */
 
@@ -137,6 +139,13 @@ static bool tell_if_outdated(struct node *node, struct site_question *question,
     return true;
 }
 
+static bool is_being_paired(const struct node *node)
+{
+    const struct standby *standby = node->standby;
+    return standby->pair.generation == 1 && standby->pair_ms != 0 &&
+           node->clock.now_ms - standby->pair_ms < PAIRING_MS;
+}
+
 /* Ends a question, with either the other site's answer or the reason why there is none. */
 static void conclude(struct node *node, struct site_question *question, const struct site *site,
                      const char *why)
@@ -147,8 +156,9 @@ static void conclude(struct node *node, struct site_question *question, const st
     if (question->ticket != 0) {
         answer_check(node, question, site, why);
     } else {
-        if (why == NULL) why = site_why_no_partner(cluster_pair(node->cluster), &site->pair);
-        note_contact(node, why);
+        bool has_answered = why == NULL;
+        if (has_answered) why = site_why_no_partner(cluster_pair(node->cluster), &site->pair);
+        if (why == NULL || !has_answered || !is_being_paired(node)) note_contact(node, why);
         if (why == NULL) take_site(node, site);
         if (why == NULL && tell_if_outdated(node, question, site)) return;
         /* A node without a quorum may be cut off. The next connection may reach another one. */
@@ -175,7 +185,7 @@ static void ask(struct node *node, struct site_question *question,
     question->asked_ms = node->clock.now_ms;
     if (link != NULL) {
         buffer_clear(&link->input);
-        own_site_ask(node, link, false);
+        own_site_ask(node, link, false, NULL);
         return;
     }
     link = node_link_connect(node, CONNECTION_SITE, address->host, address->port,
@@ -186,7 +196,7 @@ static void ask(struct node *node, struct site_question *question,
 static void site_connected(struct node *node, struct link *link)
 {
     link->is_up = true;
-    own_site_ask(node, link, true);
+    own_site_ask(node, link, true, NULL);
 }
 
 static void site_received(struct node *node, struct link *link, struct bytes bytes)

@@ -28,17 +28,9 @@ void link_open(struct node *node, struct link *link)
     ensure(has_slots);
     char greeting[STANDBY_HELLO_SIZE + 1];
     output_append(&link->output, standby_hello_print(first, greeting));
-    own_site_ask(node, link, true);
+    /* A shard that has stopped goes on asking, so that the active site can report the stop too. */
+    own_site_ask(node, link, true, keep_has_stopped(node) ? STOPPED_WORD : NULL);
     standby->link.asked = link->number;
-}
-
-/* The active shard may have lost writes unknowingly, in a failover or by starting from old files.
- * After a slot move this node has a replication id of its own, which tells nothing. */
-static bool may_be_ahead(const struct lineage *own, const struct site *other)
-{
-    struct bytes id = bytes_of(own->id, REPL_ID_SIZE);
-    if (bytes_equal(id, other->former_id)) return own->offset >= other->former_end;
-    return !bytes_equal(id, other->repl_id) && own->heartbeat.slots == other->slots;
 }
 
 static const char *take_site(struct node *node, const struct site *other)
@@ -50,13 +42,16 @@ static const char *take_site(struct node *node, const struct site *other)
     const char *why = site_why_not_copied(&own, other);
     buffer_fini(&texts);
     if (why != NULL) return why;
-    standby->link.skew_ms = node->clock.wall_ms - other->wall_ms;
+    pair_skew_init(&standby->link.skew, node->clock.now_ms, node->clock.wall_ms, other->wall_ms);
     standby->link.old_wall_ms = backlog_lineage(node->backlog)->heartbeat.wall_ms;
-    standby->link.may_be_ahead = may_be_ahead(backlog_lineage(node->backlog), other);
+    standby->link.active = other->data;
+    standby->link.accepts_loss = other->accepts_loss;
     standby->link.is_yielding = other->pair.role == PAIR_YIELDING;
     standby->link.used_bytes = other->used_bytes;
-    node->follow->copied_slots = own.slots;
-    return link_why_unwanted(node);
+    node->follow->copied_slots = own.data.heartbeat.slots;
+    why = link_why_unwanted(node);
+    if (why != NULL) return why;
+    return copy_is_kept(keep_review(node)) ? STOPPED_OBSTACLE : NULL;
 }
 
 void link_received(struct node *node, struct link *link, struct bytes bytes)
@@ -78,10 +73,11 @@ void link_cron(struct node *node)
 {
     struct standby *standby = node->standby;
     struct link *link = node_link_find(node, node->follow->primary_link);
-    if (link == NULL) return;
     time_ms wall_ms = backlog_lineage(node->backlog)->heartbeat.wall_ms;
-    if (wall_ms != standby->link.old_wall_ms)
-        standby->link.skew_ms = MIN(standby->link.skew_ms, node->clock.wall_ms - wall_ms);
+    bool is_of_link = link != NULL && wall_ms != standby->link.old_wall_ms;
+    pair_skew_update(&standby->link.skew, node->clock.now_ms, node->clock.wall_ms,
+                     is_of_link ? wall_ms : 0);
+    if (link == NULL) return;
     struct replica_view view;
     replica_look(node->replica, &view);
     /* A full sync is too costly to give up early. */

@@ -1,6 +1,8 @@
 /* What this node says to the other site: its question, and its answer to that site's question. */
 #include "cluster/group_view.h"
 #include "cluster/loss_view.h"
+#include "cluster/recovery_view.h"
+#include "cluster/shared_view.h"
 #include "engine/acl/acl.h"
 #include "keyspace/pinned.h"
 #include "node/bus/load_report.h"
@@ -31,16 +33,48 @@ uint64_t own_slots_at_rest(const struct node *node)
     return imports || status.import_or_migration_open ? PAIR_SLOTS_MOVING : own_slots(node);
 }
 
-bool own_slots_were_lost(const struct node *node, time_ms since_wall_ms)
+time_ms own_loss_ms(const struct node *node)
 {
     const struct slot_set *slots = cluster_peer_slots(node->cluster, 0);
     const struct loss_records *losses = cluster_all_losses(node->cluster);
+    for (uint32_t i = losses->count; i-- > 0;) {
+        const struct loss_record *loss = &losses->items[i];
+        for (size_t at = 0; at < sizeof(slots->bits); at++)
+            if (slots->bits[at] & loss->slots.bits[at])
+                return MAX(loss->wall_ms, PAIR_LOSS_UNDATED);
+    }
+    return 0;
+}
+
+/* A primary that has left the role of a writer appends nothing to its stream. Its successors start
+ * by later commits, so they know of the yield too. */
+uint64_t own_yield(const struct node *node)
+{
+    const struct pair_record *pair = &node->standby->pair;
+    return pair->role == PAIR_YIELDING && node_is_replica(node) ? pair->generation : 0;
+}
+
+struct pair_heartbeat own_heartbeat(const struct node *node)
+{
+    struct pair_heartbeat heartbeat = { .mark = node->standby->pair.mark,
+                                        .slots = own_slots_at_rest(node),
+                                        .loss_ms = own_loss_ms(node),
+                                        .yield = own_yield(node),
+                                        .eviction = own_eviction(node),
+                                        .generation = node->standby->pair.generation,
+                                        .wall_ms = node->clock.wall_ms };
+    const struct loss_records *losses = cluster_all_losses(node->cluster);
     for (uint32_t i = 0; i < losses->count; i++) {
         const struct loss_record *loss = &losses->items[i];
-        for (size_t at = 0; at < sizeof(slots->bits) && loss->wall_ms >= since_wall_ms; at++)
-            if (slots->bits[at] & loss->slots.bits[at]) return true;
+        heartbeat.losses += crc64((uint64_t)loss->wall_ms, bytes_of(&loss->shard_id, NODE_ID_SIZE));
     }
-    return false;
+    return heartbeat;
+}
+
+bool own_cluster_accepts_loss(const struct node *node)
+{
+    const struct metadata *metadata = cluster_shared_metadata(node->cluster);
+    return metadata != NULL && metadata_accepts_loss(metadata);
 }
 
 bool own_shard_is_served(const struct node *node)
@@ -63,6 +97,22 @@ const char *own_why_no_writes(const struct node *node)
     return NULL;
 }
 
+static struct active_data own_data(const struct node *node)
+{
+    const struct lineage *lineage = backlog_lineage(node->backlog);
+    struct active_data data = { .former_end = lineage->former_end,
+                                .loaded_offset = node->follow->loaded_offset,
+                                .heartbeat = own_heartbeat(node) };
+    memcpy(data.id, lineage->id, REPL_ID_SIZE);
+    memcpy(data.former_id, lineage->former_id, REPL_ID_SIZE);
+    data.origin = node->standby->has_streamed                   ? DATA_FROM_STREAM
+                  : cluster_has_loaded_whole_aof(node->cluster) ? DATA_FROM_WHOLE_AOF
+                                                                : DATA_FROM_FILES;
+    /* The next full sync closes a standby's open slots. */
+    if (cluster_pair(node->cluster)->role == PAIR_STANDBY) data.heartbeat.slots = own_slots(node);
+    return data;
+}
+
 void own_site_describe(const struct node *node, struct site *site, struct buffer *texts)
 {
     unsigned count = 0;
@@ -72,20 +122,28 @@ void own_site_describe(const struct node *node, struct site *site, struct buffer
                   count);
     database_set_print(keyspace_pinned(node->keyspace), texts);
     const char *unfit = share_why_no_pair(node);
-    const struct lineage *lineage = backlog_lineage(node->backlog);
     *site = (struct site){ .node = *cluster_peer_id(node->cluster, 0),
                            .pair = *cluster_pair(node->cluster),
                            .wall_ms = node->clock.wall_ms,
                            .databases = buffer_bytes(texts),
                            .unfit = bytes_text(unfit != NULL ? unfit : ""),
-                           /* The next full sync closes a standby's open slots. */
-                           .slots = cluster_pair(node->cluster)->role == PAIR_STANDBY
-                                        ? own_slots(node)
-                                        : own_slots_at_rest(node),
-                           .repl_id = bytes_of(lineage->id, REPL_ID_SIZE),
-                           .former_id = bytes_of(lineage->former_id, REPL_ID_SIZE),
-                           .former_end = lineage->former_end,
+                           .accepts_loss = own_cluster_accepts_loss(node),
+                           .data = own_data(node),
                            .used_bytes = load_used_bytes(node) };
+}
+
+static const char *own_login_name(const struct node *node)
+{
+    return node->config->standby.user[0] ? node->config->standby.user : "default";
+}
+
+/* The other site's nodes are expected under the name that this site uses there. Nothing else tells
+ * them from a replica, whose user has the same permissions. */
+static bool is_from_other_site(const struct node *node, const struct call *call)
+{
+    const struct acl_user *user = call->session->user;
+    return user == NULL || strcmp(user->name, own_login_name(node)) == 0 ||
+           acl_allows_subcommand(node->engine, user, "cluster", "standby");
 }
 
 /* A cluster that yields tells its record to an up-to-date standby only when the time is up. */
@@ -106,7 +164,13 @@ void own_site_answer(struct call *call)
     }
     /* The answer has the pair's id, so it is only for those who may have the keys too. */
     if (!acl_permit_also(call, "psync")) return;
-    if (call->argc == 3) take_told_record(node, call_arg(call, 2));
+    /* Others get the answer too, because the two sites of a pair may use different names. */
+    if (call->argc == 3 && is_from_other_site(node, call)) {
+        if (call_arg_is(call, 2, STOPPED_WORD))
+            node->standby->told_stop_ms = node->clock.now_ms;
+        else
+            take_told_record(node, call_arg(call, 2));
+    }
     struct buffer texts = { 0 }, slot_map = { 0 }, reply = { 0 };
     struct site site;
     own_site_describe(node, &site, &texts);
@@ -122,14 +186,14 @@ void own_site_answer(struct call *call)
     buffer_fini(&texts);
 }
 
-void own_site_ask(struct node *node, struct link *link, bool is_new)
+void own_site_ask(struct node *node, struct link *link, bool is_new, const char *word)
 {
-    const struct config_standby *config = &node->config->standby;
-    struct bytes auth[] = { BYTES("AUTH"), bytes_text(config->user[0] ? config->user : "default"),
-                            config_secret_bytes(&config->auth) };
+    struct bytes auth[] = { BYTES("AUTH"), bytes_text(own_login_name(node)),
+                            config_secret_bytes(&node->config->standby.auth) };
     if (is_new && auth[2].size > 0) resp_output_command(&link->output, COUNT_OF(auth), auth);
-    struct bytes question[] = { BYTES("REPLCONF"), BYTES(STANDBY_QUESTION) };
-    resp_output_command(&link->output, COUNT_OF(question), question);
+    struct bytes question[] = { BYTES("REPLCONF"), BYTES(STANDBY_QUESTION),
+                                bytes_text(word != NULL ? word : "") };
+    resp_output_command(&link->output, word != NULL ? 3 : 2, question);
     node_link_wants_send(node, link);
 }
 
@@ -137,9 +201,8 @@ void own_site_tell(struct node *node, struct link *link)
 {
     struct buffer record = { 0 };
     pair_print(cluster_pair(node->cluster), &record);
-    struct bytes question[] = { BYTES("REPLCONF"), BYTES(STANDBY_QUESTION), buffer_bytes(&record) };
-    resp_output_command(&link->output, COUNT_OF(question), question);
-    node_link_wants_send(node, link);
+    buffer_append_byte(&record, '\0');
+    own_site_ask(node, link, false, record.data);
     buffer_fini(&record);
 }
 

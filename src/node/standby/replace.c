@@ -51,8 +51,7 @@ static bool save_once(struct node *node, bool *must_wait)
     if (!is_same && !node->standby->replace.is_saving) save_begin(node);
     *must_wait = node->standby->replace.is_saving;
     if (*must_wait || !node->standby->replace.err) return true;
-    const struct metadata *metadata = cluster_shared_metadata(node->cluster);
-    if (metadata != NULL && metadata_accepts_loss(metadata)) return true;
+    if (own_cluster_accepts_loss(node)) return true;
     saved->id[0] = '\0'; /* the next full sync tries again */
     return false;
 }
@@ -86,21 +85,20 @@ const char *replace_prepare(struct node *node, const struct snapshot_result *res
                             bool *must_wait)
 {
     /* A shard that yields may have restarted with less data, and keeps its replication id until it
-     * writes again. So may_be_ahead would miss the loss, and the switch would pass for lossless. */
+     * writes again. So copy_decide would miss the loss, and the switch would pass for lossless. */
     if (node->standby->link.is_yielding) return IN_SWITCH;
     if (result == NULL || why_no_room(node) != NULL) return why_no_room(node);
     struct pair_heartbeat snapshot = pair_heartbeat_parse(buffer_bytes(&result->standby));
     if (snapshot.yield != 0) return IN_SWITCH;
     if (snapshot.mark != node->standby->pair.mark) return "the other cluster's role has changed";
     if (snapshot.slots != own_slots(node)) return "slots have moved in the active cluster";
-    if (STANDBY_PLANTS(node, PLANT_STANDBY_IGNORES_LOSSES))
-        snapshot.has_loss = node->standby->link.may_be_ahead = false;
-    bool needs_save =
-        node->standby->link.may_be_ahead ||
-        pair_heartbeat_needs_save(&backlog_lineage(node->backlog)->heartbeat, &snapshot);
+    /* The link was opened on the same verdict, but the snapshot may tell of a loss for the first
+     * time. */
+    node->standby->link.active.heartbeat = snapshot;
+    enum copy_verdict verdict = keep_review(node);
+    if (copy_is_kept(verdict)) return STOPPED_OBSTACLE;
     /* Data that hold a part of a script's writes cannot be saved. */
-    if (needs_save && follow_has_data(node) && node_keyspace_is_consistent(node) &&
-        !save_once(node, must_wait))
+    if (copy_is_saved(verdict) && node_keyspace_is_consistent(node) && !save_once(node, must_wait))
         return "the data that the full sync would replace cannot be saved";
     *must_wait = *must_wait || lift_minimum(node);
     return NULL;

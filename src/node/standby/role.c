@@ -73,7 +73,8 @@ static void take_record(struct node *node, const struct pair_record *pair)
 {
     struct pair_record *old = &node->standby->pair;
     if (old->revision == pair->revision && old->role == pair->role) return;
-    if (old->role != pair->role || old->generation != pair->generation) {
+    if (old->role != pair->role || old->generation != pair->generation ||
+        !node_id_equal(&old->id, &pair->id)) {
         node->standby->pair_ms = node->clock.now_ms;
         node_emit(node, EVENT_STANDBY_ROLE_CHANGED, .name = bytes_text(pair_role_text(pair->role)),
                   .node = event_other_site(pair), .count = (int64_t)pair->generation);
@@ -81,6 +82,7 @@ static void take_record(struct node *node, const struct pair_record *pair)
     /* A full sync may replace the writes of a WAIT, and the replicas would then acknowledge its
      * offset in another history. */
     if (pair_is_copied(old) && pair->role == PAIR_STANDBY) engine_send_waiting_away(node->engine);
+    if (old->mark != pair->mark) node->standby->told_stop_ms = 0;
     *old = *pair;
     node->before_records = pair->role != PAIR_NONE ? heartbeats_write_slots : NULL;
     node->follow->yield = 0;

@@ -2,7 +2,6 @@
 #include "node/standby/site.h"
 
 #include "base/number.h"
-#include "repl/pair_heartbeat.h"
 #include "resp/read.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,16 +15,40 @@ static void print_text(const char *name, struct bytes text, struct buffer *into)
 
 void site_print(const struct site *site, struct buffer *into)
 {
+    const struct active_data *data = &site->data;
     buffer_printf(into, "node:%.40s\npair:", site->node.hex);
     pair_print(&site->pair, into);
     buffer_printf(into, "\ntime:%" PRId64 "\nslots:%" PRIu64 "\nmemory:%" PRIu64 "\n",
-                  site->wall_ms, site->slots, site->used_bytes);
-    print_text("repl-id", site->repl_id, into);
-    print_text("former-id", site->former_id, into);
-    buffer_printf(into, "former-end:%" PRId64 "\n", site->former_end);
+                  site->wall_ms, data->heartbeat.slots, site->used_bytes);
+    buffer_printf(into, "repl-id:%.40s\nformer-id:%.40s\nformer-end:%" PRId64 "\n", data->id,
+                  data->former_id, data->former_end);
+    buffer_printf(into, "origin:%u\nloaded:%" PRId64 "\naccepts-loss:%d\n", data->origin,
+                  data->loaded_offset, site->accepts_loss);
+    char text[PAIR_HEARTBEAT_TEXT_MAX];
+    print_text("heartbeat", pair_heartbeat_print(&data->heartbeat, text), into);
     print_text("databases", site->databases, into);
     print_text("unfit", site->unfit, into);
     print_text("map", site->slot_map, into);
+}
+
+static void parse_id(struct bytes text, char id[REPL_ID_SIZE])
+{
+    if (text.size == REPL_ID_SIZE) memcpy(id, text.data, REPL_ID_SIZE);
+}
+
+/* Release 0.5 sends only the ids, the former end and the slots. */
+static bool parse_data(struct bytes text, struct active_data *data)
+{
+    parse_id(bytes_find_line(text, BYTES("repl-id:")), data->id);
+    parse_id(bytes_find_line(text, BYTES("former-id:")), data->former_id);
+    (void)number_parse(bytes_find_line(text, BYTES("former-end:")), &data->former_end);
+    uint64_t origin;
+    if (number_parse_unsigned(bytes_find_line(text, BYTES("origin:")), &origin) &&
+        origin < DATA_ORIGIN_COUNT &&
+        number_parse(bytes_find_line(text, BYTES("loaded:")), &data->loaded_offset))
+        data->origin = (enum data_origin)origin;
+    data->heartbeat = pair_heartbeat_parse(bytes_find_line(text, BYTES("heartbeat:")));
+    return number_parse_unsigned(bytes_find_line(text, BYTES("slots:")), &data->heartbeat.slots);
 }
 
 static bool parse(struct bytes text, struct site *site)
@@ -34,16 +57,14 @@ static bool parse(struct bytes text, struct site *site)
         if (text.data[i] != '\n' && (text.data[i] < ' ' || text.data[i] > '~')) return false;
     *site = (struct site){ .databases = bytes_find_line(text, BYTES("databases:")),
                            .unfit = bytes_find_line(text, BYTES("unfit:")),
-                           .repl_id = bytes_find_line(text, BYTES("repl-id:")),
-                           .former_id = bytes_find_line(text, BYTES("former-id:")),
                            .slot_map = bytes_find_line(text, BYTES("map:")) };
-    (void)number_parse(bytes_find_line(text, BYTES("former-end:")), &site->former_end);
+    site->accepts_loss = bytes_equal(bytes_find_line(text, BYTES("accepts-loss:")), BYTES("1"));
     struct bytes pair = bytes_find_line(text, BYTES("pair:"));
     return node_id_parse(bytes_find_line(text, BYTES("node:")), &site->node) &&
            (pair.size == 0 || pair_parse(pair, &site->pair)) &&
            number_parse(bytes_find_line(text, BYTES("time:")), &site->wall_ms) &&
            site->wall_ms >= 0 && site->wall_ms <= PAIR_TIME_MAX &&
-           number_parse_unsigned(bytes_find_line(text, BYTES("slots:")), &site->slots) &&
+           parse_data(text, &site->data) &&
            number_parse_unsigned(bytes_find_line(text, BYTES("memory:")), &site->used_bytes);
 }
 
@@ -120,6 +141,8 @@ const char *site_why_not_copied(const struct site *own, const struct site *other
     if (other->pair.generation != own->pair.generation || other->pair.mark != own->pair.mark)
         return "the clusters are at different generations";
     if (!bytes_equal(own->databases, other->databases)) return SITE_OTHER_DATABASES;
-    if (other->slots == PAIR_SLOTS_MOVING) return "slots are moving in the active cluster";
-    return other->slots != own->slots ? "the active cluster divides the slots differently" : NULL;
+    uint64_t slots = other->data.heartbeat.slots;
+    if (slots == PAIR_SLOTS_MOVING) return "slots are moving in the active cluster";
+    return slots != own->data.heartbeat.slots ? "the active cluster divides the slots differently"
+                                              : NULL;
 }

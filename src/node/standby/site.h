@@ -5,6 +5,7 @@
 #define EIR_NODE_STANDBY_SITE_H
 
 #include "cluster/consensus/pair.h"
+#include "repl/pair_copy.h"
 
 /* A slot map takes up to 8 bytes for each slot. */
 #define SITE_REPLY_MAX   (192 * KIB)
@@ -18,11 +19,9 @@ struct site {
     struct bytes databases; /* with the client mode; they must be alike at both sites */
     struct bytes unfit;     /* why the cluster cannot begin a pair; empty: it can */
     struct bytes slot_map;  /* see struct pair_slots; empty unless the node has a quorum */
-    uint64_t slots;         /* the digest of this node's own slots */
     uint64_t used_bytes;
-    struct bytes repl_id;
-    struct bytes former_id; /* the node's previous replication id, and the offset where it ends */
-    int64_t former_end;
+    bool accepts_loss;       /* the cluster has cluster-accept-loss yes */
+    struct active_data data; /* its heartbeat has the digest of the node's slots, in any role */
 };
 
 void site_print(const struct site *site, struct buffer *into);

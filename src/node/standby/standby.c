@@ -15,12 +15,16 @@
 
 /* A loss may be recorded this long before another shard gets its slots. */
 #define RECOVERY_MS 60000
+/* A shard that has stopped says so every second. */
+#define TOLD_STOP_MS 5000
 
 /* ---- the view ---- */
 
 const char *standby_state_text(enum standby_state state)
 {
-    static const char *const texts[] = { "none", "down", "reshaping", "syncing", "streaming" };
+    static const char *const texts[] = {
+        "none", "down", "reshaping", "syncing", "streaming", "stopped"
+    };
     ensure(state < COUNT_OF(texts));
     return texts[state];
 }
@@ -37,7 +41,10 @@ static void look_at_active(const struct node *node, struct standby_view *view)
     view->state = links.is_syncing     ? STANDBY_SYNCING
                   : links.is_streaming ? STANDBY_STREAMING
                                        : STANDBY_DOWN;
-    if (view->state == STANDBY_DOWN)
+    time_ms told_ms = node->standby->told_stop_ms;
+    if (view->state == STANDBY_DOWN && told_ms != 0 && node->clock.now_ms - told_ms < TOLD_STOP_MS)
+        view->state = STANDBY_STOPPED;
+    else if (view->state == STANDBY_DOWN)
         view->obstacle = "the standby is not connected; its status says why";
     else if (restore_mark_is_closed(&engine_permit(node->engine)->restore_mark))
         view->obstacle = RESTORE_UNFINISHED;
@@ -69,15 +76,17 @@ static void look_at_standby(const struct node *node, struct standby_view *view)
     const struct pair_record *pair = &node->standby->pair;
     const struct pair_heartbeat *heartbeat = &backlog_lineage(node->backlog)->heartbeat;
     bool has_yielded = heartbeat->yield != 0 && heartbeat->yield + 1 == pair->generation;
-    time_ms skew_ms = node->standby->link.skew_ms;
+    time_ms skew_ms = node->standby->link.skew.ahead_ms;
     /* A recovery may have given this shard the slots of a lost one, without their keys. */
     bool lacks_keys = heartbeat->slots != own_slots(node) &&
-                      own_slots_were_lost(node, heartbeat->wall_ms + skew_ms - RECOVERY_MS);
+                      own_loss_ms(node) >= MAX(heartbeat->wall_ms + skew_ms - RECOVERY_MS, 1);
     if ((heartbeat->mark == pair->mark || has_yielded) && !lacks_keys)
         view->age_ms = age_of(heartbeat->wall_ms, node->clock.wall_ms - skew_ms);
     struct replica_view replica;
     replica_look(node->replica, &replica);
-    if (!node->follow->is_from_active) {
+    if (replica.state < REPLICA_TRANSFER && keep_has_stopped(node)) {
+        view->state = STANDBY_STOPPED;
+    } else if (!node->follow->is_from_active) {
         view->state = STANDBY_RESHAPING;
         view->obstacle = "slots must move to match the active cluster. If that lasts, CLUSTER PLAN "
                          "says why";
@@ -105,9 +114,17 @@ void standby_look(const struct node *node, struct standby_view *view)
     if (!view->is_paired || cluster_peer_slot_count(node->cluster, 0) == 0) return;
     (pair_is_copied(pair) ? look_at_active : look_at_standby)(node, view);
     if (view->state == STANDBY_SYNCING) view->obstacle = "a full sync is under way";
+    if (view->state == STANDBY_STOPPED) view->obstacle = STOPPED_OBSTACLE;
 }
 
-_Static_assert(STANDBY_STATE_COUNT == STATS_STANDBY_STATES, "the states are sent on the bus");
+/* Release 0.5 drops statistics with a state that it does not know. So STANDBY_STOPPED is sent as
+ * STANDBY_DOWN, and recognized by its obstacle. */
+_Static_assert(STANDBY_STOPPED == STATS_STANDBY_STATES, "the other states are sent on the bus");
+
+enum standby_state standby_state_of(const struct standby_stats *stats)
+{
+    return strcmp(stats->obstacle, STOPPED_OBSTACLE) == 0 ? STANDBY_STOPPED : stats->state;
+}
 
 static void standby_add_stats(const struct node *node, struct node_stats *stats)
 {
@@ -116,7 +133,7 @@ static void standby_add_stats(const struct node *node, struct node_stats *stats)
     if (!view.is_paired) return;
     stats->has_standby = true;
     struct standby_stats *own = &stats->standby;
-    own->state = (uint8_t)view.state;
+    own->state = (uint8_t)(view.state == STANDBY_STOPPED ? STANDBY_DOWN : view.state);
     own->has_age = view.age_ms != STANDBY_AGE_UNKNOWN;
     own->age_ms = (uint64_t)MAX(view.age_ms, 0);
     (void)snprintf(own->obstacle, sizeof(own->obstacle), "%s", view.obstacle);
@@ -136,7 +153,8 @@ static void run_status(struct call *call)
     buffer_printf(&text, "role:%s\r\n", view.role);
     const char *no_writes = view.state != STANDBY_NO_LINK ? own_why_no_writes(node) : NULL;
     if (no_writes != NULL) buffer_printf(&text, "no_writes:%s\r\n", no_writes);
-    if (view.state >= STANDBY_SYNCING && node->standby->pair.role == PAIR_STANDBY)
+    bool has_link = view.state == STANDBY_SYNCING || view.state == STANDBY_STREAMING;
+    if (has_link && node->standby->pair.role == PAIR_STANDBY)
         buffer_printf(&text, "received_bytes:%llu\r\n",
                       (unsigned long long)node->traffic.net_repl_in);
     if (view.is_paired)
@@ -244,11 +262,21 @@ static void review_losses(struct node *node)
     bus_order(node, &order, &answer);
 }
 
+static bool is_stopped(const struct node *node)
+{
+    if (node->standby->told_stop_ms == 0 && !keep_has_stopped(node)) return false;
+    struct standby_view view;
+    standby_look(node, &view);
+    return view.state == STANDBY_STOPPED;
+}
+
 static void standby_cron(struct node *node)
 {
     if (node->cluster == NULL) return;
     restore_record(node);
     review_losses(node);
+    keep_cron(node);
+    node->follow->is_standby_stopped = is_stopped(node);
     standby_leader_review(node);
     if (!standby_role_review(node)) return;
     standby_empty_spare(node);

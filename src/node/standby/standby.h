@@ -5,6 +5,7 @@
 #include "node/core/service.h"
 
 struct call;
+struct standby_stats;
 
 /* The state of the link between a shard and the same shard at the other site. */
 enum standby_state {
@@ -13,6 +14,7 @@ enum standby_state {
     STANDBY_RESHAPING, /* the standby moves its slots to match those of the active cluster */
     STANDBY_SYNCING,
     STANDBY_STREAMING,
+    STANDBY_STOPPED, /* the standby keeps writes that the active shard has lost */
     STANDBY_STATE_COUNT
 };
 
@@ -35,6 +37,8 @@ struct standby_view {
 
 void standby_look(const struct node *node, struct standby_view *view);
 const char *standby_state_text(enum standby_state state);
+/* Returns the state that a node has sent in its statistics. */
+enum standby_state standby_state_of(const struct standby_stats *stats);
 /* Runs CLUSTER STANDBY. */
 void standby_run(struct call *call);
 

@@ -3,6 +3,7 @@
 #ifndef EIR_PERSIST_AOF_AGE_H
 #define EIR_PERSIST_AOF_AGE_H
 
+#include "persist/aof/annotations.h"
 #include "persist/snapshot.h"
 
 /* How many former replication ids of an AOF are kept, to compare its age with a snapshot's. A few
@@ -22,6 +23,7 @@ struct aof_summary {
     bool is_dated;     /* the AOF has no record written later than its latest timestamp */
     uint64_t commands;
     struct database_set pinned; /* the pinned databases of the server that wrote the last records */
+    char heartbeat[AOF_HEARTBEAT_MAX]; /* the text of the last annotation #H, or empty */
 };
 
 void aof_summary_set_time(struct aof_summary *summary, int64_t wall_s);

@@ -71,6 +71,13 @@ struct bytes aof_annotation_redis(char *line, bool is_of_redis)
     return bytes_text(line);
 }
 
+struct bytes aof_annotation_heartbeat(char *line, const char *heartbeat)
+{
+    ensure(strlen(heartbeat) < AOF_HEARTBEAT_MAX);
+    snprintf(line, AOF_ANNOTATION_MAX, "#H:%s\r\n", heartbeat);
+    return bytes_text(line);
+}
+
 struct bytes aof_annotation_offset(char *line, int64_t offset)
 {
     snprintf(line, AOF_ANNOTATION_MAX, "#O:%lld\r\n", (long long)offset);
@@ -163,6 +170,13 @@ static bool parse_redis(struct bytes line, struct aof_annotation *annotation)
     return annotation->is_of_redis || bytes_equal(line, BYTES("#R:0\r\n"));
 }
 
+static bool parse_heartbeat(struct bytes line, struct aof_annotation *annotation)
+{
+    if (!bytes_starts_with(line, BYTES("#H:"))) return false;
+    annotation->heartbeat = bytes_trim(bytes_from(line, 3));
+    return annotation->heartbeat.size < AOF_HEARTBEAT_MAX;
+}
+
 /* Whether the line is the AOF annotation that starts with "#S:". It is recognized even if that
  * prefix is corrupt. Otherwise it would be skipped as a comment, and the damage would go
  * unnoticed. */
@@ -193,6 +207,8 @@ struct aof_annotation aof_annotation_parse(struct bytes line, uint64_t at)
         annotation.kind = AOF_ANNOTATION_EPOCH;
     else if (parse_redis(line, &annotation))
         annotation.kind = AOF_ANNOTATION_REDIS;
+    else if (parse_heartbeat(line, &annotation))
+        annotation.kind = AOF_ANNOTATION_HEARTBEAT;
     else if (bytes_starts_with(line, BYTES("#TS:")) &&
              parse_count(bytes_from(line, 4), &annotation.wall_s))
         annotation.kind = AOF_ANNOTATION_TIME;

@@ -6,6 +6,7 @@
  *                        before the first record, and again only when the id changes
  *   #E:epoch shard       the data so far belong to this epoch (base/data_epoch.h). Cluster only
  *   #R:1, #R:0           Redis writes that stream (repl/backlog.h), or no longer does
+ *   #H:heartbeat         at a standby: what the data so far are a copy of (repl/pair_heartbeat.h)
  *   #O:offset            the data so far match this offset
  *   #O:offset checksum   the same, at the end of a write that does not end with a sync line
  *   #S:...               a sync line, 39 bytes: synced size, checksum, offset and time
@@ -32,7 +33,8 @@
 
 #define AOF_ID_SIZE        40
 #define AOF_SYNC_LINE_SIZE 39
-#define AOF_ANNOTATION_MAX 96 /* buffer size for any annotation */
+#define AOF_HEARTBEAT_MAX  192 /* buffer size for the text of a heartbeat */
+#define AOF_ANNOTATION_MAX 200 /* buffer size for any annotation */
 
 /* What the writer tracks about the end of the AOF file that it appends to. All zero is an empty
  * file. */
@@ -53,6 +55,7 @@ struct bytes aof_annotation_sync(char *line, struct aof_tail *tail, int64_t offs
 struct bytes aof_annotation_id(char *line, const char *id, int64_t offset, int db);
 struct bytes aof_annotation_epoch(char *line, const struct data_epoch *epoch);
 struct bytes aof_annotation_redis(char *line, bool is_of_redis);
+struct bytes aof_annotation_heartbeat(char *line, const char *heartbeat);
 struct bytes aof_annotation_offset(char *line, int64_t offset);
 struct bytes aof_annotation_write_end(char *line, const struct aof_tail *tail, int64_t offset);
 struct bytes aof_annotation_time(char *line, int64_t wall_s);
@@ -64,6 +67,7 @@ enum aof_annotation_kind {
     AOF_ANNOTATION_ID, /* the replication id and position; parsing sets `id`, `offset` and `db` */
     AOF_ANNOTATION_EPOCH,  /* the config epoch under which the data were written; sets `epoch` */
     AOF_ANNOTATION_REDIS,  /* whether the replication stream comes from Redis; sets is_of_redis */
+    AOF_ANNOTATION_HEARTBEAT, /* the heartbeat of a standby's data; sets `heartbeat` */
     AOF_ANNOTATION_OFFSET, /* an annotation with the replication offset; sets the field `offset` */
     AOF_ANNOTATION_WRITE_END, /* marks the end of a write to the AOF; has `offset`, `checksum` */
     /* A sync line, which says how much of the AOF file is durable. It sets the fields synced,
@@ -84,6 +88,7 @@ struct aof_annotation {
     int db;
     char id[AOF_ID_SIZE];
     struct data_epoch epoch;
+    struct bytes heartbeat; /* borrowed from the line; shorter than AOF_HEARTBEAT_MAX */
 };
 
 /* Parses an annotation. `line` runs from '#' to LF, and begins at byte `at` of its file. */

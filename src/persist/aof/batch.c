@@ -69,6 +69,7 @@ bool aof_batch_absorb(struct aof_batch *batch, struct aof_batch *next)
     if (!is_in_step || memcmp(batch->id, next->id, AOF_ID_SIZE) != 0) return false;
     if (!data_epoch_equal(&batch->epoch, &next->epoch)) return false;
     if (batch->is_of_redis != next->is_of_redis) return false;
+    if (strcmp(batch->heartbeat, next->heartbeat) != 0) return false;
     for (size_t i = 0; i < next->count; i++) {
         if (next->pieces[i].shared != NULL)
             aof_batch_refer(batch, next->pieces[i].shared, aof_batch_piece(next, i));

@@ -44,6 +44,7 @@ struct aof_batch {
     struct data_epoch epoch;
     bool is_of_redis; /* after this batch, the replication stream originates from Redis */
     uint64_t writes;  /* how many writes the node has made in all, up to the end of this batch */
+    char heartbeat[AOF_HEARTBEAT_MAX]; /* of a standby's data after this batch, or empty */
 };
 
 struct aof_batch *aof_batch_create(int64_t offset, int db);

@@ -167,6 +167,9 @@ static enum aof_step take_comment(struct aof_reader *reader)
     case AOF_ANNOTATION_REDIS:
         reader->summary->lineage.is_of_redis = annotation->is_of_redis;
         break;
+    case AOF_ANNOTATION_HEARTBEAT:
+        (void)bytes_to_text(annotation->heartbeat, reader->summary->heartbeat, AOF_HEARTBEAT_MAX);
+        break;
     case AOF_ANNOTATION_OFFSET: take_offset(reader); break;
     case AOF_ANNOTATION_WRITE_END:
         if (annotation->checksum != reader->tail.checksum) return bad_checksum(reader);

@@ -32,6 +32,7 @@ struct file_end {
     /* The last annotation on the replication stream's origin that this process wrote to this AOF
      * file says that it comes from Redis. */
     bool is_of_redis;
+    char heartbeat[AOF_HEARTBEAT_MAX];
     int64_t offset;
     int64_t records_offset; /* the replication offset of the last AOF batch that had records */
     uint64_t writes;
@@ -393,6 +394,10 @@ static void append_batch(struct append *append, const struct aof_batch *batch)
     if (!data_epoch_equal(&append->end.epoch, &batch->epoch))
         append_bytes(append, aof_annotation_epoch(line, &batch->epoch));
     append->end.epoch = batch->epoch;
+    if (strcmp(append->end.heartbeat, batch->heartbeat) != 0) {
+        append_bytes(append, aof_annotation_heartbeat(line, batch->heartbeat));
+        memcpy(append->end.heartbeat, batch->heartbeat, AOF_HEARTBEAT_MAX);
+    }
     if (!batch->is_of_redis && append->end.is_of_redis)
         append_bytes(append, aof_annotation_redis(line, false));
     append->end.is_of_redis = batch->is_of_redis;

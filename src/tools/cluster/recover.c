@@ -7,6 +7,7 @@
 #include "os/clock.h"
 #include "os/terminal.h"
 #include "tools/cluster/recover_report.h"
+#include "tools/cluster/standby_report.h"
 #include <stdio.h>
 
 #define PAUSE_US 250000
@@ -362,6 +363,9 @@ static const char *decide_and_act(struct recover *recover)
         console_print(recover->console, CONSOLE_GOOD, "[OK] The cluster serves. Nothing to do.\n");
         return "serving";
     }
+    size_t at = 0;
+    while (at < survey->count && !survey->nodes[at].answers) at++;
+    if (at < survey->count) standby_warn_of_recovery(survey->nodes[at].server, recover->console);
     if (survey->plan.obstacle != RECOVER_POSSIBLE) {
         recover_explain(survey, error);
         return NULL;

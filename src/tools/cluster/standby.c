@@ -8,6 +8,7 @@
 #include "os/clock.h"
 #include "os/terminal.h"
 #include "tools/cluster/run.h"
+#include "tools/cluster/standby_compare.h"
 #include "tools/cluster/standby_follow.h"
 #include "tools/cluster/standby_report.h"
 #include "tools/common/info_reply.h"
@@ -25,6 +26,8 @@
 #define YIELD_RETRY_MS 5000
 /* From that order on, clients wait to be redirected, so a silent node must not delay the report. */
 #define YIELD_ANSWER_MS 1000
+/* How long `status` waits for the other site, which this tool need not be able to reach. */
+#define COMPARE_MS 2000
 
 struct standby_run {
     struct view *view;
@@ -91,34 +94,93 @@ static bool run_follow(struct standby_run *run)
     return open_other(run) && standby_follow(run->view, &run->named, &run->other);
 }
 
-static bool is_ready(const struct remote_site *site, struct standby_summary summary)
+/* ---- status: could the sites switch now? ---- */
+
+static bool shards_are_ready(struct standby_run *run, struct standby_summary summary)
 {
+    const struct remote_site *site = &run->named;
+    if (summary.is_stopped) {
+        char peer[ADDRESS_TEXT_MAX];
+        snprintf(peer, sizeof(peer), "%s:%u", site->status.host, site->status.port);
+        bool is_standby = site->status.role == SITE_STANDBY;
+        standby_explain_stop(run->console, is_standby ? site->server->address : peer,
+                             is_standby ? peer : site->server->address);
+    }
     if (!summary.is_streaming)
         return refuse(site, "has shards that are not streaming, or cannot take over");
-    return !summary.lacks_contact || refuse(site, "has no contact with the other site");
+    if (summary.lacks_contact) return refuse(site, "has no contact with the other site");
+    if (summary.has_unknown_age || summary.age_ms > SWITCH_AGE_MAX_MS)
+        return refuse(site, "has a shard whose copy lags by more than 2 s, so the standby cannot "
+                            "take over yet");
+    return true;
 }
 
-/* A node that has no link now needs one after the next failover or switch. */
-static void warn_of_broken_link(struct standby_run *run)
+/* A node needs a new login for its next link, although an old link may still work. Returns the
+ * first node that fails, or NULL. */
+static struct remote_node *warn_of_broken_link(struct standby_run *run, time_ms work_ms)
 {
     for (size_t i = 0; i < run->view->count; i++) {
         struct remote_node *server = run->view->servers[i];
-        struct site_probe probe = site_probe(server, peer_of(&run->named), SITE_CHECK_MS);
+        struct site_probe probe = site_probe(server, peer_of(&run->named), work_ms);
         if (probe.role != SITE_UNKNOWN) continue;
         console_print(run->console, CONSOLE_WARNING,
                       "[WARNING] Node %s (%s) cannot link to the other site: %s\n", server->self.id,
                       server->address, probe.error);
         json_text(&run->console->result, "cannot_link", server->address);
-        return; /* each failure may take seconds */
+        return server; /* each failure may take seconds */
     }
+    return NULL;
 }
 
+static bool open_other_quietly(struct standby_run *run)
+{
+    struct remote_site *other = &run->other;
+    other->muted.is_muted = true;
+    other->console = &other->muted;
+    return open_other(run);
+}
+
+static bool open_other_to_compare(struct standby_run *run)
+{
+    if (run->other.options.timeout_ms == 0) run->other.options.timeout_ms = COMPARE_MS;
+    bool is_open = open_other_quietly(run) && is_one_pair(run) &&
+                   !site_has_member(&run->named, run->other.server->self.id);
+    json_boolean(&run->console->result, "compared", is_open);
+    struct node_address address = other_address(run);
+    run->other.console = run->console;
+    if (!is_open)
+        console_print(run->console, CONSOLE_WARNING,
+                      "[WARNING] The sites' users, clocks and sizes were not compared: this tool "
+                      "cannot log in to the other site at %s:%u. A second address and "
+                      "--cluster-from-pass tell it how.\n",
+                      address.host, address.port);
+    return is_open;
+}
+
+/* Every check runs, so that one call names all that must be repaired. */
 static bool run_status(struct standby_run *run)
 {
-    if (!is_ready(&run->named, standby_report(run->view, &run->console->result))) return false;
-    warn_of_broken_link(run);
-    console_print(run->console, CONSOLE_GOOD, "[OK] Every shard is streaming.\n");
-    return true;
+    struct remote_site *named = &run->named, *other = &run->other;
+    bool is_standby = named->status.role == SITE_STANDBY;
+    struct standby_summary summary = standby_report(run->view, &run->console->result);
+    bool is_ready = shards_are_ready(run, summary);
+    if (summary.lacks_contact) return false;
+    /* After a switch, it is the nodes of the active cluster that must link in order to copy. */
+    if (is_ready && warn_of_broken_link(run, SITE_CHECK_MS) != NULL && !is_standby)
+        is_ready = refuse(named, "has a node that could not follow the other site after a switch");
+    if (open_other_to_compare(run)) {
+        (void)site_lacks_nodes(is_standby ? named : other, is_standby ? other : named);
+        const char *why =
+            site_differences_text(sites_compare(run->view, is_standby, other->server));
+        if (why != NULL)
+            console_print(run->console, CONSOLE_BAD,
+                          "[ERR] A switch would break the application: %s.\n", why);
+        if (is_ready && is_standby)
+            is_ready = site_is_reached(named, peer_of(other), other->server);
+        is_ready = is_ready && why == NULL;
+    }
+    if (is_ready) console_print(run->console, CONSOLE_GOOD, "[OK] Every shard is streaming.\n");
+    return is_ready;
 }
 
 /* ---- switch ---- */
@@ -130,14 +192,26 @@ static bool may_switch(struct standby_run *run)
         active->status.generation != standby->status.generation)
         return refuse(active, "and its standby do not agree about their roles yet");
     if (!site_is_reached(standby, peer_of(active), active->server)) return false;
+    /* The age is read last, since the other checks may take a while. */
+    (void)site_lacks_nodes(standby, active);
+    const char *why = site_differences_text(sites_compare(run->view, true, active->server));
     struct standby_summary summary = standby_report(run->view, &run->console->result);
-    if (!is_ready(standby, summary)) return false;
+    if (!shards_are_ready(run, summary)) {
+        if (!summary.is_streaming && !summary.is_stopped)
+            console_print(run->console, CONSOLE_PLAIN,
+                          "If the active cluster has lost a shard, 'standby promote' changes sites "
+                          "without it.\n");
+        return false;
+    }
     if (summary.has_silent_node || view_reports_any_missed(run->view, NEEDS_NOT_FAILED))
         return refuse(standby, "has a node that does not answer, for which the writes would wait. "
                                "Try again when it is back, or marked as failed");
-    if (summary.has_unknown_age || summary.age_ms > SWITCH_AGE_MAX_MS)
-        return refuse(standby, "lags by more than 2 s, so it cannot take over yet");
-    return true;
+    if (why == NULL || run->console->says_yes) return true;
+    console_print(run->console, CONSOLE_BAD,
+                  "[ERR] A switch would break the application: %s. To switch in spite of that, add "
+                  "--cluster-yes.\n",
+                  why);
+    return false;
 }
 
 static bool explain_unfinished(struct standby_run *run, enum site_role named, enum site_role other)
@@ -184,6 +258,8 @@ static bool report_outcome(struct standby_run *run, const struct remote_site *si
         return refuse(site, "is active again: the switch was cancelled, because the standby did "
                             "not confirm all writes in time");
     site_await_role(&run->named, run->view, SITE_ACTIVE);
+    /* These nodes need their login again for the way back. */
+    if (!is_named) (void)warn_of_broken_link(run, 0);
     return succeed(&run->named, is_named ? "is active, and the other site accepts no writes"
                                          : "is active, and the other site is its standby");
 }
@@ -290,35 +366,62 @@ static bool await_end_of_switch(struct remote_site *site, time_ms begun_ms)
     return true;
 }
 
-/* The probe uses one node's login, reaches one node of the other site, and may be too slow. So data
- * on any shard's link, or the end of a switch, also show that the other site works. */
-static bool is_other_site_gone(struct standby_run *run)
+/* Returns a clause that says what shows that the other site works, or NULL. The probe uses one
+ * node's login, reaches one node there, and may be too slow. So data on any shard's link count too.
+ * `has_left_switch` is set if this cluster was yielding, and its switch has ended meanwhile. */
+static const char *why_other_site_works(struct standby_run *run, bool *has_left_switch)
 {
     struct remote_site *site = &run->named;
     uint64_t old_bytes = received_bytes(run->view);
     time_ms begun_ms = clock_now_ms();
     enum site_role other = probe_other_role(site);
     if (other == SITE_YIELDING || (other == SITE_STANDBY && site->status.role != SITE_STANDBY))
-        return refuse(site, "is in a switch, and reaches the other site, which may become active "
-                            "at any moment. To promote anyway, add --cluster-yes");
+        return "is in a switch, and reaches the other site, which may become active at any moment";
     if (other == SITE_ACTIVE)
-        return refuse(site, "still reaches the active cluster. 'standby switch' loses no write; "
-                            "to promote anyway, add --cluster-yes");
-    if (site->status.role == SITE_YIELDING && await_end_of_switch(site, begun_ms))
-        return refuse(site, "has left the switch meanwhile. See 'standby status'");
+        return "still reaches the active cluster. That cluster would become the standby, and set "
+               "aside the writes that this one lacks";
+    *has_left_switch = site->status.role == SITE_YIELDING && await_end_of_switch(site, begun_ms);
     time_ms until_ms = begun_ms + MAX(site->options.timeout_ms, PROMOTE_HEARTBEAT_MS);
-    if (await_data(run->view, old_bytes, until_ms))
-        return refuse(site, "still receives data from the other site. 'standby switch' loses no "
-                            "write; to promote anyway, add --cluster-yes");
-    return true;
+    return !*has_left_switch && await_data(run->view, old_bytes, until_ms)
+               ? "still receives data from the other site"
+               : NULL;
 }
 
-static bool warn_of_no_writes(struct standby_run *run, const struct standby_summary *summary)
+/* --cluster-yes overrides all objections at once, so the refusal must name them all. */
+static bool may_promote(struct standby_run *run, const struct standby_summary *summary)
 {
-    if (summary->no_writes[0] == '\0') return false;
+    struct remote_site *site = &run->named;
+    bool is_standby = site->status.role == SITE_STANDBY, has_left_switch = false;
+    const char *alive = why_other_site_works(run, &has_left_switch);
+    if (has_left_switch) return refuse(site, "has left the switch meanwhile. See 'standby status'");
+    const char *objections[] = {
+        alive,
+        is_standby && summary->lacks_memory ? "lacks memory. Raise maxmemory if you can" : NULL,
+        is_standby && summary->no_writes[0] != '\0' ? "would not serve all slots" : NULL,
+        is_standby && summary->has_unknown_age
+            ? "has a shard of unknown age, which may lack keys: it is down, has restarted, got "
+              "empty slots from a recovery, or never synced"
+            : NULL,
+    };
+    struct buffer text = { 0 };
+    for (size_t i = 0; i < COUNT_OF(objections); i++)
+        if (objections[i] != NULL)
+            buffer_printf(&text, "%s%s. ", text.size > 0 ? "It " : "", objections[i]);
+    if (text.size == 0) return true;
+    if (alive != NULL && is_standby && summary->is_streaming)
+        buffer_append_text(&text, "'standby switch' loses no write. ");
+    console_print(run->console, CONSOLE_BAD,
+                  "[ERR] %s %.*sTo promote in spite of all that, add --cluster-yes.\n",
+                  site->server->address, (int)text.size, text.data);
+    buffer_fini(&text);
+    return false;
+}
+
+static void warn_of_no_writes(struct standby_run *run, const struct standby_summary *summary)
+{
+    if (summary->no_writes[0] == '\0') return;
     console_print(run->console, CONSOLE_WARNING, "[WARNING] Once active, %s.\n",
                   summary->no_writes);
-    return true;
 }
 
 /* The other site may have been promoted while this one was away, and would then win. A probe cannot
@@ -339,30 +442,22 @@ static bool promote_active(struct remote_site *site)
                succeed(site, "is active, and outranks an earlier promotion of the other site");
     if (!serves) return refuse(site, "was last active, but needs repair. See '--cluster check'");
     return succeed(site, "is already active. If the other site was promoted meanwhile, that one "
-                         "wins when contact returns. To prevent that, add --cluster-yes");
+                         "wins when contact returns. To prevent that, add --cluster-yes, which "
+                         "also makes a standby that has stopped set its copy aside and follow");
 }
 
 static bool run_promote(struct standby_run *run)
 {
     struct remote_site *site = &run->named;
     if (site->status.role == SITE_ACTIVE) return promote_active(site);
-    bool is_standby = site->status.role == SITE_STANDBY, is_forced = run->console->says_yes;
+    bool is_standby = site->status.role == SITE_STANDBY;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
-    /* These come first, so that nobody overrides them unknowingly. */
-    bool is_closed = is_standby && warn_of_no_writes(run, &summary);
-    if (is_standby && summary.lacks_memory) {
+    if (is_standby) warn_of_no_writes(run, &summary);
+    if (is_standby && summary.lacks_memory)
         console_print(run->console, CONSOLE_WARNING,
                       "[WARNING] A primary is above its maxmemory. Once active, it evicts keys or "
                       "refuses writes.\n");
-        if (!is_forced) return refuse(site, "lacks memory. Raise maxmemory, or add --cluster-yes");
-    }
-    if (!is_forced && is_closed)
-        return refuse(site, "would not serve all slots. Repair that, or add --cluster-yes");
-    if (!is_forced && is_standby && summary.has_unknown_age)
-        return refuse(site, "has a shard of unknown age: it is down, has restarted, got empty "
-                            "slots from a recovery, or never synced. To "
-                            "promote it with the keys that it has, add --cluster-yes");
-    if (!is_forced && !is_other_site_gone(run)) return false;
+    if (!run->console->says_yes && !may_promote(run, &summary)) return false;
     if (site_change(site, "PROMOTE", NULL) != SITE_CHANGED) return false;
     site_await_role(site, run->view, SITE_ACTIVE);
     return succeed(site,
@@ -376,9 +471,7 @@ static bool run_promote(struct standby_run *run)
 static bool end_other(struct standby_run *run)
 {
     struct remote_site *other = &run->other;
-    other->muted.is_muted = true;
-    other->console = &other->muted;
-    return open_other(run) && !site_has_member(&run->named, other->server->self.id) &&
+    return open_other_quietly(run) && !site_has_member(&run->named, other->server->self.id) &&
            site_change(other, "END", run->named.status.pair, NULL) == SITE_CHANGED;
 }
 
@@ -388,7 +481,7 @@ static bool run_end(struct standby_run *run)
     if (site->status.role == SITE_NONE) return succeed(site, "is in no pair");
     if (site->status.role == SITE_STANDBY) {
         struct standby_summary summary = standby_report(run->view, &run->console->result);
-        (void)warn_of_no_writes(run, &summary);
+        warn_of_no_writes(run, &summary);
         if (!summary.is_streaming)
             console_print(run->console, CONSOLE_WARNING, "[WARNING] The standby may lack data.\n");
     }
@@ -419,7 +512,7 @@ struct standby_verb {
 
 static const struct standby_verb verbs[] = {
     { "follow", run_follow, 2, 2, false, "standby_host:port active_host:port" },
-    { "status", run_status, 1, 1, true, "host:port" },
+    { "status", run_status, 1, 2, true, "host:port [other_host:port]" },
     { "switch", run_switch, 1, 2, true, "standby_host:port [active_host:port]" },
     { "promote", run_promote, 1, 1, true, "standby_host:port" },
     { "end", run_end, 1, 2, false, "host:port [other_host:port]" },

@@ -7,6 +7,8 @@
 #include "base/digest.h"
 #include "base/number.h"
 #include "os/clock.h"
+#include "tools/cluster/standby_compare.h"
+#include "tools/cluster/standby_report.h"
 #include "tools/common/info_reply.h"
 #include <stdio.h>
 
@@ -181,11 +183,51 @@ static bool explain_half_paired(struct remote_site *standby, struct remote_site 
                   "there");
 }
 
+static bool has_stopped(struct view *view)
+{
+    bool is_stopped = false;
+    for (size_t i = 0; i < view->count; i++)
+        is_stopped |= site_status_of(view->servers[i]).is_stopped;
+    return is_stopped;
+}
+
+/* A promotion of the cluster that is already active gives the pair a new mark. That overrules the
+ * copies that exist now, once, and on whichever nodes hold them. */
+static bool end_stop(struct view *view, struct remote_site *standby, struct remote_site *active)
+{
+    struct console *console = view->console;
+    struct site_status ours = site_poll(standby), theirs = site_poll(active);
+    if (ours.role != SITE_STANDBY || theirs.role != SITE_ACTIVE ||
+        ours.generation != theirs.generation)
+        return refuse(console, active->server,
+                      "and its standby do not agree about their roles yet");
+    if (!console->says_yes) {
+        standby_explain_stop(console, standby->server->address, active->server->address);
+        return refuse(console, standby->server, "has the addresses, but stays stopped");
+    }
+    if (site_change(active, "PROMOTE", NULL) != SITE_CHANGED) return false;
+    struct site_wait wait = site_wait_begin(standby);
+    while (has_stopped(view))
+        if (!site_wait_more(&wait, standby->server->address, "a shard is still stopped"))
+            return refuse(console, standby->server,
+                          "will follow once it has learnt of the order. See 'standby status'");
+    console_print(console, CONSOLE_GOOD,
+                  "[OK] %s follows %s again. Each stopped primary first saves its copy as "
+                  "removed-TIME.rdb in its directory.\n",
+                  standby->server->address, active->server->address);
+    return true;
+}
+
 bool standby_follow(struct view *view, struct remote_site *standby, struct remote_site *active)
 {
     bool is_new = standby->status.role == SITE_NONE;
     if (!roles_fit(standby, active) || !links_work(view, standby, active)) return false;
     if (is_new && (!is_settled(view) || !may_replace_data(view))) return false;
+    (void)sites_compare(view, true, active->server);
+    if (site_lacks_nodes(standby, active) && is_new && !view->console->says_yes)
+        return refuse(view->console, standby->server,
+                      "has too few nodes. To pair it all the same and start them later, add "
+                      "--cluster-yes");
 
     char *id = standby->status.pair;
     if (is_new) {
@@ -195,6 +237,7 @@ bool standby_follow(struct view *view, struct remote_site *standby, struct remot
     if (!pair(active, id, "ACTIVE", address_of(standby))) return false;
     if ((is_new && !flush_all(view)) || !pair(standby, id, "STANDBY", address_of(active)))
         return explain_half_paired(standby, active, id);
+    if (!is_new && has_stopped(view)) return end_stop(view, standby, active);
     if (!is_new) {
         /* The roles may be changing, in a switch or because the sites have contact again. */
         console_print(

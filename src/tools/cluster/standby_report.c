@@ -89,6 +89,7 @@ static struct standby_summary report_reached(struct view *view, struct json *jso
         if (server->self.slots.count > 0) {
             report_shard(view->console, &link, json);
             if (is_healthy(&link)) streaming_slots += server->self.slots.count;
+            summary.is_stopped |= bytes_is_word(link.state, "stopped");
             summary.lacks_memory |= lacks_memory;
             struct bytes why = info_reply_find(status, "no_writes");
             if (why.size > 0)
@@ -146,6 +147,19 @@ struct standby_summary standby_report(struct view *view, struct json *json)
     return summary;
 }
 
+void standby_explain_stop(struct console *console, const char *standby, const char *active)
+{
+    console_print(console, CONSOLE_WARNING,
+                  "[WARNING] The active cluster has lost data, and the standby has stopped to keep "
+                  "its copy. Choose the data to go on with:\n"
+                  "  The standby's, without the writes since the loss (the tool first lists what "
+                  "speaks against that):\n"
+                  "    eir-cli --cluster standby promote %s\n"
+                  "  The active cluster's (each stopped primary first saves removed-TIME.rdb):\n"
+                  "    eir-cli --cluster standby follow %s %s --cluster-yes\n",
+                  standby, standby, active);
+}
+
 /* INFO is asked, because the ACL users for backups and restores may not run CLUSTER STANDBY. */
 static struct resp_value *ask_info(struct remote_node *server)
 {
@@ -161,6 +175,19 @@ void standby_warn_of_scaling(struct remote_node *server, struct console *console
         console_print(console, CONSOLE_WARNING,
                       "[WARNING] The standby at %.*s needs nodes for as many shards and their "
                       "replicas, or its copy ages. Run 'standby status' there afterwards.\n",
+                      (int)peer.size, peer.data);
+    resp_value_destroy(info);
+}
+
+void standby_warn_of_recovery(struct remote_node *server, struct console *console)
+{
+    struct resp_value *info = ask_info(server);
+    struct bytes peer = info_reply_find(info, "eir_standby_peer");
+    if (info_reply_equals(info, "eir_standby_role", "active") ||
+        info_reply_equals(info, "eir_standby_role", "yielding"))
+        console_print(console, CONSOLE_WARNING,
+                      "[WARNING] The standby at %.*s may have the writes that this would give up. "
+                      "See 'standby status' there; 'standby promote' goes on with its copy.\n",
                       (int)peer.size, peer.data);
     resp_value_destroy(info);
 }

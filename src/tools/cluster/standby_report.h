@@ -6,6 +6,7 @@
 
 struct standby_summary {
     bool is_streaming;    /* every slot has an owner that answers and streams */
+    bool is_stopped;      /* a shard of the standby keeps writes that the active one has lost */
     bool has_unknown_age; /* a shard does not answer, or does not know its age */
     bool lacks_memory;    /* a primary has more data than its maxmemory allows */
     char no_writes[512];  /* which primary would refuse writes once active, and why; or empty */
@@ -19,6 +20,10 @@ struct standby_summary {
  * Prints and writes nothing if the cluster is in no pair. */
 struct standby_summary standby_report(struct view *view, struct json *json);
 
+/* Says how to end the stop of a standby. */
+void standby_explain_stop(struct console *console, const char *standby, const char *active);
+/* Before a recovery gives up data: reminds the operator of the standby, if the cluster has one. */
+void standby_warn_of_recovery(struct remote_node *server, struct console *console);
 /* Reminds the operator of the standby, if the node's cluster has one. */
 void standby_warn_of_scaling(struct remote_node *server, struct console *console);
 /* For subcommands that need an active cluster: prints an error and returns true at any other. */

@@ -32,6 +32,7 @@ struct site_status site_status_of(struct remote_node *server)
                                   .wall_ms = info_reply_integer(reply, "time_ms", 0),
                                   .port = (uint16_t)info_reply_unsigned(reply, "port") };
     status.received_bytes = info_reply_unsigned(reply, "received_bytes");
+    status.is_stopped = info_reply_equals(reply, "state", "stopped");
     bytes_to_text(info_reply_find(reply, "pair"), status.pair, sizeof(status.pair));
     bytes_to_text(info_reply_find(reply, "host"), status.host, sizeof(status.host));
     resp_value_destroy(reply);

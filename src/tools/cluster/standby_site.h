@@ -18,6 +18,7 @@ struct site_status {
     char host[MEMBER_HOST_MAX]; /* where this site reaches the other */
     uint16_t port;
     uint64_t received_bytes; /* by a standby's primary whose link is up; otherwise 0 */
+    bool is_stopped;         /* the node's shard has stopped at the standby */
 };
 
 struct remote_site {

@@ -18,8 +18,8 @@ import voters
 PAIR = ("CLUSTER", "STANDBY", "PAIR", "5" * 40)
 
 
-def start(stack: contextlib.ExitStack) -> eirtest.Cluster:
-    cluster = eirtest.Cluster(shards=1, replicas=1)
+def start(stack: contextlib.ExitStack, appendonly: str = "no") -> eirtest.Cluster:
+    cluster = eirtest.Cluster(shards=1, replicas=1, appendonly=appendonly)
     stack.callback(cluster.cleanup)
     voters.wait_voters(cluster.start(), 1)
     return cluster

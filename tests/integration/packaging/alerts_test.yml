@@ -410,6 +410,18 @@ tests:
           - {labels: '{alertname="EirStandbyBehind", job="a", instance="unknown"}', value: 1}
           - {labels: '{alertname="EirStandbyBehind", job="a", instance="down"}', value: 1}
 
+  - name: a standby has stopped, also across a failover, but not one that was told to follow
+    input_series:
+      - {series: 'eir_standby_stopped{job="a", instance="1"}', values: 1x1 stale}
+      - {series: 'eir_standby_stopped{job="a", instance="2"}', values: _x2 1x5}
+      - {series: 'eir_standby_stopped{job="a", instance="3"}', values: 0x6}
+      - {series: 'eir_standby_stopped{job="told", instance="1"}', values: 1x1 0x5}
+    promql_expr_test:
+      - eval_time: 2m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="EirStandbyStopped", job="a"}', value: 1}
+
   - name: the sites have no contact under two leaders, and a switch does not finish
     input_series:
       - {series: 'eir_standby_contact_error{job="a", instance="1"}', values: 1x3 0x6}

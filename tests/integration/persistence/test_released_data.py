@@ -141,8 +141,8 @@ class Samples(eirtest.TestCase):
         self.assertRegex(info["eir_source"], r"^127\.0\.0\.1:\d+$")
         self.assertEqual(info["slave_priority"], "0")
 
-    def start_standby(self, sample, has_metadata=True):
-        cluster = eirtest.Cluster(shards=1, replicas=1)
+    def start_standby(self, sample, has_metadata=True, **options):
+        cluster = eirtest.Cluster(shards=1, replicas=1, **options)
         self._servers += cluster.nodes
         for index, node in enumerate(cluster.nodes):
             self.copy_into(node, os.path.join(SAMPLES, sample, f"node-{index}"))
@@ -167,6 +167,11 @@ class Samples(eirtest.TestCase):
 
     def test_a_standby_that_has_lost_all_metadata_takes_its_role_from_nodes_conf(self):
         self.check_standby(has_metadata=False)
+
+    def test_a_standby_that_has_stopped_comes_back_stopped(self):
+        primary = self.start_standby("standby-stopped", appendonly="yes")
+        self.assertIn(b"state:stopped", primary.call("CLUSTER", "STANDBY", "STATUS"))
+        self.assertEqual(primary.call("GET", "k"), b"kept")
 
     def test_the_standby_of_a_cache_remembers_how_the_active_primary_evicts(self):
         primary = self.start_standby("standby-cache")

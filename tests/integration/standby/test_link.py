@@ -101,19 +101,6 @@ class Link(sites.TestCase):
             client.call("SET", KEY % 0, 2)
         self.assertEqual(a.nodes[0].stop(), 0)
 
-    def test_a_recorded_loss_leaves_a_file_at_the_standby(self):
-        a, b = self.start_two(shards=3, replicas=0)
-        self.standby("follow", b, a)
-        key, victim = eirtest.key_in_slot(0), a.primary_of(0)
-        victim.call("SET", key, "lost")
-        self.wait_equal(a, b)
-        self.wait_streaming(b)
-        victim.kill()
-        victim.start()
-        wait_until(lambda: victim.call("SET", key, "new"))
-        self.wait_equal(a, b)
-        self.assertEqual(self.saved_values(b, key), [b"lost"])
-
     def test_writes_that_a_failover_loses_leave_a_file_at_the_standby(self):
         a, b = self.start_pair(replicas=2)
         primary, *replicas = a.nodes
@@ -128,7 +115,7 @@ class Link(sites.TestCase):
         wait_until(lambda: b.nodes[0].call("GET", "key") is None, 60)
         self.assertEqual(self.saved_values(b, "key"), [b"lost"])
 
-    def test_a_start_from_old_directories_leaves_a_file_at_the_standby(self):
+    def test_a_start_from_old_directories_stops_the_standby(self):
         a, b = self.start_pair(shards=2, replicas=0, appendonly="yes")
         old = self.new_server().folder
         for node in a.nodes:
@@ -142,6 +129,8 @@ class Link(sites.TestCase):
             shutil.rmtree(node.folder)
             shutil.copytree(os.path.join(old, node.name), node.folder)
         self.start_sites(a)
+        wait_until(lambda: status_of(b.nodes[0])["state"] == "stopped")
+        self.standby("follow", b, a, "--cluster-yes")
         self.wait_equal(a, b)
         self.assertEqual(self.saved_values(b, KEY % 0), [b"lost"])
 
@@ -154,6 +143,35 @@ class Link(sites.TestCase):
         self.standby("status", a, status=1)
         self.standby("promote", b, "--cluster-yes")
         wait_until(lambda: sites.roles_of(a) == {"standby"})
+
+    def test_only_the_login_of_the_other_site_can_change_a_role(self):
+        a, _ = self.start_two(standby_user="link")
+        node = a.nodes[0]
+        for user in "link", "replica":
+            node.call("ACL", "SETUSER", user, "on", ">word", "+ping", "+replconf", "+psync")
+        node.call("CLUSTER", "STANDBY", "PAIR", "1" * 40, "ACTIVE", "127.0.0.1", 1)
+        wait_until(lambda: status_of(node)["role"] == "active")
+
+        def tell(user, generation):
+            with node.client() as client:
+                client.call("AUTH", user, "word")
+                record = "active:9:%s:%d:1:1:b" % ("1" * 40, generation)
+                self.assertIn(b"pair:", client.call("REPLCONF", "eir-standby", record))
+        # Generations never fall, so the second record could not win if the first had been taken.
+        tell("replica", 9)
+        wait_until(lambda: tell("link", 5) or status_of(node)["role"] == "standby")
+        self.assertEqual(status_of(node)["generation"], "5")
+
+    @eirtest.long
+    def test_a_standby_moves_values_above_its_query_buffer_limit(self):
+        a, b = self.start_sites(self.new_site("a", shards=2, replicas=0), self.new_site(
+            "b", shards=2, replicas=0, client_query_buffer_limit="1mb"))
+        self.standby("follow", b, a)
+        for slot in 0, 16383:
+            a.primary_of(slot).call("SET", eirtest.key_in_slot(slot), os.urandom(8 << 20))
+        self.wait_equal(a, b)
+        cluster_cli.eir("scale", a.nodes[0].address, 1)
+        self.wait_equal(a, b, 40)
 
     def test_a_switch_releases_blocked_clients_and_subscribers(self):
         a, b = self.start_pair()
@@ -294,7 +312,10 @@ class Losses(sites.TestCase):
     def test_a_loss_of_the_active_cluster_stays_reported_when_it_becomes_the_standby(self):
         a, b = self.start_pair(replicas=1)
         a.nodes[0].call("SET", "key", "value")
+        self.wait_equal(a, b)
         self.lose_data(a)
+        wait_until(lambda: status_of(b.nodes[0])["state"] == "stopped")
+        self.standby("follow", b, a, "--cluster-yes")
         self.switch_to(b)
         b.nodes[0].call("SET", "key", "new")
         self.wait_equal(a, b)

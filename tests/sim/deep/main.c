@@ -103,6 +103,7 @@ static const struct plant {
       .cluster_plant = PLANT_STANDBY_IGNORES_SLOTS },
     { "standby-ignores-losses", NULL, "not in a file",
       .cluster_plant = PLANT_STANDBY_IGNORES_LOSSES },
+    { "standby-never-stops", NULL, "copy given up", .cluster_plant = PLANT_STANDBY_NEVER_STOPS },
     { "standby-counts", NULL, "standby counts", .cluster_plant = PLANT_STANDBY_COUNTS },
     { "foreign-epoch", NULL, "no failover", .cluster_plant = PLANT_FOREIGN_EPOCH },
     { "minimum-stays", NULL, "no failover", .cluster_plant = PLANT_MINIMUM_STAYS },

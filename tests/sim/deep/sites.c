@@ -2,6 +2,7 @@
 #include "sites.h"
 
 #include "cluster/group_view.h"
+#include "cluster/loss_view.h"
 #include "cluster/plan_view.h"
 #include "cluster/recovery_view.h"
 #include "cluster/view.h"
@@ -14,6 +15,8 @@
 
 /* A link to a host without power lasts for repl-timeout, and then both sites may move slots. */
 #define HEAL_MS 180000
+/* The operator leaves a stop alone for this long, so that the other shards decide by themselves. */
+#define DECIDE_MS 8000
 
 unsigned sites_which(const struct sites *sites, unsigned who)
 {
@@ -86,6 +89,14 @@ struct standby_view sites_view(const struct sites *sites, unsigned who)
 bool sites_has_role(const struct sites *sites, unsigned who, const char *role)
 {
     return strcmp(sites_view(sites, who).role, role) == 0;
+}
+
+unsigned sites_stopped_primary(const struct sites *sites, unsigned group)
+{
+    unsigned who = sites_primary(sites, 1 - sites->active, group);
+    bool has_stopped = who != DEEP_NOBODY && sites_has_role(sites, who, "standby") &&
+                       sites_view(sites, who).state == STANDBY_STOPPED;
+    return has_stopped ? who : DEEP_NOBODY;
 }
 
 /* ---- healing ---- */
@@ -167,14 +178,82 @@ static void accept_loss(struct sites *sites, unsigned site)
         operator_call(sites->deep, who, "CLUSTER SERVE-EMPTY");
 }
 
+void sites_restart(struct sites *sites)
+{
+    for (unsigned who = 0; who < sites->deep->node_count; who++) deep_start(sites->deep, who);
+    for (unsigned site = 0; site < 2; site++)
+        if (sites->has_lost_shard[site]) accept_loss(sites, site);
+}
+
+/* Whether the active site has recorded a loss, or has restarted a node whose files may lack
+ * writes. */
+static bool may_have_gone_back(const struct sites *sites)
+{
+    NODES_EACH(sites->nodes[sites->active], who)
+    {
+        const struct deep_node *shell = &sites->deep->nodes[who];
+        if (shell->has_loaded &&
+            cluster_all_losses(shell->node->cluster)->count != sites->audited[who].loss_count)
+            return true;
+        if (shell->incarnation != sites->audited[who].incarnation && !sites->is_crash_only &&
+            (!shell->has_loaded || look_is_primary(sites->deep, who)))
+            return true;
+    }
+    return sites->has_old_disks;
+}
+
+/* The data that a stopped standby has kept must all be there after its promotion. */
+static void promote_stopped(struct sites *sites, unsigned who)
+{
+    unsigned standby = 1 - sites->active;
+    for (unsigned i = 0; i < SITES_GROUPS; i++)
+        if (sites_stopped_primary(sites, i) != DEEP_NOBODY)
+            sites->groups[i].required = sites->groups[i].served[standby];
+    sites->is_promoted = true;
+    sites->is_switching = false;
+    sites->active = standby;
+    for (unsigned tries = 0; tries < 20; tries++) {
+        if (operator_call(sites->deep, who, "CLUSTER STANDBY PROMOTE")) return;
+        deep_run(sites->deep, 1000);
+    }
+}
+
+static void end_stop(struct sites *sites)
+{
+    struct deep *deep = sites->deep;
+    unsigned stopped = DEEP_NOBODY, group = 0;
+    while (group < SITES_GROUPS && (stopped = sites_stopped_primary(sites, group)) == DEEP_NOBODY)
+        group++;
+    if (stopped == DEEP_NOBODY || sites->stopped_ms == 0) {
+        sites->stopped_ms = stopped == DEEP_NOBODY ? 0 : deep->now_ms;
+        return;
+    }
+    unsigned active = sites_primary(sites, sites->active, group);
+    if (deep->now_ms - sites->stopped_ms < DECIDE_MS || active == DEEP_NOBODY) return;
+    if (!sites_has_role(sites, active, "active") ||
+        sites_view(sites, active).generation != sites_view(sites, stopped).generation)
+        return;
+    if (!may_have_gone_back(sites))
+        deep_violate(deep, "needless stop: n%u keeps its copy, but no shard has gone back",
+                     stopped);
+    COVERAGE_MARK("stopped-standby-is-promoted", sites->promotes_when_stopped);
+    COVERAGE_MARK("stopped-standby-follows", !sites->promotes_when_stopped);
+    sites->stopped_ms = 0;
+    if (sites->promotes_when_stopped) {
+        promote_stopped(sites, stopped);
+        return;
+    }
+    sites->is_told_to_follow = true;
+    operator_call(deep, active, "CLUSTER STANDBY PROMOTE");
+}
+
 static void await_health(struct sites *sites)
 {
     struct deep *deep = sites->deep;
     for (time_ms until_ms = deep->now_ms + HEAL_MS; deep_violation(deep) == NULL;) {
         unsigned who;
-        for (who = 0; who < deep->node_count; who++) deep_start(deep, who);
-        for (unsigned site = 0; site < 2; site++)
-            if (sites->has_lost_shard[site]) accept_loss(sites, site);
+        sites_restart(sites);
+        end_stop(sites);
         deep_run(deep, 200);
         const char *why = why_unhealthy(sites, &who);
         if (why == NULL) return;
@@ -191,9 +270,17 @@ void sites_heal_and_audit(struct sites *sites)
     await_health(sites);
     sites->is_paused = sites->is_switching = sites->is_promoted = false;
     sites->has_lost_shard[0] = sites->has_lost_shard[1] = sites->has_old_disks = false;
+    sites->has_moved_slots = sites->is_crash_only = sites->is_told_to_follow = false;
+    sites->promotes_when_stopped = false;
     sites->writes_before_loss = 0;
+    NODES_EACH(sites_live(sites, 0) | sites_live(sites, 1), who)
+    {
+        sites->audited[who].incarnation = sites->deep->nodes[who].incarnation;
+        sites->audited[who].loss_count = cluster_all_losses(cluster_of(sites, who))->count;
+    }
     for (struct sites_group *group = sites->groups; group < sites->groups + SITES_GROUPS; group++) {
         group->required = group->served[sites->active];
         group->may_be_empty = !sites->is_paired;
+        group->must_be_kept = false;
     }
 }

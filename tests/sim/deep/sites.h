@@ -6,6 +6,9 @@
  *   rolled back     a switch does not end with less than the standby had when it began
  *   no past state   a slot's primary holds a state that writes have made, with whole transactions
  *   not in a file   what a standby drops after a recorded loss or a promotion, it has saved
+ *   copy given up   a standby drops no write that the active site has lost with its files, until
+ *                   the operator decides
+ *   needless stop   it does not stop for what a failover or a crashed process loses
  *   standby counts  WAIT counts no node of the other site, and a frozen standby delays nothing
  *   no catch-up     after healing, one site is active, and every copy of a slot is equal
  *   no failover     a replica of the standby replaces its dead primary, and a promoted site serves
@@ -32,6 +35,7 @@ struct sites_group {
     unsigned required;  /* the state that the active site must not fall behind */
     unsigned served[2]; /* the last state of each site's serving primary */
     bool may_be_empty;  /* the standby has not synced yet, or a shard has lost its data */
+    bool must_be_kept;  /* the active shard has restarted without files that have every write */
     bool is_confirmed;  /* set whenever WAIT counts a replica at the active site */
     struct {
         uint32_t incarnation;
@@ -58,11 +62,20 @@ struct sites {
     /* What has happened since the last audit. */
     bool is_switching, is_promoted;
     bool has_lost_shard[2];
+    bool has_moved_slots;        /* slots may have moved at the active site */
+    bool is_crash_only;          /* the active site has lost only processes, whose AOFs are whole */
+    bool is_told_to_follow;      /* the operator has ended a stop in favour of the active site */
+    time_ms stopped_ms;          /* since when a standby's shard has been stopped; 0: none is */
     bool has_old_disks;          /* the active site has forgotten its last switches */
     bool has_loss_in_switch;     /* the site that yields has lost a shard after its commit */
     unsigned dropped_write;      /* one that a primary of the standby has dropped since; 0: none */
     unsigned writes_before_loss; /* how many writes were sent before the active site lost a shard */
     size_t old_losses;           /* how many records of losses it had then */
+    /* As of the last audit: each node's process, and its number of records of losses. */
+    struct {
+        uint32_t incarnation, loss_count;
+    } audited[DEEP_NODES_MAX];
+    bool promotes_when_stopped; /* the operator's choice after the next stop */
 
     struct sites_group groups[SITES_GROUPS];
     struct sites_client clients[DEEP_CLIENTS];
@@ -86,6 +99,10 @@ bool sites_serves(const struct sites *sites, unsigned who);
 unsigned sites_primary(const struct sites *sites, unsigned site, unsigned group);
 struct standby_view sites_view(const struct sites *sites, unsigned who);
 bool sites_has_role(const struct sites *sites, unsigned who, const char *role);
+/* The primary at the standby that has stopped with the group's slot, or DEEP_NOBODY. */
+unsigned sites_stopped_primary(const struct sites *sites, unsigned group);
+/* Starts the nodes that are down, and lets shards without data serve. */
+void sites_restart(struct sites *sites);
 /* Ends all faults, waits until the standby has caught up, and compares all copies. */
 void sites_heal_and_audit(struct sites *sites);
 

@@ -279,6 +279,19 @@ static void check_saved(struct sites *sites, unsigned who, const struct sites_gr
                      group->slot);
 }
 
+/* Offsets cannot be compared across a slot move, so there only a recorded loss stops a standby. */
+static void check_given_up(struct sites *sites, unsigned who, const struct sites_group *group,
+                           unsigned state)
+{
+    if (!group->must_be_kept || state >= sites->writes_before_loss) return;
+    if (sites->is_promoted || sites->is_told_to_follow) return;
+    if (exempt_if(EXEMPT_UNRECORDED_LOSS_IN_MOVE,
+                  sites->has_moved_slots && !has_recorded_loss(sites, group->slot)))
+        return;
+    deep_violate(sites->deep, "copy given up: n%u has dropped write %u of slot %u by itself", who,
+                 state, group->slot);
+}
+
 /* ---- after each turn ---- */
 
 static void observe_group(struct sites *sites, unsigned who, struct sites_group *group, bool serves)
@@ -297,6 +310,7 @@ static void observe_group(struct sites *sites, unsigned who, struct sites_group 
     cluster_slot_view(shell->node->cluster, group->slot, &slot);
     if (slot.owner != 0 || slot.state != SLOT_STABLE) return;
     if (site != sites->active && !log_has(sites, log, before)) {
+        check_given_up(sites, who, group, before);
         check_saved(sites, who, group, before);
         if (sites->has_loss_in_switch) sites->dropped_write = before;
     }

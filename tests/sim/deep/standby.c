@@ -116,11 +116,23 @@ static void end_nodes(struct scene *scene, unsigned site, node_set nodes, bool l
     static const enum harm harms[] = { HARM_KILL, HARM_POWER_OFF };
     struct sites *sites = scene->sites;
     enum harm harm = harms[draw(scene->deep, COUNT_OF(harms))];
+    const char *config = scene->deep->nodes[scene->primaries[site]].config;
+    bool is_whole = !loses_files && strstr(config, "appendonly yes") != NULL &&
+                    (harm == HARM_KILL || strstr(config, "appendfsync always") != NULL);
+    bool is_first = !scene->is_harmed[site];
     scene->is_harmed[site] = sites->has_lost_shard[site] = true;
+    if (site == sites->active) {
+        sites->is_crash_only = is_whole && is_first && !sites->has_old_disks;
+        sites->writes_before_loss = sites->write_count;
+        sites->promotes_when_stopped = draw(scene->deep, 3) == 0;
+    }
     for (unsigned i = 0; i < SITES_GROUPS; i++) {
         if (!scene->moves_slots && !(sites_claimants(sites, site, i) & nodes)) continue;
         sites->groups[i].may_be_empty = true;
-        if (site == sites->active) sites->groups[i].required = 0;
+        if (site != sites->active) continue;
+        sites->groups[i].required = 0;
+        sites->groups[i].must_be_kept =
+            (!is_whole || sites->has_old_disks) && (sites_claimants(sites, site, i) & nodes) != 0;
     }
     NODES_EACH(nodes, who)
     {
@@ -160,9 +172,6 @@ static void lose_shard(struct scene *scene, unsigned site)
 
 static void play_active_loss(struct scene *scene)
 {
-    const struct node *node = scene->deep->nodes[scene->primaries[scene->active]].node;
-    scene->sites->old_losses = cluster_loss_count(node->cluster);
-    scene->sites->writes_before_loss = scene->sites->write_count;
     lose_shard(scene, scene->active);
 }
 
@@ -296,6 +305,7 @@ static void play_scale(struct scene *scene)
 {
     if (scene->deep->options.hides_cluster) return;
     unsigned shards = scene->is_story ? SHARDS_MAX : 1 + draw(scene->deep, SHARDS_MAX);
+    scene->sites->has_moved_slots = true;
     order(scene->deep, scene->sites->nodes[scene->active], "CLUSTER SCALE SHARDS %u", shards);
     disturb_moves(scene);
 }
@@ -304,6 +314,7 @@ static void play_move(struct scene *scene)
 {
     unsigned target = draw_target(scene), slot = scene->sites->groups[scene->group].slot;
     if (target == DEEP_NOBODY) return;
+    scene->sites->has_moved_slots = true;
     operator_call(scene->deep, scene->primaries[scene->active],
                   "CLUSTER MIGRATESLOTS SLOTSRANGE %u %u NODE %.40s", slot, slot,
                   ID_OF(scene->deep, target));
@@ -318,6 +329,7 @@ static void play_move_keys(struct scene *scene)
     unsigned source = scene->primaries[scene->active], target = draw_target(scene);
     if (target == DEEP_NOBODY || look_has_in_sync_set(deep, source)) return;
     unsigned slot = group->slot;
+    scene->sites->has_moved_slots = true;
     operator_call(deep, target, "CLUSTER SETSLOT %u IMPORTING %.40s", slot, ID_OF(deep, source));
     operator_call(deep, source, "CLUSTER SETSLOT %u MIGRATING %.40s", slot, ID_OF(deep, target));
     operator_call(deep, source, "MIGRATE %s 7000 \"\" 0 5000 KEYS %s %s %s", deep->nodes[target].ip,
@@ -326,6 +338,52 @@ static void play_move_keys(struct scene *scene)
     order(deep, NODE_BIT(target), "CLUSTER SETSLOT %u NODE %.40s", slot, ID_OF(deep, target));
     deep_run(deep, 100);
     disturb_moves(scene);
+}
+
+static bool has_stopped(struct deep *deep, unsigned group)
+{
+    sites_restart(deep->sites);
+    return sites_stopped_primary(deep->sites, group) != DEEP_NOBODY;
+}
+
+/* Faults that must not end a stop. The standby's files are whole in all of them. */
+static void disturb_stop(struct scene *scene)
+{
+    struct deep *deep = scene->deep;
+    struct sites *sites = scene->sites;
+    unsigned primary = sites_stopped_primary(sites, scene->group), kind = draw(deep, 5);
+    unsigned source = sites_primary(sites, scene->active, scene->group);
+    deep_run(deep, 1500); /* a heartbeat tells the replicas of the stop */
+    if (kind == 0) harm_apply(deep, HARM_KILL, primary);
+    if (kind == 1 && strstr(deep->nodes[primary].config, "appendonly yes") != NULL) {
+        NODES_EACH(sites->nodes[scene->standby], who) harm_apply(deep, HARM_KILL, who);
+        sites->has_lost_shard[scene->standby] = true; /* an in-sync set may need an operator */
+    }
+    if (kind == 2 && source != DEEP_NOBODY) harm_apply(deep, HARM_SHUTDOWN, source);
+    if (kind == 3 && source != DEEP_NOBODY && !deep->options.hides_cluster) {
+        /* Only the shard that has stopped is sure to have compared its offsets. */
+        for (unsigned i = 0; i < SITES_GROUPS; i++)
+            sites->groups[i].must_be_kept &= sites_stopped_primary(sites, i) != DEEP_NOBODY;
+        operator_call(deep, source, "CLUSTER SCALE SHARDS %u", 1 + draw(deep, SHARDS_MAX));
+        deep_run(deep, 2 * RESHAPE_MS);
+    }
+    deep_run(deep, 3000);
+}
+
+/* The whole active site goes down at once, and starts again by itself from what its files have. */
+static void play_power_cut(struct scene *scene)
+{
+    struct deep *deep = scene->deep;
+    end_nodes(scene, scene->active, scene->sites->nodes[scene->active], false);
+    run_up_to(deep, 8000);
+    bool is_undisturbed = scene->is_story || draw(deep, 2) == 0;
+    if (!is_undisturbed) disturb(scene, 3000);
+    for (unsigned left = 50; is_undisturbed && left > 0; left--) {
+        deep_run(deep, 200);
+        if (!has_stopped(deep, scene->group)) continue;
+        disturb_stop(scene);
+        return;
+    }
 }
 
 static void play_switch(struct scene *scene)
@@ -471,7 +529,6 @@ static void play_old_disks(struct scene *scene)
     NODES_EACH(site, who) volumes[who] = memory_disk_snapshot(deep_disk(deep, who));
     if (switch_from(scene, scene->active) && switch_from(scene, scene->standby)) {
         scene->moves_slots = scene->sites->has_old_disks = true;
-        scene->sites->writes_before_loss = scene->sites->write_count;
         end_nodes(scene, scene->active, site, false);
         NODES_EACH(site, who) memory_disk_restore(deep_disk(deep, who), volumes[who]);
     }
@@ -523,6 +580,7 @@ static const struct act {
     { "faults", play_faults, 4 },
     { "link", play_link, 1 },
     { "active-loss", play_active_loss, 2 },
+    { "power-cut", play_power_cut, 4 },
     { "standby-loss", play_standby_loss, 1 },
     { "standby-failover", play_standby_failover, 2 },
     { "standby-ahead", play_standby_ahead, 1 },
@@ -631,6 +689,8 @@ static void play(struct sites *sites, const struct act *act, bool is_story)
     trace_note(sites->deep, "EPISODE %s: slot %u, active n%u, standby n%u", act->name,
                sites->groups[scene.group].slot, scene.primaries[scene.active],
                scene.primaries[scene.standby]);
+    const struct node *node = sites->deep->nodes[scene.primaries[scene.active]].node;
+    sites->old_losses = cluster_loss_count(node->cluster);
     deep_run(sites->deep, 200 + draw(sites->deep, 1000)); /* the clients write again */
     act->play(&scene);
     sites_heal_and_audit(sites);

@@ -50,34 +50,6 @@ TEST_LOOP(the_stream_stops_before_other_slots, 0, COUNT_OF(other_slots))
     ck_assert_uint_eq(backlog_lineage(backlog)->offset, own.size);
 }
 
-static const struct {
-    const char *present, *imported, *snapshot;
-    bool needs_save;
-} saves[] = {
-    /* clang-format off */
-    { "1:7:0:0:0:5", NULL,          "1:9:0:0:0:9", false },
-    { "",            NULL,          "1:7:0:0:0:9", true },  /* the data are no copy */
-    { "2:7:0:0:0:5", NULL,          "1:7:0:0:0:9", true },  /* the other site was promoted */
-    { "1:7:0:0:0:5", NULL,          "1:7:3:1:0:9", true },  /* this shard has lost data there */
-    { "1:7:0:0:0:5", NULL,          "1:7:3:0:0:9", false }, /* another shard has */
-    { "1:7:3:1:0:5", NULL,          "1:7:3:1:0:9", false }, /* the copy is from after the loss */
-    { "1:7:3:0:0:5", "1:5:3:1:0:5", "1:9:3:1:0:9", false },
-    { "1:7:3:0:0:5", "1:5:0:0:0:2", "1:9:3:1:0:9", true },  /* the imported keys are from before */
-    { "1:7:0:0:0:5", "",            "1:9:0:0:0:9", true },
-    /* clang-format on */
-};
-
-TEST_LOOP(data_are_saved_if_they_may_have_writes_that_the_snapshot_lacks, 0, COUNT_OF(saves))
-{
-    struct pair_heartbeat present = pair_heartbeat_parse(bytes_text(saves[_i].present));
-    struct pair_heartbeat snapshot = pair_heartbeat_parse(bytes_text(saves[_i].snapshot));
-    if (saves[_i].imported != NULL) {
-        struct pair_heartbeat imported = pair_heartbeat_parse(bytes_text(saves[_i].imported));
-        present = pair_heartbeat_merge(&present, &imported);
-    }
-    ck_assert(pair_heartbeat_needs_save(&present, &snapshot) == saves[_i].needs_save);
-}
-
 TEST_LOOP(snapshot_and_stream_are_separated_in_pieces_of_any_size, 1, 20)
 {
     struct bytes input = BYTES("S\0\0\0\0\0\0\0\4snapW\0\0\0\0\0\0\0\6stream"

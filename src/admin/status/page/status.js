@@ -416,14 +416,16 @@ const PAIR_ROLES = { active: "this cluster is active, and its standby is",
                      yielding: "this cluster is yielding to",
                      standby: "this cluster is the standby of" };
 const STANDBY_STATES = { down: ["warning", "Link down"], reshaping: ["changing", "Reshaping"],
+                         stopped: ["critical", "Stopped"],
                          syncing: ["changing", "Syncing"], streaming: ["ok", "Streaming"] };
 
 function standbyRow({ number, head }) {
   const { state, age_ms: ageMs, obstacle } = head.stats?.standby ?? {};
   const [level, word] = STANDBY_STATES[state] ?? ["unknown", "Unknown"];
+  const isOld = ageMs > STANDBY_AGE_MAX_MS && level !== "critical";
   return h("li", {},
     h("span", {}, h("b", {}, `Shard ${number}`), obstacle && `: ${obstacle}`),
-    h("span", {}, mark(ageMs > STANDBY_AGE_MAX_MS ? "warning" : level), word),
+    h("span", {}, mark(isOld ? "warning" : level), word),
     h("span", {}, ageMs == null ? "age unknown" : `${milliseconds(ageMs)} old`));
 }
 
