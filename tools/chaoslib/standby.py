@@ -2,11 +2,16 @@
 
 Clients offer new keys to both sites all the time. After each fault, exactly one site must become
 active, and all copies of each shard must become equal. Every acknowledged key must be there, unless
-the fault may lose writes. That also reveals two writers, since only one side's keys survive."""
+the fault may lose writes. That also reveals two writers, since only one side's keys survive.
+
+A power cut takes keys from the active site's files that earlier audits have found. They survive
+only if the standby stops, and is then promoted. After any other fault it must go on by itself."""
 import concurrent.futures
 import contextlib
 import itertools
+import pathlib
 import random
+import re
 import signal
 import subprocess
 import threading
@@ -21,7 +26,8 @@ from .network import Network, address_of, packets
 from .nodes import NOT_NOW, PORT, Node, Workspace
 
 Site = list[Node]
-FAULTS = "kill", "stop", "pause", "isolate", "outage", "link", "one-way", "move", "promote"
+FAULTS = ("kill", "stop", "pause", "isolate", "outage", "link", "one-way", "move", "promote",
+          "power-cut")
 # These make a shard fail over, which may lose writes if its site is active.
 FAILOVERS = "kill", "pause", "isolate", "outage"
 
@@ -42,6 +48,16 @@ def digests_of(site: Site) -> set[tuple[int, int, str]]:
 
 def client_of(site: Site, seconds: float) -> Any:
     return ClusterClient([PORT], site[0].address, timeout=seconds)
+
+
+def lose_unsynced(node: Node) -> None:
+    """Makes a dead node's directory look as if its host had rebooted, and had synced no write since
+    the last rewrite of its AOF."""
+    folder = pathlib.Path(node.directory)
+    for path in folder.glob("appendonlydir/*.incr.aof"):
+        path.write_bytes(path.read_bytes().partition(b"*3\r\n$3\r\nSET")[0])
+    conf = folder / "nodes.conf"
+    conf.write_text(re.sub(r"eir-boot \d+", "eir-boot 7", conf.read_text()))
 
 
 class Pair:
@@ -98,6 +114,11 @@ class Pair:
         if digests != digests_of(self.standby) or len({row[0] for row in digests}) < len(digests):
             raise Violation("the copies of a shard differ")
 
+    def check_stopped(self) -> None:
+        if all(node.info("replication").get("eir_standby_state") != "stopped"
+               for node in self.standby):
+            raise Violation("no shard of the standby has stopped")
+
     def write(self, site: Site, ends: threading.Event) -> list[int]:
         acknowledged = []
         with client_of(site, 0.5) as client:
@@ -125,6 +146,13 @@ class Pair:
                 for victim in site if name == "outage" else [node]:
                     (victim.stop if name == "stop" else victim.kill)()
                     undo.callback(victim.start)
+            elif name == "power-cut":
+                for victim in site:  # so that no replica takes over from a primary that dies first
+                    victim.signal(signal.SIGSTOP)
+                for victim in site:
+                    victim.kill()
+                    lose_unsynced(victim)
+                    undo.callback(victim.start)
             elif name == "pause":
                 node.signal(signal.SIGSTOP)
                 undo.callback(node.signal, signal.SIGCONT)
@@ -150,7 +178,10 @@ class Pair:
     def run_round(self, name: str, say: Callable[[str], None]) -> None:
         site = self.random.choice([self.active, self.standby])
         node, switches = self.random.choice(site), self.random.random() < 0.6
-        may_lose = name == "promote" or (name in FAILOVERS and (switches or site is self.active))
+        if name == "power-cut":
+            site, node, switches = self.active, self.active[0], False
+        may_lose = name in ("promote", "power-cut") or (
+            name in FAILOVERS and (switches or site is self.active))
         text = "%s: %s of the %s site%s" % (
             name, node, "active" if site is self.active else "standby", ", switching" * switches)
         say(text)
@@ -169,6 +200,9 @@ class Pair:
                 time.sleep(1)
             finally:
                 ends.set()
+        if name == "power-cut":
+            self.eventually(self.check_stopped)
+            self.tool("standby", "promote", entry_of(self.standby), "--cluster-yes")
         self.eventually(self.check_settled)
         self.audit([key for writer in writers for key in writer.result()], may_lose)
 
