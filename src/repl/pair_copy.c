@@ -17,12 +17,14 @@ bool copy_is_overruled(const struct pair_heartbeat *heartbeat, uint64_t mark, ui
     return heartbeat->generation != generation || generation == 1;
 }
 
-/* The digest changes with a loss in any shard, and in a switch. So the time must fit too. */
+/* The digest changes with a loss in any shard, so the time must fit too. Until the first heartbeat
+ * after a switch, the copy has the digest of its own cluster, which tells nothing. */
 static bool has_new_loss(const struct pair_heartbeat *copy, const struct pair_heartbeat *active)
 {
     if (active->loss_ms == 0 || active->losses == copy->losses) return false;
-    return active->loss_ms == PAIR_LOSS_UNDATED ||
-           active->loss_ms + CLOCKS_AGREE_MS > copy->wall_ms;
+    if (copy->yield != 0 && copy->mark != active->mark) return false;
+    if (active->loss_ms == PAIR_LOSS_UNDATED) return true;
+    return active->loss_ms != copy->loss_ms && active->loss_ms + CLOCKS_AGREE_MS > copy->wall_ms;
 }
 
 /* The active shard's history has left that of the copy before the copy's last write. */

@@ -21,13 +21,13 @@
 
 /* All zero: the data are no copy of an active cluster's. */
 struct pair_heartbeat {
-    uint64_t mark;     /* the mark of the active cluster (cluster/consensus/pair.h) */
-    uint64_t slots;    /* a digest of the shard's slots */
-    uint64_t losses;   /* a digest of all records of losses that the active cluster has */
-    time_ms loss_ms;   /* the time of the newest of those that names a slot of the shard, or 0 */
-    uint64_t yield;    /* the generation in which the shard takes no more writes; 0: none */
-    time_ms wall_ms;   /* when the data were current, by the active primary's clock; 0: never */
-    uint64_t eviction; /* a digest of the options by which that primary evicts; 0: it does not */
+    uint64_t mark;       /* the mark of the active cluster (cluster/consensus/pair.h) */
+    uint64_t slots;      /* a digest of the shard's slots */
+    uint64_t losses;     /* a digest of all records of losses that the active cluster has */
+    time_ms loss_ms;     /* the time of the newest of those that names a slot of the shard, or 0 */
+    uint64_t yield;      /* the generation in which the shard takes no more writes; 0: none */
+    time_ms wall_ms;     /* when the data were current, by the active primary's clock; 0: never */
+    uint64_t eviction;   /* a digest of the options by which that primary evicts; 0: it does not */
     uint64_t generation; /* the generation of the pair; 0: the sender is of release 0.5 */
     bool is_kept;        /* the standby has stopped to keep these data (repl/pair_copy.h) */
 };

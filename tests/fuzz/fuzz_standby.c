@@ -52,7 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     read_slot_map(site.slot_map);
     struct lineage own = { .offset = 9, .heartbeat = site.data.heartbeat };
     struct standby_copy facts = { true, .mark = own.heartbeat.mark, .own = &own,
-                                .written_offset = 9, .active = &site.data };
+                                  .written_offset = 9, .active = &site.data };
     enum copy_verdict verdict = copy_decide(&facts);
     ensure(!copy_is_kept(verdict) || copy_why_kept(verdict) != NULL);
     ensure(site_read(bytes_of(data, size - 1), true, &site, why) == SITE_INCOMPLETE);

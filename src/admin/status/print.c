@@ -134,8 +134,7 @@ static void print_standby_link(struct json *json, const struct node_stats *stats
     }
     enum standby_state state = standby_state_of(standby);
     json_open(json, "standby", '{');
-    print_optional(json, "state",
-                   state == STANDBY_NO_LINK ? "" : standby_state_text(state));
+    print_optional(json, "state", state == STANDBY_NO_LINK ? "" : standby_state_text(state));
     if (standby->has_age)
         json_integer(json, "age_ms", (int64_t)standby->age_ms);
     else

@@ -19,7 +19,7 @@ struct aof_recorder {
     /* The config epoch under which the data were last written, as of the last batch of AOF
      * records. */
     struct data_epoch epoch;
-    bool is_of_redis;  /* the last batch came from a stream that Redis writes */
+    bool is_of_redis; /* the last batch came from a stream that Redis writes */
     /* The heartbeat of a standby's data when more than its time last changed, and its text. */
     struct pair_heartbeat heartbeat;
     char heartbeat_text[AOF_HEARTBEAT_MAX];

@@ -96,7 +96,8 @@ struct follow {
     bool is_from_active;   /* with is_from_source: the source is the active cluster of a pair */
     uint64_t copied_slots; /* the digest of the slots for which the link to that one was made */
     uint64_t yield;        /* see struct cluster_facts */
-    bool is_standby_stopped; /* this primary's shard is in the state STANDBY_STOPPED */
+    /* Whether this primary's shard is in the state STANDBY_STOPPED, for the health report. */
+    bool is_standby_stopped;
 };
 
 void follow_options(const struct node *node, struct replica_options *options);

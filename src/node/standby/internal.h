@@ -25,7 +25,7 @@
 #include "repl/replica.h"
 
 #define STANDBY_PLANTS(node, bug) TEST_HOOK((node)->options.cluster_plant == (bug))
-#define QUESTIONS_MAX             9 /* the leader's, and those of CLUSTER STANDBY CHECK */
+#define QUESTIONS_MAX             9         /* the leader's, and those of CLUSTER STANDBY CHECK */
 #define STOPPED_WORD              "stopped" /* the argument of a stopped shard's question */
 #define RESTORE_UNFINISHED        "a restore has not finished"
 

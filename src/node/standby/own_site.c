@@ -128,6 +128,7 @@ void own_site_describe(const struct node *node, struct site *site, struct buffer
                            .databases = buffer_bytes(texts),
                            .unfit = bytes_text(unfit != NULL ? unfit : ""),
                            .accepts_loss = own_cluster_accepts_loss(node),
+                           .is_unsettled = !own_shard_is_served(node),
                            .data = own_data(node),
                            .used_bytes = load_used_bytes(node) };
 }

@@ -24,6 +24,7 @@ void site_print(const struct site *site, struct buffer *into)
                   data->former_id, data->former_end);
     buffer_printf(into, "origin:%u\nloaded:%" PRId64 "\naccepts-loss:%d\n", data->origin,
                   data->loaded_offset, site->accepts_loss);
+    if (site->is_unsettled) buffer_append_text(into, "unsettled:1\n");
     char text[PAIR_HEARTBEAT_TEXT_MAX];
     print_text("heartbeat", pair_heartbeat_print(&data->heartbeat, text), into);
     print_text("databases", site->databases, into);
@@ -59,12 +60,12 @@ static bool parse(struct bytes text, struct site *site)
                            .unfit = bytes_find_line(text, BYTES("unfit:")),
                            .slot_map = bytes_find_line(text, BYTES("map:")) };
     site->accepts_loss = bytes_equal(bytes_find_line(text, BYTES("accepts-loss:")), BYTES("1"));
+    site->is_unsettled = bytes_find_line(text, BYTES("unsettled:")).size > 0;
     struct bytes pair = bytes_find_line(text, BYTES("pair:"));
     return node_id_parse(bytes_find_line(text, BYTES("node:")), &site->node) &&
            (pair.size == 0 || pair_parse(pair, &site->pair)) &&
            number_parse(bytes_find_line(text, BYTES("time:")), &site->wall_ms) &&
-           site->wall_ms >= 0 && site->wall_ms <= PAIR_TIME_MAX &&
-           parse_data(text, &site->data) &&
+           site->wall_ms >= 0 && site->wall_ms <= PAIR_TIME_MAX && parse_data(text, &site->data) &&
            number_parse_unsigned(bytes_find_line(text, BYTES("memory:")), &site->used_bytes);
 }
 
@@ -141,6 +142,7 @@ const char *site_why_not_copied(const struct site *own, const struct site *other
     if (other->pair.generation != own->pair.generation || other->pair.mark != own->pair.mark)
         return "the clusters are at different generations";
     if (!bytes_equal(own->databases, other->databases)) return SITE_OTHER_DATABASES;
+    if (other->is_unsettled) return "the active shard has no primary that serves";
     uint64_t slots = other->data.heartbeat.slots;
     if (slots == PAIR_SLOTS_MOVING) return "slots are moving in the active cluster";
     return slots != own->data.heartbeat.slots ? "the active cluster divides the slots differently"

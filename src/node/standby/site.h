@@ -21,6 +21,7 @@ struct site {
     struct bytes slot_map;  /* see struct pair_slots; empty unless the node has a quorum */
     uint64_t used_bytes;
     bool accepts_loss;       /* the cluster has cluster-accept-loss yes */
+    bool is_unsettled;       /* the node does not serve, so its data may not be its shard's */
     struct active_data data; /* its heartbeat has the digest of the node's slots, in any role */
 };
 

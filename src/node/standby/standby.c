@@ -22,9 +22,8 @@
 
 const char *standby_state_text(enum standby_state state)
 {
-    static const char *const texts[] = {
-        "none", "down", "reshaping", "syncing", "streaming", "stopped"
-    };
+    static const char *const texts[] = { "none",    "down",      "reshaping",
+                                         "syncing", "streaming", "stopped" };
     ensure(state < COUNT_OF(texts));
     return texts[state];
 }
@@ -89,7 +88,7 @@ static void look_at_standby(const struct node *node, struct standby_view *view)
     } else if (!node->follow->is_from_active) {
         view->state = STANDBY_RESHAPING;
         view->obstacle = "slots must move to match the active cluster. If that lasts, CLUSTER PLAN "
-                         "says why";
+                         "says why, or CLUSTER GETSLOTMIGRATIONS if moves fail";
     } else if (replica.state >= REPLICA_TRANSFER) {
         view->state = replica.state == REPLICA_CONNECTED ? STANDBY_STREAMING : STANDBY_SYNCING;
         view->obstacle = why_unfit_to_take_over(node);

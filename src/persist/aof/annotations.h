@@ -65,8 +65,8 @@ enum aof_annotation_kind {
     AOF_ANNOTATION_BROKEN,  /* the line begins like a known AOF annotation, but is malformed */
     AOF_ANNOTATION_TIME,    /* a #TS timestamp; parsing it sets wall_s */
     AOF_ANNOTATION_ID, /* the replication id and position; parsing sets `id`, `offset` and `db` */
-    AOF_ANNOTATION_EPOCH,  /* the config epoch under which the data were written; sets `epoch` */
-    AOF_ANNOTATION_REDIS,  /* whether the replication stream comes from Redis; sets is_of_redis */
+    AOF_ANNOTATION_EPOCH, /* the config epoch under which the data were written; sets `epoch` */
+    AOF_ANNOTATION_REDIS, /* whether the replication stream comes from Redis; sets is_of_redis */
     AOF_ANNOTATION_HEARTBEAT, /* the heartbeat of a standby's data; sets `heartbeat` */
     AOF_ANNOTATION_OFFSET, /* an annotation with the replication offset; sets the field `offset` */
     AOF_ANNOTATION_WRITE_END, /* marks the end of a write to the AOF; has `offset`, `checksum` */

@@ -49,7 +49,8 @@ class Pair(PagesCase):
         self.assertEqual([info["eir_standby_" + name] for name in ("role", "peer", "state")],
                          [role, other.address, "streaming"])
         self.assertGreaterEqual(samples.pop("age_seconds"), 0)
-        self.assertEqual(samples, {'role{role="%s"}' % role: 1, "streaming": 1, "contact_error": 0})
+        self.assertEqual(samples, {'role{role="%s"}' % role: 1, "streaming": 1, "stopped": 0,
+                                   "contact_error": 0})
         self.assertEqual(firing_alerts(node.pages), set())
         self.assertNotIn(PAIR, json.dumps([page, info]))
 

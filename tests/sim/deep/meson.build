@@ -41,6 +41,8 @@ deep_runs = {
   'a loss at the site that yields': ['--standby', '--story', 'switch-loss'],
   'a power cut at the active site': ['--standby', '--story', 'power-cut,power-cut', '--histories',
     '3', '--reach', 'stopped-standby-follows'],
+  'a restart check that a standby meets': ['--standby', '--story', 'quick-restart,quick-restart',
+    '--histories', '3'],
   'a new pair after a switch': ['--standby', '--story', 'switch,pair-again'],
   'an active site with old disks': ['--standby', '--story', 'old-disks,promote-active'],
   'WAIT while a first snapshot loads': ['--standby', '--seed', '1798918718905'],

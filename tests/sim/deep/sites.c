@@ -15,7 +15,7 @@
 
 /* A link to a host without power lasts for repl-timeout, and then both sites may move slots. */
 #define HEAL_MS 180000
-/* The operator leaves a stop alone for this long, so that the other shards decide by themselves. */
+/* The operator may leave a stop alone for this long, so that each shard decides by itself. */
 #define DECIDE_MS 8000
 
 unsigned sites_which(const struct sites *sites, unsigned who)
@@ -229,17 +229,18 @@ static void end_stop(struct sites *sites)
         return;
     }
     unsigned active = sites_primary(sites, sites->active, group);
-    if (deep->now_ms - sites->stopped_ms < DECIDE_MS || active == DEEP_NOBODY) return;
+    if (sites->choice != FOLLOWS_AT_ONCE && deep->now_ms - sites->stopped_ms < DECIDE_MS) return;
+    if (active == DEEP_NOBODY) return;
     if (!sites_has_role(sites, active, "active") ||
         sites_view(sites, active).generation != sites_view(sites, stopped).generation)
         return;
     if (!may_have_gone_back(sites))
         deep_violate(deep, "needless stop: n%u keeps its copy, but no shard has gone back",
                      stopped);
-    COVERAGE_MARK("stopped-standby-is-promoted", sites->promotes_when_stopped);
-    COVERAGE_MARK("stopped-standby-follows", !sites->promotes_when_stopped);
+    COVERAGE_MARK("stopped-standby-is-promoted", sites->choice == PROMOTES_LATER);
+    COVERAGE_MARK("stopped-standby-follows", sites->choice != PROMOTES_LATER);
     sites->stopped_ms = 0;
-    if (sites->promotes_when_stopped) {
+    if (sites->choice == PROMOTES_LATER) {
         promote_stopped(sites, stopped);
         return;
     }
@@ -271,7 +272,7 @@ void sites_heal_and_audit(struct sites *sites)
     sites->is_paused = sites->is_switching = sites->is_promoted = false;
     sites->has_lost_shard[0] = sites->has_lost_shard[1] = sites->has_old_disks = false;
     sites->has_moved_slots = sites->is_crash_only = sites->is_told_to_follow = false;
-    sites->promotes_when_stopped = false;
+    sites->choice = FOLLOWS_AT_ONCE;
     sites->writes_before_loss = 0;
     NODES_EACH(sites_live(sites, 0) | sites_live(sites, 1), who)
     {

@@ -75,7 +75,7 @@ struct sites {
     struct {
         uint32_t incarnation, loss_count;
     } audited[DEEP_NODES_MAX];
-    bool promotes_when_stopped; /* the operator's choice after the next stop */
+    enum { FOLLOWS_AT_ONCE, FOLLOWS_LATER, PROMOTES_LATER, CHOICE_COUNT } choice; /* after a stop */
 
     struct sites_group groups[SITES_GROUPS];
     struct sites_client clients[DEEP_CLIENTS];

@@ -124,7 +124,7 @@ static void end_nodes(struct scene *scene, unsigned site, node_set nodes, bool l
     if (site == sites->active) {
         sites->is_crash_only = is_whole && is_first && !sites->has_old_disks;
         sites->writes_before_loss = sites->write_count;
-        sites->promotes_when_stopped = draw(scene->deep, 3) == 0;
+        if (!scene->is_story) sites->choice = draw(scene->deep, CHOICE_COUNT);
     }
     for (unsigned i = 0; i < SITES_GROUPS; i++) {
         if (!scene->moves_slots && !(sites_claimants(sites, site, i) & nodes)) continue;
@@ -214,6 +214,19 @@ static void play_standby_ahead(struct scene *scene)
     wires_drop_held(scene->deep, scene->primaries[scene->active]);
     scene->is_harmed[scene->active] = true;
     disturb(scene, 8000);
+}
+
+/* The primary is back at once, without its data. The standby reaches it while it looks for a
+ * replica to take over, which lacks the last moments. */
+static void play_quick_restart(struct scene *scene)
+{
+    unsigned primary = scene->primaries[scene->active];
+    cut_replicas(scene, scene->active);
+    harm_apply(scene->deep, HARM_KILL, primary);
+    wires_drop_held(scene->deep, primary);
+    fault_lose_data_files(scene->deep, primary);
+    scene->sites->has_lost_shard[scene->active] = true;
+    scene->sites->choice = FOLLOWS_LATER;
 }
 
 static bool is_confirmed(struct deep *deep, unsigned group)
@@ -375,6 +388,7 @@ static void play_power_cut(struct scene *scene)
 {
     struct deep *deep = scene->deep;
     end_nodes(scene, scene->active, scene->sites->nodes[scene->active], false);
+    scene->sites->choice = draw(deep, 2) == 0 ? FOLLOWS_LATER : PROMOTES_LATER;
     run_up_to(deep, 8000);
     bool is_undisturbed = scene->is_story || draw(deep, 2) == 0;
     if (!is_undisturbed) disturb(scene, 3000);
@@ -584,6 +598,7 @@ static const struct act {
     { "standby-loss", play_standby_loss, 1 },
     { "standby-failover", play_standby_failover, 2 },
     { "standby-ahead", play_standby_ahead, 1 },
+    { "quick-restart", play_quick_restart, 1 },
     { "freeze", play_freeze, 1 },
     { "scale", play_scale, 3 },
     { "move", play_move, 2 },

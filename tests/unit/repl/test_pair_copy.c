@@ -49,6 +49,10 @@ static const struct row {
     { COPY, NULL, "b0", 0,    DATA_FROM_FILES,     MOVED_LOSS,    COPY_LOSS_RECORDED },
     { COPY, NULL, "b0", 0,    DATA_FROM_FILES,     MOVED,         COPY_INCOMPARABLE },
     { LOSS, NULL, "cb", 500,  DATA_FROM_STREAM,    LOSS,          COPY_INCOMPARABLE },
+    /* The copy has seen this shard's loss, and only another shard's is new. */
+    { "1:7:2:950000:0:960000:0:5:0", NULL, "cb", 500, DATA_FROM_STREAM, LOSS, COPY_INCOMPARABLE },
+    /* A failover just after a switch, in a cluster that had a loss while it was the standby. */
+    { "2:7:0:0:4:960000:0:4:0",      NULL, "cb", 500, DATA_FROM_STREAM, LOSS, COPY_INCOMPARABLE },
     /* Slot moves. */
     { COPY, NULL, "b0", 0,    DATA_FROM_STREAM,    MOVED,         COPY_RESHAPED },
     { LOSS, LOSS, "b0", 0,    DATA_FROM_STREAM,    MOVED_LOSS,    COPY_RESHAPED },
@@ -92,13 +96,13 @@ static enum copy_verdict decide(const struct row *row, bool has_data, bool accep
     memset(active.id, row->ids[0], REPL_ID_SIZE);
     memset(active.former_id, row->ids[1], REPL_ID_SIZE);
     return copy_decide(&(struct standby_copy){ .has_data = has_data,
-                                             .accepts_loss = accepts_loss,
-                                             .mark = 1,
-                                             .generation = 5,
-                                             .own = &own,
-                                             .written_offset = 1000,
-                                             .settled_offset = 800,
-                                             .active = &active });
+                                               .accepts_loss = accepts_loss,
+                                               .mark = 1,
+                                               .generation = 5,
+                                               .own = &own,
+                                               .written_offset = 1000,
+                                               .settled_offset = 800,
+                                               .active = &active });
 }
 
 TEST_LOOP(a_shard_does_what_the_table_says, 0, COUNT_OF(rows))
