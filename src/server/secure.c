@@ -11,7 +11,6 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "server/internal.h"
-#include <stdio.h>
 
 /* The timeout of a TLS handshake. Ten thousand simultaneous handshakes finish in a third of this
  * time. */
@@ -228,7 +227,7 @@ static void fail(struct server *server, const struct connection *connection, con
     struct encryption *encryption = &server->encryption;
     number_list_add(&encryption->ending, connection->number);
     if (connection->kind == CONNECTION_SITE)
-        (void)snprintf(encryption->site_failure, sizeof(encryption->site_failure), "%s", why);
+        bytes_to_text(bytes_text(why), encryption->site_failure, sizeof(encryption->site_failure));
     if (server->clock.now_ms - encryption->failures_since_ms >= 1000) {
         encryption->failures_since_ms = server->clock.now_ms;
         encryption->failure_count = 0;
