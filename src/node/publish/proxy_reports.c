@@ -7,9 +7,9 @@
  * links. So a link can be replaced without a false alarm, and a message costs one increment.
  *
  * A node that stops says that its report is the last. So is the report of a node that is proved to
- * have crashed while this one held its idle lease (idle_lease.h). If a node ends in any other way,
- * messages may be lost. Releases before 0.5 send no reports, so each beginning and end of their
- * links counts as a gap in the messages. */
+ * have crashed, or is removed, while this one holds its idle lease (idle_lease.h). If a node ends
+ * in any other way, messages may be lost. Releases before 0.5 send no reports, so each beginning
+ * and end of their links counts as a gap in the messages. */
 #include "node/publish/proxy_reports.h"
 
 #include "base/digest.h"
@@ -48,7 +48,7 @@ struct reporter {
     uint64_t notice_run;
     time_ms notice_ms; /* when the peer last reported a PUBLISH that this node has missed */
     struct idle_lease lease;
-    bool has_crashed_idle; /* `report.is_last` rests on the signs of a crash, not on its word */
+    bool has_crashed; /* `report.is_last` rests on the signs of a crash, not on its word */
 };
 
 struct proxy_reports {
@@ -167,16 +167,18 @@ bool proxy_reports_take_answer(struct node *node)
     return has_answer;
 }
 
-/* Notes that a peer's process has ended. If this node holds its idle lease, the last report has
- * counted every message that the process has acknowledged. */
-static void note_end(struct node *node, struct reporter *reporter)
+/* Notes that a peer's process has ended, or is no member any more. If this node holds its idle
+ * lease, the last report has counted every message that the process has acknowledged. Otherwise the
+ * subscribers are closed now, for the reason `why`, so that later ones can stay. */
+static void note_end(struct node *node, struct reporter *reporter, const char *why)
 {
     bool was_idle = idle_lease_is_held(&reporter->lease, node->clock.now_ms) &&
                     !TEST_HOOK(node->options.cluster_plant == PLANT_IGNORES_IDLE_LEASE);
     idle_lease_release(&reporter->lease);
-    if (!was_idle || reporter->report.is_last) return;
-    COVERAGE_MARK("crash-under-idle-lease", true);
-    reporter->report.is_last = reporter->has_crashed_idle = true;
+    if (reporter->report.is_last) return;
+    COVERAGE_MARK("crash-under-idle-lease", was_idle);
+    if (!was_idle) note_gap(node, why);
+    reporter->report.is_last = reporter->has_crashed = true;
 }
 
 static void note_crashes(struct node *node)
@@ -185,7 +187,8 @@ static void note_crashes(struct node *node)
         if (!cluster_peer_has_crashed(node->cluster, index)) continue;
         struct reporter *reporter = find_reporter(node, cluster_peer_id(node->cluster, index));
         if (reporter == NULL) continue;
-        note_end(node, reporter);
+        /* While its link is open, the last report of a clean stop may still be on the way. */
+        if (reporter->connection == 0) note_end(node, reporter, "a node has crashed");
         idle_lease_forget_holder(&reporter->lease);
     }
     hold_publishers(node);
@@ -291,7 +294,7 @@ static void take_notice(struct node *node, const struct gap_notice *notice)
     bool has_failed = index > 0 && cluster_peer_flags(node->cluster, (size_t)index) & NODE_FAIL;
     /* The notice may overtake the report that revokes the lease, which a crash would then lose. */
     if (reporter->report.run == notice->run) idle_lease_release(&reporter->lease);
-    if (reporter->report.run == notice->run && !has_failed && !reporter->has_crashed_idle) return;
+    if (reporter->report.run == notice->run && !has_failed && !reporter->has_crashed) return;
     settle_notice(node, reporter, notice->run);
     reporter->notice_run = notice->run;
     reporter->notice_ms = node->clock.now_ms;
@@ -348,8 +351,7 @@ static void take_pending_report(struct node *node, struct link *link)
     if (reporter->connection != 0 && reporter->connection != link->number)
         leave_link(reporter, node_link_find(node, reporter->connection));
     bool has_restarted = reporter->report.run != 0 && report.run != reporter->report.run;
-    if (has_restarted) note_end(node, reporter);
-    if (has_restarted && !reporter->report.is_last) note_gap(node, "a node has crashed");
+    if (has_restarted) note_end(node, reporter, "a node has crashed");
     if (report.elsewhere_count != (has_restarted ? 0 : reporter->report.elsewhere_count))
         note_gap(node, "a node has published while its bus link was down");
     if (link->has_dropped_publication) note_gap(node, "a node has published before it was known");
@@ -358,7 +360,7 @@ static void take_pending_report(struct node *node, struct link *link)
     reporter->report = report;
     reporter->seen_running_ms = 0;
     reporter->connection = link->number;
-    reporter->has_crashed_idle = false;
+    reporter->has_crashed = false;
     take_idle_report(node, reporter);
 }
 
@@ -455,8 +457,9 @@ static void review_reporter(struct node *node, struct reporter *reporter)
 {
     ptrdiff_t index = cluster_peer_find(node->cluster, &reporter->id);
     if (index < 0) {
-        if (!reporter->report.is_last || reporter->seen_running_ms != 0)
-            note_gap(node, "a node was removed that has not stopped");
+        const char *why = "a node was removed that has not stopped";
+        note_end(node, reporter, why);
+        if (reporter->seen_running_ms != 0) note_gap(node, why);
         struct proxy_reports *reports = node->proxy_reports;
         (void)idle_lease_revoke(&reporter->lease);
         reports->removed_until_ms =

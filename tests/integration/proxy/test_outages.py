@@ -249,6 +249,7 @@ class Away(Case):
         self.form_shards(2, proxy_timeout=NEVER_MS)
         subscriber, elsewhere = self.subscribe(), connect(self.primary)
         elsewhere.call("SUBSCRIBE", "news")
+        self.entry.call("PUBLISH", "other", "so it is not idle")
         self.primary.call("CLUSTER", "FORGET", self.entry.id)
         # The primary must disconnect its subscriber, which may have missed the last message
         # published at the forgotten node.
@@ -343,6 +344,30 @@ class Away(Case):
                 other.start()
                 self.settle(self.cluster)
         self.assertEqual(counter(self.entry, "lost_subscribers"), 0)
+
+    def test_a_subscriber_stays_when_an_idle_node_is_removed(self):
+        self.form_shards(2, proxy_timeout=300)
+        other, = self.cluster.replicas_of(self.primary)
+        name, subscriber = other.id, self.subscribe()
+        self.primary.call("CLUSTER", "FORGET", name)
+        wait_until(lambda: name not in self.entry.client().text("CLUSTER", "NODES"))
+        connect(self.entry).call("BLPOP", "nothing", 0.5)  # the cron notices the removal
+        connect(self.primary).call("PUBLISH", "news", "still here")
+        self.assertEqual(subscriber.read()[2], b"still here")
+
+    def test_a_crash_closes_only_the_subscribers_from_before_it(self):
+        self.form_shards(2, proxy_timeout=NEVER_MS)
+        other, = self.cluster.replicas_of(self.primary)
+        early = self.subscribe()
+        other.call("PUBLISH", "news", "last")
+        early.read()
+        other.kill()
+        self.assertEqual(early.read_until_closed(), b"")
+        late = self.subscribe()
+        other.start()
+        self.settle(self.cluster)
+        other.call("PUBLISH", "news", "back")
+        self.assertEqual(late.read()[2], b"back")
 
     def test_a_publish_is_not_acknowledged_while_a_node_relies_on_its_idle_lease(self):
         """The subscriber's node hangs, and cannot release the lease. Other clients are served,
