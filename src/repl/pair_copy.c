@@ -37,8 +37,21 @@ static enum copy_verdict judge_fork(const struct standby_copy *facts)
     /* A replica that takes over records a loss if it knows of any byte that it lacks. So there a
      * record does not show that more than the last moments are missing. */
     if (active->origin == DATA_FROM_STREAM) return COPY_LAST_MOMENTS;
+    /* Release 0.5 may be such a replica. The gap decides, if it is known. */
+    if (active->origin == DATA_UNTOLD && facts->settled_offset != 0) return COPY_LAST_MOMENTS;
     return has_new_loss(&facts->own->heartbeat, &active->heartbeat) ? COPY_LOSS_RECORDED
                                                                     : COPY_LAST_MOMENTS;
+}
+
+/* Whether the active shard has taken its present id after the copy was made, and yet at a lower
+ * offset. That shows a loss after any number of failovers and restarts, unless the shard has first
+ * written as much again. */
+static bool has_later_id_at_lower_offset(const struct standby_copy *facts)
+{
+    const struct active_data *active = facts->active;
+    int64_t offset = facts->settled_offset != 0 ? facts->settled_offset : facts->written_offset;
+    return active->id_wall_ms > facts->own->heartbeat.wall_ms && active->former_end >= 0 &&
+           active->former_end <= offset;
 }
 
 /* The active shard does not know the copy's replication id. It has lost it with its data, or has
@@ -51,6 +64,7 @@ static enum copy_verdict judge_other_history(const struct standby_copy *facts)
     bool has_same_slots = facts->own->heartbeat.slots == active->heartbeat.slots;
     if (has_restarted && has_same_slots && active->loaded_offset < facts->written_offset)
         return COPY_OLDER_FILES;
+    if (has_same_slots && has_later_id_at_lower_offset(facts)) return COPY_LONG_GAP;
     if (has_new_loss(&facts->own->heartbeat, &active->heartbeat)) return COPY_LOSS_RECORDED;
     return has_restarted || has_same_slots ? COPY_INCOMPARABLE : COPY_RESHAPED;
 }

@@ -27,6 +27,7 @@ enum data_origin {
 struct active_data {
     char id[REPL_ID_SIZE], former_id[REPL_ID_SIZE]; /* as in struct lineage */
     int64_t former_end;
+    time_ms id_wall_ms; /* when the present id began; 0 from release 0.5 */
     enum data_origin origin;
     int64_t loaded_offset; /* the offset of the files with which its process started, or 0 */
     /* Release 0.5 sends its heartbeat only with the snapshot. Until then only `slots` is set. */

@@ -47,6 +47,11 @@ struct standby {
     /* Since when this process has known the cluster as a standby, without an interruption. */
     time_ms copy_since_wall_ms;
 
+    /* This node's replication id as last seen, and when that was first seen. */
+    char id[REPL_ID_SIZE];
+    time_ms id_wall_ms;
+    bool has_saved_stop; /* a snapshot was requested for the present stop */
+
     /* This node's slots and their digest, as last seen. */
     struct slot_set slots;
     uint64_t slots_digest;
@@ -124,6 +129,8 @@ uint64_t own_slots(const struct node *node);
 uint64_t own_slots_at_rest(const struct node *node);
 /* Returns the time of the newest loss that this cluster has recorded in those slots, or 0. */
 time_ms own_loss_ms(const struct node *node);
+/* Returns when this node's present replication id began, to the precision of the cron. */
+time_ms own_id_wall_ms(const struct node *node);
 /* Describes the data of this primary of an active cluster. */
 struct pair_heartbeat own_heartbeat(const struct node *node);
 /* Returns the generation in which this primary has yielded, or 0. */

@@ -3,6 +3,7 @@
  * A stop is a flag in the heartbeat of the copy. So it goes wherever those data go: to replicas,
  * into snapshots and the AOF, and with slots that move. It needs no commit, and no order ends it.
  * A promotion of either cluster changes the pair's mark, and that overrules the copy. */
+#include "node/snapshot/snapshots.h"
 #include "node/standby/internal.h"
 #include "repl/primary.h"
 
@@ -76,9 +77,20 @@ static void note_origin(struct node *node)
         is_spare || replica.has_synced || primary_standby_links(node->primary).is_streaming;
 }
 
+/* The copy may be the last one of those writes, and no save point may ever come. */
+static void save_stop(struct node *node)
+{
+    bool has_stopped = keep_has_stopped(node);
+    if (has_stopped && !node->standby->has_saved_stop && !node->config->appendonly)
+        snapshots_renew(node);
+    node->standby->has_saved_stop = has_stopped;
+}
+
 void keep_cron(struct node *node)
 {
     if (!node->has_begun) return;
+    (void)own_id_wall_ms(node);
+    save_stop(node);
     if (!node->standby->has_streamed) note_origin(node);
     if (node->standby->pair.role == PAIR_STANDBY) note_written(node);
 }

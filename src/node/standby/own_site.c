@@ -97,10 +97,20 @@ const char *own_why_no_writes(const struct node *node)
     return NULL;
 }
 
+time_ms own_id_wall_ms(const struct node *node)
+{
+    struct standby *standby = node->standby;
+    const char *id = backlog_lineage(node->backlog)->id;
+    if (memcmp(standby->id, id, REPL_ID_SIZE) != 0) standby->id_wall_ms = node->clock.wall_ms;
+    memcpy(standby->id, id, REPL_ID_SIZE);
+    return standby->id_wall_ms;
+}
+
 static struct active_data own_data(const struct node *node)
 {
     const struct lineage *lineage = backlog_lineage(node->backlog);
     struct active_data data = { .former_end = lineage->former_end,
+                                .id_wall_ms = own_id_wall_ms(node),
                                 .loaded_offset = node->follow->loaded_offset,
                                 .heartbeat = own_heartbeat(node) };
     memcpy(data.id, lineage->id, REPL_ID_SIZE);

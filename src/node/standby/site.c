@@ -25,6 +25,7 @@ void site_print(const struct site *site, struct buffer *into)
     buffer_printf(into, "origin:%u\nloaded:%" PRId64 "\naccepts-loss:%d\n", data->origin,
                   data->loaded_offset, site->accepts_loss);
     if (site->is_unsettled) buffer_append_text(into, "unsettled:1\n");
+    buffer_printf(into, "id-time:%" PRId64 "\n", data->id_wall_ms);
     char text[PAIR_HEARTBEAT_TEXT_MAX];
     print_text("heartbeat", pair_heartbeat_print(&data->heartbeat, text), into);
     print_text("databases", site->databases, into);
@@ -43,6 +44,7 @@ static bool parse_data(struct bytes text, struct active_data *data)
     parse_id(bytes_find_line(text, BYTES("repl-id:")), data->id);
     parse_id(bytes_find_line(text, BYTES("former-id:")), data->former_id);
     (void)number_parse(bytes_find_line(text, BYTES("former-end:")), &data->former_end);
+    (void)number_parse(bytes_find_line(text, BYTES("id-time:")), &data->id_wall_ms);
     uint64_t origin;
     if (number_parse_unsigned(bytes_find_line(text, BYTES("origin:")), &origin) &&
         origin < DATA_ORIGIN_COUNT &&

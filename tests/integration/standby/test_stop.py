@@ -144,6 +144,21 @@ class Stops(Case):
         self.expect_stop(a, b)
         self.assertIn("more than its last moments", b.primary_of(SLOT).log())
 
+    def test_a_failover_before_the_standby_is_back_does_not_hide_a_loss(self):
+        a, b = self.start_pair(replicas=2, save=SNAPSHOTS)
+        self.write(a, b, "old")
+        for node in a.nodes:
+            eirtest.save(node)
+        a.primary_of(SLOT).call("SET", "{b}large", bytes(10000))
+        self.write(a, b, "new")
+        a.link.is_stalled = True
+        cut_power(a)
+        self.start_sites(a)
+        voters.promote(a, a.replicas_of(a.primary_of(SLOT))[0])
+        a.link.is_stalled = False
+        self.expect_stop(a, b)
+        self.assertIn("more than its last moments", b.primary_of(SLOT).log())
+
     def test_a_stop_ends_when_the_active_shard_gets_its_newest_files_back(self):
         a, b = self.start_pair(shards=2, replicas=0, save=SNAPSHOTS)
         self.write(a, b, "new")
@@ -184,6 +199,14 @@ class Lasts(Case):
 
     def test_a_stop_outlasts_a_crash_of_a_standby_with_an_aof_of_commands(self):
         self.check_restart(voters.kill_all, appendonly="yes", aof_use_rdb_preamble="no")
+
+    def test_a_stop_outlasts_a_crash_of_a_standby_with_snapshots(self):
+        def crash_when_saved(site):
+            for node in site.nodes:
+                with node.client() as client:
+                    wait_until(lambda: client.info()["rdb_changes_since_last_save"] == "0")
+            voters.kill_all(site)
+        self.check_restart(crash_when_saved, save=SNAPSHOTS)
 
     def test_a_stop_outlasts_a_shutdown_of_a_standby_with_snapshots(self):
         self.check_restart(lambda site: [node.stop() for node in reversed(site.nodes)],

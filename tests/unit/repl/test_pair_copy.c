@@ -31,7 +31,7 @@ static const struct row {
     { COPY, NULL, "ba", 999,  DATA_FROM_STREAM,    NO_LOSS,       COPY_LAST_MOMENTS },
     { COPY, NULL, "ba", 800,  DATA_FROM_STREAM,    LOSS,          COPY_LAST_MOMENTS },
     { COPY, NULL, "ba", 799,  DATA_FROM_STREAM,    NO_LOSS,       COPY_LONG_GAP },
-    { COPY, NULL, "cb", 500,  DATA_FROM_STREAM,    NO_LOSS,       COPY_INCOMPARABLE },
+    { COPY, NULL, "cb", 900,  DATA_FROM_STREAM,    NO_LOSS,       COPY_INCOMPARABLE },
     /* A crash of the process, with an AOF; and a copy of a running node's directory. */
     { COPY, NULL, "ba", 999,  DATA_FROM_WHOLE_AOF, NO_LOSS,       COPY_LAST_MOMENTS },
     { COPY, NULL, "ba", 999,  DATA_FROM_WHOLE_AOF, LOSS_OF_OTHER, COPY_LAST_MOMENTS },
@@ -44,16 +44,19 @@ static const struct row {
     { COPY, NULL, "b0", 0,    DATA_FROM_FILES,     NO_LOSS,       COPY_OLDER_FILES },
     { COPY, NULL, "cb", 1000, DATA_FROM_FILES,     NO_LOSS,       COPY_INCOMPARABLE },
     /* A loss, and then a failover or a slot move before the standby has connected. */
-    { COPY, NULL, "cb", 500,  DATA_FROM_STREAM,    LOSS,          COPY_LOSS_RECORDED },
-    { COPY, NULL, "cb", 500,  DATA_FROM_STREAM,    OLD_LOSS,      COPY_INCOMPARABLE },
+    { COPY, NULL, "cb", 799,  DATA_FROM_STREAM,    NO_LOSS,       COPY_LONG_GAP },
+    { COPY, NULL, "cb", 799,  DATA_FROM_STREAM,    MOVED,         COPY_RESHAPED },
+    { COPY, NULL, "cb", 900,  DATA_FROM_STREAM,    LOSS,          COPY_LOSS_RECORDED },
+    { COPY, NULL, "cb", 900,  DATA_FROM_STREAM,    OLD_LOSS,      COPY_INCOMPARABLE },
     { COPY, NULL, "b0", 0,    DATA_FROM_FILES,     MOVED_LOSS,    COPY_LOSS_RECORDED },
     { COPY, NULL, "b0", 0,    DATA_FROM_FILES,     MOVED,         COPY_INCOMPARABLE },
-    { LOSS, NULL, "cb", 500,  DATA_FROM_STREAM,    LOSS,          COPY_INCOMPARABLE },
+    { LOSS, NULL, "cb", 900,  DATA_FROM_STREAM,    LOSS,          COPY_INCOMPARABLE },
     /* The copy has seen this shard's loss, and only another shard's is new. */
-    { "1:7:2:950000:0:960000:0:5:0", NULL, "cb", 500, DATA_FROM_STREAM, LOSS, COPY_INCOMPARABLE },
+    { "1:7:2:950000:0:960000:0:5:0", NULL, "cb", 900, DATA_FROM_STREAM, LOSS, COPY_INCOMPARABLE },
     /* A failover just after a switch, in a cluster that had a loss while it was the standby. */
-    { "2:7:0:0:4:960000:0:4:0",      NULL, "cb", 500, DATA_FROM_STREAM, LOSS, COPY_INCOMPARABLE },
-    /* Slot moves. */
+    { "2:7:0:0:4:960000:0:4:0",      NULL, "cb", 900, DATA_FROM_STREAM, LOSS, COPY_INCOMPARABLE },
+    /* Slot moves. In the first, they have moved back, and only the standby has taken a new id. */
+    { "1:7:0:0:0:960000:0:5:0", NULL, "cb", 500, DATA_FROM_STREAM, NO_LOSS, COPY_INCOMPARABLE },
     { COPY, NULL, "b0", 0,    DATA_FROM_STREAM,    MOVED,         COPY_RESHAPED },
     { LOSS, LOSS, "b0", 0,    DATA_FROM_STREAM,    MOVED_LOSS,    COPY_RESHAPED },
     { LOSS, COPY, "b0", 0,    DATA_FROM_STREAM,    MOVED_LOSS,    COPY_LOSS_RECORDED },
@@ -73,7 +76,7 @@ static const struct row {
     { "2:7:0:0:0:9:0:5:0", NULL, "cb", 500, DATA_FROM_FILES, NO_LOSS, COPY_OLDER_FILES },
     /* An active cluster of release 0.5. */
     { COPY, NULL, "ba", 999,  DATA_UNTOLD,         NO_LOSS,       COPY_LAST_MOMENTS },
-    { COPY, NULL, "ba", 999,  DATA_UNTOLD,         LOSS_BY_0_5,   COPY_LOSS_RECORDED },
+    { COPY, NULL, "ba", 999,  DATA_UNTOLD,         LOSS_BY_0_5,   COPY_LAST_MOMENTS },
     { COPY, NULL, "ba", 799,  DATA_UNTOLD,         NO_LOSS,       COPY_LONG_GAP },
     { COPY, NULL, "b0", 0,    DATA_UNTOLD,         LOSS_BY_0_5,   COPY_LOSS_RECORDED },
     { COPY, NULL, "b0", 0,    DATA_UNTOLD,         NO_LOSS,       COPY_INCOMPARABLE },
@@ -89,7 +92,8 @@ static enum copy_verdict decide(const struct row *row, bool has_data, bool accep
         struct pair_heartbeat imported = pair_heartbeat_parse(bytes_text(row->imported));
         own.heartbeat = pair_heartbeat_merge(&own.heartbeat, &imported);
     }
-    struct active_data active = { .former_end = row->offset + 1,
+    struct active_data active = { .former_end = row->ids[1] == '0' ? -1 : row->offset + 1,
+                                  .id_wall_ms = row->origin == DATA_UNTOLD ? 0 : 950000,
                                   .origin = row->origin,
                                   .loaded_offset = row->offset,
                                   .heartbeat = pair_heartbeat_parse(bytes_text(row->active)) };
