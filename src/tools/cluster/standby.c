@@ -1,8 +1,8 @@
 /* `eir-cli --cluster standby` and its verbs. The clusters decide their roles themselves; the tool
  * checks, gives one order, and watches. So it may be interrupted at any time.
  *
- * The tool connects to all nodes of the cluster that is named first, but to only one address of the
- * other, whose nodes may be hidden in another network. */
+ * The tool connects to all nodes of the cluster that is named first, but needs only one address of
+ * the other, whose nodes may be hidden in another network. */
 #include "base/memory.h"
 #include "base/number.h"
 #include "os/clock.h"
@@ -26,13 +26,16 @@
 #define YIELD_RETRY_MS 5000
 /* From that order on, clients wait to be redirected, so a silent node must not delay the report. */
 #define YIELD_ANSWER_MS 1000
-/* How long `status` waits for the other site, which this tool need not be able to reach. */
+/* How long a check waits for nodes of the other site, which this tool need not be able to reach. */
 #define COMPARE_MS 2000
 
 struct standby_run {
     struct view *view;
     struct console *console;
     struct remote_site named, other;
+    struct view other_view;           /* owned: the nodes of the other site that were reached */
+    bool has_other;                   /* `other` is open, and is the other site of this pair */
+    bool has_broken_link;             /* the result names a node that cannot link */
     char other_host[MEMBER_HOST_MAX]; /* the second address on the command line, or empty */
     uint16_t other_port;
     char *asked_password; /* owned */
@@ -96,16 +99,28 @@ static bool run_follow(struct standby_run *run)
 
 /* ---- status: could the sites switch now? ---- */
 
+/* Only the other site knows the address that it has for the named one, such as a load balancer. */
+static void explain_stop(struct standby_run *run)
+{
+    const struct site_status *ours = &run->named.status, *theirs = &run->other.status;
+    char own[ADDRESS_TEXT_MAX] = "HOST:PORT", peer[ADDRESS_TEXT_MAX];
+    if (run->has_other) snprintf(own, sizeof(own), "%s:%u", theirs->host, theirs->port);
+    snprintf(peer, sizeof(peer), "%s:%u", ours->host, ours->port);
+    if (ours->role == SITE_STANDBY)
+        standby_explain_stop(run->console, run->named.server->address, own, peer);
+    else
+        standby_explain_stop(run->console, peer, peer, own);
+    if (!run->has_other)
+        console_print(run->console, CONSOLE_WARNING,
+                      "  HOST:PORT is the address that 'standby status' at %s shows for the other "
+                      "site.\n",
+                      peer);
+}
+
 static bool shards_are_ready(struct standby_run *run, struct standby_summary summary)
 {
     const struct remote_site *site = &run->named;
-    if (summary.is_stopped) {
-        char peer[ADDRESS_TEXT_MAX];
-        snprintf(peer, sizeof(peer), "%s:%u", site->status.host, site->status.port);
-        bool is_standby = site->status.role == SITE_STANDBY;
-        standby_explain_stop(run->console, is_standby ? site->server->address : peer,
-                             is_standby ? peer : site->server->address);
-    }
+    if (summary.is_stopped) explain_stop(run);
     if (!summary.is_streaming)
         return refuse(site, "has shards that are not streaming, or cannot take over");
     if (summary.lacks_contact) return refuse(site, "has no contact with the other site");
@@ -115,21 +130,23 @@ static bool shards_are_ready(struct standby_run *run, struct standby_summary sum
     return true;
 }
 
-/* A node needs a new login for its next link, although an old link may still work. Returns the
- * first node that fails, or NULL. */
-static struct remote_node *warn_of_broken_link(struct standby_run *run, time_ms work_ms)
+/* A node needs a new login for its next link, although an old link may still work. Any node may
+ * become a primary or the leader. Only the first failure is named, since each may take seconds. */
+static bool nodes_can_link(struct standby_run *run, const struct view *view,
+                           const struct remote_site *site, time_ms work_ms)
 {
-    for (size_t i = 0; i < run->view->count; i++) {
-        struct remote_node *server = run->view->servers[i];
-        struct site_probe probe = site_probe(server, peer_of(&run->named), work_ms);
+    for (size_t i = 0; i < view->count; i++) {
+        struct remote_node *server = view->servers[i];
+        struct site_probe probe = site_probe(server, peer_of(site), work_ms);
         if (probe.role != SITE_UNKNOWN) continue;
         console_print(run->console, CONSOLE_WARNING,
                       "[WARNING] Node %s (%s) cannot link to the other site: %s\n", server->self.id,
                       server->address, probe.error);
-        json_text(&run->console->result, "cannot_link", server->address);
-        return server; /* each failure may take seconds */
+        if (!run->has_broken_link) json_text(&run->console->result, "cannot_link", server->address);
+        run->has_broken_link = true;
+        return false;
     }
-    return NULL;
+    return true;
 }
 
 static bool open_other_quietly(struct standby_run *run)
@@ -140,47 +157,73 @@ static bool open_other_quietly(struct standby_run *run)
     return open_other(run);
 }
 
-static bool open_other_to_compare(struct standby_run *run)
+static void open_other_to_compare(struct standby_run *run)
 {
     if (run->other.options.timeout_ms == 0) run->other.options.timeout_ms = COMPARE_MS;
-    bool is_open = open_other_quietly(run) && is_one_pair(run) &&
-                   !site_has_member(&run->named, run->other.server->self.id);
-    json_boolean(&run->console->result, "compared", is_open);
-    struct node_address address = other_address(run);
+    run->has_other = open_other_quietly(run) && is_one_pair(run) &&
+                     !site_has_member(&run->named, run->other.server->self.id);
     run->other.console = run->console;
-    if (!is_open)
+}
+
+static void load_other_view(struct standby_run *run)
+{
+    struct view *view = &run->other_view;
+    view_init(view, &run->other.options, &run->other.muted);
+    if (view->options.timeout_ms == 0) view->options.timeout_ms = COMPARE_MS;
+    view->patience_ms = view->options.timeout_ms;
+    struct node_address address = other_address(run);
+    size_t missed =
+        view_load(view, address.host, address.port) ? view->absent.count : run->other.members.count;
+    if (missed > 0)
+        console_print(run->console, CONSOLE_WARNING,
+                      "[WARNING] %zu of the other site's nodes were not checked, because this tool "
+                      "cannot log in to them. Run 'standby status' at that site too.\n",
+                      missed);
+}
+
+/* Compares all nodes that the tool reaches. Returns what site_differences_text does. */
+static const char *compare_sites(struct standby_run *run)
+{
+    struct node_address address = other_address(run);
+    if (!run->has_other) {
         console_print(run->console, CONSOLE_WARNING,
                       "[WARNING] The sites' users, clocks and sizes were not compared: this tool "
-                      "cannot log in to the other site at %s:%u. A second address and "
-                      "--cluster-from-pass tell it how.\n",
+                      "cannot log in to the other site at %s:%u. Give 'standby status' a second "
+                      "address or --cluster-from-pass.\n",
                       address.host, address.port);
-    return is_open;
+        return NULL;
+    }
+    struct remote_site *named = &run->named, *other = &run->other;
+    bool is_standby = named->status.role == SITE_STANDBY;
+    (void)site_lacks_nodes(is_standby ? named : other, is_standby ? other : named);
+    load_other_view(run);
+    const struct view *theirs = &run->other_view;
+    return site_differences_text(
+        theirs->count > 0 ? sites_compare(run->view, is_standby, theirs->servers, theirs->count)
+                          : sites_compare(run->view, is_standby, &other->server, 1));
 }
 
 /* Every check runs, so that one call names all that must be repaired. */
 static bool run_status(struct standby_run *run)
 {
     struct remote_site *named = &run->named, *other = &run->other;
-    bool is_standby = named->status.role == SITE_STANDBY;
     struct standby_summary summary = standby_report(run->view, &run->console->result);
+    if (!summary.lacks_contact) open_other_to_compare(run);
     bool is_ready = shards_are_ready(run, summary);
     if (summary.lacks_contact) return false;
-    /* After a switch, it is the nodes of the active cluster that must link in order to copy. */
-    if (is_ready && warn_of_broken_link(run, SITE_CHECK_MS) != NULL && !is_standby)
-        is_ready = refuse(named, "has a node that could not follow the other site after a switch");
-    if (open_other_to_compare(run)) {
-        (void)site_lacks_nodes(is_standby ? named : other, is_standby ? other : named);
-        const char *why =
-            site_differences_text(sites_compare(run->view, is_standby, other->server));
-        if (why != NULL)
-            console_print(run->console, CONSOLE_BAD,
-                          "[ERR] A switch would break the application: %s.\n", why);
-        if (is_ready && is_standby)
-            is_ready = site_is_reached(named, peer_of(other), other->server);
-        is_ready = is_ready && why == NULL;
-    }
-    if (is_ready) console_print(run->console, CONSOLE_GOOD, "[OK] Every shard is streaming.\n");
-    return is_ready;
+    json_boolean(&run->console->result, "compared", run->has_other);
+    const char *why = compare_sites(run);
+    if (why != NULL)
+        console_print(run->console, CONSOLE_BAD,
+                      "[ERR] A switch would break the application: %s.\n", why);
+    if (is_ready && !(nodes_can_link(run, run->view, named, SITE_CHECK_MS) &&
+                      nodes_can_link(run, &run->other_view, other, SITE_CHECK_MS)))
+        is_ready = refuse(named, "is in a pair with a node that could not copy over a new link");
+    if (is_ready && run->has_other && named->status.role == SITE_STANDBY)
+        is_ready = site_is_reached(named, peer_of(other), other->server);
+    if (!is_ready || why != NULL) return false;
+    console_print(run->console, CONSOLE_GOOD, "[OK] Every shard is streaming.\n");
+    return true;
 }
 
 /* ---- switch ---- */
@@ -193,8 +236,9 @@ static bool may_switch(struct standby_run *run)
         return refuse(active, "and its standby do not agree about their roles yet");
     if (!site_is_reached(standby, peer_of(active), active->server)) return false;
     /* The age is read last, since the other checks may take a while. */
-    (void)site_lacks_nodes(standby, active);
-    const char *why = site_differences_text(sites_compare(run->view, true, active->server));
+    const char *why = compare_sites(run);
+    if (!nodes_can_link(run, &run->other_view, active, SITE_CHECK_MS) && why == NULL)
+        why = "a node of the active cluster could not follow the standby";
     struct standby_summary summary = standby_report(run->view, &run->console->result);
     if (!shards_are_ready(run, summary)) {
         if (!summary.is_streaming && !summary.is_stopped)
@@ -259,7 +303,7 @@ static bool report_outcome(struct standby_run *run, const struct remote_site *si
                             "not confirm all writes in time");
     site_await_role(&run->named, run->view, SITE_ACTIVE);
     /* These nodes need their login again for the way back. */
-    if (!is_named) (void)warn_of_broken_link(run, 0);
+    if (!is_named) (void)nodes_can_link(run, run->view, &run->named, 0);
     return succeed(&run->named, is_named ? "is active, and the other site accepts no writes"
                                          : "is active, and the other site is its standby");
 }
@@ -317,6 +361,7 @@ static bool run_switch(struct standby_run *run)
     if (!open_other(run))
         return refuse(&run->named, "stays the standby: a switch needs both sites");
     if (!is_one_pair(run)) return refuse(active, "is not in this pair");
+    run->has_other = true;
     if (active->status.role == SITE_YIELDING) return watch_switch(run);
     return may_switch(run) && order_yield(run) && watch_switch(run);
 }
@@ -394,6 +439,10 @@ static bool may_promote(struct standby_run *run, const struct standby_summary *s
     bool is_standby = site->status.role == SITE_STANDBY, has_left_switch = false;
     const char *alive = why_other_site_works(run, &has_left_switch);
     if (has_left_switch) return refuse(site, "has left the switch meanwhile. See 'standby status'");
+    /* A site that seems lost is not asked, since that would delay the promotion. */
+    bool compares = alive != NULL && is_standby;
+    if (compares) open_other_to_compare(run);
+    const char *differences = compares ? compare_sites(run) : NULL;
     const char *objections[] = {
         alive,
         is_standby && summary->lacks_memory ? "lacks memory. Raise maxmemory if you can" : NULL,
@@ -408,6 +457,8 @@ static bool may_promote(struct standby_run *run, const struct standby_summary *s
         if (objections[i] != NULL)
             buffer_printf(&text, "%s%s. ", text.size > 0 ? "It " : "", objections[i]);
     if (text.size == 0) return true;
+    if (differences != NULL)
+        buffer_printf(&text, "It would break the application: %s. ", differences);
     if (alive != NULL && is_standby && summary->is_streaming)
         buffer_append_text(&text, "'standby switch' loses no write. ");
     console_print(run->console, CONSOLE_BAD,
@@ -549,6 +600,7 @@ int subcommand_standby(struct cluster_run *cluster)
     is_good = is_good && view_load(view, cluster->host, cluster->port) && verb->run(&run);
     console_print_result(view->console, is_good);
     site_close(&run.named);
+    view_fini(&run.other_view);
     site_close(&run.other);
     memory_free(run.asked_password);
     return is_good ? 0 : 1;

@@ -4,6 +4,7 @@
  * login between the sites learns nothing about users. */
 #include "tools/cluster/standby_compare.h"
 
+#include "base/memory.h"
 #include "base/number.h"
 #include "os/clock.h"
 
@@ -126,21 +127,35 @@ static void compare_users(struct console *console, const struct node_users *acti
     buffer_fini(&differing);
 }
 
-static bool lacks_users(struct view *view, bool is_view_standby, struct remote_node *other)
+/* Returns the users of each node. Those of a witness and of a silent node have no list. */
+static struct node_users *users_read_all(struct remote_node *const *servers, size_t count,
+                                         struct remote_node **silent)
+{
+    struct node_users *all = memory_alloc_zero(count * sizeof(*all));
+    for (size_t i = 0; i < count; i++) {
+        if (!servers[i]->self.is_replica && !server_can_own_slots(servers[i])) continue;
+        all[i] = users_read(servers[i]);
+        if (all[i].list == NULL) *silent = servers[i];
+    }
+    return all;
+}
+
+static bool lacks_users(struct view *view, bool is_view_standby, struct remote_node *const *others,
+                        size_t other_count)
 {
     struct user_findings found = { 0 };
-    struct node_users theirs = users_read(other);
-    struct remote_node *silent = theirs.list == NULL ? other : NULL;
-    for (size_t i = 0; i < view->count && theirs.list != NULL; i++) {
-        struct node_users ours = users_read(view->servers[i]);
-        if (ours.list == NULL)
-            silent = view->servers[i];
-        else if (view->servers[i]->self.is_replica || server_can_own_slots(view->servers[i]))
-            compare_users(view->console, is_view_standby ? &theirs : &ours,
-                          is_view_standby ? &ours : &theirs, &found);
-        users_fini(&ours);
-    }
-    users_fini(&theirs);
+    struct remote_node *silent = NULL;
+    struct node_users *ours = users_read_all(view->servers, view->count, &silent);
+    struct node_users *theirs = users_read_all(others, other_count, &silent);
+    for (size_t i = 0; i < view->count; i++)
+        for (size_t k = 0; k < other_count; k++)
+            if (ours[i].list != NULL && theirs[k].list != NULL)
+                compare_users(view->console, is_view_standby ? &theirs[k] : &ours[i],
+                              is_view_standby ? &ours[i] : &theirs[k], &found);
+    for (size_t i = 0; i < view->count; i++) users_fini(&ours[i]);
+    for (size_t k = 0; k < other_count; k++) users_fini(&theirs[k]);
+    memory_free(ours);
+    memory_free(theirs);
     if (silent != NULL) warn_of_silence(view->console, silent, "users", "ACL LIST");
     return found.lacks;
 }
@@ -169,35 +184,56 @@ static bool read_clock(struct remote_node *server, struct clock_offset *offset)
     return true;
 }
 
-static bool clocks_differ(struct view *view, struct remote_node *other)
+/* The nodes of a site whose clocks are furthest ahead and behind; NULL if none has told. */
+struct clock_range {
+    const struct remote_node *fastest, *slowest;
+    time_ms fastest_ms, slowest_ms;
+};
+
+static struct clock_range read_clocks(struct remote_node *const *servers, size_t count,
+                                      struct remote_node **silent)
 {
-    struct clock_offset theirs, ours;
-    struct remote_node *silent = read_clock(other, &theirs) ? NULL : other;
-    for (size_t i = 0; i < view->count && silent != other; i++) {
-        if (!read_clock(view->servers[i], &ours)) {
-            silent = view->servers[i];
+    struct clock_range range = { .fastest_ms = INT64_MIN, .slowest_ms = INT64_MAX };
+    for (size_t i = 0; i < count; i++) {
+        struct clock_offset offset;
+        if (!read_clock(servers[i], &offset)) {
+            *silent = servers[i];
             continue;
         }
-        time_ms ahead_ms = ours.least_ms - theirs.most_ms;
-        time_ms behind_ms = theirs.least_ms - ours.most_ms;
-        if (MAX(ahead_ms, behind_ms) <= CLOCKS_DIFFER_MS) continue;
-        console_print(view->console, CONSOLE_WARNING,
-                      "[WARNING] The clock of %s is %.0f s %s that of %s. After a switch or a "
-                      "promotion, keys would expire that much too early or too late.\n",
-                      view->servers[i]->address, (double)MAX(ahead_ms, behind_ms) / 1000,
-                      ahead_ms > 0 ? "ahead of" : "behind", other->address);
-        return true;
+        if (offset.least_ms > range.fastest_ms) range.fastest = servers[i];
+        if (offset.most_ms < range.slowest_ms) range.slowest = servers[i];
+        range.fastest_ms = MAX(range.fastest_ms, offset.least_ms);
+        range.slowest_ms = MIN(range.slowest_ms, offset.most_ms);
     }
+    return range;
+}
+
+static bool clocks_differ(struct view *view, struct remote_node *const *others, size_t other_count)
+{
+    struct remote_node *silent = NULL;
+    struct clock_range ours = read_clocks(view->servers, view->count, &silent);
+    struct clock_range theirs = read_clocks(others, other_count, &silent);
     if (silent != NULL) warn_of_silence(view->console, silent, "clocks", "TIME");
-    return false;
+    if (ours.fastest == NULL || theirs.fastest == NULL) return false;
+    time_ms ahead_ms = ours.fastest_ms - theirs.slowest_ms;
+    time_ms behind_ms = theirs.fastest_ms - ours.slowest_ms;
+    if (MAX(ahead_ms, behind_ms) <= CLOCKS_DIFFER_MS) return false;
+    bool is_ahead = ahead_ms > behind_ms;
+    console_print(view->console, CONSOLE_WARNING,
+                  "[WARNING] The clock of %s is %.0f s %s that of %s. After a switch or a "
+                  "promotion, keys would expire that much too early or too late.\n",
+                  (is_ahead ? ours.fastest : ours.slowest)->address,
+                  (double)MAX(ahead_ms, behind_ms) / 1000, is_ahead ? "ahead of" : "behind",
+                  (is_ahead ? theirs.slowest : theirs.fastest)->address);
+    return true;
 }
 
 struct site_differences sites_compare(struct view *view, bool is_view_standby,
-                                      struct remote_node *other)
+                                      struct remote_node *const *others, size_t other_count)
 {
     struct site_differences differences = { 0 };
-    differences.lacks_users = lacks_users(view, is_view_standby, other);
-    differences.clocks_differ = clocks_differ(view, other);
+    differences.lacks_users = lacks_users(view, is_view_standby, others, other_count);
+    differences.clocks_differ = clocks_differ(view, others, other_count);
     return differences;
 }
 

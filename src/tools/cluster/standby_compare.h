@@ -10,10 +10,10 @@ struct site_differences {
     bool clocks_differ;
 };
 
-/* Compares each node of the view with one node of the other site, and prints a warning for each
+/* Compares each node of the view with these nodes of the other site, and prints a warning for each
  * finding, and for what a node does not tell. */
 struct site_differences sites_compare(struct view *view, bool is_view_standby,
-                                      struct remote_node *other);
+                                      struct remote_node *const *others, size_t other_count);
 /* Returns a clause about the standby if the differences stop a switch, or NULL. */
 const char *site_differences_text(struct site_differences differences);
 

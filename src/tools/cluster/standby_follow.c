@@ -202,7 +202,8 @@ static bool end_stop(struct view *view, struct remote_site *standby, struct remo
         return refuse(console, active->server,
                       "and its standby do not agree about their roles yet");
     if (!console->says_yes) {
-        standby_explain_stop(console, standby->server->address, active->server->address);
+        standby_explain_stop(console, standby->server->address, standby->server->address,
+                             active->server->address);
         return refuse(console, standby->server, "has the addresses, but stays stopped");
     }
     if (site_change(active, "PROMOTE", NULL) != SITE_CHANGED) return false;
@@ -223,7 +224,7 @@ bool standby_follow(struct view *view, struct remote_site *standby, struct remot
     bool is_new = standby->status.role == SITE_NONE;
     if (!roles_fit(standby, active) || !links_work(view, standby, active)) return false;
     if (is_new && (!is_settled(view) || !may_replace_data(view))) return false;
-    (void)sites_compare(view, true, active->server);
+    (void)sites_compare(view, true, &active->server, 1);
     if (site_lacks_nodes(standby, active) && is_new && !view->console->says_yes)
         return refuse(view->console, standby->server,
                       "has too few nodes. To pair it all the same and start them later, add "

@@ -147,7 +147,8 @@ struct standby_summary standby_report(struct view *view, struct json *json)
     return summary;
 }
 
-void standby_explain_stop(struct console *console, const char *standby, const char *active)
+void standby_explain_stop(struct console *console, const char *node, const char *standby,
+                          const char *active)
 {
     console_print(console, CONSOLE_WARNING,
                   "[WARNING] The active cluster has lost data, and the standby has stopped to keep "
@@ -157,7 +158,7 @@ void standby_explain_stop(struct console *console, const char *standby, const ch
                   "    eir-cli --cluster standby promote %s\n"
                   "  The active cluster's (each stopped primary first saves removed-TIME.rdb):\n"
                   "    eir-cli --cluster standby follow %s %s --cluster-yes\n",
-                  standby, standby, active);
+                  node, standby, active);
 }
 
 /* INFO is asked, because the ACL users for backups and restores may not run CLUSTER STANDBY. */

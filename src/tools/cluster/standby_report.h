@@ -20,8 +20,10 @@ struct standby_summary {
  * Prints and writes nothing if the cluster is in no pair. */
 struct standby_summary standby_report(struct view *view, struct json *json);
 
-/* Says how to end the stop of a standby. */
-void standby_explain_stop(struct console *console, const char *standby, const char *active);
+/* Says how to end the stop of a standby, of which `node` is any address. `follow` stores its
+ * arguments, so `standby` and `active` are the addresses that the sites have for each other. */
+void standby_explain_stop(struct console *console, const char *node, const char *standby,
+                          const char *active);
 /* Before a recovery gives up data: reminds the operator of the standby, if the cluster has one. */
 void standby_warn_of_recovery(struct remote_node *server, struct console *console);
 /* Reminds the operator of the standby, if the node's cluster has one. */

@@ -91,10 +91,16 @@ bool view_load(struct view *view, const char *host, uint16_t port)
     const struct remote_node *entry = view_add(view, host, port, &members);
     if (entry == NULL) return false;
     view->route = reach_route(entry, &members, &view->options);
+    time_ms lost_ms = 0;
     for (size_t i = 0; i < members.count; ++i) {
         struct member *member = &members.items[i];
         if (member->is_myself || (view->is_urgent && member->slots.count == 0)) continue;
-        if (!member->is_reachable || !add_member(view, member)) add_absent(view, member);
+        bool is_spared =
+            view->patience_ms > 0 && (member->is_failed || lost_ms >= view->patience_ms);
+        time_ms begun_ms = clock_now_ms();
+        if (member->is_reachable && !is_spared && add_member(view, member)) continue;
+        add_absent(view, member);
+        lost_ms += clock_now_ms() - begun_ms;
     }
     members_fini(&members);
     count_replicas(view);

@@ -16,6 +16,9 @@ struct view {
     size_t unreachable_primaries; /* how many slot-owning primaries the tool cannot reach */
     struct slot_bitmap unchecked; /* the slots of nodes that run, but refuse the login */
     bool is_urgent; /* view_load tries only the owners of slots, each with a short timeout */
+    /* If not 0, view_load tries no node that is marked FAIL, and no further one once its failed
+     * attempts have taken this long. */
+    time_ms patience_ms;
 };
 
 void view_init(struct view *view, const struct cli_options *options, struct console *console);

@@ -1,5 +1,7 @@
 """`status`, `follow`, `switch` and `promote` name what would break the application."""
 import os
+import pathlib
+import re
 
 import cluster_cli
 import eirtest
@@ -54,6 +56,65 @@ class Readiness(sites.TestCase):
         for node in a.nodes + b.nodes:
             node.call("CONFIG", "SET", "standby-auth", "new")
         self.switch_to(b)
+
+    def test_every_node_of_the_other_site_is_checked(self):
+        a, b = self.start_pair()
+        for site in a, b:
+            site.link.targets = [site.nodes[0].port]
+        commands = ["status", a], ["status", b], ["switch", b]
+        a.nodes[1].call("ACL", "SETUSER", "shop", "on", ">one", "+get")
+        for words in commands:
+            self.assertIn("lacks users of the active cluster: shop", self.standby(*words, status=1))
+        a.nodes[1].call("ACL", "DELUSER", "shop")
+        for node, refusing in (a.nodes[1], commands), (b.nodes[1], commands[:2]):
+            node.call("CONFIG", "SET", "standby-user", "nobody", "standby-auth", "wrong")
+            for words in refusing:
+                self.assertRegex(self.standby(*words, status=1), node.id + ".* cannot link")
+            node.call("CONFIG", "SET", "standby-user", "", "standby-auth", "")
+        self.assertEqual(roles_of(a), {"active"})
+        a.nodes[1].call("CONFIG", "SET", "standby-user", "nobody", "standby-auth", "wrong")
+        self.assertIn("cannot link", self.standby("switch", b, "--cluster-yes"))
+
+    def test_nodes_of_the_other_site_that_the_tool_cannot_ask_get_one_warning(self):
+        a, b = self.start_pair(replicas=2)
+        a.link.targets = [a.nodes[0].port]
+        for node in a.nodes[1:]:
+            node.require("unknown to the tool")
+        for verb in "status", "switch":
+            text = self.standby(verb, b)
+            self.assertIn("2 of the other site's nodes were not checked", text)
+            self.assertEqual(text.count("[WARNING]"), 1, text)
+
+    def test_a_refused_promotion_names_users_and_clocks(self):
+        a, b = self.new_site("a"), self.new_site("b")
+        environment = wrong_clock.environment(self.folder, 300)
+        for node in b.nodes:
+            node.environment = environment
+        self.start_sites(a, b)
+        self.standby("follow", b, a)
+        a.nodes[1].call("ACL", "SETUSER", "shop", "on", ">one", "+get")
+        self.assertRegex(self.standby("promote", b, "-t", 30, status=1),
+                         r"(?s): shop\..*\[ERR\].*lacks users, and the sites' clocks differ")
+
+    def start_stopped(self):
+        a, b = self.start_pair()
+        a.nodes[0].call("SET", "key", "value")
+        self.wait_equal(a, b)
+        conf = pathlib.Path(a.nodes[0].folder, "nodes.conf")
+        wait_until(lambda: re.search(r"eir-lineage \w+:\d+:1", conf.read_text()))
+        voters.kill_all(a)
+        self.start_sites(a)
+        wait_until(lambda: all(status_of(site.nodes[0])["state"] == "stopped" for site in (a, b)))
+        return a, b
+
+    def test_the_advice_for_a_stop_keeps_the_addresses(self):
+        a, b = self.start_stopped()
+        advice = "standby follow %s %s --cluster-yes" % (b.link.address, a.link.address)
+        for verb, site in ("status", a), ("status", b), ("switch", b):
+            self.assertIn(advice, self.standby(verb, site.nodes[1].address, status=1))
+        nowhere = "127.0.0.1:%d" % eirtest.free_port()
+        self.assertIn("standby follow HOST:PORT %s " % a.link.address,
+                      self.standby("status", b.nodes[1].address, nowhere, status=1))
 
     def test_a_high_age_fails_the_status_of_a_shard_that_streams(self):
         a, b = self.start_pair()

@@ -101,7 +101,7 @@ class Follow(Case):
         self.wait_equal(a, b)
         self.wait_streaming(b)
         set_login(b.nodes[1:], "link", "wrong")
-        self.assertRegex(self.standby("status", b), "Node %s .* cannot link" % b.nodes[1].id)
+        self.refused("Node %s .* cannot link" % b.nodes[1].id, "status", b)
         set_login(a.nodes, "link", "wrong")
         self.refused("cannot link to " + b.link.address, "switch", b)
 
