@@ -44,7 +44,7 @@ struct standby {
     bool owes_new_id;        /* the node started with the replication id of its files */
     bool has_streamed;       /* this node's data have DATA_FROM_STREAM */
     time_ms told_stop_ms;    /* when the standby last said that this shard has stopped; 0: never */
-    /* Since when this process has known the cluster as a standby, without an interruption. */
+    /* Losses from this time on are not shared by the other site, as far as this process knows. */
     time_ms copy_since_wall_ms;
 
     /* This node's replication id as last seen, and when that was first seen. */

@@ -66,7 +66,8 @@ static const char *why_unfit_to_take_over(const struct node *node)
     if (lacks_memory(node)) return "this primary has more data than its maxmemory allows";
     /* A switch would wait for these, and stop the writes in vain. */
     if (node->aof->state == AOF_NEEDS_BASE) return "this primary's AOF is being created";
-    if (commit_find_lagging_successor(node, 0) != NULL) return "a replica has not synced yet";
+    if (commit_find_lagging_successor(node, 0) != NULL)
+        return "a replica has not synced yet, or is down";
     return "";
 }
 
@@ -196,8 +197,8 @@ static void standby_create(struct node *node)
     node->follow->standby = &hooks;
 }
 
-/* Only a loss in a copy can be made good by copying again. Losses that the cluster had when it was
- * active must stay reported, even if a fast clock has dated them later. */
+/* Copying again makes good only a loss that the other site does not share. The losses up to now
+ * must stay reported, even if a fast clock has dated them later. */
 static void note_own_data(struct node *node)
 {
     const struct loss_records *losses = cluster_all_losses(node->cluster);
@@ -240,12 +241,22 @@ static bool has_whole_copy(const struct node *node)
            heartbeat->slots == own_slots(node) && heartbeat->wall_ms != standby->link.old_wall_ms;
 }
 
+/* A standby shares an active shard's loss once it streams again. Until then, its promotion brings
+ * the data back. Only the shard's primary can tell. */
+static bool standby_may_share_losses(const struct node *node)
+{
+    return node->standby->pair.role != PAIR_ACTIVE ||
+           cluster_peer_slot_count(node->cluster, 0) == 0 ||
+           primary_standby_links(node->primary).is_streaming;
+}
+
 /* Ends the reports of losses in a shard that has copied its data again: from the active cluster, or
  * from the cluster's source. */
 static void review_losses(struct node *node)
 {
     const struct follow *follow = node->follow;
-    if (node->standby->pair.role != PAIR_STANDBY) note_own_data(node);
+    if (node->standby->pair.role != PAIR_STANDBY && standby_may_share_losses(node))
+        note_own_data(node);
     if (!follow->is_from_source || cluster_loss_count(node->cluster) == 0) return;
     struct replica_view view;
     replica_look(node->replica, &view);

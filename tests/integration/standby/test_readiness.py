@@ -96,6 +96,12 @@ class Readiness(sites.TestCase):
         self.assertRegex(self.standby("promote", b, "-t", 30, status=1),
                          r"(?s): shop\..*\[ERR\].*lacks users, and the sites' clocks differ")
 
+    def test_the_obstacle_of_a_dead_replica_says_that_it_may_be_down(self):
+        _, b = self.start_pair(replicas=2, node_timeout_ms=60_000)
+        b.wait_ok()
+        b.nodes[2].kill()
+        wait_until(lambda: "or is down" in status_of(b.nodes[0])["obstacle"])
+
     def start_stopped(self):
         a, b = self.start_pair()
         a.nodes[0].call("SET", "key", "value")
@@ -115,6 +121,16 @@ class Readiness(sites.TestCase):
         nowhere = "127.0.0.1:%d" % eirtest.free_port()
         self.assertIn("standby follow HOST:PORT %s " % a.link.address,
                       self.standby("status", b.nodes[1].address, nowhere, status=1))
+
+    def test_a_loss_that_a_promotion_has_made_good_is_reported_no_more(self):
+        a, b = self.start_stopped()
+
+        def losses():
+            return {int(voters.info(node)["eir_data_losses"]) for node in a.nodes}
+        wait_until(lambda: losses() == {1})
+        self.standby("promote", b, "--cluster-yes")
+        wait_until(lambda: losses() == {0})
+        self.assertEqual(a.primary_of(0).call("GET", "key"), b"value")
 
     def test_a_high_age_fails_the_status_of_a_shard_that_streams(self):
         a, b = self.start_pair()
