@@ -149,6 +149,12 @@ struct primary {
     struct primary_counts counts;
 };
 
+/* ---- primary.c ---- */
+
+/* Drops all followers if the backlog was restarted. Others restart it between any two calls of this
+ * core, so each entry point that adds a follower or writes to one calls this first. */
+void primary_drop_outdated(struct primary *primary, struct repl_effects *effects);
+
 /* ---- follower.c ---- */
 
 void follower_move(struct follower *follower, enum follower_state next);

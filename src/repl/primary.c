@@ -57,6 +57,22 @@ static void followers_changed(struct primary *primary, time_ms now_ms)
         primary->alone_since_ms = now_ms;
 }
 
+/* The history was replaced below our replicas: what they hold is worth nothing any more. */
+static bool has_history_changed(const struct primary *primary)
+{
+    return primary->generation != backlog_generation(primary->backlog);
+}
+
+void primary_drop_outdated(struct primary *primary, struct repl_effects *effects)
+{
+    if (!has_history_changed(primary)) return;
+    primary->generation = backlog_generation(primary->backlog);
+    LIST_EACH(&primary->followers, struct follower, follower, in_followers)
+    {
+        follower_drop(primary, follower, false, effects);
+    }
+}
+
 void primary_follower_destroy(struct primary *primary, struct follower *follower, time_ms now_ms,
                               struct repl_effects *effects)
 {
@@ -114,6 +130,7 @@ static bool is_refused(const struct primary *primary, struct follower *follower,
 static void follower_enlist(struct primary *primary, struct follower *follower,
                             enum follower_state state, time_ms now_ms)
 {
+    ensure(!has_history_changed(primary));
     backlog_start(primary->backlog);
     follower_move(follower, state);
     if (follower_takes_packed(primary, follower)) follower_begin_packing(follower);
@@ -134,7 +151,6 @@ static void sync_in_full(struct primary *primary, struct follower *follower, enu
                          const char *why, time_ms now_ms, struct repl_effects *effects)
 {
     primary->counts.sync_full++;
-    primary->generation = backlog_generation(primary->backlog);
     follower_enlist(primary, follower, FOLLOWER_WAITING, now_ms);
     if (follower->is_rdb_only) {
         repl_emit(effects, EVENT_SNAPSHOT_REQUESTED, .node = event_follower(follower));
@@ -188,6 +204,7 @@ enum psync_result primary_psync(struct primary *primary, struct follower *follow
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
     ensure(argc >= 3); /* by the arity of the row */
+    primary_drop_outdated(primary, effects);
     if (follower_is_replica(follower)) return PSYNC_TAKEN;
 
     struct bytes id = argv[1];
@@ -227,6 +244,7 @@ enum psync_result primary_sync(struct primary *primary, struct follower *followe
                                struct repl_effects *effects)
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
+    primary_drop_outdated(primary, effects);
     if (follower_is_replica(follower)) return PSYNC_TAKEN;
     if (is_refused(primary, follower, now_ms)) return PSYNC_REFUSED;
     follower->is_plain_sync = true;
@@ -288,19 +306,6 @@ static void flush(struct primary *primary, time_ms now_ms, struct repl_effects *
                     effects);
     }
     primary->flushed_offset = backlog_lineage(primary->backlog)->offset;
-}
-
-/* The history was replaced below our replicas: what they hold is worth nothing any more. */
-static void drop_all_if_history_changed(struct primary *primary, time_ms now_ms,
-                                        struct repl_effects *effects)
-{
-    if (primary->generation == backlog_generation(primary->backlog)) return;
-    primary->generation = backlog_generation(primary->backlog);
-    LIST_EACH(&primary->followers, struct follower, follower, in_followers)
-    {
-        follower_drop(primary, follower, false, effects);
-    }
-    followers_changed(primary, now_ms);
 }
 
 /* ---- watching ---- */
@@ -383,7 +388,7 @@ static void timeout(struct primary *primary, const struct pauses *pauses, time_m
 void primary_step(struct primary *primary, const struct primary_event *event,
                   struct repl_effects *effects)
 {
-    drop_all_if_history_changed(primary, event->now_ms, effects);
+    primary_drop_outdated(primary, effects);
     switch (event->type) {
     case PRIMARY_TIMEOUT: timeout(primary, event->pauses, event->now_ms, effects); break;
     case PRIMARY_FLUSH: flush(primary, event->now_ms, effects); break;
@@ -448,9 +453,11 @@ int64_t primary_write_barrier(struct primary *primary)
     return offset;
 }
 
-/* A standby is no replica: nothing waits for it, and it cannot succeed this node. */
+/* A standby is no replica: nothing waits for it, and it cannot succeed this node. A replica that
+ * is about to be dropped has acknowledged offsets of other data. */
 static bool counts(const struct primary *primary, const struct follower *follower)
 {
+    if (has_history_changed(primary)) return false;
     return !follower_is_standby(follower) || TEST_HOOK(primary->options.counts_standby);
 }
 

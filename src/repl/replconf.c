@@ -286,6 +286,7 @@ void primary_replconf(struct primary *primary, struct follower *follower, size_t
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
     ensure(argc > 0);
+    primary_drop_outdated(primary, effects);
     struct replconf conf = {
         .primary = primary, .follower = follower, .now_ms = now_ms, .effects = effects
     };

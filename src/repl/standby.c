@@ -28,6 +28,7 @@ void primary_drop_standby(struct primary *primary, struct repl_effects *effects)
 void primary_send_heartbeat(struct primary *primary, const struct pair_heartbeat *heartbeat,
                             bool is_for_replicas, struct repl_effects *effects)
 {
+    primary_drop_outdated(primary, effects);
     char text[PAIR_HEARTBEAT_TEXT_MAX];
     struct bytes words[] = { BYTES("REPLCONF"), BYTES(PAIR_HEARTBEAT_WORD),
                              pair_heartbeat_print(heartbeat, text) };
