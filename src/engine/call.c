@@ -199,6 +199,11 @@ void engine_error(struct engine *engine, struct resp_writer *writer, const char 
 static void fail(struct call *call, struct bytes error)
 {
     call->is_failed = true;
+    /* The code may stand behind that of EXEC or of a script. */
+    struct bytes code = BYTES("READONLY ");
+    if (call->engine->permit.is_standby && error.size > 0 &&
+        memmem(error.data, error.size, code.data, code.size) != NULL)
+        call->session->was_refused_by_standby = true;
     const struct session *caller =
         call->session->kind == SESSION_SCRIPT ? call->engine->running : call->session;
     if (caller != NULL && session_is_stream(caller) && call->engine->on_stream_error != NULL)

@@ -308,6 +308,16 @@ bool clients_are_heard(void *host, uint64_t *offset)
     return has_reader && !node_is_replica(node);
 }
 
+/* A client of primary-port that has come back before its name led to the active site must be closed
+ * once more. It first gets the whole reply to its transaction. A proxy closes its own clients, and
+ * tools that see the cluster mean this site. */
+static bool is_at_wrong_site(const struct link *link, const struct session *session)
+{
+    if (!session->was_refused_by_standby || !link->wants_primary) return false;
+    if (session->intercept.origin == ORIGIN_HOP || session->has_cluster_view) return false;
+    return !(session->flags & SESSION_MULTI) && !session->is_suspended;
+}
+
 static void take_ready(struct node *node, bool is_bounded)
 {
     struct session *session;
@@ -318,6 +328,8 @@ static void take_ready(struct node *node, bool is_bounded)
         if (session->fault != FAULT_NONE) limits_tell_fault(node, session);
         if (session->uncommitted != NULL) commit_defer_uncommitted(node, link);
         if (session->has_published) commit_defer_for_publication(node, link);
+        if (is_at_wrong_site(link, session))
+            session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
         bool closes_now = session->close == SESSION_CLOSES_NOW ||
                           (session->close == SESSION_CLOSES_FLUSHED && link->is_gone);
         if (link->kind == CONNECTION_PRIMARY)

@@ -53,6 +53,26 @@ class Link(sites.TestCase):
         self.standby("end", b)
         self.assertEqual(ask(b, "INCR", "one"), 4)
 
+    def test_primary_port_of_a_standby_closes_a_client_whose_write_it_refuses(self):
+        a, b = self.start_sites(*(self.new_site(name, one_shard.Shard(
+            replicas=1, each=lambda _: {"primary_port": eirtest.free_port()})) for name in "ab"))
+        self.standby("follow", b, a)
+        self.wait_equal(a, b)
+        write = ("SET", "key", "value")
+        script = ("EVAL", "return redis.call('SET', 'key', 'value')", 0)
+        stories = ([write], [script], [("MULTI",), write, ("EXEC",)],
+                   [("MULTI",), script, ("EXEC",)])
+        for node in b.nodes:
+            for requests in stories:
+                with self.subTest(requests), Client(node.options["primary-port"]) as client:
+                    self.assertEqual(client.ask("GET").code, "ERR")
+                    self.assertIsNone(client.call("GET", "key"))
+                    self.assertIn("READONLY", repr([client.ask(*each) for each in requests]))
+                    self.assertEqual(client.socket.recv(1), b"")
+            with node.client() as client:
+                for _ in range(2):
+                    self.assertEqual(client.ask(*write).code, "READONLY")
+
     def test_proxy_port_shows_a_primary_only_at_the_active_site(self):
         a, b = map(self.new_site, "ab")
         for node in a.nodes + b.nodes:
