@@ -10,6 +10,7 @@
  * Safety does not rest on any of this. A member runs a request only under its lease. */
 #include "node/proxy/internal.h"
 
+#include "base/test_hooks.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
 #include "node/bus/bus.h"
@@ -149,6 +150,12 @@ static const char *why_not_used(struct proxy_peer *peer, const struct cluster_pe
         metadata != NULL ? metadata_shard_of(metadata, &peer->id) : NULL;
     if (shard == NULL || !node_id_equal(&shard->primary.node, &peer->id))
         return "the voters have not confirmed the primary";
+    /* A new primary has not refused anything yet. */
+    bool is_new = peer->tenure.version != shard->primary.version;
+    COVERAGE_MARK("new-primary-after-outage", is_new && peer->refusals.first_ms != 0);
+    if (is_new) peer->refusals = (struct refusals){ 0 };
+    /* The bus tells a process only with its first PONG after the handshake. */
+    if (peer->incarnation == 0) peer->incarnation = shard->primary.incarnation;
     peer->tenure = (struct shard_tenure){ shard->id, shard->primary.version };
     return shard->state == SHARD_SERVING ? NULL : "the primary is being replaced";
 }
@@ -241,6 +248,9 @@ static void review_peer(struct node *node, struct proxy_peer *peer, size_t index
     note_suspicion(node, peer, view.flags);
     bool has_restarted = view.incarnation != 0 && view.incarnation != peer->incarnation;
     if (has_restarted) peer->incarnation = view.incarnation;
+    /* A hop must learn its process now. After a later restart it would pass for the new one's. */
+    bool can_label = peer->has_hop_without_incarnation && view.incarnation != 0;
+    if (can_label) peer->has_hop_without_incarnation = false;
     if (!peer->is_myself) {
         follow_bus(node, peer, index, has_restarted);
         ask_if_quiet(node, peer, view.is_voter);
@@ -255,7 +265,7 @@ static void review_peer(struct node *node, struct proxy_peer *peer, size_t index
     follow_outage(node, peer, metadata);
     if (peer->verdict == VERDICT_GONE)
         give_up(node, peer);
-    else if (has_restarted || peer->slot_count == 0)
+    else if (has_restarted || can_label || peer->slot_count == 0)
         drop_stale_hops(node, peer);
 }
 

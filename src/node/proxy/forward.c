@@ -52,12 +52,16 @@ static bool has_any_reply(const struct proxy_request *request)
     return false;
 }
 
+static bool is_redirect(struct bytes why)
+{
+    return bytes_starts_with(why, BYTES("MOVED ")) || bytes_starts_with(why, BYTES("ASK "));
+}
+
 static void note_why(struct proxy_client *client, struct bytes why)
 {
     if (why.size == 0) return;
     /* The reason may end up in an error for the client, which must not look like a redirect. */
-    if (bytes_starts_with(why, BYTES("MOVED ")) || bytes_starts_with(why, BYTES("ASK ")))
-        why = BYTES("the slot is moving to another node");
+    if (is_redirect(why)) why = BYTES("the slot is moving to another node");
     bytes_to_text(why, client->why, sizeof(client->why));
     for (char *at = client->why; *at != '\0'; at++)
         if (*at < ' ' || *at > '~') *at = ' ';
@@ -458,7 +462,10 @@ static bool take_frame(struct node *node, struct proxy_hop *hop, struct request_
         supply_script(node, hop, frame.text);
     else
         note_why(client, frame.text);
-    if (frame.type == FRAME_NOT_RUN && frame.text.size > 0 && part->slot != PART_NO_SLOT)
+    /* A member that redirects is well, so an outage of a moment ago must not fail this request. */
+    if (frame.type == FRAME_NOT_RUN && is_redirect(frame.text))
+        hop->peer->refusals.first_ms = 0;
+    else if (frame.type == FRAME_NOT_RUN && frame.text.size > 0 && part->slot != PART_NO_SLOT)
         contact_note_refusal(node, hop->peer);
     if (frame.type == FRAME_UNBLOCKED) {
         hop->peer->refusals.first_ms = 0;

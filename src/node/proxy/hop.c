@@ -8,6 +8,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/test_hooks.h"
 #include "cluster/view.h"
 #include "node/proxy/proxy.h"
 #include "node/relay/protocol.h"
@@ -105,6 +106,11 @@ struct proxy_hop *proxy_hop_create(struct node *node, struct proxy_peer *peer,
                                .active_ms = node->clock.now_ms,
                                .client = client };
     hop->link->hop = hop;
+    /* A primary that is not away runs the process that the voters have confirmed. */
+    bool is_confirmed = hop->incarnation == 0 && peer->slot_count > 0 && peer->away_ms == 0;
+    COVERAGE_MARK("hop-to-confirmed-process", is_confirmed && !peer->is_myself);
+    if (is_confirmed) hop->incarnation = peer->incarnation;
+    peer->has_hop_without_incarnation |= hop->incarnation == 0;
     list_init(&hop->sent);
     list_link_init(&hop->in_client);
     if (client != NULL) list_append(&client->hops, &hop->in_client);

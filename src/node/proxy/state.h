@@ -68,7 +68,8 @@ struct proxy_peer {
     bool lacks_additions; /* the node runs Eir before 0.5, and lacks newer proxy features */
     const char *why_not;  /* static; why the proxy sends this member nothing; NULL: it is usable */
     uint64_t incarnation;
-    time_ms suspected_ms; /* since when the node is flagged PFAIL; 0: it is not */
+    bool has_hop_without_incarnation; /* one was opened while the bus link was down */
+    time_ms suspected_ms;             /* since when the node is flagged PFAIL; 0: it is not */
     /* When authentication with the node was last started, to get the key that opening a hop needs;
      * limits the rate of attempts. */
     time_ms asked_ms;

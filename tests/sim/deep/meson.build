@@ -102,6 +102,11 @@ pinned_seeds = [
     'replica-disproves-complete-primary'],
   ['the successor of a wiped primary loses power', [], '1798727087424',
     'empty-shard-lacks-primary'],
+  ['a planned failover just after an outage', ['--proxy'], '1799085322709',
+    'new-primary-after-outage'],
+  ['maintenance just after an outage', ['--proxy'], '1799085323454', 'new-primary-after-outage'],
+  ['a new node has a hop to a primary that loses power', ['--proxy'], '1799085322777',
+    'hop-to-confirmed-process'],
 ]
 foreach pinned : pinned_seeds
   deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}
