@@ -177,7 +177,7 @@ static void load_other_view(struct standby_run *run)
     if (missed > 0)
         console_print(run->console, CONSOLE_WARNING,
                       "[WARNING] %zu of the other site's nodes were not checked, because this tool "
-                      "cannot log in to them. Run 'standby status' at that site too.\n",
+                      "cannot reach them or log in. Run 'standby status' at that site too.\n",
                       missed);
 }
 
