@@ -66,7 +66,9 @@ static enum copy_verdict judge_other_history(const struct standby_copy *facts)
         return COPY_OLDER_FILES;
     if (has_same_slots && has_later_id_at_lower_offset(facts)) return COPY_LONG_GAP;
     if (has_new_loss(&facts->own->heartbeat, &active->heartbeat)) return COPY_LOSS_RECORDED;
-    return has_restarted || has_same_slots ? COPY_INCOMPARABLE : COPY_RESHAPED;
+    /* A cluster that was started from old disks has an old mark, and may have other slots too. */
+    bool has_same_mark = facts->own->heartbeat.mark == facts->mark;
+    return has_restarted || has_same_slots || !has_same_mark ? COPY_INCOMPARABLE : COPY_RESHAPED;
 }
 
 enum copy_verdict copy_decide(const struct standby_copy *facts)

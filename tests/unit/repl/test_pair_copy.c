@@ -12,6 +12,7 @@
 #define MOVED         "1:9:0:0:0:990000:0:5:0"
 #define MOVED_LOSS    "1:9:3:950000:0:990000:0:5:0"
 #define LOSS_OF_OTHER "1:7:3:0:0:990000:0:5:0"
+#define MOVED_OTHER   "1:9:3:0:0:990000:0:5:0"
 #define OLD_LOSS      "1:7:3:100000:0:990000:0:5:0"
 
 /* The copy has the replication id "a". Its stream ends at 1100 and its last write at 1000, and some
@@ -61,6 +62,15 @@ static const struct row {
     { LOSS, LOSS, "b0", 0,    DATA_FROM_STREAM,    MOVED_LOSS,    COPY_RESHAPED },
     { LOSS, COPY, "b0", 0,    DATA_FROM_STREAM,    MOVED_LOSS,    COPY_LOSS_RECORDED },
     { COPY, "",   "b0", 0,    DATA_FROM_STREAM,    MOVED,         COPY_OVERRULED },
+    /* A move saves nothing for another shard's loss, or for one that the copy has seen. */
+    { COPY, NULL, "b0", 0,    DATA_FROM_STREAM,    MOVED_OTHER,   COPY_RESHAPED },
+    { LOSS, NULL, "b0", 0,    DATA_FROM_STREAM,    MOVED_LOSS,    COPY_RESHAPED },
+    { LOSS_OF_OTHER, LOSS, "b0", 0, DATA_FROM_STREAM, MOVED_LOSS, COPY_RESHAPED },
+    { LOSS_OF_OTHER, COPY, "b0", 0, DATA_FROM_STREAM, MOVED_LOSS, COPY_LOSS_RECORDED },
+    /* Data with another mark are saved even without a sign of a loss. */
+    { "",                  NULL, "b0", 0, DATA_FROM_STREAM, NO_LOSS, COPY_OVERRULED },
+    { "2:7:0:0:0:9:0:3:0", NULL, "b0", 0, DATA_FROM_STREAM, NO_LOSS, COPY_OVERRULED },
+    { "2:7:0:0:0:9:0:5:0", NULL, "b0", 0, DATA_FROM_STREAM, MOVED,   COPY_INCOMPARABLE },
     /* A stop lasts until the active shard has the writes again, or is promoted. */
     { KEPT, NULL, "cb", 5000, DATA_FROM_STREAM,    NO_LOSS,       COPY_STILL_KEPT },
     { COPY, KEPT, "b0", 0,    DATA_FROM_STREAM,    MOVED,         COPY_STILL_KEPT },
