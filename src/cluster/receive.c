@@ -175,9 +175,11 @@ static void apply_claims(struct cluster *cluster, const struct arrival *arrival)
     if (sender->was_set_aside) return;
     accept_missed_promotion(cluster, sender, arrival->message);
     bool was_my_replica = sender->primary == cluster->me;
+    bool had_slots = peer_has_slots(sender);
     apply_flags(cluster, sender, arrival->message);
     apply_role(cluster, sender, arrival->message);
     follow_grand_primary(cluster, sender);
+    if (had_slots && peer_is_replica(sender)) slots_on_demotion(cluster, sender, arrival->message);
     slots_on_header(cluster, sender, arrival->message);
     /* Only by the epoch in this very message. A late one of my predecessor calls it a primary, when
      * it has shown my epoch as my replica since: a new epoch would outbid my own successor. */

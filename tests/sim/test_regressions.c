@@ -114,8 +114,8 @@ START_TEST(a_forced_election_ends_when_the_replica_follows_another_primary)
 }
 END_TEST
 
-/* The former primary tells a waiting replica who its successor is, but not which slots the
- * successor has won. That must be enough to keep the replica from starting an election. */
+/* Only the former primary tells a waiting replica who its successor is. That must be enough to keep
+ * the replica from starting an election. */
 START_TEST(a_waiting_replica_does_not_stand_against_the_successor_that_its_primary_names)
 {
     struct sim *sim = healthy_world(3, 2, _i);
@@ -140,6 +140,33 @@ START_TEST(a_waiting_replica_does_not_stand_against_the_successor_that_its_prima
     ck_assert_uint_eq(sim_node(sim, worse)->data.follows, sim_index(sim, better));
     sim_heal(sim);
     expect_throughout(sim, sim_is_primary(sim, better) && is_ok(sim, better), 3000);
+    heal_and_finish(sim, sim_is_healthy);
+}
+END_TEST
+
+/* A voter sees the second primary of a shard step down, and cannot reach the third. The first then
+ * returns, and reaches only that voter. One grant would be enough for its lease. */
+START_TEST(a_voter_that_cannot_reach_the_owner_grants_no_lease_to_a_replaced_primary)
+{
+    struct sim *sim = healthy_world(3, 2, _i);
+    const sim_who first = PRIMARY(0), voter = PRIMARY(1);
+    sim_isolate(sim, first);
+    expect_within(sim, sim_is_primary(sim, REPLICA(0, 0)) || sim_is_primary(sim, REPLICA(0, 1)),
+                  20000);
+    const sim_who third = sim_is_primary(sim, REPLICA(0, 0)) ? REPLICA(0, 1) : REPLICA(0, 0);
+    sim_run(sim, 5000);
+    cut_both_ways(sim, voter, third);
+    ck_assert(sim_failover(sim, third, FAILOVER_FORCE));
+    expect_within(sim, sim_is_primary(sim, third), 5000);
+    sim_run(sim, 100);
+    sim_heal(sim);
+    cut_both_ways(sim, voter, third);
+    for (unsigned i = 1; i < sim_node_count(sim); i++)
+        if (i != sim_index(sim, voter)) cut_both_ways(sim, first, i);
+    sim_run(sim, 10000);
+    sim_expect_no_violation(sim);
+    expect_reached("successor-is-learnt-from-demotion");
+    ck_assert(!sim_is_primary(sim, first));
     heal_and_finish(sim, sim_is_healthy);
 }
 END_TEST
@@ -345,6 +372,8 @@ int main(void)
                         4);
     tcase_add_loop_test(
         tcase, a_waiting_replica_does_not_stand_against_the_successor_that_its_primary_names, 1, 4);
+    tcase_add_loop_test(
+        tcase, a_voter_that_cannot_reach_the_owner_grants_no_lease_to_a_replaced_primary, 1, 4);
     tcase_add_loop_test(tcase, a_candidate_that_hears_its_primary_again_does_not_call_it_failed, 1,
                         4);
     tcase_add_loop_test(

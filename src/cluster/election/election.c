@@ -161,6 +161,7 @@ void election_on_primary_failed(struct cluster *cluster)
     if (election->state != ELECTION_IDLE) return; /* a manual one runs: let it */
     ensure(peer_is_failed(cluster->me->primary));
     *election = (struct election){ .kind = ELECTION_FAILURE,
+                                   .primary = cluster->me->primary->id,
                                    .until_ms = TIME_NEVER,
                                    .bound_ms = cluster->now_ms };
     role_note_takeover(cluster, true);
@@ -305,9 +306,10 @@ void election_on_header(struct cluster *cluster, struct peer *sender,
 
     /* While waiting for my turn: ranks may have changed. */
     unsigned rank = ranks_mine(cluster);
-    COVERAGE_MARK("rank-changes-with-primary",
-                  rank != election->rank_shown && !peer_is_owner(cluster->me->primary));
-    if (rank == election->rank_shown) return;
+    bool has_new_primary = !node_id_equal(&cluster->me->primary->id, &election->primary);
+    COVERAGE_MARK("rank-changes-with-primary", rank != election->rank_shown && has_new_primary);
+    /* If this message has named a new primary, the election ends later in this step. */
+    if (rank == election->rank_shown || has_new_primary) return;
     if (election_why_unfit(cluster, election->kind) == OBSTACLE_NONE) line_up(cluster);
 }
 

@@ -34,7 +34,7 @@ struct election {
     enum takeover_reason reason; /* a manual one */
     time_ms due_ms;     /* when the state ends by itself */
     time_ms until_ms;   /* a manual one: when it is given up; TIME_NEVER otherwise */
-    struct node_id primary; /* a manual one: against whom it was ordered */
+    struct node_id primary; /* whom it is to replace */
     uint64_t lost_epoch; /* TAKEOVER_LOST_DATA: the config epoch whose primary lacked the data */
     time_ms asked_ms;   /* when the votes were asked for */
     bool has_slow_voters; /* a vote came too late, or no quorum answered a PING in time */

@@ -43,6 +43,11 @@ void slots_release(struct cluster *cluster, const struct slot_set *slots, struct
  * behind. */
 void slots_on_header(struct cluster *cluster, struct peer *sender,
                      const struct cluster_message *message);
+/* The sender had slots, and now shows itself as a replica. Its header has the config epoch and the
+ * slots of its successor, and so counts as an UPDATE. Otherwise those slots would have no owner
+ * until the successor is heard, and a primary that was replaced long ago could claim them. */
+void slots_on_demotion(struct cluster *cluster, struct peer *sender,
+                       const struct cluster_message *message);
 void slots_on_update(struct cluster *cluster, const struct cluster_message *message);
 /* Tells `to` by UPDATE who took over in each other shard whose old primary is not yet a replica. */
 void slots_tell_successors(struct cluster *cluster, struct peer *to);

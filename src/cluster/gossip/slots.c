@@ -538,6 +538,30 @@ static void adopt_my_epoch(struct cluster *cluster, uint64_t epoch, const struct
     cluster->pong_to_all = true;
 }
 
+/* Another node says that `owner` is a primary with this config epoch and these slots. */
+static void learn_owner(struct cluster *cluster, struct peer *owner, uint64_t epoch,
+                        const struct slot_set *slots)
+{
+    ensure(owner != cluster->me);
+    if (owner->config_epoch >= epoch) return;
+    if (peer_is_replica(owner)) peer_set_primary(cluster, owner, NULL);
+    owner->config_epoch = epoch;
+    cluster_save_later(cluster);
+    slots_claim(cluster, owner, epoch, slots);
+}
+
+void slots_on_demotion(struct cluster *cluster, struct peer *sender,
+                       const struct cluster_message *message)
+{
+    struct peer *successor = sender->primary;
+    if (IS_CLASSIC(cluster) || successor == NULL || successor == cluster->me) return;
+    const struct slot_set *slots = slot_map_set(message->slots);
+    if (!peers_share_shard(successor, sender) || slot_set_is_empty(slots)) return;
+    COVERAGE_MARK("successor-is-learnt-from-demotion",
+                  successor->config_epoch < message->config_epoch);
+    learn_owner(cluster, successor, message->config_epoch, slots);
+}
+
 void slots_on_update(struct cluster *cluster, const struct cluster_message *message)
 {
     ensure(message->type == MESSAGE_UPDATE);
@@ -547,9 +571,5 @@ void slots_on_update(struct cluster *cluster, const struct cluster_message *mess
         adopt_my_epoch(cluster, message->subject_epoch, message->subject_slots);
     if (owner == NULL || owner == cluster->me) return;
     if (message->subject_slots == NULL) return;
-    if (owner->config_epoch >= message->subject_epoch) return;
-    if (peer_is_replica(owner)) peer_set_primary(cluster, owner, NULL);
-    owner->config_epoch = message->subject_epoch;
-    cluster_save_later(cluster);
-    slots_claim(cluster, owner, message->subject_epoch, message->subject_slots);
+    learn_owner(cluster, owner, message->subject_epoch, message->subject_slots);
 }

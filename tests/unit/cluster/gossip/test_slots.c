@@ -59,6 +59,23 @@ START_TEST(after_a_take_over_the_old_primary_and_its_replicas_follow_the_new_one
 }
 END_TEST
 
+START_TEST(a_node_that_never_hears_the_successor_learns_of_it_from_the_old_primary)
+{
+    struct toy *toy = formed(6, 3, 1);
+    toy->nodes[1].is_cut = true;
+    ck_assert_str_eq(toy_do(toy, 3, (struct cluster_order){ .type = ORDER_FAILOVER,
+                                                            .failover = FAILOVER_TAKEOVER }), "OK");
+    toy_run(toy, 100);
+    toy_forbid_failover(toy, 0);
+    toy->nodes[3].is_cut = true;
+    toy->nodes[1].is_cut = false;
+    toy_run(toy, 30000);
+    ck_assert(is_replica_of(toy, 1, 0, 3));
+    all_agree(toy, 0, 3);
+    toy_destroy(toy);
+}
+END_TEST
+
 START_TEST(a_primary_that_returns_after_a_take_over_is_told_and_follows)
 {
     struct toy *toy = formed(6, 3, 2);
@@ -343,6 +360,7 @@ int main(void)
     Suite *suite = suite_create("slots");
     TCase *tcase = tcase_create("slots");
     tcase_add_test(tcase, after_a_take_over_the_old_primary_and_its_replicas_follow_the_new_one);
+    tcase_add_test(tcase, a_node_that_never_hears_the_successor_learns_of_it_from_the_old_primary);
     tcase_add_test(tcase, a_primary_that_returns_after_a_take_over_is_told_and_follows);
     tcase_add_test(tcase, a_primary_whose_nodes_conf_is_older_than_its_slots_is_told_of_them);
     tcase_add_test(tcase, a_primary_that_gave_its_slots_up_by_order_is_not_told_of_them);
