@@ -189,7 +189,13 @@ static bool can_be_filled(struct sim *sim, const struct sim_node *dead, unsigned
     if (exempt_if(EXEMPT_RECENT_FORGET, is_recent)) return false;
     if (owner != NOBODY) {
         const struct sim_node *heir = &sim->nodes[owner];
-        return is_able(sim, heir) && has_quorum(sim, heir, dead);
+        if (!is_able(sim, heir)) return false;
+        /* The node has restarted as the owner, because it never heard of the dead one's election.
+         * Its restart check has bounds of its own (outage/check.c). */
+        bool has_restarted = heir->down_us != 0 && !heir->status.serves;
+        COVERAGE_MARK("predecessor-restarts-as-owner", has_restarted);
+        if (exempt_if(EXEMPT_UNANNOUNCED_OWNER, has_restarted)) return false;
+        return has_quorum(sim, heir, dead);
     }
     for (uint32_t i = 0; i < sim->member_count; i++)
         if (is_successor(sim, &sim->nodes[i], dead) && has_quorum(sim, &sim->nodes[i], dead))

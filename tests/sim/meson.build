@@ -239,8 +239,11 @@ pinned_seeds = [
   # A frozen node that was told to stop exits only after the healing.
   [['--no-consensus'], '609374', 'stop-outlasts-healing'],
   # A candidate with votes never returns, so its primary gets no lease.
-  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '1523',
+  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '3371',
     'operator-forgets-dead-candidate'],
+  # A successor wins and dies in a power cut. Its predecessor returns first, with missing data.
+  [['--outage', '--no-consensus', '--primaries', '3', '--replicas', '1'], '3304',
+    'predecessor-restarts-as-owner'],
   # A replica takes its rebooted primary for a duplicate.
   [['--outage'], '3100428', 'unheard-replica-is-pinged-again'],
   # A primary that is still prepared for a cancelled group hears its successor, which is then lost.

@@ -58,7 +58,7 @@ const struct node_id *outage_primary_id(const struct cluster *core)
     return cluster_peer_id(core, (size_t)MAX(cluster_peer_primary(core, 0), 0));
 }
 
-static void forget_absent_of(struct outage *outage, const struct outage_shard *shard)
+static void forget_absent_of(struct outage *outage, struct outage_shard *shard)
 {
     NODES_EACH(outage, absent)
     {
@@ -66,6 +66,8 @@ static void forget_absent_of(struct outage *outage, const struct outage_shard *s
         COVERAGE_MARK("operator-forgets-dead-candidate", true);
         if (absent->hangs) outage_act(outage, absent, OUTAGE_CRASH);
         outage->result.forgotten |= 1u << absent->who;
+        /* If it had won unheard, its epoch goes with it, and its predecessor owns the slots. */
+        if (node_id_equal(&shard->primary, &absent->id)) shard->epoch = 0;
         NODES_EACH(outage, node)
         {
             if (outage_node_runs(node))
