@@ -93,7 +93,7 @@ pinned_seeds = [
     'lost-promotion-taken-back'],
   ['an old FAIL of a former primary', ['--sync'], '1798303528109', 'old-fail-of-new-primary'],
   ['WAIT counts a replica that has restarted since', [], '10014', 'wait-counts-restarted-replica'],
-  ['a replica syncs before the winner is polled', ['--outage', '--mode', 'classic'], '444',
+  ['a replica syncs before the winner is polled', ['--outage', '--mode', 'consensus'], '450',
     'replica-syncs-before-winner-is-polled'],
   ['an empty node takes back a lost promotion', ['--only', 'lost-promotion'], '68',
     'empty-primary-awaits-former'],
