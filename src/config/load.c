@@ -181,9 +181,18 @@ static bool option_translate(struct parser *parser, const struct config_row *row
 static bool redis_option_read(struct parser *parser, const struct config_row *row,
                               const struct bytes *words, size_t count)
 {
+    bool is_never = row->flags & CONFIG_NEVER;
+    open_remove(parser, row);
+    if (is_never && count > 1 && (count > 2 || !bytes_is_word(words[1], row->preset))) {
+        open_add(parser, row, bytes_text(row->unused));
+        return true;
+    }
     struct buffer reason = { 0 };
     bool is_read = config_redis_value_check(row, words + 1, count - 1, &reason);
-    if (is_read) {
+    if (is_read && is_never) {
+        config_warn_of_ignored(parser->config, words[0], BYTES_EMPTY, true,
+                               BYTES("Eir lacks it, and behaves as Redis does with this value"));
+    } else if (is_read) {
         struct bytes shown = row->flags & CONFIG_SECRET ? BYTES_EMPTY : words[1];
         config_warn_of_ignored(parser->config, words[0], shown, true, bytes_text(row->unused));
     } else {

@@ -1,5 +1,5 @@
-/* Handles configuration lines for options, values and modules that Redis 7.4 to 8.8 has and Valkey
- * lacks, and for options of valkey-json that Eir lacks.
+/* Handles configuration lines for options, values and modules that Redis 7.4 to 8.10 has and
+ * Valkey lacks, and for options of valkey-json that Eir lacks.
  *
  * Such a line is ignored with a warning if it only tunes something, or if using the missing feature
  * gives a clear error, such as an unknown command or a refused file. The server refuses to start if
@@ -8,15 +8,18 @@
 #include "config/redis.h"
 
 #include "base/ensure.h"
+#include "base/number.h"
 #include "config/internal.h"
 
 /* ---- options ---- */
 
 #define NO_ARRAYS      "arrays are not supported"
+#define NO_BACKUP      "backups are taken by eir-cli --cluster backup, not by BACKUP"
 #define NO_IDEMPOTENCY "XADD does not support idempotent producers"
 #define NO_MIGRATION   "slots are moved by CLUSTER MIGRATESLOTS, not by CLUSTER MIGRATION"
 #define NO_MODULE      "the module that it configures is not supported"
 #define NO_RDB_CHANNEL "a full sync uses one connection"
+#define NO_TEMPLATES   "hashes do not share their field names"
 
 /* The bounds of options that only Redis has are not checked, since their values are not used. */
 #define NUMBER .kind = &config_int, .min = INT64_MIN, .max = INT64_MAX
@@ -34,16 +37,25 @@ static const struct config_row rows[] = {
     { .name = "array-slice-size", NUMBER, .unused = NO_ARRAYS },
     { .name = "array-sparse-kmax", NUMBER, .unused = NO_ARRAYS },
     { .name = "array-sparse-kmin", NUMBER, .unused = NO_ARRAYS },
+    { .name = "backup-sealed-ttl", NUMBER, .unused = NO_BACKUP },
+    { .name = "backupdirname", .kind = &config_text, .unused = NO_BACKUP },
     { .name = "cluster-compatibility-sample-ratio", NUMBER,
       .unused = "commands that would fail in a cluster are not counted" },
     { .name = "cluster-slot-migration-handoff-max-lag-bytes", MEMORY, .unused = NO_MIGRATION },
     { .name = "cluster-slot-migration-max-archived-tasks", NUMBER, .unused = NO_MIGRATION },
     { .name = "cluster-slot-migration-sync-buffer-drain-timeout", NUMBER, .unused = NO_MIGRATION },
     { .name = "cluster-slot-migration-write-pause-timeout", NUMBER, .unused = NO_MIGRATION },
+    { .name = "hash-max-template-entries", NUMBER, .unused = NO_TEMPLATES },
+    { .name = "hash-min-template-entries", NUMBER, .unused = NO_TEMPLATES },
+    { .name = "hash-rdb-load-max-template-entries", NUMBER, .unused = NO_TEMPLATES },
+    { .name = "hash-rdb-load-min-template-entries", NUMBER, .unused = NO_TEMPLATES },
+    { .name = "hash-rdb-load-template-disassembly-threshold", NUMBER, .unused = NO_TEMPLATES },
     { .name = "key-memory-histograms", SWITCH, .unused = "INFO has no histograms of key sizes" },
     { .name = "lazyexpire-nested-arbitrary-keys", SWITCH,
       .unused = "expired keys are never returned, whenever they are deleted" },
     { .name = "lookahead", NUMBER, .unused = "Eir chooses how many requests it parses ahead" },
+    { .name = "repl-compression-max-latency", NUMBER,
+      .unused = "the replication stream is never held back for compression" },
     { .name = "repl-rdb-channel", SWITCH, .unused = NO_RDB_CHANNEL },
     { .name = "replica-full-sync-buffer-limit", MEMORY, .unused = NO_RDB_CHANNEL },
     { .name = "slowlog-entry-max-argc", NUMBER,
@@ -54,6 +66,17 @@ static const struct config_row rows[] = {
     { .name = "stream-idmp-maxsize", NUMBER, .unused = NO_IDEMPOTENCY },
     { .name = "vset-force-single-threaded-execution", SWITCH,
       .unused = "vector sets are not supported" },
+
+    /* Ignoring one of these would load other data, or admit peers that Redis keeps out. */
+    { .name = "cluster-bus-port-protected-mode", SWITCH, .flags = CONFIG_NEVER, .preset = "no",
+      .unused = "cluster-bus-port-protected-mode is not supported, so Eir would also start without "
+                "TLS on the cluster bus. Set 'tls-cluster yes' in its place" },
+    { .name = "preload-file", .kind = &config_text, .flags = CONFIG_NEVER, .preset = "",
+      .unused = "preload-file is not supported, so Eir would load its usual files. In its place, "
+                "copy the snapshot to 'dbfilename', or the AOF to 'appenddirname'" },
+    { .name = "tls-expected-peer-name", .kind = &config_text, .flags = CONFIG_NEVER, .preset = "",
+      .unused = "tls-expected-peer-name is not supported, so Eir would accept a peer of any name. "
+                "In its place, trust only a CA that signs nothing but your own certificates" },
 
     /* The options of Redis's Bloom and time series modules are listed by full name. Matching a
      * prefix such as "ts-" would accept ts-port, which is a misspelt tls-port and must be
@@ -153,6 +176,19 @@ static bool diskless_load_translate(struct config_translation *into, struct byte
     return true;
 }
 
+/* Redis's repl-compression is a level of Zstandard, of which 0 means off. */
+static bool compression_translate(struct config_translation *into, struct bytes value)
+{
+    enum { LEVEL_MAX = 22 };
+    int64_t level;
+    if (!number_parse(value, &level) || level < 0 || level > LEVEL_MAX) return false;
+    buffer_append_text(&into->value, level > 0 ? "yes" : "no");
+    if (level > 0)
+        buffer_append_text(&into->unused, "the level is left out, because Eir compresses with LZ4, "
+                                          "and never on a link with Redis");
+    return true;
+}
+
 /* For cluster-slot-stats-enabled, Redis takes a list of what to count. Here, time and traffic are
  * counted together. */
 static bool slot_stats_translate(struct config_translation *into, struct bytes value)
@@ -181,6 +217,7 @@ static const struct {
 } translators[] = {
     { "maxmemory-policy", policy_translate, false },
     { "notify-keyspace-events", events_translate, false },
+    { "repl-compression", compression_translate, false },
     { "repl-diskless-load", diskless_load_translate, false },
     { "cluster-slot-stats-enabled", slot_stats_translate, true },
 };

@@ -8,7 +8,7 @@
 #include "config/config.h"
 
 /* Finds an option that only Redis has, or returns NULL. The row has no field, and `unused` is
- * set. */
+ * set. With CONFIG_NEVER, any value but `preset` must stop the start. */
 const struct config_row *config_redis_row_find(struct bytes name);
 /* Checks the value of an option that only Redis has, and discards it. On false, `reason` says what
  * was expected. */

@@ -25,6 +25,8 @@ class Files(eirtest.TestCase):
 class Options(Files):
     def test_what_is_ignored_is_logged_unknown_to_clients_and_kept_by_a_rewrite(self):
         lines = ["lookahead 16", "repl-rdb-channel no", "search-timeout 4711", "ts-num-threads 2",
+                 'backupdirname "backupdir"', "hash-min-template-entries 0", 'preload-file ""',
+                 "cluster-bus-port-protected-mode no", "repl-compression-max-latency 100",
                  "loadmodule /usr/local/lib/redis/modules//rejson.so", "loadmodule redisbloom.so A"]
         server = self.with_file("\n".join(lines), "--loglevel", "warning").start()
         for line in lines:
@@ -40,6 +42,8 @@ class Options(Files):
     def test_values_are_translated_at_the_start_only(self):
         for name, value, result, warning in (
                 ("notify-keyspace-events", "Kag", "gK", "class 'a' is left out"),
+                ("repl-compression", "0", "no", ""),
+                ("repl-compression", "22", "yes", "the level is left out"),
                 ("repl-diskless-load", "flushdb", "flush-before-load", NO_EFFECT),
                 ("cluster-slot-stats-enabled", "cpu net", "yes", ""),
                 ("cluster-slot-stats-enabled", '"net mem"', "yes", "mem is left out"),
@@ -60,6 +64,10 @@ class Options(Files):
                 ("loadmodule /opt/auth.so", "loadmodule is not supported"),
                 ("loadmodule /opt/not-rejson.so", "loadmodule is not supported"),
                 ("cluster-slot-stats-enabled nett", "must be 'yes' or 'no'"),
+                ("preload-file rdb:/seed.rdb", "preload-file is not supported"),
+                ("tls-expected-peer-name a b", "tls-expected-peer-name is not supported"),
+                ("cluster-bus-port-protected-mode yes", "protected-mode is not supported"),
+                ("repl-compression 23", "must be one of"),
                 ("lookahead many", "integer"),
                 ("lookahead", "wrong number of arguments"),
                 ("lookahed 16", "Bad directive"),
@@ -74,6 +82,13 @@ class Options(Files):
                                 "--notify-keyspace-events", "AK").start()
         self.assertEqual(self.value(server, "maxmemory-policy"), "allkeys-lfu")
         self.assertEqual(self.value(server, "notify-keyspace-events"), "AK")
+        self.with_file("preload-file rdb:/seed.rdb\n", "--preload-file", "").start()
+
+    def test_rules_may_name_the_commands_of_redis_8_10(self):
+        names = "himport himport|set lmovem blmovem sunioncard sdiffcard backup backup|seal".split()
+        rules = " ".join("-" + name for name in names)
+        server = self.with_file(f"user a on nopass +@all {rules} -get").start()
+        self.assertRegex(server.call("ACL", "LIST")[0], rb"\+@all -get$")
 
     def test_a_command_of_redis_may_be_renamed(self):
         server = self.with_file('rename-command TRIMSLOTS ""').start()

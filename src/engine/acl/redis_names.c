@@ -1,5 +1,5 @@
 /* The commands and ACL categories that only Redis has. They come from COMMAND LIST and ACL CAT, and
- * for the modules of Redis 8 from their manual. */
+ * for Redis 8.10 and the modules of Redis 8 from their manual. */
 #include "engine/acl/redis_names.h"
 
 #define NAME_SIZE_MAX 64
@@ -17,6 +17,10 @@ static const char *const names[] = {
 
     "cluster|migration", "digest", "hotkeys|start", "hotkeys|stop", "trimslots", "xcfgset",
     "xidmprecord", "xnack",
+
+    "backup", "backup|abort", "backup|cleanup", "backup|help", "backup|list", "backup|seal",
+    "backup|start", "backup|status", "blmovem", "himport", "himport|discard", "himport|discardall",
+    "himport|help", "himport|prepare", "himport|set", "lmovem", "sdiffcard", "sunioncard",
 };
 
 /* The prefixes of the commands of Redis's modules. Accepting every name with a dot as a module

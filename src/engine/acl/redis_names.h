@@ -1,4 +1,4 @@
-/* The commands and ACL categories that Redis 7.4 to 8.8 has and Eir lacks.
+/* The commands and ACL categories that Redis 7.4 to 8.10 has and Eir lacks.
  *
  * Files written for Redis name them in ACL rules and in `rename-command`. Eir accepts these names,
  * because allowing or forbidding what does not exist changes nothing. Any other unknown name may be
