@@ -68,5 +68,6 @@ void commands_register(struct engine *engine)
     register_family(engine, zset_pop_commands);
     register_family(engine, zset_range_commands);
     register_replayed(engine, key_replayed_commands);
+    register_replayed(engine, list_replayed_commands);
     unsupported_register(engine);
 }

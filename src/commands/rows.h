@@ -51,5 +51,6 @@ extern const struct command zset_range_commands[];
 
 /* For engine_register_replayed. */
 extern const struct command key_replayed_commands[];
+extern const struct command list_replayed_commands[];
 
 #endif

@@ -10,10 +10,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
  * applies to a replication stream, so they would only waste time. */
 static bool is_fuzzed(const struct request *request)
 {
-    static const char *const names[] = {
-        "bitop",  "copy",   "delex",    "hpexpireat", "hset", "hsetex",      "increx",     "move",
-        "msetex", "rename", "renamenx", "set",        "zadd", "zinterstore", "zunionstore"
-    };
+    static const char *const names[] = { "bitop",  "copy",        "delex",       "hpexpireat",
+                                         "hset",   "hsetex",      "increx",      "move",
+                                         "msetex", "rename",      "renamenx",    "set",
+                                         "zadd",   "zinterstore", "zunionstore", "lmovem",
+                                         "rpush" };
     for (size_t i = 0; i < COUNT_OF(names); i++)
         if (bytes_is_word(request->argv[0], names[i])) return true;
     struct foreign_write write;

@@ -4,6 +4,8 @@
 #include "lib/unit.h"
 #include "unit/engine/runner.h"
 
+#include <stdio.h>
+
 #define SYNTAX     "-ERR syntax error\r\n"
 #define WRONG_TYPE "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"
 
@@ -252,4 +254,79 @@ TEST(what_may_change_our_keys_is_never_skipped)
     replay_new("OTHER.SET j v");
     replay_new("FT.DROPINDEX k");
     expect("GET k", "$1\r\nv\r\n");
+}
+
+/* Checks a list whose elements are the single letters of `letters`. */
+static void expect_letters(const char *key, const char *letters)
+{
+    struct buffer line = { 0 }, answer = { 0 };
+    buffer_printf(&line, "LRANGE %s 0 -1%c", key, '\0');
+    buffer_printf(&answer, "*%zu\r\n", strlen(letters));
+    for (const char *at = letters; *at != '\0'; at++) buffer_printf(&answer, "$1\r\n%c\r\n", *at);
+    buffer_append_byte(&answer, '\0');
+    expect(line.data, answer.data);
+    buffer_fini(&line);
+    buffer_fini(&answer);
+}
+
+TEST(lmovem_takes_all_elements_first_and_then_inserts_them)
+{
+    /* The source is "abcd", and the destination "x" or the source itself. */
+    static const struct {
+        const char *options, *source, *destination, *same;
+    } cases[] = {
+        { "LEFT LEFT COUNT 3 OBO", "d", "cbax", "cbad" },
+        { "LEFT RIGHT COUNT 3 OBO", "d", "xabc", "dabc" },
+        { "RIGHT LEFT COUNT 3 OBO", "a", "bcdx", "bcda" },
+        { "RIGHT RIGHT COUNT 3 OBO", "a", "xdcb", "adcb" },
+        { "LEFT LEFT EXACTLY 3 BULK", "d", "abcx", "abcd" },
+        { "LEFT RIGHT EXACTLY 3 BULK", "d", "xabc", "dabc" },
+        { "RIGHT LEFT EXACTLY 3 BULK", "a", "bcdx", "bcda" },
+        { "RIGHT RIGHT EXACTLY 3 BULK", "a", "xbcd", "abcd" },
+        { "right left", "abc", "dx", "dabc" },
+        { "LEFT LEFT count 9223372036854775807 obo", "", "dcbax", "dcba" },
+        { "RIGHT RIGHT EXACTLY 4 OBO", "", "xdcba", "dcba" },
+        { "LEFT LEFT EXACTLY 5 OBO", "abcd", "x", "abcd" },
+    };
+    for (size_t i = 0; i < COUNT_OF(cases); i++) {
+        char line[96];
+        replay("DEL from to same");
+        replay("RPUSH from a b c d");
+        replay("RPUSH same a b c d");
+        replay("RPUSH to x");
+        replay("PEXPIRE same 5");
+        snprintf(line, sizeof(line), "LMOVEM from to %s", cases[i].options);
+        replay_new(line);
+        snprintf(line, sizeof(line), "LMOVEM same same %s", cases[i].options);
+        replay_new(line);
+        expect_letters("from", cases[i].source);
+        expect("EXISTS from", cases[i].source[0] != '\0' ? ":1\r\n" : ":0\r\n");
+        expect_letters("to", cases[i].destination);
+        expect_letters("same", cases[i].same);
+        expect("PTTL same", ":5\r\n");
+    }
+}
+
+TEST(lmovem_that_fails_changes_nothing)
+{
+    static const char *const lines[] = {
+        "LMOVEM from text LEFT LEFT",
+        "LMOVEM text to LEFT LEFT",
+        "LMOVEM from to UP LEFT",
+        "LMOVEM from to LEFT LEFT COUNT",
+        "LMOVEM from to LEFT LEFT COUNT 1",
+        "LMOVEM from to LEFT LEFT COUNT 0 OBO",
+        "LMOVEM from to LEFT LEFT SOME 1 OBO",
+        "LMOVEM from to LEFT LEFT COUNT 1 ALL",
+        "LMOVEM from to LEFT LEFT COUNT 1 OBO BULK",
+    };
+    replay("RPUSH from a 1");
+    replay("SET text v");
+    for (size_t i = 0; i < COUNT_OF(lines); i++) ck_assert_msg(replay_fails(lines[i]), "%zu", i);
+    replay("LMOVEM absent text LEFT LEFT");
+    replay("LMOVEM from text LEFT LEFT EXACTLY 3 OBO");
+    expect_letters("from", "a1");
+    expect("EXISTS to", ":0\r\n");
+    replay_new("LMOVEM from to LEFT LEFT COUNT 2 BULK");
+    expect_letters("to", "a1");
 }
