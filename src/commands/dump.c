@@ -1,5 +1,7 @@
 /* DUMP and RESTORE: one value as a payload of bytes, out and in. */
-#include "persist/dump.h"
+#include "commands/dump.h"
+
+#include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include "commands/expiry.h"
@@ -8,6 +10,9 @@
 #include "commands/rows.h"
 #include "commands/unsupported.h"
 #include "engine/wait/synchronous.h"
+#include "persist/dump.h"
+#include "persist/entry_commands.h"
+#include "resp/request.h"
 
 static void dump(struct call *call)
 {
@@ -90,15 +95,50 @@ static bool ttl_parse(struct call *call, struct restore *restore)
     return true;
 }
 
+static void propagate_encoded(struct call *call, int32_t db, struct bytes command)
+{
+    struct request request;
+    struct request_parser parser = { 0 };
+    const struct request_limits limits = { .bulk_size_max = (int64_t)command.size };
+    request_init(&request);
+    enum request_result result = request_parse(&parser, command, &limits, &request);
+    ensure(result == REQUEST_READY);
+    call_propagate_in(call, db, request.argc, request.argv);
+    request_parser_fini(&parser);
+    request_fini(&request);
+}
+
+/* All replicas get the same bytes, and so may a replica that connects later, from the backlog. So
+ * the form cannot be chosen for each of them, as it is in a full sync. */
+void dump_propagate_stream(struct call *call, int32_t db, const struct entry *entry)
+{
+    struct buffer text = { 0 };
+    dump_write_stream_groups(entry, &text);
+    struct bytes argv[] = { BYTES("RESTORE"), entry_key(entry), BYTES("0"), buffer_bytes(&text),
+                            BYTES("REPLACE") };
+    call_propagate_in(call, db, COUNT_OF(argv), argv);
+    struct entry_commands *cursor = entry_commands_create(entry, ITEMS_PER_COMMAND);
+    entry_commands_omit_groups(cursor);
+    for (buffer_clear(&text); entry_commands_next(cursor, &text); buffer_clear(&text))
+        propagate_encoded(call, db, buffer_bytes(&text));
+    entry_commands_destroy(cursor);
+    buffer_fini(&text);
+}
+
 /* With a time to live the stream carries the absolute one. A payload that replicas might refuse,
- * as a newer server dumped it, is dumped again. Redis refuses ours too. */
+ * as a newer server dumped it or for its back lengths, is dumped again. Redis refuses ours too. */
 static void propagate_restore(struct call *call, const struct restore *restore,
-                              const struct key *key)
+                              const struct key *key, bool has_two_forms)
 {
     bool is_relative = restore->ttl_ms != 0 && !restore->is_absolute;
     bool is_for_redis = engine_counters(call->engine)->may_feed_redis;
-    bool is_common = dump_is_common(call_arg(call, 3)) && !is_for_redis;
+    bool is_common = dump_is_common(call_arg(call, 3)) && !is_for_redis && !has_two_forms;
     if (!is_relative && is_common) return;
+    const struct entry *entry = keyspace_peek(call->keyspace, call->access, key);
+    if (has_two_forms && entry != NULL && dump_has_two_forms(entry)) {
+        dump_propagate_stream(call, call->session->db, entry);
+        return;
+    }
     char text[NUMBER_TEXT_MAX];
     struct buffer payload = { 0 };
     struct bytes *argv = memory_alloc((call->argc + 1) * sizeof(*argv));
@@ -107,7 +147,6 @@ static void propagate_restore(struct call *call, const struct restore *restore,
         argv[2] = bytes_of(text, number_print(restore->expiry_ms, text));
         argv[call->argc] = BYTES("ABSTTL");
     }
-    const struct entry *entry = keyspace_peek(call->keyspace, call->access, key);
     if (!is_common && entry != NULL) {
         enum err err = is_for_redis ? dump_write_for_redis(entry, &payload)
                                     : dump_write(entry, false, &payload);
@@ -204,7 +243,7 @@ static void restore(struct call *call)
     set_clock(call, &key, &restore);
     if (restore.expiry_ms != EXPIRY_NONE)
         synchronous_note_expiry(call, restore.expiry_ms, !restore.replaces);
-    propagate_restore(call, &restore, &key);
+    propagate_restore(call, &restore, &key, outcome.has_two_forms);
     if (is_over) call_notify(call, NOTIFY_NEW, "new", &key);
     call_notify(call, NOTIFY_GENERIC, "restore", &key);
     reply_ok(call);

@@ -7,6 +7,8 @@
 #include "persist/internal.h"
 #include "persist/rdb_skip.h"
 #include "types/json/document.h"
+#include "types/stream.h"
+#include "types/stream_node.h"
 
 #define FOOTER_SIZE (2 + RDB_CHECKSUM_SIZE)
 
@@ -29,8 +31,8 @@ static void put_footer(struct rdb_writer *writer, int version)
     rdb_flush(writer);
 }
 
-static enum err write_in(int version, const struct entry *entry, bool is_compressed,
-                         struct buffer *into)
+static enum err write_in(int version, enum back_length back_length, const struct entry *entry,
+                         bool is_compressed, struct buffer *into)
 {
     struct buffer_sink sink = { .sink = { .write = buffer_sink_write }, .buffer = into };
     struct rdb_writer writer;
@@ -38,6 +40,7 @@ static enum err write_in(int version, const struct entry *entry, bool is_compres
     enum err err = rdb_entry_number(entry, NULL, version, &number);
     if (err) return err;
     rdb_writer_init(&writer, &sink.sink, is_compressed, true);
+    writer.back_length = back_length;
     rdb_put_byte(&writer, number);
     rdb_put_value(&writer, entry);
     put_footer(&writer, version);
@@ -48,12 +51,29 @@ static enum err write_in(int version, const struct entry *entry, bool is_compres
 
 enum err dump_write(const struct entry *entry, bool is_compressed, struct buffer *into)
 {
-    return write_in(SNAPSHOT_VERSION, entry, is_compressed, into);
+    return write_in(SNAPSHOT_VERSION, BACK_LENGTH_NEWER, entry, is_compressed, into);
+}
+
+enum err dump_write_older(const struct entry *entry, bool is_compressed, struct buffer *into)
+{
+    return write_in(SNAPSHOT_VERSION, BACK_LENGTH_OLDER, entry, is_compressed, into);
+}
+
+bool dump_has_two_forms(const struct entry *entry)
+{
+    if (entry_type(entry) != VALUE_STREAM) return false;
+    const struct stream *stream = entry_value(entry);
+    struct id_place place = { 0 };
+    struct stream_id id;
+    const struct stream_node *node = stream_node_next(stream, true, &place, &id);
+    while (node != NULL && !listpack_has_two_forms(stream_node_body(node)))
+        node = stream_node_next(stream, false, &place, &id);
+    return node != NULL;
 }
 
 enum err dump_write_for_redis(const struct entry *entry, struct buffer *into)
 {
-    enum err err = write_in(SNAPSHOT_VERSION_OLD, entry, false, into);
+    enum err err = write_in(SNAPSHOT_VERSION_OLD, BACK_LENGTH_NEWER, entry, false, into);
     return err == ERR_UNSUPPORTED ? dump_write(entry, false, into) : err;
 }
 
@@ -64,7 +84,7 @@ void dump_write_stream_groups(const struct entry *entry, struct buffer *into)
     rdb_writer_init(&writer, &sink.sink, false, true);
     rdb_put_byte(&writer, rdb_stream_number(entry, NULL));
     rdb_stream_put_groups(&writer, entry);
-    put_footer(&writer, SNAPSHOT_VERSION);
+    put_footer(&writer, SNAPSHOT_VERSION_OLD);
     ensure(writer.err == ERR_NONE);
     rdb_writer_fini(&writer);
 }
@@ -169,6 +189,7 @@ static enum err restore(struct keyspace *keyspace, const struct access *access,
     outcome->losses = (struct snapshot_losses){ .key_metadata = has_metadata,
                                                 .idempotency_records = decoder.idempotency_records,
                                                 .released_entries = decoder.released_entries };
+    outcome->has_two_forms = decoder.has_two_forms;
     rdb_decoder_fini(&decoder);
     return err;
 }

@@ -13,10 +13,18 @@
 /* Appends the payload; ERR_UNSUPPORTED for a value that has no form yet. */
 NODISCARD enum err dump_write(const struct entry *entry, bool is_compressed, struct buffer *into);
 
-/* The same in version 11, which Redis reads too, unless it is a hash with expiring fields. */
+/* Whether the value has no payload that all programs read. That is true of a stream with a text
+ * whose back length has two forms (types/listpack.h); dump_write gives the newer form. */
+bool dump_has_two_forms(const struct entry *entry);
+/* The same as dump_write, but with the older form. */
+NODISCARD enum err dump_write_older(const struct entry *entry, bool is_compressed,
+                                    struct buffer *into);
+
+/* As dump_write in version 11, which Redis reads too, unless it is a hash with expiring fields. */
 NODISCARD enum err dump_write_for_redis(const struct entry *entry, struct buffer *into);
 
-/* The payload of a stream without its entries, so that XADD can bring them in pieces. */
+/* The payload of a stream without its entries, so that XADD can bring them in pieces. It has
+ * version 11, which Redis reads too. */
 void dump_write_stream_groups(const struct entry *entry, struct buffer *into);
 
 enum dump_checksum {
@@ -52,6 +60,7 @@ struct dump_outcome {
     struct snapshot_losses losses;
     char unsupported_type[UNSUPPORTED_TYPE_SIZE]; /* with ERR_UNSUPPORTED */
     bool is_too_deep;                             /* with ERR_TOO_LARGE */
+    bool has_two_forms; /* some programs cannot read its back lengths: see types/listpack.h */
 };
 
 /* Reads a verified payload and puts its value under the key, over what it held. ERR_MALFORMED

@@ -59,6 +59,7 @@ struct rdb_writer {
     struct buffer framed; /* room for a listpack with its frame */
     bool is_compressed;
     bool has_checksum;
+    enum back_length back_length; /* in streams; other types avoid the texts with two forms */
     uint64_t futile; /* short strings since the last one that compressing made shorter */
     uint64_t crc;
     uint64_t bytes; /* given to the sink */
@@ -160,9 +161,14 @@ struct rdb_decoder {
     uint64_t idempotency_records;
     uint64_t released_entries;
     unsigned json_depth; /* the containers that nest in a document */
+    bool has_two_forms;  /* a listpack of the value had a text that not all programs read */
 };
 
 enum rdb_token rdb_string_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
+/* Takes a string that claims to be a listpack, as rdb_take_string does with `room`, and gives its
+ * back lengths the form that listpack_open reads. */
+enum rdb_token rdb_take_listpack(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
+                                 struct buffer *room, struct bytes *framed);
 void rdb_decoder_fini(struct rdb_decoder *decoder);
 void rdb_decoder_begin(struct rdb_decoder *decoder, const struct rdb_codec *codec,
                        const struct value_rules *rules);

@@ -126,7 +126,7 @@ enum rdb_token rdb_hash_redis_triples_step(struct rdb_decoder *decoder, struct r
 {
     struct bytes framed, body;
     size_t count;
-    enum rdb_token token = rdb_take_string(cursor, &decoder->room, &framed);
+    enum rdb_token token = rdb_take_listpack(decoder, cursor, &decoder->room, &framed);
     if (token != RDB_OK) return token;
     if (!listpack_open(framed, &body, &count) || count % 3 != 0)
         return rdb_bad(cursor, ERR_MALFORMED, "a hash with an invalid listpack");
@@ -163,7 +163,7 @@ enum rdb_token rdb_hash_listpack_step(struct rdb_decoder *decoder, struct rdb_cu
 {
     struct bytes framed, body;
     size_t count;
-    enum rdb_token token = rdb_take_string(cursor, &decoder->room, &framed);
+    enum rdb_token token = rdb_take_listpack(decoder, cursor, &decoder->room, &framed);
     if (token != RDB_OK) return token;
     if (!listpack_open(framed, &body, &count))
         return rdb_bad(cursor, ERR_MALFORMED, "a hash with an invalid listpack");
@@ -269,17 +269,23 @@ static bool next_field(const struct hash *hash, struct rdb_walk *walk, struct ha
     return true;
 }
 
+/* Every program reads a text with two forms (listpack.h) if it comes outside a listpack. */
+static bool is_written_packed(const struct hash *hash)
+{
+    return hash_is_small(hash) && !listpack_has_two_forms(hash_body(hash));
+}
+
 uint8_t rdb_hash_number(const struct entry *entry, const struct value_reader *reader)
 {
     const struct hash *hash = entry_value(entry);
-    if (hash_is_small(hash)) return NUMBER_LISTPACK;
+    if (is_written_packed(hash)) return NUMBER_LISTPACK;
     return has_expiry_times(hash, reader) ? NUMBER_TIMES : NUMBER_TABLE;
 }
 
 bool rdb_hash_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk)
 {
     const struct hash *hash = entry_value(entry);
-    if (hash_is_small(hash)) {
+    if (is_written_packed(hash)) {
         rdb_put_listpack(writer, hash_body(hash), 2 * hash_count(hash));
         return true;
     }

@@ -97,7 +97,9 @@ enum rdb_token rdb_list_nodes_step(struct rdb_decoder *decoder, struct rdb_curso
     if (token != RDB_OK) return token;
     if (container != CONTAINER_PLAIN && container != CONTAINER_PACKED)
         return rdb_bad(cursor, ERR_MALFORMED, "a node of a list of unknown kind");
-    token = rdb_take_string(cursor, &decoder->room, &text);
+    token = container == CONTAINER_PLAIN
+                ? rdb_take_string(cursor, &decoder->room, &text)
+                : rdb_take_listpack(decoder, cursor, &decoder->room, &text);
     if (token != RDB_OK) return token;
     if (container == CONTAINER_PLAIN) {
         /* Only long elements stand alone; the walk over a list takes an empty node for its end. */

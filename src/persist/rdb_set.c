@@ -45,15 +45,9 @@ enum rdb_token rdb_set_step(struct rdb_decoder *decoder, struct rdb_cursor *curs
     return finish(decoder, set);
 }
 
-typedef struct set *(*read_packed)(struct bytes raw, const struct value_rules *rules);
-
-static enum rdb_token take_packed(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
-                                  read_packed unpack, const char *why)
+static enum rdb_token finish_packed(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
+                                    struct set *set, const char *why)
 {
-    struct bytes raw;
-    enum rdb_token token = rdb_take_string(cursor, &decoder->room, &raw);
-    if (token != RDB_OK) return token;
-    struct set *set = unpack(raw, decoder->rules);
     if (set == NULL) return rdb_bad(cursor, ERR_MALFORMED, why);
     decoder->value.type = VALUE_SET;
     return finish(decoder, set);
@@ -61,26 +55,37 @@ static enum rdb_token take_packed(struct rdb_decoder *decoder, struct rdb_cursor
 
 enum rdb_token rdb_set_intset_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
-    return take_packed(decoder, cursor, set_create_from_intset, "an invalid intset");
+    struct bytes raw;
+    enum rdb_token token = rdb_take_string(cursor, &decoder->room, &raw);
+    if (token != RDB_OK) return token;
+    return finish_packed(decoder, cursor, set_create_from_intset(raw, decoder->rules),
+                         "an invalid intset");
 }
 
 enum rdb_token rdb_set_listpack_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
-    return take_packed(decoder, cursor, set_create_from_listpack, "a set with an invalid listpack");
+    struct bytes framed;
+    enum rdb_token token = rdb_take_listpack(decoder, cursor, &decoder->room, &framed);
+    if (token != RDB_OK) return token;
+    return finish_packed(decoder, cursor, set_create_from_listpack(framed, decoder->rules),
+                         "a set with an invalid listpack");
 }
 
 /* ---- writing ---- */
 
 enum { NUMBER_TABLE = 2, NUMBER_INTSET = 11, NUMBER_LISTPACK = 20 };
 
+/* Every program reads a text with two forms (listpack.h) if it comes outside a listpack. */
+static bool is_written_packed(const struct set *set)
+{
+    return set_form(set) == SET_PACK && !listpack_has_two_forms(set_raw(set));
+}
+
 uint8_t rdb_set_number(const struct entry *entry, const struct value_reader *reader)
 {
-    static const uint8_t numbers[] = {
-        [SET_INTSET] = NUMBER_INTSET,
-        [SET_PACK] = NUMBER_LISTPACK,
-        [SET_TABLE] = NUMBER_TABLE,
-    };
-    return numbers[set_form(entry_value(entry))];
+    const struct set *set = entry_value(entry);
+    if (set_form(set) == SET_INTSET) return NUMBER_INTSET;
+    return is_written_packed(set) ? NUMBER_LISTPACK : NUMBER_TABLE;
 }
 
 bool rdb_set_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk)
@@ -90,7 +95,7 @@ bool rdb_set_put(struct rdb_writer *writer, const struct entry *entry, struct rd
         rdb_put_string(writer, set_raw(set));
         return true;
     }
-    if (set_form(set) == SET_PACK) {
+    if (is_written_packed(set)) {
         rdb_put_listpack(writer, set_raw(set), set_count(set));
         return true;
     }

@@ -92,7 +92,7 @@ static enum rdb_token take_node(struct rdb_decoder *decoder, struct rdb_cursor *
     }
     struct bytes key, framed;
     enum rdb_token token = rdb_take_string(cursor, &decoder->room, &key);
-    if (token == RDB_OK) token = rdb_take_string(cursor, &decoder->second, &framed);
+    if (token == RDB_OK) token = rdb_take_listpack(decoder, cursor, &decoder->second, &framed);
     if (token != RDB_OK) return token;
     if (key.size != ID_SIZE) return bad(cursor, "a stream node with an invalid id");
     if (!stream_node_put(decoder->value.object, id_of(key), framed))
@@ -406,7 +406,11 @@ static enum put_step put_node(struct rdb_writer *writer, const struct stream *st
     put_raw_id(writer, at->id);
     buffer_clear(&writer->framed);
     stream_node_write(at->next, &writer->framed);
-    rdb_put_string(writer, buffer_bytes(&writer->framed));
+    struct buffer older = { 0 };
+    bool is_converted = writer->back_length == BACK_LENGTH_OLDER &&
+                        listpack_convert(buffer_bytes(&writer->framed), BACK_LENGTH_OLDER, &older);
+    rdb_put_string(writer, buffer_bytes(is_converted ? &older : &writer->framed));
+    buffer_fini(&older);
     at->next = stream_node_next(stream, false, &at->place, &at->id);
     return PUT_NODE;
 }

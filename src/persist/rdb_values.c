@@ -17,6 +17,19 @@ enum rdb_token rdb_string_step(struct rdb_decoder *decoder, struct rdb_cursor *c
     return RDB_OK;
 }
 
+enum rdb_token rdb_take_listpack(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
+                                 struct buffer *room, struct bytes *framed)
+{
+    struct buffer converted = { 0 };
+    enum rdb_token token = rdb_take_string(cursor, room, framed);
+    if (token != RDB_OK || !listpack_convert(*framed, BACK_LENGTH_NEWER, &converted)) return token;
+    buffer_fini(room);
+    *room = converted;
+    *framed = buffer_bytes(room);
+    decoder->has_two_forms = true;
+    return RDB_OK;
+}
+
 void rdb_decoder_fini(struct rdb_decoder *decoder)
 {
     rdb_decoder_drop(decoder);
@@ -39,7 +52,7 @@ void rdb_decoder_begin(struct rdb_decoder *decoder, const struct rdb_codec *code
     decoder->parts[0] = decoder->parts[1] = NULL;
     decoder->base_ms = 0;
     decoder->idempotency_records = decoder->released_entries = 0;
-    decoder->is_done = false;
+    decoder->is_done = decoder->has_two_forms = false;
     decoder->value = (struct rdb_value){ 0 };
 }
 

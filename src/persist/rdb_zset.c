@@ -101,7 +101,7 @@ enum rdb_token rdb_zset_listpack_step(struct rdb_decoder *decoder, struct rdb_cu
 {
     struct bytes packed, body;
     size_t count;
-    enum rdb_token token = rdb_take_string(cursor, &decoder->room, &packed);
+    enum rdb_token token = rdb_take_listpack(decoder, cursor, &decoder->room, &packed);
     if (token != RDB_OK) return token;
     if (!listpack_open(packed, &body, &count))
         return rdb_bad(cursor, ERR_MALFORMED, "an invalid listpack");
@@ -122,15 +122,21 @@ enum rdb_token rdb_zset_ziplist_step(struct rdb_decoder *decoder, struct rdb_cur
 
 /* ---- writing ---- */
 
+/* Every program reads a text with two forms (listpack.h) if it comes outside a listpack. */
+static bool is_written_packed(const struct zset *zset)
+{
+    return zset_is_small(zset) && !listpack_has_two_forms(zset_small_body(zset));
+}
+
 uint8_t rdb_zset_number(const struct entry *entry, const struct value_reader *reader)
 {
-    return zset_is_small(entry_value(entry)) ? 17 : 5;
+    return is_written_packed(entry_value(entry)) ? 17 : 5;
 }
 
 bool rdb_zset_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk)
 {
     const struct zset *zset = entry_value(entry);
-    if (zset_is_small(zset)) {
+    if (is_written_packed(zset)) {
         rdb_put_listpack(writer, zset_small_body(zset), 2 * zset_count(zset));
         return true;
     }

@@ -66,6 +66,7 @@ static inline const struct snapshot_import *snapshot_next_import(struct bytes *l
 
 struct snapshot_options {
     int version;                /* one of the two above */
+    bool has_older_back_lengths; /* for a reader that needs them: see types/listpack.h */
     bool is_compressed;         /* each long text by itself, with LZF */
     enum codec codec;           /* of the whole; with one, is_compressed is not looked at */
     bool has_checksum;          /* rdbchecksum */

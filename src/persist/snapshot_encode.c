@@ -307,6 +307,7 @@ struct snapshot_encoder *snapshot_encoder_create(struct keyspace *keyspace,
         .deferred = { .db = -1 },
     };
     rdb_writer_init(&encoder->out, NULL, options->is_compressed && !options->codec, false);
+    if (options->has_older_back_lengths) encoder->out.back_length = BACK_LENGTH_OLDER;
     encoder->out.chunks = &encoder->ready.chunks;
     if (options->is_commands) {
         if (!database_set_is_empty(keyspace_pinned(keyspace)))

@@ -35,6 +35,7 @@ struct repl_snapshot {
     bool is_sized; /* its length must be known before its first byte: to a file first */
     bool has_keys; /* false: rdb-filter-only left the data out */
     bool has_functions;
+    bool has_older_back_lengths; /* see types/listpack.h */
     bool skips_checksum; /* the receiver said that its link is safe enough */
     bool is_packed;      /* with LZ4, which the receiver asked for */
     bool is_for_standby; /* its receiver may be very slow, and must not hinder the replicas */

@@ -223,6 +223,12 @@ void follower_offer_libraries(struct follower *follower, bool can_load)
         follower_deny_partial_sync(follower, "it lacks the function libraries");
 }
 
+void follower_set_first_release(struct follower *follower, bool is_first_release)
+{
+    ensure(follower->magic == FOLLOWER_MAGIC);
+    follower->is_first_release = is_first_release;
+}
+
 void follower_deny_partial_sync(struct follower *follower, const char *why)
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
@@ -262,7 +268,7 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
         .may_lack_json = (follower->capabilities & (CAPABILITY_PSYNC2 | CAPABILITY_DOCUMENTS)) ==
                              CAPABILITY_PSYNC2 &&
                          !follower->is_rdb_only,
-        .is_eir = follower->capabilities & (CAPABILITY_FUNCTIONS | CAPABILITY_REDIS_WRITES),
+        .is_eir = follower_says_eir(follower),
         .knows_functions = follower->capabilities & CAPABILITY_FUNCTIONS,
         .standalone_databases = follower->standalone_databases,
         .is_slotless = follower->capabilities & CAPABILITY_SLOTLESS,

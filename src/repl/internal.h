@@ -28,6 +28,7 @@ void repl_emit_event(struct repl_effects *effects, const struct event *event);
 #define CAPABILITY_REDIS   "eir-redis"    /* it can run the writes that Redis replicates */
 #define CAPABILITY_NO_SLOTS "eir-no-slots" /* it keeps no slots, and can read pinned databases */
 #define CAPABILITY_STANDBY "eir-standby"  /* it is a primary of the standby cluster */
+#define CAPABILITY_BACK_LENGTHS "eir-back-lengths" /* it reads both forms: types/listpack.h */
 #define ACK_FSYNC          "EIR-FSYNC"    /* the last pair of an ACK: only its FACK is safe */
 
 /* ---- the feeding half ---- */
@@ -37,6 +38,7 @@ void repl_emit_event(struct repl_effects *effects, const struct event *event);
 #define NODE_ID_TEXT_SIZE 40
 
 #define VERSION_9_0_0 0x090000u
+#define VERSION_9_1_0 0x090100u
 
 enum follower_capability {
     CAPABILITY_EOF = 1 << 0,
@@ -52,6 +54,7 @@ enum follower_capability {
     CAPABILITY_DOCUMENTS = 1 << 10,   /* CAPABILITY_JSON */
     CAPABILITY_HEARTBEATS = 1 << 11,  /* PAIR_HEARTBEAT_WORD */
     CAPABILITY_IS_STANDBY = 1 << 12,  /* CAPABILITY_STANDBY */
+    CAPABILITY_BOTH_FORMS = 1 << 13,  /* CAPABILITY_BACK_LENGTHS */
 };
 
 /* Followed by the number of databases: the replica has cluster-client-mode standalone. */
@@ -82,6 +85,7 @@ struct follower {
     struct database_set pinned;    /* REPLCONF eir-pinned */
     struct database_set disputed;  /* see follower_set_disputed */
     bool refuses_libraries; /* see follower_offer_libraries */
+    bool is_first_release;  /* see follower_set_first_release */
     bool needs_field_expiry; /* see follower_offer_field_expiry */
     uint32_t version; /* 9.1.2 is 0x090102; 0: not told */
     const char *no_partial_sync; /* static; see follower_deny_partial_sync */
@@ -118,6 +122,11 @@ struct follower {
 static inline bool follower_is_standby(const struct follower *follower)
 {
     return follower->capabilities & CAPABILITY_IS_STANDBY;
+}
+
+static inline bool follower_says_eir(const struct follower *follower)
+{
+    return follower->capabilities & (CAPABILITY_FUNCTIONS | CAPABILITY_REDIS_WRITES);
 }
 
 static inline struct event_node event_follower(const struct follower *follower)

@@ -181,6 +181,8 @@ bool follower_is_replica(const struct follower *follower); /* WAITING and above 
 /* Before PSYNC, if the data hold libraries. Who cannot load them gets snapshots without; who can,
  * and says that it has none, gets a full sync. */
 void follower_offer_libraries(struct follower *follower, bool can_load);
+/* Before PSYNC: whether the bus shows that it runs Eir 0.1, whose handshake is Valkey 9.1's. */
+void follower_set_first_release(struct follower *follower, bool is_first_release);
 /* Before PSYNC: it gets a full sync, for this reason, which is static. */
 void follower_deny_partial_sync(struct follower *follower, const char *why);
 /* Before PSYNC: whether the data hold hash fields that expire, which RDB version 11 cannot. */

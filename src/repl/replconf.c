@@ -112,6 +112,7 @@ static bool conf_capability(struct replconf *conf)
         { CAPABILITY_NO_SLOTS, CAPABILITY_SLOTLESS },
         { PAIR_HEARTBEAT_WORD, CAPABILITY_HEARTBEATS },
         { CAPABILITY_STANDBY, CAPABILITY_IS_STANDBY },
+        { CAPABILITY_BACK_LENGTHS, CAPABILITY_BOTH_FORMS },
         { "rdb-channel-repl", CAPABILITY_RDB_CHANNEL },
     };
     for (size_t i = 0; i < COUNT_OF(known); i++) {

@@ -37,6 +37,7 @@ void replica_write_capabilities(const struct replica_options *options, bool doub
                             "psync2",
                             CAPABILITY_REDIS,
                             CAPABILITY_JSON,
+                            CAPABILITY_BACK_LENGTHS,
                             options->hides_cluster ? standalone : NULL,
                             options->incarnation != 0 ? process : NULL,
                             options->is_link_safe ? "skip-rdb-checksum" : NULL,

@@ -66,6 +66,18 @@ static bool is_redis(const struct primary *primary, const struct follower *follo
            lineage->redis_offset > 0;
 }
 
+/* Whether the receiver is known to read only the older form of a back length (types/listpack.h).
+ * All releases of Eir tell the version of Valkey 9.1. A replica that tells no version is Valkey 7
+ * or Redis. Redis 8.6 and 8.8 have the same handshake, so every Redis 8 gets the form of 8.8. */
+static bool needs_older_back_lengths(const struct follower *follower)
+{
+    if (follower->capabilities & CAPABILITY_BOTH_FORMS) return false;
+    if (follower_says_eir(follower) || follower->is_first_release) return true;
+    if (follower->version != 0) return follower->version < VERSION_9_1_0;
+    bool is_replica = follower->capabilities & CAPABILITY_PSYNC2 && !follower->is_rdb_only;
+    return is_replica && !(follower->capabilities & CAPABILITY_RDB_CHANNEL);
+}
+
 static struct repl_snapshot snapshot_for(const struct primary *primary,
                                          const struct follower *follower)
 {
@@ -83,6 +95,7 @@ static struct repl_snapshot snapshot_for(const struct primary *primary,
         .is_sized = !is_streamed,
         .has_keys = !follower->is_filtered,
         .has_functions = takes_functions(follower),
+        .has_older_back_lengths = needs_older_back_lengths(follower),
         .skips_checksum = follower->capabilities & CAPABILITY_SKIP_CHECKSUM,
         .is_packed = follower_takes_packed(primary, follower),
         .is_for_standby = follower_is_standby(follower),

@@ -70,9 +70,9 @@ static inline bool head_is_text(uint8_t first)
 static inline size_t tail_size_of(size_t size)
 {
     if (size <= 127) return 1;
-    if (size < 16383) return 2;
-    if (size < 2097151) return 3;
-    if (size < 268435455) return 4;
+    if (size <= 16383) return 2;
+    if (size <= 2097151) return 3;
+    if (size <= 268435455) return 4;
     return 5;
 }
 
@@ -331,4 +331,69 @@ void listpack_frame(char head[LISTPACK_FRAME_HEAD], size_t body_size, size_t cou
     uint16_t told = (uint16_t)MIN(count, UINT16_MAX);
     head[4] = (char)told;
     head[5] = (char)(told >> 8);
+}
+
+/* ---- the two forms of a back length ---- */
+
+/* A smaller body cannot hold an element with two forms, so most bodies need no walk. */
+#define TWO_FORMS_SIZE_MIN 16383
+
+bool listpack_has_two_forms(struct bytes body)
+{
+    if (body.size < TWO_FORMS_SIZE_MIN) return false;
+    for (size_t at = 0; at < body.size;) {
+        struct listpack_item item;
+        at = listpack_read(body, at, &item);
+        if (!item.is_integer && listpack_text_has_two_forms(item.text.size)) return true;
+    }
+    return false;
+}
+
+/* The forms of a back length differ only in how they begin; bytes of 0xff follow. */
+static struct bytes beginning_of(enum back_length form)
+{
+    return form == BACK_LENGTH_OLDER ? BYTES("\x00\xff") : BYTES("\x7f");
+}
+
+/* Returns false if no back length has two forms, or if the elements do not end with the frame. */
+static bool copy_in_form(struct bytes framed, enum back_length wanted, struct buffer *into)
+{
+    size_t end = framed.size - 1;
+    size_t at = LISTPACK_FRAME_HEAD;
+    size_t copied = 0;
+    while (at < end) {
+        struct part part;
+        if (!part_of((const uint8_t *)framed.data + at, end - at, &part)) return false;
+        size_t size = part.head_size + part.data_size;
+        if (size >= end - at) return false;
+        at += size;
+        if (listpack_text_has_two_forms(part.data_size)) {
+            struct bytes found =
+                beginning_of(framed.data[at] == 0 ? BACK_LENGTH_OLDER : BACK_LENGTH_NEWER);
+            if (!bytes_starts_with(bytes_from(framed, at), found)) return false;
+            buffer_append(into, bytes_of(framed.data + copied, at - copied));
+            buffer_append(into, beginning_of(wanted));
+            copied = at + found.size;
+            at += found.size - 1;
+        }
+        at += tail_size_of(size);
+    }
+    if (at != end || copied == 0) return false;
+    buffer_append(into, bytes_from(framed, copied));
+    return true;
+}
+
+bool listpack_convert(struct bytes framed, enum back_length wanted, struct buffer *into)
+{
+    ensure(into->size == 0);
+    if (framed.size < TWO_FORMS_SIZE_MIN) return false;
+    if (little((const uint8_t *)framed.data, 4) != framed.size) return false;
+    if (!copy_in_form(framed, wanted, into)) {
+        buffer_fini(into);
+        *into = (struct buffer){ 0 };
+        return false;
+    }
+    ensure(into->size <= UINT32_MAX);
+    for (unsigned i = 0; i < 4; i++) into->data[i] = (char)(into->size >> 8 * i);
+    return true;
 }

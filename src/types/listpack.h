@@ -65,4 +65,20 @@ bool listpack_open(struct bytes framed, struct bytes *body, size_t *count);
 /* The frame's head in front of a body of so many elements; behind it comes 0xff. */
 void listpack_frame(char head[LISTPACK_FRAME_HEAD], size_t body_size, size_t count);
 
+/* The tail, or back length, has two forms if all its bits are set, which happens for texts of three
+ * sizes. Valkey 9.1 and Redis 8.8 write 16,383 as `7f ff`. Their earlier releases, and Eir up to
+ * 0.5, write `00 ff ff`. None of these reads the other form. All functions above use the newer. */
+enum back_length { BACK_LENGTH_NEWER, BACK_LENGTH_OLDER };
+
+static inline bool listpack_text_has_two_forms(size_t text_size)
+{
+    return text_size == 16378 || text_size == 2097146 || text_size == 268435450;
+}
+/* Whether a sound body has such a text. */
+bool listpack_has_two_forms(struct bytes body);
+/* If a framed listpack has such a text, in either form, this function fills the empty buffer with a
+ * copy in the wanted form, and returns true. The bytes may come from outside: the copy of a damaged
+ * listpack is damaged too. */
+bool listpack_convert(struct bytes framed, enum back_length wanted, struct buffer *into);
+
 #endif

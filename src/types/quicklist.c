@@ -66,7 +66,10 @@ void quicklist_push(struct quicklist **list, const struct value_rules *rules, bo
                     const struct bytes *texts, size_t count)
 {
     size_t size = 0;
-    for (size_t i = 0; i < count; i++) size += texts[i].size;
+    for (size_t i = 0; i < count; i++) {
+        size += texts[i].size;
+        quicklist_expect_text(list, rules, texts[i].size);
+    }
     quicklist_expect(list, rules, size, count);
     if (!is_small(*list)) {
         for (size_t i = 0; i < count; i++) push_one(long_of(*list), rules, is_head, texts[i]);
@@ -211,11 +214,25 @@ static void append(struct quicklist *list, const struct value_rules *rules, stru
     quicklist_settle_ends(&long_of(list)->chain, rules);
 }
 
+static void append_elements(struct quicklist *list, const struct value_rules *rules,
+                            struct bytes body)
+{
+    for (size_t at = 0; at < body.size;) {
+        struct listpack_item item;
+        struct scratch scratch;
+        at = listpack_read(body, at, &item);
+        push_one(long_of(list), rules, false, listpack_text(&item, &scratch));
+    }
+}
+
 void quicklist_append_node(struct quicklist *list, const struct value_rules *rules,
                            struct bytes body, size_t count)
 {
     ensure(count > 0);
-    append(list, rules, listnode_create(body, count, 0));
+    if (listpack_has_two_forms(body)) /* such a text needs a plain node */
+        append_elements(list, rules, body);
+    else
+        append(list, rules, listnode_create(body, count, 0));
 }
 
 void quicklist_append_plain(struct quicklist *list, const struct value_rules *rules,

@@ -323,6 +323,7 @@ static void insert_in_chain(struct chain *chain, const struct value_rules *rules
 void quicklist_insert(struct quicklist **list, const struct value_rules *rules, size_t index,
                       bool is_after, struct bytes text)
 {
+    quicklist_expect_text(list, rules, text.size);
     quicklist_expect(list, rules, text.size, 1);
     if (is_small(*list)) {
         struct pack *pack = pack_of(*list);
@@ -380,6 +381,7 @@ static void replace_plain(struct chain *chain, const struct value_rules *rules, 
 void quicklist_replace(struct quicklist **list, const struct value_rules *rules, size_t index,
                        struct bytes text)
 {
+    quicklist_expect_text(list, rules, text.size);
     quicklist_expect(list, rules, text.size, 1);
     if (is_small(*list)) {
         struct pack *pack = pack_of(*list);

@@ -46,6 +46,9 @@ bool limits_allow_joining(const struct value_rules *rules, struct node_ref a, st
 /* Room that a node may ever need, for growing ahead. */
 size_t limits_capacity(const struct value_rules *rules);
 
+/* A text with two forms (listpack.h) always gets a plain node, which every program can read from a
+ * snapshot. Call this before a text is put in: such a text makes the list long. */
+void quicklist_expect_text(struct quicklist **list, const struct value_rules *rules, size_t size);
 /* It becomes small again when it is one node, of half of what is allowed when it shrinks. */
 void quicklist_settle(struct quicklist **list, const struct value_rules *rules, bool is_shrinking);
 /* The node compressed, or not, as its place asks for; and the nodes at the border of the depth. */

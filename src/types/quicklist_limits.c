@@ -27,6 +27,7 @@ bool limits_exceeded(const struct value_rules *rules, size_t size, size_t count)
 bool limits_are_passed_by(const struct value_rules *rules, size_t element_size)
 {
     if (rules->list_plain_min != 0 && element_size >= rules->list_plain_min) return true;
+    if (listpack_text_has_two_forms(element_size)) return true;
     return element_size >
            MIN(size_limit(rules), rules->list_max_listpack_size < 0 ? SIZE_MAX : SIZE_SAFE);
 }
@@ -81,6 +82,13 @@ void quicklist_expect(struct quicklist **list, const struct value_rules *rules, 
         if (limits_exceeded(rules, framed + size, chain->count + count))
             long_of(*list)->is_one_pack = false;
     }
+}
+
+void quicklist_expect_text(struct quicklist **list, const struct value_rules *rules, size_t size)
+{
+    if (!listpack_text_has_two_forms(size)) return;
+    if (is_small(*list)) become_long(list, rules, false);
+    long_of(*list)->is_one_pack = false;
 }
 
 void quicklist_settle(struct quicklist **list, const struct value_rules *rules, bool is_shrinking)

@@ -310,7 +310,8 @@ struct stream_node *stream_node_parse(struct bytes framed, struct stream_id node
     struct reading reading = { 0 };
     struct stream_node told = { 0 };
     size_t live, deleted, names, zero;
-    if (framed.size > UINT32_MAX - KIB) return NULL;
+    /* Older back lengths add at most one byte in 16,383, and the frame must still hold the size. */
+    if (framed.size > UINT32_MAX - MIB) return NULL;
     if (!listpack_open(framed, &reading.body, &reading.left)) return NULL;
     if (!take_count(&reading, UINT32_MAX, &live)) return NULL;
     if (!take_count(&reading, UINT32_MAX, &deleted)) return NULL;

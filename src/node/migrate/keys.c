@@ -5,6 +5,10 @@
  * written to another database, over whatever is there. A connection carries one migration at a
  * time, so that a timeout affects one client.
  *
+ * A stream may have no payload that all servers read (dump_has_two_forms). The keys are then packed
+ * in both forms, and the target's reply to INFO decides which is sent. Trying the newer form first
+ * would not do: Valkey 9.0 accepts it unchecked, and aborts when the stream is read.
+ *
  * Keys of an open slot are followed by WAIT, and are deleted only when the target's replicas have
  * acknowledged them. Until then, a failover of the target would lose the only copy.
  *
@@ -17,6 +21,7 @@
 #include "base/error_text.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/number.h"
 #include "cluster/view.h"
 #include "engine/wait/deferred.h"
 #include "node/core/commit.h"
@@ -33,6 +38,8 @@
 #define ROUTES_MAX    64
 
 #define DB_UNKNOWN INT64_MIN
+/* The reply to INFO server has less than a kilobyte, apart from two paths. */
+#define TARGET_INFO_MAX (64 * KIB)
 
 struct migrate_route {
     struct list_link link;
@@ -62,9 +69,11 @@ struct key_migration {
      * have them. */
     struct node_id target;
     unsigned replicas; /* how many of the target's replicas must confirm the keys, by WAIT */
-    uint32_t setup_replies_due; /* outstanding replies to AUTH and SELECT */
+    uint32_t setup_replies_due; /* outstanding replies to AUTH, SELECT and INFO */
     /* The RESTORE requests, held back until the target has answered AUTH and SELECT. */
     struct output restores;
+    /* The same with older back lengths, until the target has answered INFO; usually empty. */
+    struct output older_restores;
     struct buffer login; /* the AUTH request, or empty */
     struct buffer sent;  /* a copy of the RESTORE requests sent, kept while a retry is possible */
     struct buffer names; /* the key names, concatenated */
@@ -131,6 +140,7 @@ static void routes_trim(struct node *node)
 static void key_migration_destroy(struct key_migration *migration)
 {
     output_fini(&migration->restores);
+    output_fini(&migration->older_restores);
     buffer_fini(&migration->login);
     buffer_fini(&migration->sent);
     buffer_fini(&migration->names);
@@ -140,24 +150,47 @@ static void key_migration_destroy(struct key_migration *migration)
     memory_free(migration);
 }
 
-static enum err pack_key(struct call *call, const struct key_migration_plan *plan,
-                         struct key_migration *migration, const struct entry *entry)
+static enum err pack_restore(struct call *call, const struct key_migration_plan *plan,
+                             const struct entry *entry, bool is_older, struct output *into)
 {
     struct buffer payload = { 0 };
-    enum err err = dump_write(entry, !engine_settings(call->engine)->dump_is_plain, &payload);
+    bool is_compressed = !engine_settings(call->engine)->dump_is_plain;
+    enum err err = (is_older ? dump_write_older : dump_write)(entry, is_compressed, &payload);
     time_ms expiry_ms = entry_expiry_ms(entry);
     time_ms left_ms = expiry_ms == EXPIRY_NONE ? 0 : MAX(expiry_ms - call->wall_ms, 1);
     char number[NUMBER_TEXT_MAX];
-    struct bytes name = entry_key(entry);
     struct bytes argv[] = {
         keyspace_is_clustered(call->keyspace) ? BYTES("RESTORE-ASKING") : BYTES("RESTORE"),
-        name,
+        entry_key(entry),
         bytes_of(number, number_print(left_ms, number)),
         buffer_bytes(&payload),
         BYTES("REPLACE"),
     };
-    resp_output_command(&migration->restores, plan->replaces ? 5 : 4, argv);
+    resp_output_command(into, plan->replaces ? 5 : 4, argv);
     buffer_fini(&payload);
+    return err;
+}
+
+static bool asks_for_info(const struct key_migration *migration)
+{
+    return migration->older_restores.size > 0;
+}
+
+static enum err pack_key(struct call *call, const struct key_migration_plan *plan,
+                         struct key_migration *migration, const struct entry *entry)
+{
+    bool has_two_forms = asks_for_info(migration) || dump_has_two_forms(entry);
+    if (has_two_forms && !asks_for_info(migration)) {
+        /* The keys before this one are the same in both forms. */
+        struct buffer before = { 0 };
+        output_copy(&migration->restores, &before);
+        if (before.size > 0) output_append(&migration->older_restores, buffer_bytes(&before));
+        buffer_fini(&before);
+    }
+    enum err err = pack_restore(call, plan, entry, false, &migration->restores);
+    if (!err && has_two_forms)
+        err = pack_restore(call, plan, entry, true, &migration->older_restores);
+    struct bytes name = entry_key(entry);
     migration->keys[migration->key_count++] =
         bytes_of(migration->names.data + migration->names.size, name.size);
     buffer_append(&migration->names, name);
@@ -219,15 +252,20 @@ static void lock_keys(struct node *node, const struct key_migration *migration, 
         migration_lock_key(node->engine, migration->keys[i], is_locked);
 }
 
+static void move_output(struct output *from, struct output *into)
+{
+    struct iovec slice;
+    while (from->size > 0 && output_slices(from, &slice, 1) > 0) {
+        output_append(into, bytes_of(slice.iov_base, slice.iov_len));
+        output_consume(from, slice.iov_len);
+    }
+}
+
 static void send_keys(struct node *node, struct key_migration *migration, struct link *link)
 {
     migration->route->db = migration->target_db;
     if (migration->may_retry) output_copy(&migration->restores, &migration->sent);
-    struct iovec slice;
-    while (migration->restores.size > 0 && output_slices(&migration->restores, &slice, 1) > 0) {
-        output_append(&link->output, bytes_of(slice.iov_base, slice.iov_len));
-        output_consume(&migration->restores, slice.iov_len);
-    }
+    move_output(&migration->restores, &link->output);
     node_link_wants_send(node, link);
 }
 
@@ -254,6 +292,11 @@ static void send_setup(struct node *node, struct key_migration *migration)
                                 bytes_of(number, number_print(migration->target_db, number)) };
         resp_output_command(&link->output, COUNT_OF(argv), argv);
         migration->route->db = DB_UNKNOWN;
+        migration->setup_replies_due++;
+    }
+    if (asks_for_info(migration)) {
+        struct bytes argv[] = { BYTES("INFO"), BYTES("server") };
+        resp_output_command(&link->output, COUNT_OF(argv), argv);
         migration->setup_replies_due++;
     }
     if (migration->setup_replies_due == 0) send_keys(node, migration, link);
@@ -290,6 +333,7 @@ void key_migrations_start(struct call *call, const struct key_migration_plan *pl
     migration->copies = plan->copies;
     migration->timeout_ms = plan->timeout_ms;
     output_init(&migration->restores);
+    output_init(&migration->older_restores);
     if (pack_keys(call, plan, migration)) {
         reply_error(call, "ERR This value cannot be dumped");
     } else if (migration->key_count == 0) {
@@ -302,7 +346,7 @@ void key_migrations_start(struct call *call, const struct key_migration_plan *pl
     } else {
         migration->route = route_take(node, plan, &migration->may_retry);
         pack_login(call, plan, &migration->login);
-        pack_wait(node, migration, &migration->restores);
+        if (!asks_for_info(migration)) pack_wait(node, migration, &migration->restores);
         lock_keys(node, migration, true);
         send_setup(node, migration);
         list_append(&node->migrations->keys.running, &migration->link);
@@ -379,6 +423,45 @@ static void take_answer(struct node *node, struct key_migration *migration, stru
     migration->is_over = migration->answer_count == migration->key_count && !migration->wait_is_due;
 }
 
+/* Only Valkey from 9.1 on needs the newer back lengths. A target that refuses INFO gets the older
+ * ones, which Valkey 9.1 refuses without harm. */
+static bool needs_newer_back_lengths(struct bytes info)
+{
+    if (bytes_find_line(info, BYTES("eir_version:")).size > 0) return false;
+    struct bytes version = bytes_find_line(info, BYTES("valkey_version:"));
+    struct bytes part;
+    uint64_t major, minor;
+    if (!bytes_next_part(&version, '.', &part) || !number_parse_unsigned(part, &major))
+        return false;
+    if (!bytes_next_part(&version, '.', &part) || !number_parse_unsigned(part, &minor))
+        return false;
+    return major > 9 || (major == 9 && minor >= 1);
+}
+
+/* Handles the reply to INFO, which is the last before the keys are sent. */
+static enum outbound_answer take_info(struct node *node, struct key_migration *migration,
+                                      struct link *link, struct bytes *rest)
+{
+    size_t size;
+    enum resp_result result = resp_skip(*rest, &size);
+    if (result == RESP_MORE && rest->size < TARGET_INFO_MAX) return ANSWER_INCOMPLETE;
+    if (result != RESP_READY) return ANSWER_INVALID;
+    if (!needs_newer_back_lengths(bytes_of(rest->data, size))) {
+        output_fini(&migration->restores);
+        output_init(&migration->restores);
+        move_output(&migration->older_restores, &migration->restores);
+    }
+    output_fini(&migration->older_restores);
+    output_init(&migration->older_restores);
+    *rest = bytes_from(*rest, size);
+    migration->setup_replies_due = 0;
+    migration->is_over = migration->error[0] != '\0';
+    if (migration->is_over) return ANSWER_LINE;
+    pack_wait(node, migration, &migration->restores);
+    send_keys(node, migration, link);
+    return ANSWER_LINE;
+}
+
 static bool target_may_be_replaced(const struct node *node, const struct key_migration *migration)
 {
     ptrdiff_t target = target_of(node, migration->db, migration->keys[0]);
@@ -436,6 +519,8 @@ static void take_answers(struct node *node, struct key_migration *migration, str
     while (!migration->is_over && answer == ANSWER_LINE) {
         if (migration->answer_count == migration->key_count)
             answer = take_wait_answer(node, migration, link, &rest);
+        else if (asks_for_info(migration) && migration->setup_replies_due == 1)
+            answer = take_info(node, migration, link, &rest);
         else if ((answer = outbound_take_answer(&rest, &line)) == ANSWER_LINE)
             take_answer(node, migration, link, line);
     }

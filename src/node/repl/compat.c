@@ -61,11 +61,12 @@ static void compat_turn(struct node *node)
     primary_each(node->primary, node->clock.now_ms, warn_if_old, node);
 }
 
-void compat_offer_libraries(struct node *node, struct follower *follower)
+void compat_admit_replica(struct node *node, struct follower *follower)
 {
-    if (!has_libraries(node)) return;
     struct follower_view view;
     follower_look(follower, node->clock.now_ms, &view);
+    follower_set_first_release(follower, is_old(node, &view));
+    if (!has_libraries(node)) return;
     warn_if_old(node, &view);
     follower_offer_libraries(follower, !is_old(node, &view));
 }

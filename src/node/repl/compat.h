@@ -5,8 +5,9 @@
 struct follower;
 struct node;
 
-/* Decides, before PSYNC is answered, whether the replica's full syncs get function libraries. */
-void compat_offer_libraries(struct node *node, struct follower *follower);
+/* Finds out, before PSYNC is answered, whether the replica runs release 0.1, and so whether its
+ * full syncs get function libraries. */
+void compat_admit_replica(struct node *node, struct follower *follower);
 
 extern const struct service compat_service;
 

@@ -107,18 +107,20 @@ static void file_saved(struct node *node, const char *name)
     if (err) log_warning("Failed to remove %s after a full sync: %s", name, err_text(err));
 }
 
-static void file_begin(struct node *node)
+/* Replicas that need the other form of back lengths wait for the next file. */
+static void file_begin(struct node *node, bool has_older_back_lengths)
 {
     enum codec strongest = CODEC_LZ4;
     LIST_EACH(&syncs_of(node)->waiting, struct sync, sync, link)
     {
         if (!sync->wanted.is_sized) continue;
+        if (sync->wanted.has_older_back_lengths != has_older_back_lengths) continue;
         if (!sync->wanted.is_packed) strongest = CODEC_NONE;
         list_remove(&sync->link);
         list_append(&syncs_of(node)->saving, &sync->link);
         report(node, sync, PRIMARY_SNAPSHOT_STARTED);
     }
-    snapshots_save_for_replicas(node, strongest, file_saved);
+    snapshots_save_for_replicas(node, strongest, has_older_back_lengths, file_saved);
 }
 
 static void file_send_slice(struct node *node, struct sync *sync)
@@ -145,7 +147,8 @@ static bool is_same(const struct repl_snapshot *a, const struct repl_snapshot *b
     return a->rdb_version == b->rdb_version && a->is_sized == b->is_sized &&
            a->has_keys == b->has_keys && a->has_functions == b->has_functions &&
            a->skips_checksum == b->skips_checksum && a->is_packed == b->is_packed &&
-           a->is_for_standby == b->is_for_standby;
+           a->is_for_standby == b->is_for_standby &&
+           a->has_older_back_lengths == b->has_older_back_lengths;
 }
 
 static void stream_begin(struct node *node, struct repl_snapshot wanted)
@@ -163,6 +166,7 @@ static void stream_begin(struct node *node, struct repl_snapshot wanted)
     struct snapshot_options options;
     snapshots_describe_streamed(node, &options);
     options.version = wanted.rdb_version;
+    options.has_older_back_lengths = wanted.has_older_back_lengths;
     options.has_keys = wanted.has_keys;
     options.codec = wanted.is_packed ? CODEC_LZ4 : CODEC_NONE;
     options.has_checksum = options.has_checksum && !wanted.skips_checksum;
@@ -189,7 +193,7 @@ static void syncs_turn(struct node *node)
 {
     for (const struct sync *sync; (sync = next_to_begin(node)) != NULL;) {
         if (sync->wanted.is_sized)
-            file_begin(node);
+            file_begin(node, sync->wanted.has_older_back_lengths);
         else
             stream_begin(node, sync->wanted);
     }

@@ -81,7 +81,7 @@ static bool admit_replica(struct call *call, struct follower *follower)
         return false;
     }
     if (!pinned_admit_replica(call, follower)) return false;
-    compat_offer_libraries(node, follower);
+    compat_admit_replica(node, follower);
     if (!json_admit_replica(call, follower)) return false;
     follower_offer_field_expiry(follower, has_expiring_fields(node));
     return true;

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "cluster/view.h"
+#include "commands/dump.h"
 #include "node/core/data.h"
 #include "node/core/reading.h"
 #include "node/core/state.h"
@@ -88,6 +89,10 @@ static void propagate_key(struct restore_part *part, uint32_t db, const struct e
         struct bytes argv[] = { BYTES("SET"), entry_key(entry), entry_string(entry, &scratch),
                                 BYTES("PXAT"), expiry };
         call_propagate_in(part->call, (int32_t)db, expires ? 5 : 3, argv);
+        return;
+    }
+    if (dump_has_two_forms(entry)) {
+        dump_propagate_stream(part->call, (int32_t)db, entry);
         return;
     }
     enum err err = dump_write(entry, false, &part->payload);

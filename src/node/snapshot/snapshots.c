@@ -239,7 +239,7 @@ static void save_ended(struct node *node, struct snapshot_job *snapshot, enum er
     snapshots->for_replicas = NULL;
 }
 
-static void save_begin(struct node *node, enum codec strongest)
+static void save_begin(struct node *node, enum codec strongest, bool has_older_back_lengths)
 {
     struct snapshots *snapshots = node->snapshots;
     ensure(snapshots->file == NULL);
@@ -247,6 +247,7 @@ static void save_begin(struct node *node, enum codec strongest)
     struct snapshot_file file;
     snapshots_describe(node, &options);
     options.codec = MIN(options.codec, strongest);
+    options.has_older_back_lengths = has_older_back_lengths;
     snapshot_file_init(&file, node->options.disk, file_name(node), node->options.process_id);
     snapshots->file = snapshot_job_to_file(node, &file, &options, save_ended);
     snapshots->wants_save = snapshots->is_cancelled = false;
@@ -300,9 +301,10 @@ static bool has_unsaved_imports(const struct node *node)
            node->config->save.count > 0 && !node->config->appendonly;
 }
 
-void snapshots_save_for_replicas(struct node *node, enum codec strongest, snapshots_saved then)
+void snapshots_save_for_replicas(struct node *node, enum codec strongest,
+                                 bool has_older_back_lengths, snapshots_saved then)
 {
-    save_begin(node, strongest);
+    save_begin(node, strongest, has_older_back_lengths);
     node->snapshots->for_replicas = then;
 }
 
@@ -390,7 +392,7 @@ static void follow_flush_all(struct node *node)
 static void snapshots_turn(struct node *node)
 {
     follow_flush_all(node);
-    if (node->snapshots->wants_save && may_begin(node)) save_begin(node, CODEC_ZSTD);
+    if (node->snapshots->wants_save && may_begin(node)) save_begin(node, CODEC_ZSTD, false);
 }
 
 /* ---- bases of the append log -------------------------------------------------------------- */

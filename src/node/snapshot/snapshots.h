@@ -81,7 +81,8 @@ void snapshots_data_replaced(struct node *node, uint64_t key_count);
 void snapshots_slots_imported(struct node *node);
 /* Starts saving an RDB file for replicas at once. The caller ensures that no other snapshot file is
  * being written. */
-void snapshots_save_for_replicas(struct node *node, enum codec strongest, snapshots_saved then);
+void snapshots_save_for_replicas(struct node *node, enum codec strongest,
+                                 bool has_older_back_lengths, snapshots_saved then);
 bool snapshots_is_saving(const struct node *node);
 /* Cancels the snapshot file that is being written; its job ends in a later turn. */
 void snapshots_cancel(struct node *node);

@@ -6,9 +6,11 @@ import pathlib
 import re
 import shutil
 
+import cli
 import eirtest
 import planner
 import voters
+from formats import limits
 from resp_client import encode
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released")
@@ -95,6 +97,21 @@ class Samples(eirtest.TestCase):
         with open(os.path.join(sample, "documents.json"), encoding="utf-8") as file:
             self.assertEqual({key.decode(): server.call("JSON.GET", key).decode()
                               for key in server.start().call("KEYS", "*")}, json.load(file))
+
+    def test_both_forms_of_a_back_length_are_read(self):
+        written = self.start_server()
+        keys = limits.write(written, limits.two_forms())
+        for form in "older", "newer":
+            folder = os.path.join(SAMPLES, "back-length", form)
+            for options in {}, limits.RAISED, {"appendonly": "yes"}:
+                server = self.new_server(**options)
+                self.copy_into(server, folder)
+                if "appendonly" in options:
+                    os.remove(os.path.join(server.folder, "dump.rdb"))
+                self.assertTrue(limits.read(server.start(), keys) == limits.read(written, keys),
+                                (form, options))
+            for name in "dump.rdb", "appendonlydir/appendonly.aof.manifest":
+                cli.run(eirtest.eir_check(), os.path.join(folder, name), status=0)
 
     def test_the_files_of_a_replica_of_redis_tell_whose_history_they_hold(self):
         """Eir loads the files that it wrote as a replica of Redis, and two replicas ask it for a

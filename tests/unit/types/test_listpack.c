@@ -14,7 +14,8 @@ static struct bytes sample_text(struct prng *prng, char *room)
                                         8388607,   8388608,    -8388608,  -8388609,  INT32_MAX,
                                         INT32_MIN, 2147483648, INT64_MAX, INT64_MIN, 12345 };
     static const size_t sizes[] = { 0,   1,    62,   63,   64,    65,    125,  126,
-                                    127, 4094, 4095, 4096, 16380, 16381, 16390 };
+                                    127, 4094, 4095, 4096, 16377, 16378, 16379,
+                                    16380, 16381, 16390 };
     if (prng_chance(prng, 1, 2)) {
         int64_t value = integers[prng_below(prng, COUNT_OF(integers))];
         return bytes_of(room, number_print(value, room));
@@ -124,6 +125,84 @@ START_TEST(a_damaged_listpack_is_refused_or_sound)
     for (size_t size = 0; size < framed.size; size++)
         ck_assert(!listpack_open(bytes_of(framed.data, size), &body, &count));
     buffer_fini(&framed);
+}
+END_TEST
+
+/* A framed listpack of 7, a text of this size, "after", and that text again unless it is huge. */
+static struct buffer framed_with(size_t size)
+{
+    struct buffer framed = { 0 };
+    char *text = memory_alloc_zero(size);
+    buffer_append(&framed, bytes_of("\0\0\0\0\0\0", LISTPACK_FRAME_HEAD));
+    listpack_append(&framed, BYTES("7"));
+    listpack_append(&framed, bytes_of(text, size));
+    listpack_append(&framed, BYTES("after"));
+    if (size < 16 * MIB) listpack_append(&framed, bytes_of(text, size));
+    listpack_frame(framed.data, framed.size - LISTPACK_FRAME_HEAD, size < 16 * MIB ? 4 : 3);
+    buffer_append_byte(&framed, (char)0xff);
+    memory_free(text);
+    return framed;
+}
+
+#define TEXT_AT (LISTPACK_FRAME_HEAD + 2 + 5)
+
+static void expect_two_forms(size_t size, struct bytes newer_tail, struct bytes older_tail)
+{
+    struct buffer newer = framed_with(size), older = { 0 }, again = { 0 };
+    struct bytes body;
+    size_t count;
+    ck_assert(bytes_starts_with(bytes_from(buffer_bytes(&newer), TEXT_AT + size), newer_tail));
+    ck_assert(listpack_open(buffer_bytes(&newer), &body, &count));
+    ck_assert(listpack_has_two_forms(body));
+    ck_assert(listpack_convert(buffer_bytes(&newer), BACK_LENGTH_OLDER, &older));
+    ck_assert(bytes_starts_with(bytes_from(buffer_bytes(&older), TEXT_AT + size), older_tail));
+    ck_assert(listpack_convert(buffer_bytes(&older), BACK_LENGTH_NEWER, &again));
+    ck_assert(bytes_equal(buffer_bytes(&again), buffer_bytes(&newer)));
+    buffer_fini(&newer);
+    buffer_fini(&older);
+    buffer_fini(&again);
+}
+
+START_TEST(three_sizes_have_two_forms_of_back_length)
+{
+    expect_two_forms(16378, BYTES("\x7f\xff\x85"), BYTES("\x00\xff\xff\x85"));
+    expect_two_forms(2097146, BYTES("\x7f\xff\xff\x85"), BYTES("\x00\xff\xff\xff\x85"));
+    expect_two_forms(268435450, BYTES("\x7f\xff\xff\xff\x85"), BYTES("\x00\xff\xff\xff\xff\x85"));
+    static const size_t others[] = { 16377, 16379, 16383, 2097145, 2097147 };
+    for (size_t i = 0; i < COUNT_OF(others); i++) {
+        struct buffer framed = framed_with(others[i]), older = { 0 };
+        ck_assert(!listpack_convert(buffer_bytes(&framed), BACK_LENGTH_OLDER, &older));
+        buffer_fini(&framed);
+    }
+}
+END_TEST
+
+/* Every byte but those of the two long texts is changed to every value. */
+START_TEST(conversion_repairs_no_damage)
+{
+    struct buffer newer = framed_with(16378), older = { 0 };
+    ck_assert(listpack_convert(buffer_bytes(&newer), BACK_LENGTH_OLDER, &older));
+    size_t after_at = TEXT_AT + 16378 + 3 + 1, second_at = after_at + 6 + 5;
+    for (size_t at = 0; at < older.size; at++) {
+        if (at == TEXT_AT || at == second_at) at += 16378;
+        if (at == after_at) at += strlen("after");
+        if (at == LISTPACK_FRAME_HEAD) at++; /* any small integer may stand there */
+        char before = older.data[at];
+        for (unsigned value = 0; value < 256; value++) {
+            struct buffer room = { 0 };
+            struct bytes body;
+            size_t count;
+            older.data[at] = (char)value;
+            bool is_converted = listpack_convert(buffer_bytes(&older), BACK_LENGTH_NEWER, &room);
+            struct bytes framed = buffer_bytes(is_converted ? &room : &older);
+            bool is_sound = listpack_open(framed, &body, &count);
+            if (is_sound != ((char)value == before)) ck_abort_msg("byte %zu is %u", at, value);
+            buffer_fini(&room);
+        }
+        older.data[at] = before;
+    }
+    buffer_fini(&newer);
+    buffer_fini(&older);
 }
 END_TEST
 
