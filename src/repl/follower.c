@@ -68,7 +68,7 @@ bool follower_is_fed(const struct follower *follower)
 bool follower_is_older(const struct follower *follower)
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
-    return follower->version != 0 && !(follower->capabilities & CAPABILITY_REDIS_WRITES) &&
+    return follower->version != 0 && !(follower->capabilities & CAPABILITY_ALL_REDIS_WRITES) &&
            !follower->is_rdb_only;
 }
 

@@ -25,7 +25,8 @@ void repl_emit_event(struct repl_effects *effects, const struct event *event);
 
 #define CAPABILITY_JSON    "eir-json"     /* it can hold JSON documents */
 #define CAPABILITY_PROCESS "eir-process:" /* and the replica's incarnation, in decimal */
-#define CAPABILITY_REDIS   "eir-redis"    /* it can run the writes that Redis replicates */
+#define CAPABILITY_REDIS   "eir-redis"    /* it can run the writes that Redis 8.8 replicates */
+#define CAPABILITY_REDIS_8_10 "eir-redis-8.10" /* and those of Redis 8.10, as Eir can from 0.6 on */
 #define CAPABILITY_NO_SLOTS "eir-no-slots" /* it keeps no slots, and can read pinned databases */
 #define CAPABILITY_STANDBY "eir-standby"  /* it is a primary of the standby cluster */
 #define CAPABILITY_BACK_LENGTHS "eir-back-lengths" /* it reads both forms: types/listpack.h */
@@ -55,6 +56,7 @@ enum follower_capability {
     CAPABILITY_HEARTBEATS = 1 << 11,  /* PAIR_HEARTBEAT_WORD */
     CAPABILITY_IS_STANDBY = 1 << 12,  /* CAPABILITY_STANDBY */
     CAPABILITY_BOTH_FORMS = 1 << 13,  /* CAPABILITY_BACK_LENGTHS */
+    CAPABILITY_ALL_REDIS_WRITES = 1 << 14, /* CAPABILITY_REDIS_8_10 */
 };
 
 /* Followed by the number of databases: the replica has cluster-client-mode standalone. */
@@ -183,7 +185,7 @@ bool follower_has_more_to_pack(const struct primary *primary, const struct follo
 /* What the stream got since; SEND when there was anything. */
 void follower_hand_out(struct primary *primary, struct follower *follower,
                        struct repl_effects *effects);
-/* Valkey, or an Eir that does not know the writes of Redis: see older_replicas.c. */
+/* Valkey, or an Eir that does not know all writes of Redis: see older_replicas.c. */
 bool follower_is_older(const struct follower *follower);
 /* It is one of those, and the stream that it has yet to get may hold such a write. */
 bool follower_is_blocked(const struct primary *primary, const struct follower *follower);

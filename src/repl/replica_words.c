@@ -36,6 +36,7 @@ void replica_write_capabilities(const struct replica_options *options, bool doub
     const char *names[] = { "eof",
                             "psync2",
                             CAPABILITY_REDIS,
+                            CAPABILITY_REDIS_8_10,
                             CAPABILITY_JSON,
                             CAPABILITY_BACK_LENGTHS,
                             options->hides_cluster ? standalone : NULL,
