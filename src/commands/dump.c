@@ -193,6 +193,23 @@ static bool is_limited(const struct call *call)
     return !moves && !call_is_replayed(call);
 }
 
+/* Clients get Valkey's error for a payload of a later version, and the log has the advice. The
+ * error of a replayed write only reaches the log and INFO, so it can explain itself. */
+static void refuse_payload(struct call *call, enum dump_checksum checksum, const char *error,
+                           const char *advice)
+{
+    struct bytes payload = call_arg(call, 3);
+    bool is_later = dump_verify(payload, true, checksum) == ERR_NONE &&
+                    snapshot_version_is_later(dump_version(payload));
+    if (is_later)
+        engine_counters(call->engine)->losses.later_version = (uint64_t)dump_version(payload);
+    if (is_later && call_is_replayed(call))
+        reply_error_format(call, "ERR RDB version %d is newer than Eir knows: %s",
+                           dump_version(payload), advice);
+    else
+        reply_error(call, error);
+}
+
 static void restore(struct call *call)
 {
     struct restore restore;
@@ -208,7 +225,8 @@ static void restore(struct call *call)
     enum dump_checksum checksum =
         dump_checksum_rule(settings->dump_is_unchecked, call_is_replayed(call));
     if (dump_verify(payload, settings->dump_is_relaxed, checksum)) {
-        reply_error(call, "ERR DUMP payload version or checksum are wrong");
+        refuse_payload(call, checksum, "ERR DUMP payload version or checksum are wrong",
+                       "set 'rdb-version-check relaxed'");
         return;
     }
     if (dump_is_json(payload) && !call_may_create_json(call)) return;
@@ -236,7 +254,8 @@ static void restore(struct call *call)
         return;
     }
     if (err) {
-        reply_error(call, "ERR Bad data format");
+        refuse_payload(call, checksum, "ERR Bad data format",
+                       "upgrade Eir, or remove this key at the source");
         return;
     }
     if (!dump_is_common(payload)) count_losses(call, &outcome.losses);

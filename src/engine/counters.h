@@ -9,6 +9,7 @@
  * losses. */
 struct engine_losses {
     uint64_t key_metadata, idempotency_records, released_entries;
+    uint64_t later_version; /* of the last payload that was refused as too new; 0: none was */
 };
 
 struct engine_counters {

@@ -178,10 +178,11 @@ static enum err snapshot_slice(struct node *node)
     if (err == ERR_TRUNCATED) log_warning("Short read or OOM loading DB: %s is incomplete.", name);
     if (err) {
         log_warning("Fatal error loading the DB. Exiting. %s: %s", name, load->rdb_load.reason);
-        if (rdb_load_needs_other_options(err)) return err;
-        log_warning("If the file is damaged, restore a backup. Or, to keep only the keys before "
-                    "the damage, run in %s: eir-check --fix '%s'",
-                    node->config->dir, name);
+        if (err == ERR_INVALID) return err; /* other options would load it */
+        if (rdb_load_may_be_damaged(&load->rdb_load, err))
+            log_warning("If the file is damaged, restore a backup. Or, to keep only the keys "
+                        "before the damage, run in %s: eir-check --fix '%s'",
+                        node->config->dir, name);
     }
     bool has_aof = load->aof != NULL && load->aof->has_data;
     if (err && has_aof) log_warning("To start from the AOF, move that file away.");

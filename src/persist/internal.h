@@ -18,6 +18,7 @@
 /* First bytes of records; what is below is the type of a value. */
 enum rdb_opcode {
     RDB_RAM_LRU = 107,      /* of Redis Enterprise, before a key: a hint for its tiering */
+    RDB_TEMPLATE = 242,     /* of Redis: the field names that hashes share */
     RDB_SLOT_IMPORT = 243,  /* of Valkey */
     RDB_KEY_METADATA = 243, /* of Redis */
     RDB_SLOT_INFO = 244,
@@ -132,10 +133,11 @@ struct rdb_value {
 };
 
 struct rdb_decoder;
+struct rdb_templates;
 
 struct rdb_codec {
     const char *name;
-    const char *layout; /* for rdb_skip_begin; NULL: not even its end can be found */
+    const char *layout; /* for rdb_skip_begin; NULL: only `step` can find the value's end */
     /* Takes the next piece, an element of a collection, say; sets is_done behind the last. NULL:
      * this build has no such type yet. */
     enum rdb_token (*step)(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
@@ -146,6 +148,10 @@ struct rdb_codec {
 struct rdb_decoder {
     const struct rdb_codec *codec;
     const struct value_rules *rules; /* borrowed; what objects are built by */
+    struct rdb_templates *templates; /* borrowed; those of the snapshot; NULL in a payload */
+    /* A codec without a layout builds no object then, and only adds up the size of its strings. */
+    bool is_skipping;
+    uint64_t skipped_size;
     bool is_done;
     struct rdb_value value; /* the object may be built up over many steps */
     struct buffer room;
@@ -229,6 +235,7 @@ bool rdb_version_is_readable(int version, bool is_relaxed);
 /* NULL when no value type has this number in the family of this version. */
 const struct rdb_codec *rdb_codec_at(int version, uint8_t number);
 bool rdb_is_key_metadata(int version, uint8_t opcode);
+bool rdb_version_has_templates(int version);
 /* The nine characters in the upper 54 bits of a module's number. */
 void rdb_module_name(uint64_t id, char name[RDB_MODULE_NAME_SIZE]);
 /* For a module's value, which begins with its id: if we have that type, takes the id and gives the

@@ -22,9 +22,8 @@ static enum rdb_token begin_fields(struct rdb_decoder *decoder, struct rdb_curso
     return RDB_OK;
 }
 
-/* One of the `left` fields. */
-static enum rdb_token put_field(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
-                                struct bytes field, struct bytes value, time_ms expiry_ms)
+enum rdb_token rdb_hash_put_field(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
+                                  struct bytes field, struct bytes value, time_ms expiry_ms)
 {
     struct hash *hash = decoder->value.object;
     bool is_first = hash == NULL;
@@ -55,7 +54,7 @@ static enum rdb_token take_fields(struct rdb_decoder *decoder, struct rdb_cursor
     time_ms expiry_ms = (time_ms)time;
     if (expiry_ms < HASH_EXPIRY_NONE)
         return rdb_bad(cursor, ERR_MALFORMED, "a hash field with a negative expiry time");
-    return put_field(decoder, cursor, field, value, expiry_ms);
+    return rdb_hash_put_field(decoder, cursor, field, value, expiry_ms);
 }
 
 enum rdb_token rdb_hash_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
@@ -87,10 +86,10 @@ static enum rdb_token take_redis_field(struct rdb_decoder *decoder, struct rdb_c
     if (token == RDB_OK) token = rdb_take_string(cursor, &decoder->room, &field);
     if (token == RDB_OK) token = rdb_take_string(cursor, &decoder->second, &value);
     if (token != RDB_OK) return token;
-    if (delta == 0) return put_field(decoder, cursor, field, value, HASH_EXPIRY_NONE);
+    if (delta == 0) return rdb_hash_put_field(decoder, cursor, field, value, HASH_EXPIRY_NONE);
     uint64_t time = decoder->base_ms + delta - 1;
     if (time > REDIS_EXPIRY_MAX_MS) return rdb_bad(cursor, ERR_MALFORMED, bad_time);
-    return put_field(decoder, cursor, field, value, (time_ms)time);
+    return rdb_hash_put_field(decoder, cursor, field, value, (time_ms)time);
 }
 
 enum rdb_token rdb_hash_redis_absolute_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
@@ -117,9 +116,9 @@ static enum rdb_token take_triple(struct rdb_decoder *decoder, struct rdb_cursor
     *at = listpack_read(body, *at, &time);
     if (!time.is_integer || (uint64_t)time.integer > REDIS_EXPIRY_MAX_MS)
         return rdb_bad(cursor, ERR_MALFORMED, bad_time);
-    return put_field(decoder, cursor, listpack_text(&field, &field_scratch),
-                     listpack_text(&value, &value_scratch),
-                     time.integer == 0 ? HASH_EXPIRY_NONE : time.integer);
+    return rdb_hash_put_field(decoder, cursor, listpack_text(&field, &field_scratch),
+                              listpack_text(&value, &value_scratch),
+                              time.integer == 0 ? HASH_EXPIRY_NONE : time.integer);
 }
 
 enum rdb_token rdb_hash_redis_triples_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor)

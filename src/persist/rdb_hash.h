@@ -15,6 +15,10 @@ enum rdb_token rdb_hash_redis_triples_step(struct rdb_decoder *decoder, struct r
 enum rdb_token rdb_hash_redis_relative_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 enum rdb_token rdb_hash_redis_hinted_step(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
 
+/* Adds one of the `decoder->left` fields to the hash that is being read. */
+enum rdb_token rdb_hash_put_field(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
+                                  struct bytes field, struct bytes value, time_ms expiry_ms);
+
 uint8_t rdb_hash_number(const struct entry *entry, const struct value_reader *reader);
 bool rdb_hash_put(struct rdb_writer *writer, const struct entry *entry, struct rdb_walk *walk);
 

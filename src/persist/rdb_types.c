@@ -11,9 +11,13 @@
 #include "persist/rdb_json.h"
 #include "persist/rdb_list.h"
 #include "persist/rdb_set.h"
+#include "persist/rdb_template.h"
 #include "persist/rdb_zset.h"
 
 #include <stdio.h>
+
+#define TEMPLATES_VERSION    15 /* of Redis 8.10 */
+#define TEMPLATES_FIRST_TYPE 29
 
 #define STREAM_HEAD        "(ss)llllllll"
 #define STREAM_GROUP       "slll(888l)(s88(88))"
@@ -59,6 +63,11 @@ static const struct rdb_codec redis_codecs[] = {
     [27] = { "stream 5", STREAM_HEAD "(" STREAM_GROUP "(88))" STREAM_IDEMPOTENCY,
              rdb_stream_5_step },
     [28] = { .name = "array", .layout = "[lv)" },
+    /* Only a template says where these values end, so they have no layout. */
+    [29] = { "hash as listpack with inline template", NULL, rdb_template_inline_listpack_step },
+    [30] = { "hash as listpack with template", NULL, rdb_template_listpack_step },
+    [31] = { "hash with inline template", NULL, rdb_template_inline_array_step },
+    [32] = { "hash with template", NULL, rdb_template_array_step },
 };
 /* clang-format on */
 
@@ -74,6 +83,11 @@ bool rdb_version_is_readable(int version, bool is_relaxed)
     return version <= SNAPSHOT_VERSION_REDIS || is_valkey || is_relaxed;
 }
 
+bool snapshot_version_is_later(int version)
+{
+    return version > 0 && !rdb_version_is_readable(version, false);
+}
+
 static const struct rdb_codec *row_at(const struct rdb_codec *rows, size_t count, uint8_t number)
 {
     return number < count && rows[number].name != NULL ? &rows[number] : NULL;
@@ -83,14 +97,21 @@ const struct rdb_codec *rdb_codec_at(int version, uint8_t number)
 {
     if (number <= RDB_TYPE_SHARED_LAST || version <= SNAPSHOT_VERSION_OLD)
         return row_at(shared_codecs, COUNT_OF(shared_codecs), number);
-    if (snapshot_version_is_redis(version))
+    if (rdb_version_has_templates(version))
         return row_at(redis_codecs, COUNT_OF(redis_codecs), number);
+    if (snapshot_version_is_redis(version))
+        return row_at(redis_codecs, TEMPLATES_FIRST_TYPE, number);
     return row_at(valkey_codecs, COUNT_OF(valkey_codecs), number);
 }
 
 bool rdb_is_key_metadata(int version, uint8_t opcode)
 {
     return opcode == RDB_KEY_METADATA && snapshot_version_is_redis(version);
+}
+
+bool rdb_version_has_templates(int version)
+{
+    return snapshot_version_is_redis(version) && version >= TEMPLATES_VERSION;
 }
 
 void rdb_module_name(uint64_t id, char name[RDB_MODULE_NAME_SIZE])

@@ -51,6 +51,8 @@ void rdb_decoder_begin(struct rdb_decoder *decoder, const struct rdb_codec *code
     decoder->outer_left = 0;
     decoder->parts[0] = decoder->parts[1] = NULL;
     decoder->base_ms = 0;
+    decoder->is_skipping = false;
+    decoder->skipped_size = 0;
     decoder->idempotency_records = decoder->released_entries = 0;
     decoder->is_done = decoder->has_two_forms = false;
     decoder->value = (struct rdb_value){ 0 };

@@ -18,7 +18,7 @@
 #include "persist/unsupported.h"
 
 #define SNAPSHOT_VERSION_OLD      11 /* REDIS0011: for replicas older than 9.0.0 */
-#define SNAPSHOT_VERSION_REDIS    14 /* of Redis 8.8: 12 to this are read, never written */
+#define SNAPSHOT_VERSION_REDIS    15 /* of Redis 8.10: 12 to this are read, never written */
 #define SNAPSHOT_VERSION          80 /* VALKEY080 */
 #define SNAPSHOT_VERSION_NEW      81 /* of Valkey 9.2: read, never written; adds path hashes only */
 #define SNAPSHOT_VERSION_CHECKSUM 5  /* from here on a checksum follows the end */
@@ -27,6 +27,8 @@
 
 /* Whether only Redis writes this version: 7.4 or later. */
 bool snapshot_version_is_redis(int version);
+/* Whether it is of a Redis or Valkey that is newer than Eir knows. */
+bool snapshot_version_is_later(int version);
 
 /* Why it failed, for a log line: what, where and why. */
 struct snapshot_error {
@@ -213,7 +215,7 @@ struct snapshot_reader;
 struct snapshot_reader *snapshot_reader_create(const struct snapshot_reader_options *options);
 void snapshot_reader_destroy(struct snapshot_reader *reader); /* NULL is allowed */
 /* Takes bytes in. *consumed is less than their size only when the snapshot ended before them
- * (an append log or the stream may follow). After an error there is nothing more to do. */
+ * (an append log or the stream may follow). After an error it returns that error again. */
 NODISCARD enum err snapshot_reader_feed(struct snapshot_reader *reader, struct bytes bytes,
                                         size_t *consumed);
 /* The end was read and its checksum is right. */
@@ -221,6 +223,12 @@ bool snapshot_reader_is_complete(const struct snapshot_reader *reader);
 /* It failed, and not by damage: a node with these options would fail on the next snapshot of the
  * same data too. */
 bool snapshot_reader_is_refused(const struct snapshot_reader *reader);
+/* Whether it failed, and wants to be fed the rest all the same, to look for a right checksum. */
+bool snapshot_reader_wants_rest(const struct snapshot_reader *reader);
+/* Feeds it that rest, from `offset` of a file. A read error only ends the search. */
+void snapshot_reader_read_rest(struct snapshot_reader *reader, struct file *file, uint64_t offset);
+/* Whether it failed although the checksum is right; its error then says so too. */
+bool snapshot_reader_is_intact(const struct snapshot_reader *reader);
 /* No more bytes come: ERR_TRUNCATED unless it is complete. */
 NODISCARD enum err snapshot_reader_end(struct snapshot_reader *reader);
 const struct snapshot_result *snapshot_reader_result(const struct snapshot_reader *reader);

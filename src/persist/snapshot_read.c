@@ -9,9 +9,11 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "persist/checksum_search.h"
 #include "persist/internal.h"
 #include "persist/other_formats.h"
 #include "persist/rdb_skip.h"
+#include "persist/rdb_template.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -27,6 +29,7 @@ enum reader_state {
     READER_VALUE,
     READER_SKIP,   /* a value that is not wanted, or of a type that we do not have */
     READER_MODULE, /* auxiliary data of a module, or what it has attached to the next key */
+    READER_TEMPLATE, /* the field names of a hash template */
     READER_CHECKSUM,
     READER_COMPLETE,
     READER_FAILED,
@@ -48,6 +51,9 @@ struct snapshot_reader {
     enum snapshot_part part;
     uint8_t type; /* of the record at hand */
     uint64_t crc;
+    bool has_magic;    /* the input begins as a snapshot does */
+    bool is_searching; /* parsing has failed, and `search` is fed the rest */
+    struct checksum_search search;
 
     uint32_t db;         /* stays 0 for a visitor */
     int32_t pinned_slot; /* of the selected database, as the file has it; -1: not pinned */
@@ -61,6 +67,7 @@ struct snapshot_reader {
     bool has_metadata; /* the next key has */
     struct rdb_decoder decoder;
     struct rdb_skip skip;
+    struct rdb_templates templates;
 };
 
 struct snapshot_reader *snapshot_reader_create(const struct snapshot_reader_options *options)
@@ -70,6 +77,8 @@ struct snapshot_reader *snapshot_reader_create(const struct snapshot_reader_opti
     reader->options = *options;
     reader->unpacker = unpacker_create(PACKED_SNAPSHOT);
     (void)buffer_reserve(&reader->key, 1); /* an empty key must not be a null pointer */
+    rdb_templates_init(&reader->templates);
+    reader->decoder.templates = &reader->templates;
     reader->state = READER_HEADER;
     reader->needed = RDB_HEADER_SIZE;
     reader->pinned_slot = -1;
@@ -92,6 +101,7 @@ void snapshot_reader_destroy(struct snapshot_reader *reader)
     buffer_fini(&reader->key);
     buffer_fini(&reader->room);
     rdb_decoder_fini(&reader->decoder);
+    rdb_templates_fini(&reader->templates);
     unpacker_destroy(reader->unpacker);
     memory_free(reader);
 }
@@ -106,6 +116,16 @@ bool snapshot_reader_is_refused(const struct snapshot_reader *reader)
 {
     return reader->state == READER_FAILED &&
            (reader->err == ERR_INVALID || reader->err == ERR_UNSUPPORTED);
+}
+
+bool snapshot_reader_wants_rest(const struct snapshot_reader *reader)
+{
+    return reader->is_searching;
+}
+
+bool snapshot_reader_is_intact(const struct snapshot_reader *reader)
+{
+    return reader->search.is_found;
 }
 
 const struct snapshot_result *snapshot_reader_result(const struct snapshot_reader *reader)
@@ -131,7 +151,8 @@ uint32_t snapshot_reader_slot(const struct snapshot_reader *reader, struct bytes
 size_t snapshot_reader_buffer_bytes(const struct snapshot_reader *reader)
 {
     return reader->waiting.capacity + reader->key.capacity + reader->room.capacity +
-           reader->decoder.room.capacity + reader->decoder.second.capacity;
+           reader->decoder.room.capacity + reader->decoder.second.capacity +
+           reader->decoder.stack.capacity + rdb_templates_memory(&reader->templates);
 }
 
 struct snapshot_place snapshot_reader_place(const struct snapshot_reader *reader)
@@ -194,6 +215,7 @@ static enum rdb_token step_header(struct snapshot_reader *reader, struct rdb_cur
     if (!is_new && !bytes_starts_with(header, old_magic))
         return reader_refuse(reader, cursor, ERR_MALFORMED, "not a snapshot: %s",
                              other_format_text(other_format_detect(cursor->input)));
+    reader->has_magic = true;
     if (!digits_parse(bytes_from(header, is_new ? new_magic.size : old_magic.size), &version))
         return rdb_bad(cursor, ERR_MALFORMED, "the version is not a number");
     if (is_new != (version >= SNAPSHOT_VERSION))
@@ -204,8 +226,8 @@ static enum rdb_token step_header(struct snapshot_reader *reader, struct rdb_cur
     if (!rdb_version_is_readable(version, reader->options.is_relaxed))
         return reader_refuse(reader, cursor, ERR_UNSUPPORTED, "version %d is not supported%s",
                              version,
-                             version > 0 ? "; with rdb-version-check relaxed it is read as far as "
-                                           "its values are known"
+                             version > 0 ? "; with rdb-version-check relaxed it is read if Eir "
+                                           "knows all of its types, which eir-check tells"
                                          : "");
     reader->result.lineage.is_of_redis = snapshot_version_is_redis(version);
     reader->state = READER_OPCODE;
@@ -477,6 +499,16 @@ static enum rdb_token step_key_metadata(struct snapshot_reader *reader)
     return RDB_OK;
 }
 
+static enum rdb_token step_template(struct snapshot_reader *reader, struct rdb_cursor *cursor)
+{
+    struct rdb_templates *templates = &reader->templates;
+    enum rdb_token token = reader->state == READER_TEMPLATE
+                               ? rdb_templates_step(templates, cursor, &reader->room)
+                               : rdb_templates_begin(templates, cursor);
+    reader->state = templates->names_left > 0 ? READER_TEMPLATE : READER_OPCODE;
+    return token;
+}
+
 /* What stands before a key was for this one alone. */
 static void next_record(struct snapshot_reader *reader)
 {
@@ -501,6 +533,7 @@ static void tell_record(struct snapshot_reader *reader, const struct rdb_cursor 
     record.slot = snapshot_reader_slot(reader, record.key);
     if (reader->codec->step == NULL) record.unsupported_type = reader->unsupported_type;
     if (reader->state == READER_SKIP) record.skipped_size = reader->skip.size;
+    if (reader->state == READER_VALUE) record.skipped_size = reader->decoder.skipped_size;
     reader_tell(reader, cursor,
                 (struct snapshot_sighting){ .sight = SNAPSHOT_SEES_RECORD, .record = &record });
     next_record(reader);
@@ -557,24 +590,32 @@ static enum rdb_token step_key(struct snapshot_reader *reader, struct rdb_cursor
     const struct rdb_codec *codec = rdb_codec_at(reader->result.version, number);
     if (codec == NULL)
         return reader_refuse(reader, cursor, ERR_UNSUPPORTED,
-                             "value type or opcode %d is unknown in version %d", number,
-                             reader->result.version);
+                             "value type or opcode %d is unknown in version %d%s", number,
+                             reader->result.version,
+                             rdb_version_is_readable(reader->result.version, false)
+                                 ? ""
+                                 : ", and no option skips it. Upgrade Eir, or remove at the source "
+                                   "what only that version can store");
     reader->part = SNAPSHOT_KEY;
     enum rdb_token token = rdb_take_string(cursor, &reader->room, &key);
     if (token == RDB_OK) token = rdb_take_module_codec(cursor, &codec);
     if (token != RDB_OK) return token;
     reader->codec = codec;
-    if (codec->layout == NULL)
+    if (codec->layout == NULL && codec->step == NULL)
         return reader_refuse(reader, cursor, ERR_UNSUPPORTED,
-                             "key %.*s is a %s (type %d), which this build cannot hold",
-                             (int)MIN(key.size, (size_t)100), key.data, codec->name, number);
+                             "key %.*s is a %s (type %d), which this build cannot hold. Delete "
+                             "such keys at the source",
+                             (int)MIN(key.size, (size_t)60), key.data, codec->name, number);
     if (codec->step == NULL) return step_unsupported(reader, cursor, key);
     begin_value(reader, cursor, key);
-    if (is_only_counting(reader) || !is_wanted(reader, key)) {
+    bool is_skipped = is_only_counting(reader) || !is_wanted(reader, key);
+    if (is_skipped && codec->layout != NULL) {
         skip_value(reader);
         return RDB_OK;
     }
     rdb_decoder_begin(&reader->decoder, codec, keyspace_value_rules(reader->options.keyspace));
+    reader->decoder.is_skipping = is_skipped;
+    reader->templates.file_bytes = reader->offset + cursor->at;
     reader->state = READER_VALUE;
     return RDB_OK;
 }
@@ -643,7 +684,9 @@ static enum rdb_token step_value(struct snapshot_reader *reader, struct rdb_curs
 {
     enum rdb_token token = reader->decoder.codec->step(&reader->decoder, cursor);
     if (token != RDB_OK || !reader->decoder.is_done) return token;
-    return finish_key(reader, cursor);
+    if (!reader->decoder.is_skipping) return finish_key(reader, cursor);
+    tell_record(reader, cursor);
+    return RDB_OK;
 }
 
 static enum rdb_token step_skip(struct snapshot_reader *reader, struct rdb_cursor *cursor)
@@ -696,6 +739,9 @@ static enum rdb_token step_opcode(struct snapshot_reader *reader, struct rdb_cur
     case RDB_SLOT_IMPORT:
         if (rdb_is_key_metadata(reader->result.version, opcode)) return step_key_metadata(reader);
         return step_slot_import(reader, cursor);
+    case RDB_TEMPLATE:
+        if (rdb_version_has_templates(reader->result.version)) return step_template(reader, cursor);
+        break;
     case RDB_RAM_LRU:
         if (reader->result.version < SNAPSHOT_VERSION) return skip_lengths(cursor, 1);
         break;
@@ -712,6 +758,7 @@ static enum rdb_token reader_step(struct snapshot_reader *reader, struct rdb_cur
     case READER_VALUE: reader->part = SNAPSHOT_VALUE; return step_value(reader, cursor);
     case READER_SKIP: reader->part = SNAPSHOT_VALUE; return step_skip(reader, cursor);
     case READER_MODULE: return step_module(reader, cursor);
+    case READER_TEMPLATE: return step_template(reader, cursor);
     case READER_CHECKSUM: reader->part = SNAPSHOT_CHECKSUM; return step_checksum(reader, cursor);
     default: ensure_unreachable();
     }
@@ -733,6 +780,44 @@ static enum err reader_fail(struct snapshot_reader *reader, enum err err, uint64
     reader->state = READER_FAILED;
     reader->err = err;
     return err;
+}
+
+static void end_search_if_found(struct snapshot_reader *reader)
+{
+    static const char note[] = ". The checksum is right, so the file is not damaged";
+    if (!reader->search.is_found) return;
+    reader->is_searching = false;
+    size_t size = MIN(strlen(reader->error.reason), sizeof(reader->error.reason) - sizeof(note));
+    memcpy(reader->error.reason + size, note, sizeof(note));
+}
+
+/* Fails at the unit that begins at `reader->offset`; `unread` holds what has come from there on. A
+ * snapshot that cannot be parsed may be as its writer left it, and a repair would then only lose
+ * keys. So the rest is searched for a right checksum, unless the options are at fault. */
+static enum err fail_parsing(struct snapshot_reader *reader, enum err err, const char *why,
+                             struct bytes unread)
+{
+    reader->is_searching = reader->has_magic && !reader->result.has_ended && err != ERR_INVALID;
+    if (reader->is_searching) {
+        checksum_search_init(&reader->search, reader->offset, reader->crc);
+        checksum_search_feed(&reader->search, unread);
+    }
+    reader_fail(reader, err, reader->offset, why);
+    end_search_if_found(reader);
+    return err;
+}
+
+/* Goes on after a failure, and returns its error. */
+static enum err search_rest(struct snapshot_reader *reader, struct bytes rest)
+{
+    while (reader->is_searching) {
+        struct bytes piece;
+        if (unpacker_next(reader->unpacker, &rest, &piece)) reader->is_searching = false;
+        if (!reader->is_searching || piece.size == 0) break;
+        checksum_search_feed(&reader->search, piece);
+        end_search_if_found(reader);
+    }
+    return reader->err;
 }
 
 /* Adds to the checksum what was used since; called before it is compared and at the end. */
@@ -759,8 +844,11 @@ static enum err reader_run(struct snapshot_reader *reader, struct bytes input, s
         cursor.at = *used;
         enum rdb_token token = reader_step(reader, &cursor);
         if (token != RDB_OK) reader->stopped_at = reader->offset + cursor.at;
-        if (token == RDB_BAD)
-            return reader_fail(reader, cursor.err, reader->offset + *used, cursor.why);
+        if (token == RDB_BAD) {
+            reader_sum(reader, input, &summed, *used);
+            reader->offset += *used;
+            return fail_parsing(reader, cursor.err, cursor.why, bytes_from(input, *used));
+        }
         if (token == RDB_MORE) {
             ensure(cursor.needed > input.size);
             reader->needed = cursor.needed - *used;
@@ -808,7 +896,7 @@ static enum err feed_plain(struct snapshot_reader *reader, struct bytes bytes, s
 enum err snapshot_reader_feed(struct snapshot_reader *reader, struct bytes bytes, size_t *consumed)
 {
     *consumed = 0;
-    if (reader->state == READER_FAILED) return reader->err;
+    if (reader->state == READER_FAILED) return search_rest(reader, bytes);
     struct bytes rest = bytes;
     size_t unused = 0;
     while (!snapshot_reader_is_complete(reader)) {
@@ -817,8 +905,7 @@ enum err snapshot_reader_feed(struct snapshot_reader *reader, struct bytes bytes
         enum err err = unpacker_next(reader->unpacker, &rest, &piece);
         if (err) return reader_fail(reader, err, reader->offset, unpacker_fault(reader->unpacker));
         if (piece.size == 0) break;
-        err = feed_plain(reader, piece, &used);
-        if (err) return err;
+        if (feed_plain(reader, piece, &used)) return search_rest(reader, rest);
         unused = piece.size - used;
         if (unused > 0 && unpacker_state(reader->unpacker) != UNPACKER_PLAIN)
             return reader_fail(reader, ERR_MALFORMED, reader->offset,
@@ -837,7 +924,17 @@ enum err snapshot_reader_end(struct snapshot_reader *reader)
     uint64_t end = reader->offset + reader->waiting.size;
     char why[64];
     (void)snprintf(why, sizeof(why), "unexpected end of file after %" PRIu64 " bytes", end);
-    return reader_fail(reader, ERR_TRUNCATED, reader->offset, why);
+    return fail_parsing(reader, ERR_TRUNCATED, why, buffer_bytes(&reader->waiting));
+}
+
+void snapshot_reader_read_rest(struct snapshot_reader *reader, struct file *file, uint64_t offset)
+{
+    char *slice = memory_alloc(FILE_SLICE_SIZE);
+    for (size_t got; reader->is_searching; offset += got) {
+        if (file_read(file, offset, slice, FILE_SLICE_SIZE, &got) || got == 0) break;
+        search_rest(reader, bytes_of(slice, got));
+    }
+    memory_free(slice);
 }
 
 enum err snapshot_load(struct disk *disk, const char *name, struct snapshot_reader *reader)
@@ -860,6 +957,7 @@ enum err snapshot_load(struct disk *disk, const char *name, struct snapshot_read
         offset += got;
     }
     if (!err) err = snapshot_reader_end(reader);
+    snapshot_reader_read_rest(reader, file, offset);
     memory_free(slice);
     file_close(file);
     return err;

@@ -238,7 +238,7 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     enum err err = rdb_load_slice(rdb_load, node, replay->file);
     replay->loaded = replay->size_before + rdb_load->offset;
     if (err) log_conversion(replay);
-    if (rdb_load_needs_other_options(err))
+    if (err && !rdb_load_may_be_damaged(rdb_load, err))
         log_warning("Error reading the RDB base file %s, AOF loading aborted: %s. Nothing was "
                     "changed.",
                     replay->part->name, rdb_load->reason);

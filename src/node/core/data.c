@@ -270,13 +270,15 @@ void data_note_load(struct node *node, const struct snapshot_result *result)
 static void log_losses(struct node *node, struct engine_losses *losses)
 {
     struct data *data = node->data;
-    data->has_losses =
-        (losses->key_metadata | losses->idempotency_records | losses->released_entries) != 0;
+    data->has_losses = (losses->key_metadata | losses->idempotency_records |
+                        losses->released_entries | losses->later_version) != 0;
     if (!data->has_losses || node->clock.now_ms < data->log_losses_ms) return;
     struct snapshot_losses sum = { .key_metadata = losses->key_metadata,
                                    .idempotency_records = losses->idempotency_records,
                                    .released_entries = losses->released_entries };
     reading_log_losses(node, &sum);
+    if (losses->later_version != 0)
+        node_emit(node, EVENT_LATER_PAYLOAD_REFUSED, .count = (int64_t)losses->later_version);
     *losses = (struct engine_losses){ 0 };
     data->has_losses = false;
     data->log_losses_ms = node->clock.now_ms + LOSSES_PERIOD_MS;

@@ -46,12 +46,25 @@ static enum err feed(struct rdb_load *rdb_load, struct file *file, size_t size)
         err = snapshot_reader_feed(rdb_load->reader, bytes_of(slice, got), &consumed);
     if (!err && got == 0) err = snapshot_reader_end(rdb_load->reader);
     memory_free(slice);
-    rdb_load->offset += consumed;
-    const char *reason = snapshot_reader_error(rdb_load->reader)->reason;
-    if (err)
-        snprintf(rdb_load->reason, sizeof(rdb_load->reason), "%s",
-                 reason[0] ? reason : err_text(err));
+    rdb_load->offset += err ? got : consumed;
     return err;
+}
+
+/* Reads the rest of the file in one go, since the server is about to exit. */
+static void explain_failure(struct rdb_load *rdb_load, struct file *file, enum err err)
+{
+    snapshot_reader_read_rest(rdb_load->reader, file, rdb_load->offset);
+    const char *reason = snapshot_reader_error(rdb_load->reader)->reason;
+    snprintf(rdb_load->reason, sizeof(rdb_load->reason), "%s", reason[0] ? reason : err_text(err));
+}
+
+bool rdb_load_may_be_damaged(const struct rdb_load *rdb_load, enum err err)
+{
+    const struct snapshot_reader *reader = rdb_load->reader;
+    bool is_later = snapshot_version_is_later(snapshot_reader_result(reader)->version);
+    if (err == ERR_INVALID || (err == ERR_UNSUPPORTED && is_later)) return false;
+    /* A file that was read to its end has failed by a function library. */
+    return !snapshot_reader_is_complete(reader) && !snapshot_reader_is_intact(reader);
 }
 
 static enum err take_result(struct rdb_load *rdb_load, struct node *node)
@@ -81,6 +94,7 @@ enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct fil
 {
     enum err err = feed(rdb_load, file, rdb_load_slice_size(node));
     test_delay_loaded(node, snapshot_reader_result(rdb_load->reader)->keys_loaded);
+    if (err) explain_failure(rdb_load, file, err);
     if (err) reading_log_refused(node, rdb_load->reader);
     if (err || !snapshot_reader_is_complete(rdb_load->reader)) return err;
     return take_result(rdb_load, node);

@@ -19,12 +19,9 @@ void rdb_load_init(struct rdb_load *rdb_load, struct node *node, bool keeps_expi
 void rdb_load_fini(struct rdb_load *rdb_load);
 /* Loads one slice of the snapshot. On an error `reason` says why. */
 NODISCARD enum err rdb_load_slice(struct rdb_load *rdb_load, struct node *node, struct file *file);
-/* Whether an RDB file failed to load because the server's configuration does not suit it. The file
- * itself may be intact, so repairing it would only lose keys. */
-static inline bool rdb_load_needs_other_options(enum err err)
-{
-    return err == ERR_INVALID;
-}
+/* Whether a repair may help a file that failed to load with `err`. If the file is intact, is of a
+ * later version, or does not suit the server's configuration, a repair would only lose keys. */
+bool rdb_load_may_be_damaged(const struct rdb_load *rdb_load, enum err err);
 /* How many bytes one turn loads, of an RDB or an AOF file. */
 size_t rdb_load_slice_size(const struct node *node);
 

@@ -169,6 +169,7 @@ bool survey_feed(struct snapshot_survey *survey, size_t part_index, struct bytes
     struct part_survey *part = &survey->parts[part_index];
     size_t consumed;
     if (part->reader == NULL) begin_part(part, false);
+    if (snapshot_reader_wants_rest(part->reader)) survey->why[0] = '\0'; /* the reason may grow */
     if (snapshot_reader_feed(part->reader, bytes, &consumed))
         fail(survey, snapshot_reader_error(part->reader)->reason);
     if (consumed < bytes.size && !part->has_excess) {
@@ -176,6 +177,13 @@ bool survey_feed(struct snapshot_survey *survey, size_t part_index, struct bytes
         part->first_excess = bytes.data[consumed];
     }
     return survey->why[0] == '\0';
+}
+
+bool survey_wants_rest(const struct snapshot_survey *survey, size_t part_index)
+{
+    ensure(part_index < survey->part_count);
+    const struct snapshot_reader *reader = survey->parts[part_index].reader;
+    return reader != NULL && snapshot_reader_wants_rest(reader);
 }
 
 bool survey_end(struct snapshot_survey *survey, size_t part_index)

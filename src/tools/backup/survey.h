@@ -60,6 +60,9 @@ struct snapshot_survey *survey_create(const struct backup_manifest *manifest, ti
 void survey_destroy(struct snapshot_survey *survey); /* does nothing if given NULL */
 /* Feeds the survey the next bytes of a snapshot part. After false, `why` says what is wrong. */
 bool survey_feed(struct snapshot_survey *survey, size_t part_index, struct bytes bytes);
+/* After a failure in this part: whether its rest should still be fed, so that `why` can say if the
+ * checksum is right. */
+bool survey_wants_rest(const struct snapshot_survey *survey, size_t part_index);
 bool survey_end(struct snapshot_survey *survey, size_t part_index);
 /* Prepares a second pass over one snapshot of a backup. That pass decodes the values as a server
  * would, and adds nothing to the statistics. It skips values over a megabyte if a checksum covers

@@ -192,7 +192,7 @@ static bool check_preamble(struct examination *exam, const struct checked_aof *s
     aof_summary_set_time(&exam->summary, outcome.created_s);
     if (outcome.err) {
         json_text(&exam->json, "error", outcome.error.reason);
-        if (exam->support.has_unknown_type) return false;
+        if (exam->support.is_unreadable) return false;
         PRINT(exam, "RDB preamble of AOF file is not sane, aborting.\n"
                     "'eir-check --rdb --fix' on that file recovers the keys before the damage.\n");
         return false;
@@ -366,7 +366,7 @@ bool check_aof(struct disk *disk, const struct check_options *options)
     /* The verdict "refused", for data that Eir does not support, takes precedence over "torn", for
      * an incomplete last write. The server would truncate that write, but still not load the
      * AOF. */
-    bool is_readable = is_good || exam.is_torn || exam.support.has_unknown_type;
+    bool is_readable = is_good || exam.is_torn || exam.support.is_unreadable;
     json_text(json, "verdict", is_readable && is_refused ? "refused" : is_good ? "good" : failure);
     check_support_json(&exam.support, json);
     if (!options->is_json) check_support_print(&exam.support);

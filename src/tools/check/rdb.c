@@ -55,7 +55,7 @@ static enum err read_all(struct rdb_source *source, struct snapshot_reader *read
         if (err) return err;
         if (source->slice.size == 0) break;
         err = snapshot_reader_feed(reader, buffer_bytes(&source->slice), &consumed);
-        if (err) return err;
+        if (err && !snapshot_reader_wants_rest(reader)) return err;
         source->offset += source->slice.size;
         source_show_progress(source);
     }
@@ -109,7 +109,10 @@ static struct check_outcome check(struct rdb_source *source, const char *name,
     const struct snapshot_result *result = snapshot_reader_result(reader);
     struct check_support *support = report->support;
     snapshot_losses_add(&support->losses, &result->losses);
-    support->has_unknown_type = err == ERR_UNSUPPORTED && support->later_version != 0;
+    support->is_intact = snapshot_reader_is_intact(reader);
+    support->has_unknown_type =
+        (err == ERR_UNSUPPORTED || support->is_intact) && support->later_version != 0;
+    support->is_unreadable = support->is_intact || support->has_unknown_type;
     if (!err && report->duplicates != NULL)
         report->duplicate_count = count_duplicates(report->duplicates);
     if (name != NULL) check_report_end(report, name, reader, err);
@@ -139,7 +142,11 @@ struct check_outcome check_rdb_preamble(struct file *file, const char *name,
 static bool fix(struct disk *disk, const struct check_options *options,
                 const struct check_report *report, const struct check_outcome *outcome)
 {
-    if (report->support->has_unknown_type) {
+    if (report->support->is_intact) {
+        printf("The checksum of %s is right, so it is not damaged: it is not cut\n", options->file);
+        return false;
+    }
+    if (report->support->is_unreadable) {
         printf("%s is of a later version, and may be intact: it is not cut\n", options->file);
         return false;
     }

@@ -30,8 +30,8 @@ static void add_payload(struct check_support *support, uint32_t db, struct bytes
 {
     if (dump_verify(payload, true, DUMP_CHECKSUM_IGNORED)) return;
     support->is_of_redis |= snapshot_version_is_redis(dump_version(payload));
-    if (dump_verify(payload, false, DUMP_CHECKSUM_IGNORED))
-        support->later_version = dump_version(payload);
+    bool is_later = snapshot_version_is_later(dump_version(payload));
+    if (is_later) support->later_version = dump_version(payload);
     if (support->scratch == NULL)
         support->scratch = keyspace_create(
             &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
@@ -40,6 +40,7 @@ static void add_payload(struct check_support *support, uint32_t db, struct bytes
     struct dump_outcome outcome;
     enum err err = dump_restore(support->scratch, &access, &key, payload, PUT_PLAIN, &outcome);
     if (err == ERR_UNSUPPORTED) check_support_add_key(support, outcome.unsupported_type, db, name);
+    support->has_unknown_type |= is_later && err == ERR_MALFORMED;
     if (!err) snapshot_losses_add(&support->losses, &outcome.losses);
     garbage_destroy(keyspace_garbage_take(support->scratch));
 }
@@ -87,7 +88,7 @@ void check_support_add_command(struct check_support *support, uint32_t db, const
 
 bool check_support_is_refused(const struct check_support *support)
 {
-    return support->later_version != 0 || support->keys.tally.count > 0;
+    return support->later_version != 0 || support->is_unreadable || support->keys.tally.count > 0;
 }
 
 bool check_support_fails(const struct check_support *support)
@@ -98,12 +99,19 @@ bool check_support_fails(const struct check_support *support)
 /* Describes the first reason that the server would find to refuse the file. */
 static void describe_obstacle(const struct check_support *support, char text[SNAPSHOT_REASON_SIZE])
 {
-    if (support->later_version == 0)
+    if (support->later_version == 0 && support->is_unreadable)
+        (void)snprintf(
+            text, SNAPSHOT_REASON_SIZE,
+            "its checksum is right, so it is not damaged, but Eir cannot read all of it. "
+            "Keep it, and load it with the program that wrote it");
+    else if (support->later_version == 0)
         unsupported_keys_summarize(&support->keys.tally, text, SNAPSHOT_REASON_SIZE);
     else
         (void)snprintf(
             text, SNAPSHOT_REASON_SIZE, "RDB version %d is not supported%s", support->later_version,
-            support->has_unknown_type ? ", and the file has a type that Eir does not know"
+            support->has_unknown_type ? ", and the file has a type that Eir does not know. Upgrade "
+                                        "Eir, or remove at the source what only that version can "
+                                        "store"
                                       : " without 'rdb-version-check relaxed'");
 }
 
@@ -192,7 +200,7 @@ void check_support_json(const struct check_support *support, struct json *json)
         describe_obstacle(support, obstacle);
         json_text(json, "obstacle", obstacle);
     }
-    if (check_support_is_refused(support) && !support->has_unknown_type)
+    if (check_support_is_refused(support) && !support->has_unknown_type && !support->is_unreadable)
         json_text(json, "requires",
                   support->later_version != 0 ? "rdb-version-check relaxed"
                                               : "skip-unsupported-keys yes");

@@ -16,7 +16,11 @@ struct check_support {
     struct snapshot_losses losses;
     /* The file's RDB version, if it loads only with rdb-version-check relaxed; otherwise 0. */
     int later_version;
-    bool has_unknown_type;    /* the file has a type that even rdb-version-check relaxed refuses */
+    bool has_unknown_type; /* the file has a type that even rdb-version-check relaxed refuses */
+    /* The server cannot parse the snapshot, but its checksum is right. */
+    bool is_intact;
+    /* The snapshot could not be read to its end, for a reason other than damage. */
+    bool is_unreadable;
     struct keyspace *scratch; /* owned; a keyspace to decode DUMP payloads in; NULL until needed */
 };
 

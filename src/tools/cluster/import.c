@@ -122,6 +122,19 @@ static struct node_address address_for_source(const struct import *import,
     return steps->address.host[0] != '\0' && steps->address.port > 0 ? steps->address : used;
 }
 
+/* MIGRATE passes on the error of RESTORE, which names no version and no cure. */
+static void advise_on_payload(struct console *console, const char *error)
+{
+    if (strstr(error, "DUMP payload version") != NULL)
+        console_print(console, CONSOLE_BAD,
+                      "If the source is newer than Eir knows, set 'rdb-version-check relaxed' on "
+                      "every primary.\n");
+    else if (strstr(error, "Bad data format") != NULL)
+        console_print(console, CONSOLE_BAD,
+                      "If the source is newer than Eir knows, this key may have a type that Eir "
+                      "lacks. Upgrade Eir, or remove the key at the source.\n");
+}
+
 static bool import_key(struct import *import, struct bytes key)
 {
     const struct cluster_options *options = import->run->options;
@@ -165,6 +178,7 @@ static bool import_key(struct import *import, struct bytes key)
     else if (value != NULL)
         console_print(console, CONSOLE_BAD, "Source %s replied with error:\n%s\n",
                       import->source->address, value->text.data);
+    if (value != NULL && !is_good) advise_on_payload(console, value->text.data);
     resp_value_destroy(value);
     import->moved_count += is_good;
     return is_good;

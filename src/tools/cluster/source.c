@@ -82,6 +82,8 @@ struct source_reading {
     source_consumer consume;
     void *context;
     const bool *wanted;
+    /* The part that has failed and is read on, only to learn whether it is damaged; or NULL. */
+    const struct backup_part *failed;
 };
 
 static bool take_bytes(void *context, size_t index, struct bytes bytes)
@@ -90,12 +92,16 @@ static bool take_bytes(void *context, size_t index, struct bytes bytes)
     struct backup_source *source = reading->source;
     source->progress.total = source->reader.total;
     progress_advance(&source->progress, source->reader.done);
+    const struct backup_part *part = &source->manifest->parts[index];
+    if (reading->failed != NULL && reading->failed != part) return true;
     if (reading->survey != NULL && !survey_feed(reading->survey, index, bytes)) {
+        reading->failed = part;
+        if (survey_wants_rest(reading->survey, index)) return true;
         /* A tar archive gets a special error here, since the usual error for one advises running
          * the tool that is already running. */
         bool is_tar = source->reader.parts[index].size == bytes.size &&
                       other_format_detect(bytes) == OTHER_FORMAT_TAR;
-        return fail(source, source->manifest->parts[index].name,
+        return fail(source, part->name,
                     is_tar ? "it is a tar archive that is damaged, or is one of several files"
                            : reading->survey->why);
     }
@@ -105,9 +111,10 @@ static bool take_bytes(void *context, size_t index, struct bytes bytes)
 static bool end_part(void *context, size_t index)
 {
     struct source_reading *reading = context;
+    const struct backup_part *part = &reading->source->manifest->parts[index];
+    if (reading->failed != NULL && reading->failed != part) return true;
     return reading->survey == NULL || survey_end(reading->survey, index) ||
-           fail(reading->source, reading->source->manifest->parts[index].name,
-                reading->survey->why);
+           fail(reading->source, part->name, reading->survey->why);
 }
 
 static bool read_parts(struct source_reading reading)

@@ -164,13 +164,26 @@ static void print_text(const struct backup_source *source)
                   plural_choose(survey->expired_count, "has", "have"), survey->last_database + 1);
 }
 
+/* A later RDB version is read as far as Eir knows it. So the option is advised only if it helps. */
+static bool read_any_version(struct backup_source *source)
+{
+    source->survey->is_relaxed = true;
+    if (!source_read(source, NULL, NULL)) return false;
+    if (source->survey->later_version == 0) return true;
+    console_print(source->console, CONSOLE_BAD,
+                  "[ERR] RDB version %d is not supported, but Eir knows all types in this backup. "
+                  "To restore it, set 'rdb-version-check relaxed' on every primary.\n",
+                  source->survey->later_version);
+    return false;
+}
+
 int subcommand_verify(struct cluster_run *run)
 {
     struct console *console = run->view.console;
     struct backup_source source;
     bool is_good =
         source_open_all(&source, console, run->options->words, run->options->word_count) &&
-        source_read(&source, NULL, NULL) && has_all_files(&source);
+        read_any_version(&source) && has_all_files(&source);
     if (is_good) {
         print_text(&source);
         is_good = backup_warn_of_gaps(&source);

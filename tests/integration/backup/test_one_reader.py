@@ -31,6 +31,8 @@ BAD = {
     "with a bad listpack": snapshot(b"\x14" + text(b"set") + text(b"no listpack")),
     "with an unknown type": snapshot(b"\x6a" + text(b"key")),
 }
+# These cannot be parsed, but their checksum is right, so they are not damaged.
+INTACT = {"with a member twice", "with a bad listpack", "with an unknown type"}
 
 
 class OneReader(eirtest.TestCase):
@@ -75,7 +77,8 @@ class OneReader(eirtest.TestCase):
             with self.subTest(name):
                 self.refuse_to_start(self.server_on(data))
                 self.check(self.path, status=1)
-                self.assertIn('"broken"', self.check("--json", self.path, status=1))
+                self.assertIn('"refused"' if name in INTACT else '"broken"',
+                              self.check("--json", self.path, status=1))
                 eir("verify", self.path, status=1)
                 self.restore(status=1)
                 self.assertEqual(self.target.call("KEYS", "*"), [b"old"])

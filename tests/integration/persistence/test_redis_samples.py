@@ -283,12 +283,12 @@ class Check(Samples):
 
     def test_a_later_version_is_named_and_never_cut(self):
         file = os.path.join(self.new_server().folder, "later.rdb")
-        for rest, requires in (b"\xff" + bytes(8), "rdb-version-check relaxed"), (b"\x1d\1j", None):
+        for rest, requires in (b"\xff" + bytes(8), "rdb-version-check relaxed"), (b"\x21\1j", None):
             with open(file, "wb") as output:
-                output.write(b"REDIS0015\0\1k\1v" + rest)
+                output.write(b"REDIS0016\0\1k\1v" + rest)
             found = self.check(file, 1, "--json")
             self.assertEqual((found["verdict"], found.get("requires")), ("refused", requires))
-            self.assertIn("RDB version 15 is not supported", self.check(file, 1, "--fix", "--yes"))
+            self.assertIn("RDB version 16 is not supported", self.check(file, 1, "--fix", "--yes"))
             self.assertEqual(os.listdir(os.path.dirname(file)), ["later.rdb"])
 
 

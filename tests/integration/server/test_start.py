@@ -116,7 +116,7 @@ class Surroundings(eirtest.TestCase):
             manager.settimeout(20.0 * eirtest.PATIENCE)
             name = manager.getsockname().decode().replace("\0", "@")
             server = self.new_server(environment={"NOTIFY_SOCKET": name}, supervised="systemd")
-            write(server.folder, "dump.rdb", "REDIS0015")
+            write(server.folder, "dump.rdb", "REDIS0016")
             said = self.refuse_to_start(server)
             told = manager.recv(1000).decode()
             while "STOPPING=1" not in told:

@@ -94,7 +94,8 @@ START_TEST(versions_are_accepted_as_valkey_accepts_them)
         int version;
         bool is_strict_fine;
     } versions[] = { { 1, true },   { 5, true },  { 11, true }, { 12, true }, { 14, true },
-                     { 15, false }, { 79, false }, { 80, true }, { 81, true }, { 82, false } };
+                     { 15, true }, { 16, false }, { 79, false }, { 80, true },
+                     { 81, true }, { 82, false } };
     struct buffer payload = { 0 };
     for (size_t i = 0; i < COUNT_OF(versions); i++) {
         struct bytes bytes = sealed(BYTES("\0\1v"), versions[i].version, &payload);

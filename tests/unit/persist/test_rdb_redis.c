@@ -3,6 +3,7 @@
  * tests/data/redis holds what real servers saved. Forms that no server writes any more, or only
  * with a module, are spelled out here. The contents of the samples are compared by
  * tests/integration/persistence/test_redis_samples.py. */
+#include "base/digest.h"
 #include "base/memory.h"
 #include "lib/unit.h"
 #include "persist/dump.h"
@@ -170,21 +171,22 @@ TEST(the_version_decides_what_a_number_means)
     static const struct {
         const char *header;
         uint8_t first;
-    } unknown[] = { { "REDIS0011", 22 }, { "REDIS0014", 29 }, { "REDIS0015", 29 },
+    } unknown[] = { { "REDIS0011", 22 }, { "REDIS0014", 29 }, { "REDIS0015", 33 },
                     { "VALKEY080", 24 }, { "VALKEY081", 24 }, { "VALKEY082", 24 } };
     for (size_t i = 0; i < COUNT_OF(unknown); i++) {
         for (uint8_t type = unknown[i].first; type <= 242; type++) {
             char bytes[10];
             memcpy(bytes, unknown[i].header, 9);
             bytes[9] = (char)type;
-            if (bytes[0] == 'R' && type == 107) /* an opcode of Redis Enterprise */
+            bool is_template = type == 242 && unknown[i].first == 33;
+            if ((bytes[0] == 'R' && type == 107) || is_template) /* 107: of Redis Enterprise */
                 expect(bytes_of(bytes, sizeof(bytes)), ERR_TRUNCATED, "unexpected end");
             else
                 expect(bytes_of(bytes, sizeof(bytes)), ERR_UNSUPPORTED, "is unknown in version");
         }
     }
     options.is_relaxed = false;
-    ck_assert_int_eq(expect(BYTES("REDIS0015" END), ERR_UNSUPPORTED, "version 15")->version, 15);
+    ck_assert_int_eq(expect(BYTES("REDIS0016" END), ERR_UNSUPPORTED, "version 16")->version, 16);
     ck_assert(snapshot_reader_is_refused(reader));
 }
 
@@ -315,4 +317,168 @@ TEST(payloads_follow_the_same_rules)
     ck_assert(dump_verify(BYTES("\0\x01v" FOOTER("\x50")), true, replayed));
     ck_assert(dump_verify(BYTES("\0\x01v" FOOTER("\x0b")), true, replayed));
     ck_assert(dump_verify(BYTES("\0\x01v\x0e\0\0\0\0\0\0\0\0\x01"), true, replayed));
+}
+
+/* ---- hash templates, made by hand ---- */
+
+/* The template 5 with the names "a" and "b", and a listpack of three integers below 128. */
+#define TEMPLATE        "\xf2\x05\x02\001a\001b"
+#define PACKED(a, b, c) "\x0d\x0d\0\0\0\x03\0" a "\x01" b "\x01" c "\x01\xff"
+#define VALUES          PACKED("\x05", "\x01", "\x02")
+#define PACKED_NAMES    "\0\x0d\x0d\0\0\0\x02\0\201a\x02\201b\x02\xff"
+#define NAMES           "\x01\x02\001a\001b"
+#define V15             "REDIS0015"
+
+static void expect_a_and_b(void)
+{
+    struct hash_item item;
+    const struct hash *hash = entry_value(find("k"));
+    ck_assert_uint_eq(hash_count(hash), 2);
+    ck_assert(hash_find(hash, BYTES("a"), HASH_SEES_ALL, &item));
+    ck_assert(bytes_equal(item.value, BYTES("1")));
+    ck_assert(hash_find(hash, BYTES("b"), HASH_SEES_ALL, &item));
+    ck_assert(bytes_equal(item.value, BYTES("2")));
+}
+
+static void add_skipped_size(void *context, const struct snapshot_sighting *sighting)
+{
+    if (sighting->sight == SNAPSHOT_SEES_RECORD)
+        *(uint64_t *)context += sighting->record->skipped_size;
+}
+
+TEST(every_form_of_a_template_gives_an_ordinary_hash_and_can_be_stepped_over)
+{
+    const struct bytes files[] = {
+        BYTES(V15 "\xf2\x09\x02\x01z\x01y" TEMPLATE "\x1e" KEY VALUES END),
+        BYTES(V15 TEMPLATE "\xf2\0\x01\0\x20" KEY "\x05\xc0\x01\xc0\x02" END),
+        BYTES(V15 "\x1d" KEY PACKED_NAMES VALUES END),
+        BYTES(V15 "\x1d" KEY NAMES VALUES END),
+        BYTES(V15 "\x1f" KEY PACKED_NAMES "\0011\0012" END),
+        BYTES(V15 "\x1f" KEY NAMES "\0011\0012" END),
+    };
+    const struct snapshot_reader_options plain = options;
+    for (size_t i = 0; i < COUNT_OF(files); i++) {
+        expect(files[i], ERR_NONE, "");
+        expect_a_and_b();
+        uint64_t size = 0;
+        options.wants_key = wants_no_key;
+        options.visit = add_skipped_size;
+        options.visit_context = &size;
+        ck_assert(!load_in_steps(files[i], 1));
+        ck_assert_uint_eq(size, 4);
+        forget();
+        options = plain;
+    }
+    ck_assert(!restore(BYTES("\x1d" PACKED_NAMES VALUES FOOTER("\x0f")), NULL));
+    expect_a_and_b();
+    ck_assert(!restore(BYTES("\x1f" NAMES "\0011\0012" FOOTER("\x0f")), NULL));
+    expect_a_and_b();
+}
+
+TEST(malformed_templates_are_refused)
+{
+    const struct {
+        struct bytes file;
+        const char *why;
+    } cases[] = {
+        { BYTES(V15 "\xf2\x05\0" END), "without field names" },
+        { BYTES(V15 "\xf2\x05\x02\001b\001a\x1e" KEY VALUES END), "out of order" },
+        { BYTES(V15 "\xf2\x05\x02\002aa\001b\x1e" KEY VALUES END), "out of order" },
+        { BYTES(V15 "\xf2\x05\x02\0017\xc0\x07\x1e" KEY VALUES END), "repeated" },
+        { BYTES(V15 TEMPLATE TEMPLATE END), "same id" },
+        { BYTES(V15 "\x1e" KEY VALUES END), "unknown template" },
+        { BYTES(V15 TEMPLATE "\x20" KEY "\x06\0011\0012" END), "unknown template" },
+        { BYTES(V15 "\xf2\x05\x01\001a\x1e" KEY VALUES END), "more or fewer values" },
+        { BYTES(V15 "\xf2\x05\x03\001a\001b\001c\x1e" KEY VALUES END), "more or fewer values" },
+        { BYTES(V15 TEMPLATE "\x1e" KEY PACKED("\x80", "\x01", "\x02") END), "not a number" },
+        { BYTES(V15 TEMPLATE "\x1e" KEY "\x07\x07\0\0\0\0\0\xff" END), "empty listpack" },
+        { BYTES(V15 TEMPLATE "\x1e" KEY "\x01x" END), "invalid" },
+        { BYTES(V15 "\x1d" KEY "\x02" END), "unknown form" },
+        { BYTES(V15 "\x1f" KEY "\x01\0" END), "without field names" },
+        { BYTES(V15 "\x1f" KEY "\0\x07\x07\0\0\0\0\0\xff" END), "empty listpack" },
+        { BYTES(V15 "\x1f" KEY "\0" VALUES END), "out of order" },
+        { BYTES(V15 "\x1f" KEY "\x01\x02\001a\001a" END), "repeated" },
+        { BYTES(V15 "\x1d" KEY "\x01\x01\001a" VALUES END), "more or fewer values" },
+    };
+    for (size_t i = 0; i < 2 * COUNT_OF(cases); i++) {
+        options.wants_key = i % 2 == 0 ? NULL : wants_no_key;
+        expect(cases[i / 2].file, ERR_MALFORMED, cases[i / 2].why);
+    }
+    const struct bytes payloads[] = {
+        BYTES("\x1e" VALUES FOOTER("\x0f")),
+        BYTES("\x20\x05\0011\0012" FOOTER("\x0f")),
+        BYTES("\x1f" NAMES "\0011" FOOTER("\x0f")),
+        BYTES("\x1f\x01\x81\xff\xff\xff\xff\xff\xff\xff\xff\001a" FOOTER("\x0f")),
+        BYTES("\x1f" NAMES "\0011\0012" FOOTER("\x0e")),
+    };
+    for (size_t i = 0; i < COUNT_OF(payloads); i++) {
+        ck_assert_int_eq(restore(payloads[i], NULL), ERR_MALFORMED);
+        ck_assert_uint_eq(keyspace_count(options.keyspace, 0), 0);
+    }
+}
+
+/* Returns a snapshot in which so many keys use one name of 16,000 bytes. */
+static struct bytes keys_with_a_long_name(int count)
+{
+    buffer_clear(&file);
+    buffer_append(&file, BYTES(V15 "\xf2\x05\x01\x7e\x80"));
+    for (int i = 0; i < 16000; i++) buffer_append_byte(&file, 'n');
+    for (int i = 0; i < count; i++) buffer_printf(&file, "\x20\x05%05d\x05\x01v", i);
+    buffer_append(&file, BYTES(END));
+    return buffer_bytes(&file);
+}
+
+TEST(templates_cannot_expand_a_small_file_without_bound)
+{
+    options.wants_key = wants_no_key;
+    expect(keys_with_a_long_name(10000), ERR_NONE, "");
+    expect(keys_with_a_long_name(20000), ERR_UNSUPPORTED, "would expand");
+}
+
+/* ---- snapshots that cannot be parsed ---- */
+
+static struct bytes with_checksum(struct bytes content, struct bytes tail)
+{
+    buffer_clear(&file);
+    buffer_append(&file, content);
+    uint64_t crc = crc64(0, content);
+    buffer_append(&file, bytes_of(&crc, sizeof(crc)));
+    buffer_append(&file, tail);
+    return buffer_bytes(&file);
+}
+
+static bool is_intact_in_steps(struct bytes bytes, size_t step)
+{
+    start_anew();
+    reader = snapshot_reader_create(&options);
+    for (size_t at = 0, consumed; at < bytes.size; at += step)
+        (void)!snapshot_reader_feed(reader, bytes_of(bytes.data + at, MIN(step, bytes.size - at)),
+                                    &consumed);
+    ck_assert(snapshot_reader_end(reader));
+    bool is_said = strstr(snapshot_reader_error(reader)->reason, "not damaged") != NULL;
+    ck_assert(is_said == snapshot_reader_is_intact(reader));
+    return is_said;
+}
+
+TEST(a_right_checksum_is_found_wherever_parsing_fails)
+{
+    const struct bytes contents[] = {
+        BYTES("REDIS0017\xff"),
+        BYTES(V15 "\x63\xff\xff rest \xff\xff"),
+        BYTES(V15 "\xff an early end \xff"),
+        /* These strings swallow the end marker and a part of the checksum, all of it, or more. */
+        BYTES(V15 "\0" KEY "\x04\xff"),
+        BYTES(V15 "\0" KEY "\x09\xff"),
+        BYTES(V15 "\0" KEY "\x20\xff"),
+    };
+    for (size_t i = 0; i < COUNT_OF(contents); i++) {
+        for (size_t step = 1; step < 40; step++) {
+            ck_assert(is_intact_in_steps(with_checksum(contents[i], BYTES_EMPTY), step));
+            file.data[file.size - 1] ^= 1;
+            ck_assert(!is_intact_in_steps(buffer_bytes(&file), step));
+        }
+    }
+    ck_assert(is_intact_in_steps(with_checksum(contents[1], BYTES("*1\r\n$4\r\nPING\r\n")), 7));
+    ck_assert(!is_intact_in_steps(BYTES(V15 "\x63" END), 7));
+    ck_assert(!is_intact_in_steps(BYTES("\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"), 7));
 }

@@ -313,7 +313,7 @@ END_TEST
 
 START_TEST(foreign_versions_are_read_on_request_only)
 {
-    static const char *const refused[] = { "REDIS0015", "REDIS0079", "VALKEY082", "VALKEY999" };
+    static const char *const refused[] = { "REDIS0016", "REDIS0079", "VALKEY082", "VALKEY999" };
     struct snapshot_reader_options relaxed = reader_options();
     relaxed.is_relaxed = true;
     for (size_t i = 0; i < COUNT_OF(refused); i++) {
