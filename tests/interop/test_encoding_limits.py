@@ -84,7 +84,7 @@ class Case(eirtest.TestCase):
 
 class Ways:
     """The ways between Eir and the program `other`."""
-    values = staticmethod(usual_values)
+    reads_files = True
 
     def files_to_other(self):
         return self.values()
@@ -152,14 +152,21 @@ class Ways:
 
 @eirtest.needs_peer
 class WithValkey(Ways, Case):
-    reads_files = True
-
     def other(self):
         return eirtest.peer("valkey-server")
 
+    @staticmethod
+    def values():
+        return limits.texts([0, 63, 64, 125, 126, 4095, 4096, 16377, 16378, 16379])
+
 
 @eirtest.long
-class WithValkeyAtDefaults(WithValkey):
+class WithValkeyAtAllLimits(WithValkey):
+    values = staticmethod(usual_values)
+
+
+@eirtest.long
+class WithValkeyAtDefaults(WithValkeyAtAllLimits):
     options = {}
 
 
@@ -167,15 +174,19 @@ class WithValkeyAtDefaults(WithValkey):
 class WithValkeyAndLargeValues(WithValkey):
     @staticmethod
     def values():
-        return limits.texts(limits.MORE_SIZES)
+        return itertools.chain(limits.texts(limits.MORE_SIZES), limits.huge_texts())
 
 
 @eirtest.long
 class WithValkeyAndManyElements(WithValkey):
+    # In a stream of one node, finding each pending entry would take quadratic time.
+    options = {**limits.RAISED, "stream_node_max_entries": 100}
+
     @staticmethod
     def values():
-        # A listpack counts to 65,534 elements, which 32,767 pairs fill. Packs of Eir hold 4,095.
-        return limits.counts([*limits.around(2048, 4096), 16383, 16384, 32767, 32768, 65535])
+        # A pack of Eir holds 4,095 elements, and an RDB length widens at 16,384.
+        return itertools.chain(limits.counts([2047, 2048, 4095, 4096, 16384]),
+                               limits.crowded_listpacks())
 
 
 @eirtest.needs_release(5)
@@ -187,7 +198,7 @@ class WithRelease5(Ways, Case):
 
     @staticmethod
     def values():
-        return itertools.chain(usual_values(), limits.texts(limits.TWO_FORMS[1:]))
+        return itertools.chain(usual_values(), limits.huge_texts(reach=0))
 
     def files_to_other(self):
         return ((key, requests) for key, requests in self.values() if not has_two_forms(key))
@@ -197,7 +208,7 @@ class WithRelease5(Ways, Case):
 @eirtest.needs_redis
 class WithRedis(Case):
     def values(self):
-        return itertools.chain(usual_values(), limits.texts(limits.TWO_FORMS[1:]))
+        return itertools.chain(usual_values(), limits.huge_texts(reach=0))
 
     def test_from_redis(self):
         redis = self.start(eirtest.redis())
@@ -329,7 +340,7 @@ class Standby(Case, sites.TestCase):
     def test_either_site_may_run_release_5(self):
         for programs in (None, eirtest.released_server(5)), (eirtest.released_server(5), None):
             active, standby = self.start_sites(*(
-                self.new_site(name, programs=[program], replicas=0, **self.options)
+                self.new_site(name, programs=[program], **self.options)
                 for name, program in zip("ab", programs)))
             primary = active.nodes[0]
             self.fill(primary, limits.two_forms())

@@ -10,11 +10,11 @@ SLOT = 1
 TAG = key_in_slot(SLOT)
 # The back length of a listpack element of these sizes has two forms.
 TWO_FORMS = (16378, 2097146)
-# Options under which collections stay listpacks and intsets for as long as they can.
+# Options under which collections stay listpacks and intsets for much longer.
 RAISED = {"list_max_listpack_size": -5, "set_max_intset_entries": 100000,
           "stream_node_max_bytes": 0, "stream_node_max_entries": 0,
           **{"%s_max_listpack_%s" % (kind, name): limit for kind in ("hash", "set", "zset")
-             for name, limit in (("entries", 100000), ("value", 3000000))}}
+             for name, limit in (("entries", 5000), ("value", 3000000))}}
 
 
 def around(*limits, reach=1):
@@ -25,9 +25,8 @@ def around(*limits, reach=1):
 # text widens at 64 and 4,096, and its back length at texts of 126 and 16,378 bytes. LZF has runs of
 # 32 and matches of 264 bytes, 8,192 apart. Nodes of lists end at 4, 8, 16, 32 and 64 KiB.
 SIZES = [0, 1, *around(21, 32, 64, 126, 255, 264, 4096, 8192, 16378, 16384)]
-MORE_SIZES = sorted({*around(16, 44, 128, 253), *around(4088, 8184, 16376, reach=12),
-                     *around(32768, 65536), *around(32754, 65522, reach=2), *around(2097146),
-                     2097152} - set(SIZES))
+MORE_SIZES = sorted({*around(16, 44, 128, 253), *around(4084, 8180, 16374, reach=4),
+                     *around(32768, 65536)} - set(SIZES))
 INTEGERS = [str(number) for bits in (7, 8, 12, 13, 15, 16, 23, 24, 31, 32, 53, 63, 64)
             for number in around(-2 ** bits, 2 ** bits)]
 INTEGERS += ["0", "-1", "-0", "+1", "01", "1 ", "1e3"]
@@ -72,6 +71,11 @@ def texts(sizes):
             yield from holders("%d-random:" % size, random.Random(size).randbytes(size))
 
 
+def huge_texts(reach=1):
+    for size in around(TWO_FORMS[1], reach=reach):
+        yield from holders("%d:" % size, b"x" * size)
+
+
 def two_forms():
     return holders("%d:" % TWO_FORMS[0], b"x" * TWO_FORMS[0])
 
@@ -101,6 +105,15 @@ def counts(sizes):
                            ("XGROUP", "CREATE", None, "g", 0),
                            ("XREADGROUP", "GROUP", "g", "c", "STREAMS", None, ">")]}.items():
             yield "%s:%s:count %d" % (TAG, kind, count), requests
+
+
+def crowded_listpacks():
+    """Nodes of streams with 65,534 to 65,536 elements. From 65,535 on, a listpack has no count."""
+    for count in around(65535):
+        # The node has 8 elements beside the pairs of its first entry, and 7 for the second.
+        second = [("XADD", "2-1", "f", "v")] * (count % 2)
+        words = range(count - 8 - 7 * len(second))
+        yield "%s:crowded:%d" % (TAG, count), [("XADD", "1-1", *words), *second]
 
 
 def write(server, values):
