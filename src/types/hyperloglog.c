@@ -2,6 +2,7 @@
 #include "types/hyperloglog.h"
 
 #include "base/ensure.h"
+#include "base/murmur.h"
 #include "base/simd.h"
 #include <math.h>
 
@@ -28,28 +29,9 @@ static uint64_t word_at(const char *data)
     return word; /* little-endian, like every host that we build for */
 }
 
-static uint64_t murmur(struct bytes text)
-{
-    const uint64_t factor = 0xc6a4a7935bd1e995;
-    uint64_t hash = HASH_SEED ^ (text.size * factor);
-    size_t at = 0;
-    for (; at + 8 <= text.size; at += 8) {
-        uint64_t word = word_at(text.data + at) * factor;
-        word = (word ^ word >> 47) * factor;
-        hash = (hash ^ word) * factor;
-    }
-    if (at < text.size) {
-        uint64_t word = 0;
-        for (size_t i = text.size; i-- > at;) word = word << 8 | (uint8_t)text.data[i];
-        hash = (hash ^ word) * factor;
-    }
-    hash = (hash ^ hash >> 47) * factor;
-    return hash ^ hash >> 47;
-}
-
 struct hll_place hll_place_of(struct bytes element)
 {
-    uint64_t hash = murmur(element);
+    uint64_t hash = murmur_64(HASH_SEED, element);
     struct hll_place place = { .index = hash & (HLL_REGISTERS - 1) };
     hash = hash >> INDEX_BITS | (uint64_t)1 << ZEROS_MAX; /* so that the row ends */
     place.value = (uint8_t)(__builtin_ctzll(hash) + 1);
