@@ -3,6 +3,7 @@
 #include "base/compatible.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "engine/modules.h"
 #include "node/aof/aof.h"
 #include "node/clients/stalled.h"
 #include "node/core/defrag.h"
@@ -380,13 +381,16 @@ void info_engines(struct node *node, struct info_sink *sink)
 }
 /* clang-format on */
 
-/* Tools look for JSON here. Lua, which Valkey lists too, is no module of ours. */
+/* Tools look for JSON and Bloom filters here. Lua, which Valkey lists too, is no module of ours. */
 void info_modules(struct node *node, struct info_sink *sink)
 {
     if (sink->info == NULL) return;
-    buffer_printf(sink->info,
-                  "module:name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]\r\n",
-                  JSON_MODULE_NAME, JSON_MODULE_VERSION);
+    for (size_t i = 0; i < ENGINE_MODULE_COUNT; i++) {
+        const struct engine_module *module = engine_module_at(node->keyspace, i);
+        buffer_printf(sink->info,
+                      "module:name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]\r\n",
+                      module->name, module->version);
+    }
 }
 
 void info_json(struct node *node, struct info_sink *sink)

@@ -4,6 +4,8 @@
 
 #include "base/buffer.h"
 #include "base/ensure.h"
+#include "types/bloom_codec.h"
+#include "types/bloom_reader.h"
 #include "types/hash.h"
 #include "types/json/document.h"
 #include "types/quicklist.h"
@@ -114,6 +116,19 @@ static void digest_document(struct digester *digester, const struct json_documen
     chain(digester);
 }
 
+static void digest_bloom(struct digester *digester, const struct bloom *bloom)
+{
+    const struct bloom_shape *shape = bloom_shape(bloom);
+    struct bloom_walk walk = { 0 };
+    bloom_header_write(bloom, &digester->element);
+    put(digester, bytes_of(&shape->ratio, sizeof(shape->ratio)));
+    put(digester, bytes_of(shape->seed, sizeof(shape->seed)));
+    for (struct bytes page; (page = bloom_walk_next(bloom, NULL, &walk)).size > 0;) {
+        put(digester, page);
+        chain(digester);
+    }
+}
+
 void value_digest(const struct entry *entry, time_ms wall_ms, uint8_t digest[SHA1_SIZE])
 {
     struct digester digester = { .element = { 0 } };
@@ -129,9 +144,10 @@ void value_digest(const struct entry *entry, time_ms wall_ms, uint8_t digest[SHA
     case VALUE_HASH: digest_hash(&digester, entry_value(entry), wall_ms); break;
     case VALUE_STREAM: digest_stream(&digester, entry_value(entry)); break;
     case VALUE_JSON: digest_document(&digester, entry_value(entry)); break;
+    case VALUE_BLOOM: digest_bloom(&digester, entry_value(entry)); break;
     default: ensure_unreachable();
     }
-    put(&digester, bytes_text(value_type_name(entry_type(entry))));
+    put(&digester, bytes_text(entry_type_name(entry)));
     chain(&digester);
     memcpy(digest, digester.all, SHA1_SIZE);
     buffer_fini(&digester.element);

@@ -46,12 +46,18 @@ static inline uint64_t last_word(const char *data, size_t left, size_t size)
            (uint64_t)(uint8_t)data[left - 1] << (8 * (left - 1));
 }
 
-uint64_t hash_bytes(const struct hash_key *key, struct bytes bytes)
+__attribute__((always_inline)) static inline uint64_t sip_hash(const struct hash_key *key,
+                                                               bool is_sized, struct bytes bytes)
 {
     uint64_t v[4] = { key->words[0] ^ 0x736f6d6570736575u, key->words[1] ^ 0x646f72616e646f6du,
                       key->words[0] ^ 0x6c7967656e657261u, key->words[1] ^ 0x7465646279746573u };
     size_t whole = bytes.size & ~(size_t)7;
 
+    if (is_sized) {
+        v[3] ^= bytes.size;
+        sip_round(v);
+        v[0] ^= bytes.size;
+    }
     for (size_t i = 0; i < whole; i += 8) {
         uint64_t word = number_at(bytes.data + i, 8);
         v[3] ^= word;
@@ -59,6 +65,7 @@ uint64_t hash_bytes(const struct hash_key *key, struct bytes bytes)
         v[0] ^= word;
     }
     uint64_t word = last_word(bytes.data + whole, bytes.size - whole, bytes.size);
+    if (is_sized) word += (uint64_t)8 << 56; /* the length of the message */
     v[3] ^= word;
     sip_round(v);
     v[0] ^= word;
@@ -66,4 +73,14 @@ uint64_t hash_bytes(const struct hash_key *key, struct bytes bytes)
     v[2] ^= 0xff;
     for (int i = 0; i < 3; i++) sip_round(v);
     return v[0] ^ v[1] ^ v[2] ^ v[3];
+}
+
+uint64_t hash_bytes(const struct hash_key *key, struct bytes bytes)
+{
+    return sip_hash(key, false, bytes);
+}
+
+uint64_t hash_sized_bytes(const struct hash_key *key, struct bytes bytes)
+{
+    return sip_hash(key, true, bytes);
 }

@@ -9,6 +9,8 @@ struct hash_key {
 };
 
 uint64_t hash_bytes(const struct hash_key *key, struct bytes bytes);
+/* The same of the size, as eight bytes, and then the bytes: how Rust hashes a slice. */
+uint64_t hash_sized_bytes(const struct hash_key *key, struct bytes bytes);
 /* For keys that no outsider chooses. */
 static inline uint64_t hash_integer(uint64_t value)
 {

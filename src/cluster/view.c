@@ -89,6 +89,7 @@ void cluster_peer_view(const struct cluster *cluster, size_t index, struct clust
         .has_reported = is_me || has_reported(cluster, peer),
         .is_eir = is_me ? !IS_CLASSIC(cluster) : peer->is_eir,
         .knows_json = is_me || (peer->is_eir && peer->eir_capabilities & EIR_CAN_RECOVERY),
+        .knows_bloom = is_me || (peer->is_eir && peer->eir_capabilities & EIR_CAN_BLOOM),
         .lacks_additions =
             !is_me && peer->answered_ms != 0 && !(peer->eir_capabilities & EIR_CAN_AGE),
         .lacks_votes = peer->report_count > 0 && cluster->size > 0 &&

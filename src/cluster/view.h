@@ -25,6 +25,7 @@ struct cluster_peer_view {
     bool has_reported;
     bool is_eir;
     bool knows_json; /* it is of release 0.4 or later */
+    bool knows_bloom;
     bool lacks_additions; /* it has answered, and is of a release before 0.5 */
     bool is_voter;
     bool is_witness;

@@ -37,6 +37,9 @@ void commands_register(struct engine *engine)
     register_family(engine, stream_read_commands);
     register_replayed(engine, stream_replayed_commands);
     register_family(engine, increx_commands);
+    register_family(engine, bloom_add_commands);
+    register_family(engine, bloom_read_commands);
+    register_family(engine, bloom_transfer_commands);
     register_family(engine, json_array_commands);
     register_family(engine, json_get_commands);
     register_family(engine, json_inspect_commands);

@@ -2,6 +2,7 @@
 #include "commands/dump.h"
 
 #include "base/ensure.h"
+#include "base/error_text.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include "commands/expiry.h"
@@ -210,6 +211,15 @@ static void refuse_payload(struct call *call, enum dump_checksum checksum, const
         reply_error(call, error);
 }
 
+static void refuse_size(struct call *call, enum module_type type,
+                        const struct dump_outcome *outcome)
+{
+    if (type == MODULE_JSON)
+        (void)json_is_ok(call, outcome->is_too_deep ? JSON_TOO_DEEP : JSON_TOO_LARGE);
+    else
+        reply_error(call, error_bloom_too_large);
+}
+
 static void restore(struct call *call)
 {
     struct restore restore;
@@ -229,7 +239,8 @@ static void restore(struct call *call)
                        "set 'rdb-version-check relaxed'");
         return;
     }
-    if (dump_is_json(payload) && !call_may_create_json(call)) return;
+    enum module_type type = dump_module_type(payload);
+    if (!call_may_create(call, type)) return;
     if (!dump_is_common(payload)) call_note_redis_write(call);
     if (restore.expiry_ms != EXPIRY_NONE && expiry_is_past(call, restore.expiry_ms)) {
         restore_nothing(call, &key);
@@ -242,7 +253,7 @@ static void restore(struct call *call)
     enum err err = (is_limited(call) ? dump_restore_limited : dump_restore)(
         call->keyspace, call->access, &key, payload, &put, &outcome);
     if (err == ERR_TOO_LARGE) {
-        (void)json_is_ok(call, outcome.is_too_deep ? JSON_TOO_DEEP : JSON_TOO_LARGE);
+        refuse_size(call, type, &outcome);
         return;
     }
     if (err == ERR_UNSUPPORTED && outcome.unsupported_type[0] != '\0' && call_is_replayed(call)) {

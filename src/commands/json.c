@@ -81,7 +81,7 @@ bool json_may_write(struct call *call)
         unsupported_command.run(call);
         return false;
     }
-    return !(call->command->flags & CMD_DENY_OOM) || call_may_create_json(call);
+    return !(call->command->flags & CMD_DENY_OOM) || call_may_create(call, MODULE_JSON);
 }
 
 void json_run(struct call *call, uint32_t argc_max, void (*run)(struct json_request *request))

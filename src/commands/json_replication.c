@@ -5,7 +5,7 @@
  * needs no version. With json.peers-have-module it has only portable writes: those that valkey-json
  * 1.0 interprets alike too. Any other write is sent as its effect: simple writes with the same
  * result. A replayed write is passed on unchanged. If it is not portable, it is counted, and
- * node/repl/json.c keeps it from replicas with the module.
+ * node/repl/module_types.c keeps it from replicas with the module.
  *
  * Each key-path-value triple of a JSON.MSET may have the same large object as its effect. So once
  * the effects have outgrown the command's documents, whole documents are sent in place of the

@@ -48,7 +48,7 @@ static void type(struct call *call)
 {
     struct key key = call_key(call, 1);
     const struct entry *entry = call_find_untouched(call, &key);
-    reply_simple(call, entry == NULL ? "none" : value_type_name(entry_type(entry)));
+    reply_simple(call, entry == NULL ? "none" : entry_type_name(entry));
 }
 
 /* --- moving ------------------------------------------------------------------------------ */
@@ -128,7 +128,13 @@ static void copy(struct call *call)
         }
     }
     if (is_same_place(call, &from, &to) || crosses_slots(call, &from, &to)) return;
-    bool has_source = keyspace_find_for_read(call->keyspace, call->access, &from) != NULL;
+    const struct entry *source = keyspace_find_for_read(call->keyspace, call->access, &from);
+    bool has_source = source != NULL;
+    /* RedisBloom cannot copy its filters, so a replica with that module would lack the copy. */
+    if (has_source && entry_module_type(source) == MODULE_REDIS_BLOOM && !call_is_replayed(call)) {
+        reply_error(call, "ERR not supported for this module key");
+        return;
+    }
     if (!has_source && replaces && unsupported_was_skipped(call)) unsupported_overwrite(call, &to);
     bool is_possible =
         has_source &&

@@ -1,7 +1,7 @@
-/* The MODULE command. Eir loads no modules, but client libraries detect JSON by MODULE LIST. */
+/* The MODULE command. Eir loads no modules, but client libraries detect the built-in ones by
+ * MODULE LIST. */
 #include "commands/rows.h"
 #include "engine/call.h"
-#include "types/json/document.h"
 
 static void module_list(struct call *call)
 {
@@ -17,7 +17,7 @@ static void module_help(struct call *call)
 {
     static const char *const lines[] = {
         "LIST",
-        "    Return a list of loaded modules. JSON is built in; no other can be loaded.",
+        "    Return a list of loaded modules. These are built in; no other can be loaded.",
         NULL,
     };
     reply_help(call, lines);

@@ -19,6 +19,7 @@ struct scan {
     struct bytes pattern; /* data NULL: every key */
     bool has_type;
     enum value_type type;
+    struct bytes type_name; /* tells the two kinds of Bloom filter apart */
     int32_t slot; /* CLUSTERSCAN SLOT; -1: none given */
     size_t found;
     uint64_t visited;    /* keys looked at, matching or not */
@@ -54,6 +55,8 @@ static void visit_key(void *context, const struct entry *entry)
     struct scan *scan = context;
     scan->visited++;
     if (scan->has_type && entry_type(entry) != scan->type) return;
+    if (scan->type == VALUE_BLOOM && !bytes_is_word(scan->type_name, entry_type_name(entry)))
+        return;
     if (scan->pattern.data != NULL && !glob_matches(scan->pattern, entry_key(entry))) return;
     const struct access *access = scan->call->access;
     if (!access->ignores_expiry && entry_is_expired(entry, access->wall_ms)) {
@@ -78,6 +81,7 @@ static bool parse_pair(struct scan *scan, uint32_t at, bool has_slot)
     } else if (call_arg_is(call, at, "type") && has_value) {
         struct bytes name = call_arg(call, at + 1);
         scan->has_type = true;
+        scan->type_name = name;
         if (value_type_parse(name, &scan->type)) return true;
         reply_error_format(call, "ERR unknown type name '%.*s'", (int)name.size, name.data);
         return false;

@@ -244,14 +244,32 @@ static bool role_read(struct parser *parser, const struct bytes *words, size_t c
     return true;
 }
 
+static bool words_read(struct parser *parser, const struct bytes *words, size_t count);
+
+/* Older releases of RedisBloom take their defaults as arguments of `loadmodule`. */
+static bool bloom_arguments_read(struct parser *parser, const struct bytes *words, size_t count)
+{
+    for (size_t at = 1; at + 1 < count; at += 2) {
+        struct bytes line[] = { BYTES_EMPTY, words[at + 1] };
+        if (bytes_is_word(words[at], "error_rate")) line[0] = BYTES("bf-error-rate");
+        if (bytes_is_word(words[at], "initial_size")) line[0] = BYTES("bf-initial-size");
+        if (line[0].size > 0 && !words_read(parser, line, COUNT_OF(line))) return false;
+    }
+    return true;
+}
+
 static bool module_read(struct parser *parser, const struct bytes *words, size_t count)
 {
     if (count == 0) return refuse_directive(parser);
     const char *unused = config_redis_module_unused(words[0]);
     if (unused == NULL)
         return refuse(parser, "loadmodule is not supported: this server has no modules");
-    config_warn_of_ignored(parser->config, BYTES("loadmodule"), words[0], true, bytes_text(unused));
-    return true;
+    enum config_bloom_module bloom = config_bloom_module_of(words[0]);
+    if (bloom == CONFIG_BLOOM_VALKEY) parser->config->bloom.module = bloom;
+    if (bloom == CONFIG_BLOOM_VALKEY && count == 1) return true;
+    config_warn_of_ignored(parser->config, BYTES("loadmodule"), words[0],
+                           bloom == CONFIG_BLOOM_NONE, bytes_text(unused));
+    return bloom != CONFIG_BLOOM_REDIS || bloom_arguments_read(parser, words, count);
 }
 
 static bool sentinel_read(struct parser *parser, const struct bytes *words, size_t count)

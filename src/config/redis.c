@@ -8,6 +8,7 @@
 #include "config/redis.h"
 
 #include "base/ensure.h"
+#include "base/glob.h"
 #include "base/number.h"
 #include "config/internal.h"
 
@@ -78,12 +79,9 @@ static const struct config_row rows[] = {
       .unused = "tls-expected-peer-name is not supported, so Eir would accept a peer of any name. "
                 "In its place, trust only a CA that signs nothing but your own certificates" },
 
-    /* The options of Redis's Bloom and time series modules are listed by full name. Matching a
+    /* The options of Redis's cuckoo filters and time series are listed by full name. Matching a
      * prefix such as "ts-" would accept ts-port, which is a misspelt tls-port and must be
      * refused. */
-    { .name = "bf-error-rate", OF_MODULE },
-    { .name = "bf-expansion-factor", OF_MODULE },
-    { .name = "bf-initial-size", OF_MODULE },
     { .name = "cf-bucket-size", OF_MODULE },
     { .name = "cf-expansion-factor", OF_MODULE },
     { .name = "cf-initial-size", OF_MODULE },
@@ -251,16 +249,33 @@ void config_translation_fini(struct config_translation *translation)
 
 /* ---- modules ---- */
 
+static struct bytes file_of(struct bytes path)
+{
+    size_t start = path.size;
+    while (start > 0 && path.data[start - 1] != '/') start--;
+    return bytes_from(path, start);
+}
+
+enum config_bloom_module config_bloom_module_of(struct bytes path)
+{
+    struct bytes file = file_of(path);
+    if (bytes_equal(file, BYTES("redisbloom.so"))) return CONFIG_BLOOM_REDIS;
+    return glob_matches(BYTES("*valkey?bloom.so"), file) ? CONFIG_BLOOM_VALKEY : CONFIG_BLOOM_NONE;
+}
+
 /* Returns why loading the module at `path` can be skipped, or NULL. Redis 8 loads the Bloom,
  * search, time series and JSON modules whether they are used or not. They only add types and
  * commands, so using a missing one gives an error. An unknown module is not skipped, since it may
  * authenticate clients or filter commands. */
 const char *config_redis_module_unused(struct bytes path)
 {
-    static const char *const bundled[] = { "redisbloom.so", "redisearch.so", "redistimeseries.so" };
-    size_t start = path.size;
-    while (start > 0 && path.data[start - 1] != '/') start--;
-    struct bytes file = bytes_from(path, start);
+    static const char *const bundled[] = { "redisearch.so", "redistimeseries.so" };
+    struct bytes file = file_of(path);
+    if (config_bloom_module_of(path) == CONFIG_BLOOM_VALKEY)
+        return "Bloom filters are built in. Give the module's options on lines of their own";
+    if (config_bloom_module_of(path) == CONFIG_BLOOM_REDIS)
+        return "Bloom filters are built in; the commands of the module's other types are unknown, "
+               "and data with their keys is refused";
     if (bytes_equal(file, BYTES("libjson.so"))) return "JSON is built in";
     if (bytes_equal(file, BYTES("rejson.so")))
         return "JSON is built in, with the commands of valkey-json, some of which differ";

@@ -201,6 +201,22 @@ struct config_renames {
     size_t count;
 };
 
+enum config_bloom_module { CONFIG_BLOOM_NONE, CONFIG_BLOOM_REDIS, CONFIG_BLOOM_VALKEY };
+
+/* The options whose names begin with "bf". */
+struct config_bloom {
+    struct config_bloom_defaults {
+        int64_t capacity;
+        int64_t expansion;
+        char *rate; /* owned */
+    } redis, valkey;
+    char *ratio; /* owned */
+    int64_t size_max_bytes;
+    int module, peers_have_module; /* enum config_bloom_module */
+    bool has_random_seed;
+    bool is_defragmented;
+};
+
 /* The options whose names begin with "json.". */
 struct config_json {
     int64_t max_path_limit;

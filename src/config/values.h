@@ -140,6 +140,7 @@ struct config {
     int64_t hll_sparse_max_bytes;
     int64_t stream_node_max_bytes, stream_node_max_entries;
     struct config_json json;
+    struct config_bloom bloom;
 
     /* commands: what they do and what is recorded about them */
     unsigned notify_keyspace_events; /* enum config_notify */

@@ -5,6 +5,7 @@
 #include "base/number.h"
 #include "engine/intercept.h"
 #include "engine/internal.h"
+#include "engine/modules.h"
 #include "keyspace/inline.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -246,10 +247,18 @@ void call_note_unsupported(struct call *call, const char *type, const struct key
     if (call->engine->on_unsupported != NULL) call->engine->on_unsupported(call, type, key);
 }
 
-bool call_may_create_json(struct call *call)
+void reply_unfit_replica(struct call *call, enum module_type type)
 {
-    if (call->engine->refuses_json == NULL || !call->engine->refuses_json(call)) return true;
-    reply_error(call, error_json_unfit_replica);
+    ensure(type != MODULE_NONE);
+    reply_error(call, type == MODULE_JSON ? error_json_unfit_replica : error_bloom_unfit_replica);
+}
+
+bool call_may_create(struct call *call, enum module_type type)
+{
+    const struct engine *engine = call->engine;
+    if (type == MODULE_NONE || engine->refuses_type == NULL || !engine->refuses_type(call, type))
+        return true;
+    reply_unfit_replica(call, type);
     return false;
 }
 
@@ -295,10 +304,10 @@ void reply_syntax_error(struct call *call)
 
 void reply_wrong_arity(struct call *call)
 {
-    /* valkey-json names its commands in upper case. */
+    const struct engine_module *module = engine_module_of(call->keyspace, call->entry->acl);
     char name[2 * COMMAND_NAME_MAX + 2];
     (void)bytes_to_text(bytes_text(call->entry->name), name, sizeof(name));
-    for (char *at = name; call->entry->acl & ACL_JSON && *at != '\0'; at++)
+    for (char *at = name; module != NULL && module->is_upper_case && *at != '\0'; at++)
         if (*at >= 'a' && *at <= 'z') *at -= 'a' - 'A';
     reply_error_format(call, "ERR wrong number of arguments for '%s' command", name);
 }

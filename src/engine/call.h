@@ -118,8 +118,8 @@ void call_note_redis_write(struct call *call);
 /* Tells the node that a replayed command writes a key of a type that Eir lacks, whether that is
  * skipped or fails. NULL: it writes a module's data that belong to no key. */
 void call_note_unsupported(struct call *call, const char *type, const struct key *key);
-/* False: a replica could not hold a JSON document, and the call is answered. */
-bool call_may_create_json(struct call *call);
+/* False: a replica could not hold a value of this type, and the call is answered. */
+bool call_may_create(struct call *call, enum module_type type);
 /* How many more bytes of replies would disconnect the client, or end the script; or SIZE_MAX. */
 size_t call_output_room(const struct call *call);
 
@@ -187,7 +187,7 @@ void reply_verbatim(struct call *call, struct bytes text);
 /* HELP: "<NAME> <subcommand> [<arg> [value] [opt] ...]. Subcommands are:", the lines, and those of
  * HELP itself. `lines` ends with NULL. */
 void reply_help(struct call *call, const char *const *lines);
-/* The list of modules for HELLO and MODULE LIST: JSON, which libraries look for there. */
+/* The list of modules for HELLO and MODULE LIST: the built-in ones (engine/modules.h). */
 void reply_modules(struct call *call);
 
 /* Errors: the whole text with its code. Counted in the statistics; the call has failed. */
@@ -199,6 +199,8 @@ void reply_error_bytes(struct call *call, struct bytes text, bool is_new);
 void reply_syntax_error(struct call *call);
 void reply_wrong_arity(struct call *call);
 void reply_wrong_type(struct call *call);
+/* The error of call_may_create. */
+void reply_unfit_replica(struct call *call, enum module_type type);
 /* "unknown subcommand or wrong number of arguments for '...'. Try X HELP." */
 void reply_subcommand_error(struct call *call);
 

@@ -78,8 +78,9 @@ enum acl_category {
     ACL_TRANSACTION = 1 << 19,
     ACL_SCRIPTING = 1 << 20,
     ACL_JSON = 1 << 21,
+    ACL_BLOOM = 1 << 22,
 };
-#define ACL_CATEGORY_COUNT 22
+#define ACL_CATEGORY_COUNT 23
 
 enum command_group {
     GROUP_GENERIC,
@@ -98,7 +99,7 @@ enum command_group {
     GROUP_GEO,
     GROUP_STREAM,
     GROUP_BITMAP,
-    GROUP_MODULE, /* JSON: what Valkey says of the commands of that module */
+    GROUP_MODULE, /* JSON and Bloom filters: what Valkey says of the commands of a module */
 };
 
 enum doc_flag {

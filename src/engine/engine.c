@@ -28,7 +28,7 @@ struct engine *engine_create(const struct engine_options *options)
     engine->is_member = options->is_member;
     engine->on_stream_error = options->on_stream_error;
     engine->on_unsupported = options->on_unsupported;
-    engine->refuses_json = options->refuses_json;
+    engine->refuses_type = options->refuses_type;
     engine->output_room = options->output_room;
     engine->find_taker = options->find_taker;
     engine->keyspace = options->keyspace;

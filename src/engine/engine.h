@@ -97,8 +97,8 @@ struct engine_options {
     void (*on_stream_error)(const struct call *call, struct bytes error);
     /* See call_note_unsupported; may be NULL. */
     void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
-    /* See call_may_create_json; may be NULL. */
-    bool (*refuses_json)(const struct call *call);
+    /* See call_may_create; may be NULL. */
+    bool (*refuses_type)(const struct call *call, enum module_type type);
     /* See call_output_room; may be NULL. */
     size_t (*output_room)(const struct call *call);
     /* Asked before a blocked session with `is_relayed` takes an element; may be NULL. After any

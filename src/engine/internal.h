@@ -87,7 +87,7 @@ struct engine {
     void (*on_stream_error)(const struct call *call, struct bytes error); /* may be NULL */
     void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
     size_t (*output_room)(const struct call *call);
-    bool (*refuses_json)(const struct call *call);
+    bool (*refuses_type)(const struct call *call, enum module_type type);
     enum taker (*find_taker)(void *host, const struct session *session);
     void *host;                                     /* borrowed */
     struct keyspace *keyspace;                      /* borrowed */

@@ -1,10 +1,12 @@
 /* Members looked up ahead: what keyspace_look_ahead does for keys, for elements of collections.
  *
  * Of a collection that the cache does not hold, the line of the table and then the element itself
- * are fetched for all requests of a batch at once. Nothing is kept but what is in the cache: each
- * request looks its member up again, whatever those before it did. */
+ * are fetched for all requests of a batch at once, and of a Bloom filter the item's bits. Nothing
+ * is kept but what is in the cache: each request looks its member up again, whatever those before
+ * it did. */
 #include "base/table_inline.h"
 #include "engine/internal.h"
+#include "types/bloom.h"
 #include "types/value.h"
 
 /* A smaller one is in the cache as a rule, and the way there costs more than it saves. */
@@ -44,6 +46,8 @@ static uint32_t collect(const struct keyspace *keyspace, const struct batch *bat
         const struct table_cell *cell = batch->keys[item->key_at].proposed;
         if (cell == NULL) continue;
         const struct entry *entry = table_cell_entry(cell);
+        if (entry_type(entry) == VALUE_BLOOM)
+            bloom_prefetch(entry_value(entry), member_of(batch, item));
         if (entry != before) table = large_table(entry);
         before = entry;
         if (table == NULL) continue;

@@ -294,6 +294,18 @@ size_t entry_memory(const struct entry *entry, size_t samples)
     return memory + value_memory(entry_type(entry), entry_value(entry), samples);
 }
 
+const char *entry_type_name(const struct entry *entry)
+{
+    enum value_type type = entry_type(entry);
+    return value_name(type, type == VALUE_STRING ? NULL : entry_value(entry));
+}
+
+enum module_type entry_module_type(const struct entry *entry)
+{
+    enum value_type type = entry_type(entry);
+    return type == VALUE_STRING ? MODULE_NONE : value_module_type(type, entry_value(entry));
+}
+
 /* ---- Reshaping ---- */
 
 struct entry *entry_set_expiry(struct entry *entry, time_ms expiry_ms)

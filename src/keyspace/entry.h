@@ -46,6 +46,9 @@ void entry_value_set(struct entry *entry, void *value);
 const char *entry_encoding(const struct entry *entry);
 /* What MEMORY USAGE answers without the table's share. */
 size_t entry_memory(const struct entry *entry, size_t samples);
+/* What TYPE answers. Static storage. */
+const char *entry_type_name(const struct entry *entry);
+enum module_type entry_module_type(const struct entry *entry);
 
 /* The access clock, 24 bits: seconds of the last access, or under LFU 16 bits of minutes and the
  * logarithmic counter. keyspace.h reads and writes it; a snapshot asks for the raw form. */

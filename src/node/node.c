@@ -61,8 +61,8 @@
 #include "node/repl/failover.h"
 #include "node/repl/follow.h"
 #include "node/repl/full_sync.h"
-#include "node/repl/json.h"
 #include "node/repl/lag.h"
+#include "node/repl/module_types.h"
 #include "node/repl/replication.h"
 #include "node/repl/rows_replication.h"
 #include "node/repl/stream_errors.h"
@@ -220,7 +220,7 @@ static void create_engine(struct node *node)
         .is_member = login_take_ticket,
         .on_stream_error = stream_errors_note,
         .on_unsupported = stream_errors_note_unsupported,
-        .refuses_json = json_is_refused,
+        .refuses_type = module_types_is_refused,
         .output_room = limits_output_room,
         .find_taker = relay_find_taker,
     };

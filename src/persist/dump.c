@@ -142,18 +142,18 @@ static const struct rdb_codec *take_type(struct rdb_cursor *cursor, int version,
     return rdb_codec_at(version, number);
 }
 
-bool dump_is_json(struct bytes payload)
+enum module_type dump_module_type(struct bytes payload)
 {
     struct rdb_cursor cursor = { .input = bytes_of(payload.data, payload.size - FOOTER_SIZE) };
     bool has_metadata;
-    const struct rdb_codec *named = take_type(&cursor, dump_version(payload), &has_metadata);
-    const struct rdb_codec *codec = named;
-    return rdb_take_module_codec(&cursor, &codec) == RDB_OK && codec != named;
+    const struct rdb_codec *codec = take_type(&cursor, dump_version(payload), &has_metadata);
+    if (codec == NULL || rdb_take_module_codec(&cursor, &codec) != RDB_OK) return MODULE_NONE;
+    return codec->module_type;
 }
 
 static enum err check_limits(const struct rdb_decoder *decoder, struct dump_outcome *outcome)
 {
-    if (!decoder->codec->is_json) return ERR_NONE;
+    if (decoder->codec->module_type != MODULE_JSON) return ERR_NONE;
     size_t size_max = decoder->rules->json_size_max;
     bool is_too_large = size_max != 0 && json_document_size(decoder->value.object) > size_max;
     outcome->is_too_deep = decoder->json_depth > decoder->rules->json_depth_max;
@@ -165,7 +165,7 @@ static enum err restore(struct keyspace *keyspace, const struct access *access,
                         bool is_limited, struct dump_outcome *outcome)
 {
     ensure(payload.size >= FOOTER_SIZE); /* dump_verify said so */
-    struct rdb_decoder decoder = { 0 };
+    struct rdb_decoder decoder = { .is_limited = is_limited };
     struct rdb_cursor cursor = { .input = bytes_of(payload.data, payload.size - FOOTER_SIZE) };
     struct dump_outcome unwanted;
     bool has_metadata = false;
@@ -184,6 +184,9 @@ static enum err restore(struct keyspace *keyspace, const struct access *access,
     if (token == RDB_OK && rdb_value_is_empty(&decoder.value)) token = RDB_BAD;
     enum err err = token == RDB_OK ? ERR_NONE : ERR_MALFORMED;
     if (!err && is_limited) err = check_limits(&decoder, outcome);
+    /* The steps of a Bloom filter check its limits themselves, before they take its memory. */
+    if (cursor.err == ERR_TOO_LARGE && MODULE_BIT(codec->module_type) & MODULES_BLOOM)
+        err = ERR_TOO_LARGE;
     /* Bytes between the value and the footer are tolerated, as Valkey does. */
     if (!err) (void)rdb_value_put(&decoder.value, keyspace, access, key, put);
     outcome->losses = (struct snapshot_losses){ .key_metadata = has_metadata,

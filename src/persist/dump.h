@@ -52,8 +52,8 @@ int dump_version(struct bytes payload);
  * versions loosely. Of a verified payload. */
 bool dump_is_common(struct bytes payload);
 
-/* Whether a verified payload holds a JSON document that we can read. */
-bool dump_is_json(struct bytes payload);
+/* Of a verified payload; MODULE_NONE also for a module's type that we cannot read. */
+enum module_type dump_module_type(struct bytes payload);
 
 /* What a payload held that the keyspace did not get. */
 struct dump_outcome {
@@ -69,7 +69,7 @@ NODISCARD enum err dump_restore(struct keyspace *keyspace, const struct access *
                                 const struct key *key, struct bytes payload, const struct put *put,
                                 struct dump_outcome *outcome);
 /* The same, but ERR_TOO_LARGE for a document that exceeds json.max-path-limit or
- * json.max-document-size. */
+ * json.max-document-size, and for a Bloom filter beyond bloom_client_limits. */
 NODISCARD enum err dump_restore_limited(struct keyspace *keyspace, const struct access *access,
                                         const struct key *key, struct bytes payload,
                                         const struct put *put, struct dump_outcome *outcome);

@@ -8,6 +8,8 @@
 #include "base/memory.h"
 #include "base/number.h"
 #include "resp/reply.h"
+#include "types/bloom_codec.h"
+#include "types/bloom_reader.h"
 #include "types/hash.h"
 #include "types/json/document.h"
 #include "types/json/reader.h"
@@ -34,6 +36,10 @@ struct entry_commands {
         struct zset_cursor zset;
         struct hash_walk hash;
         struct stream_walk stream;
+        struct {
+            struct bloom_walk pages;
+            uint64_t size; /* of the pages so far */
+        } bloom;
     } walk;
     size_t group_index; /* the next consumer group to write */
     size_t consumer_index;
@@ -218,6 +224,47 @@ static void step_document(struct entry_commands *cursor)
     cursor->step = step_expiry;
 }
 
+/* ---- Bloom filters ------------------------------------------------------------------------ */
+
+/* A chunk's cursor is 1 plus the size of the bits up to its end. */
+static void put_chunk(struct entry_commands *cursor, struct bytes chunk)
+{
+    char text[NUMBER_TEXT_MAX];
+    put_keyed(cursor, "BF.LOADCHUNK");
+    put(cursor, bytes_of(text, number_print_unsigned(1 + cursor->walk.bloom.size, text)));
+    put(cursor, chunk);
+}
+
+static void step_bloom_page(struct entry_commands *cursor)
+{
+    struct bytes page = bloom_walk_next(cursor->value, cursor->reader, &cursor->walk.bloom.pages);
+    cursor->walk.bloom.size += page.size;
+    if (page.size > 0)
+        put_chunk(cursor, page);
+    else
+        cursor->step = step_expiry;
+}
+
+/* Each kind is written as its module reads it. valkey-bloom has no command for a part of a key. */
+static void step_bloom(struct entry_commands *cursor)
+{
+    if (bloom_shape(cursor->value)->kind == BLOOM_REDIS) {
+        struct buffer header = { 0 };
+        bloom_header_write(cursor->value, &header);
+        put_chunk(cursor, buffer_bytes(&header));
+        buffer_fini(&header);
+        cursor->step = step_bloom_page;
+        return;
+    }
+    put_keyed(cursor, "BF.LOAD");
+    put_head(&cursor->words, '$', bloom_payload_size(cursor->value));
+    (void)buffer_reserve(&cursor->words, bloom_payload_size(cursor->value) + strlen("\r\n"));
+    bloom_payload_write(cursor->value, cursor->reader, &cursor->words);
+    buffer_append(&cursor->words, BYTES("\r\n"));
+    cursor->word_count++;
+    cursor->step = step_expiry;
+}
+
 /* ---- streams ------------------------------------------------------------------------------ */
 
 static void step_group(struct entry_commands *cursor);
@@ -380,6 +427,7 @@ struct entry_commands *entry_commands_create_with(const struct entry *entry,
         break;
     case VALUE_HASH: cursor->step = step_expiring_field; break;
     case VALUE_JSON: cursor->step = step_document; break;
+    case VALUE_BLOOM: cursor->step = step_bloom; break;
     case VALUE_STREAM:
         stream_walk_init(&cursor->walk.stream, cursor->value, STREAM_ID_MIN, STREAM_ID_MAX, false);
         cursor->step = stream_length(cursor->value) > 0 ? step_stream_entry : step_empty_stream;

@@ -5,6 +5,7 @@
 
 #include "persist/chunks.h"
 #include "persist/snapshot.h"
+#include "types/bloom_reader.h"
 #include "types/hash.h"
 #include "types/id_map.h"
 #include "types/quicklist.h"
@@ -142,7 +143,7 @@ struct rdb_codec {
      * this build has no such type yet. */
     enum rdb_token (*step)(struct rdb_decoder *decoder, struct rdb_cursor *cursor);
     bool is_one_string; /* and written today: worth stepping over for snapshot_prefetch */
-    bool is_json;
+    enum module_type module_type;
 };
 
 struct rdb_decoder {
@@ -152,6 +153,7 @@ struct rdb_decoder {
     /* A codec without a layout builds no object then, and only adds up the size of its strings. */
     bool is_skipping;
     uint64_t skipped_size;
+    bool is_limited; /* the value comes from a client, so the limits in `rules` apply */
     bool is_done;
     struct rdb_value value; /* the object may be built up over many steps */
     struct buffer room;
@@ -215,6 +217,7 @@ struct rdb_walk {
         struct set_walk set;
         struct zset_cursor zset;
         size_t json_offset;
+        struct bloom_walk bloom;
     };
 };
 

@@ -1,4 +1,4 @@
-/* Reading and writing JSON documents. A module's value is a list of tagged items:
+/* Reading and writing JSON documents. Their items (rdb_module.h) are:
  *
  *   encoding 3   | string: the text | end |                       valkey-json, RedisJSON, and ours
  *   encoding 2   | string: the text | unsigned | if not 0: two strings | end |
@@ -15,8 +15,6 @@
 #define ENCODING_WRITTEN 3
 #define PIECE_SIZE       (16 * KIB)
 
-enum item { ITEM_END, ITEM_SIGNED, ITEM_UNSIGNED, ITEM_DOUBLE = 4, ITEM_STRING };
-
 enum phase { PHASE_VALUE, PHASE_FLAG, PHASE_END };
 
 static enum rdb_token malformed(struct rdb_cursor *cursor)
@@ -24,25 +22,10 @@ static enum rdb_token malformed(struct rdb_cursor *cursor)
     return rdb_bad(cursor, ERR_MALFORMED, "a malformed JSON document");
 }
 
-/* Writers have mixed up the tags of signed and unsigned integers, so either tag is accepted. */
-static enum rdb_token take_tag(struct rdb_cursor *cursor, enum item wanted)
-{
-    uint64_t tag;
-    enum rdb_token token = rdb_take_length(cursor, &tag);
-    if (token != RDB_OK) return token;
-    return (tag == ITEM_SIGNED ? ITEM_UNSIGNED : tag) == wanted ? RDB_OK : malformed(cursor);
-}
-
-static enum rdb_token take_number(struct rdb_cursor *cursor, uint64_t *number)
-{
-    enum rdb_token token = take_tag(cursor, ITEM_UNSIGNED);
-    return token == RDB_OK ? rdb_take_length(cursor, number) : token;
-}
-
 static enum rdb_token take_string(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
                                   struct bytes *text)
 {
-    enum rdb_token token = take_tag(cursor, ITEM_STRING);
+    enum rdb_token token = rdb_take_tag(cursor, RDB_ITEM_STRING);
     if (token == RDB_OK) token = rdb_take_string(cursor, &decoder->room, text);
     if (token != RDB_OK || text->size <= JSON_SIZE_MAX) return token;
     return rdb_bad(cursor, ERR_TOO_LARGE, "a JSON document over 512 MiB");
@@ -75,26 +58,19 @@ static enum rdb_token take_text(struct rdb_decoder *decoder, struct rdb_cursor *
     return token == RDB_OK ? make_document(decoder, cursor, text, next) : token;
 }
 
-static enum rdb_token take_end(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
-{
-    enum rdb_token token = take_tag(cursor, ITEM_END);
-    decoder->is_done = token == RDB_OK;
-    return token;
-}
-
 static enum rdb_token step_3(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
-    if (decoder->phase == PHASE_END) return take_end(decoder, cursor);
+    if (decoder->phase == PHASE_END) return rdb_take_module_end(decoder, cursor);
     return take_text(decoder, cursor, PHASE_END);
 }
 
 static enum rdb_token step_2(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
     if (decoder->phase == PHASE_VALUE) return take_text(decoder, cursor, PHASE_FLAG);
-    if (decoder->phase == PHASE_END) return take_end(decoder, cursor);
+    if (decoder->phase == PHASE_END) return rdb_take_module_end(decoder, cursor);
     uint64_t flag;
     struct bytes skipped;
-    enum rdb_token token = take_number(cursor, &flag);
+    enum rdb_token token = rdb_take_unsigned(cursor, &flag);
     for (int i = 0; token == RDB_OK && flag != 0 && i < 2; i++)
         token = take_string(decoder, cursor, &skipped);
     if (token == RDB_OK) decoder->phase = PHASE_END;
@@ -123,7 +99,7 @@ struct tree_node {
 static enum rdb_token take_node(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
                                 struct tree_node *node)
 {
-    enum rdb_token token = take_number(cursor, &node->kind);
+    enum rdb_token token = rdb_take_unsigned(cursor, &node->kind);
     if (token != RDB_OK) return token;
     switch (node->kind) {
     case NODE_NULL: return RDB_OK;
@@ -132,9 +108,9 @@ static enum rdb_token take_node(struct rdb_decoder *decoder, struct rdb_cursor *
     case NODE_MEMBER: return take_string(decoder, cursor, &node->string);
     case NODE_INTEGER:
     case NODE_OBJECT:
-    case NODE_ARRAY: return take_number(cursor, &node->number);
+    case NODE_ARRAY: return rdb_take_unsigned(cursor, &node->number);
     case NODE_DOUBLE:
-        token = take_tag(cursor, ITEM_DOUBLE);
+        token = rdb_take_tag(cursor, RDB_ITEM_DOUBLE);
         return token == RDB_OK ? rdb_take_little(cursor, 8, &node->number) : token;
     default: return malformed(cursor);
     }
@@ -162,7 +138,7 @@ static void print_node(const struct tree_node *node, struct buffer *text)
 /* `stack` holds the open containers, each with the number of children that are still to come. */
 static enum rdb_token step_0(struct rdb_decoder *decoder, struct rdb_cursor *cursor)
 {
-    if (decoder->phase == PHASE_END) return take_end(decoder, cursor);
+    if (decoder->phase == PHASE_END) return rdb_take_module_end(decoder, cursor);
     struct buffer *text = &decoder->second;
     struct buffer *stack = &decoder->stack;
     struct tree_node node = { 0 };
@@ -192,20 +168,15 @@ static enum rdb_token step_0(struct rdb_decoder *decoder, struct rdb_cursor *cur
 const struct rdb_codec *rdb_json_codec(uint64_t id)
 {
     static const struct rdb_codec codecs[] = {
-        [0] = { "JSON document of RedisJSON 1", "m", step_0, .is_json = true },
-        [2] = { "JSON document of early RedisJSON 2", "m", step_2, .is_json = true },
-        [ENCODING_WRITTEN] = { "JSON document", "m", step_3, .is_json = true },
+        [0] = { "JSON document of RedisJSON 1", "m", step_0, .module_type = MODULE_JSON },
+        [2] = { "JSON document of early RedisJSON 2", "m", step_2, .module_type = MODULE_JSON },
+        [ENCODING_WRITTEN] = { "JSON document", "m", step_3, .module_type = MODULE_JSON },
     };
     uint64_t encoding = id - RDB_JSON_ID;
     return encoding < COUNT_OF(codecs) && codecs[encoding].step != NULL ? &codecs[encoding] : NULL;
 }
 
 /* ---- Writing ---- */
-
-uint8_t rdb_json_number(const struct entry *entry, const struct value_reader *reader)
-{
-    return RDB_TYPE_MODULE;
-}
 
 /* Returns the next `size` bytes of the document's text, borrowed from the writer. */
 static struct bytes next_text(struct rdb_writer *writer, const struct json_value *root,
@@ -227,7 +198,7 @@ bool rdb_json_put(struct rdb_writer *writer, const struct entry *entry, struct r
     size_t size = walk->reader != NULL ? walk->reader->count : root.size;
     if (!walk->is_begun) {
         rdb_put_length(writer, RDB_JSON_ID | ENCODING_WRITTEN);
-        rdb_put_length(writer, ITEM_STRING);
+        rdb_put_length(writer, RDB_ITEM_STRING);
         walk->json_offset = 0;
         if (size <= PIECE_SIZE)
             rdb_put_string(writer, next_text(writer, &root, walk, size));
@@ -239,6 +210,6 @@ bool rdb_json_put(struct rdb_writer *writer, const struct entry *entry, struct r
         size_t part = MIN(size - walk->json_offset, PIECE_SIZE);
         rdb_put_bytes(writer, next_text(writer, &root, walk, part));
     }
-    rdb_put_length(writer, ITEM_END);
+    rdb_put_length(writer, RDB_ITEM_END);
     return true;
 }

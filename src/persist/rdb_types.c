@@ -7,6 +7,7 @@
  * A row without a step is a type that Eir does not have. If it has a layout (rdb_skip.c), such keys
  * can be counted and skipped; otherwise nothing after the first one can be read. */
 #include "persist/internal.h"
+#include "persist/rdb_bloom.h"
 #include "persist/rdb_hash.h"
 #include "persist/rdb_json.h"
 #include "persist/rdb_list.h"
@@ -129,8 +130,10 @@ enum rdb_token rdb_take_module_codec(struct rdb_cursor *cursor, const struct rdb
     uint64_t id;
     enum rdb_token token = rdb_take_length(cursor, &id);
     if (token != RDB_OK) return token;
-    if (rdb_json_codec(id) != NULL)
-        *codec = rdb_json_codec(id);
+    const struct rdb_codec *found = rdb_json_codec(id);
+    if (found == NULL) found = rdb_bloom_codec(id);
+    if (found != NULL)
+        *codec = found;
     else
         cursor->at = start;
     return RDB_OK;
@@ -147,11 +150,13 @@ enum rdb_token rdb_take_unsupported_type(struct rdb_cursor *cursor, const struct
     enum rdb_token token = rdb_take_length(cursor, &id);
     if (token != RDB_OK) return token;
     unsigned encoding = (unsigned)(id & RDB_MODULE_ENCODING_MASK);
-    /* The name of an unsupported JSON type includes its encoding version, because Eir supports
-     * other versions of that type. */
-    if (id - encoding == RDB_JSON_ID)
-        (void)snprintf(name, UNSUPPORTED_TYPE_SIZE, "ReJSON-RL v%u", encoding);
+    char module[RDB_MODULE_NAME_SIZE];
+    rdb_module_name(id, module);
+    id -= encoding;
+    /* The name includes the encoding if Eir reads other encodings of that type. */
+    if (id == RDB_JSON_ID || id == RDB_REDIS_BLOOM_ID || id == RDB_VALKEY_BLOOM_ID)
+        (void)snprintf(name, UNSUPPORTED_TYPE_SIZE, "%s v%u", module, encoding);
     else
-        rdb_module_name(id, name);
+        memcpy(name, module, sizeof(module));
     return RDB_OK;
 }

@@ -1,6 +1,7 @@
 /* Values: the decoder that runs a row of rdb_types.c, and a writer for each type that we store. */
 #include "base/ensure.h"
 #include "persist/internal.h"
+#include "persist/rdb_bloom.h"
 #include "persist/rdb_hash.h"
 #include "persist/rdb_json.h"
 #include "persist/rdb_list.h"
@@ -116,7 +117,8 @@ static const struct {
     [VALUE_SET] = { rdb_set_number, rdb_set_put },
     [VALUE_ZSET] = { rdb_zset_number, rdb_zset_put },
     [VALUE_STREAM] = { rdb_stream_number, rdb_stream_put },
-    [VALUE_JSON] = { rdb_json_number, rdb_json_put },
+    [VALUE_JSON] = { rdb_module_number, rdb_json_put },
+    [VALUE_BLOOM] = { rdb_module_number, rdb_bloom_put },
 };
 
 enum err rdb_entry_number(const struct entry *entry, const struct value_reader *reader, int version,

@@ -120,7 +120,7 @@ struct snapshot_record {
     enum value_type type;
     struct bytes text;  /* of a string */
     const void *object; /* of all others; NULL: a collection without elements */
-    bool is_json;       /* known also of an unwanted value */
+    enum module_type module_type; /* known also of an unwanted value */
     uint64_t skipped_size; /* of an unwanted value, which has only this: the size of its strings */
 };
 

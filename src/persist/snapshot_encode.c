@@ -136,7 +136,7 @@ static void refuse(struct snapshot_encoder *encoder, const struct entry *entry, 
     encoder->err = err;
     (void)snprintf(encoder->error.reason, sizeof(encoder->error.reason),
                    "key %.*s: its type %s cannot be stored in RDB version %d",
-                   (int)MIN(key.size, (size_t)100), key.data, value_type_name(entry_type(entry)),
+                   (int)MIN(key.size, (size_t)100), key.data, entry_type_name(entry),
                    encoder->version);
 }
 

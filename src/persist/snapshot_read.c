@@ -529,7 +529,7 @@ static void tell_record(struct snapshot_reader *reader, const struct rdb_cursor 
                                       .type = value->type,
                                       .text = value->text,
                                       .object = value->object,
-                                      .is_json = reader->codec->is_json };
+                                      .module_type = reader->codec->module_type };
     record.slot = snapshot_reader_slot(reader, record.key);
     if (reader->codec->step == NULL) record.unsupported_type = reader->unsupported_type;
     if (reader->state == READER_SKIP) record.skipped_size = reader->skip.size;

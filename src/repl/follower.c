@@ -250,6 +250,8 @@ void follower_set_disputed(struct follower *follower, const struct database_set 
 void follower_look(const struct follower *follower, time_ms now_ms, struct follower_view *view)
 {
     ensure(follower->magic == FOLLOWER_MAGIC);
+    /* Tools that only read, by SYNC or for one snapshot, are no copies. */
+    bool is_copy = follower->capabilities & CAPABILITY_PSYNC2 && !follower->is_rdb_only;
     *view = (struct follower_view){
         .link = follower->link,
         .state = follower->state,
@@ -264,10 +266,8 @@ void follower_look(const struct follower *follower, time_ms now_ms, struct follo
         .has_aof = follower->has_aof,
         .lag_ms = follower->acked_ms < 0 ? -1 : now_ms - follower->acked_ms,
         .node_id = follower->node_id,
-        /* Tools that only read, by SYNC or for one snapshot, are no copies. */
-        .may_lack_json = (follower->capabilities & (CAPABILITY_PSYNC2 | CAPABILITY_DOCUMENTS)) ==
-                             CAPABILITY_PSYNC2 &&
-                         !follower->is_rdb_only,
+        .may_lack_json = is_copy && !(follower->capabilities & CAPABILITY_DOCUMENTS),
+        .may_lack_bloom = is_copy && !(follower->capabilities & CAPABILITY_FILTERS),
         .is_eir = follower_says_eir(follower),
         .knows_functions = follower->capabilities & CAPABILITY_FUNCTIONS,
         .standalone_databases = follower->standalone_databases,

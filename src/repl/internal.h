@@ -24,6 +24,7 @@ void repl_emit_event(struct repl_effects *effects, const struct event *event);
 /* ---- Eir's own words in REPLCONF, at places where other primaries ignore unknown ones ---- */
 
 #define CAPABILITY_JSON    "eir-json"     /* it can hold JSON documents */
+#define CAPABILITY_BLOOM   "eir-bloom"    /* it can hold Bloom filters of both kinds */
 #define CAPABILITY_PROCESS "eir-process:" /* and the replica's incarnation, in decimal */
 #define CAPABILITY_REDIS   "eir-redis"    /* it can run the writes that Redis 8.8 replicates */
 #define CAPABILITY_REDIS_8_10 "eir-redis-8.10" /* and those of Redis 8.10, as Eir can from 0.6 on */
@@ -57,6 +58,7 @@ enum follower_capability {
     CAPABILITY_IS_STANDBY = 1 << 12,  /* CAPABILITY_STANDBY */
     CAPABILITY_BOTH_FORMS = 1 << 13,  /* CAPABILITY_BACK_LENGTHS */
     CAPABILITY_ALL_REDIS_WRITES = 1 << 14, /* CAPABILITY_REDIS_8_10 */
+    CAPABILITY_FILTERS = 1 << 15,     /* CAPABILITY_BLOOM */
 };
 
 /* Followed by the number of databases: the replica has cluster-client-mode standalone. */

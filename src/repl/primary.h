@@ -169,6 +169,7 @@ struct follower_view {
     size_t pending;      /* bytes held for it beyond its output */
     const char *node_id; /* 40 characters, terminated; empty when not told */
     bool may_lack_json;   /* it follows the stream, and has not said that it holds documents */
+    bool may_lack_bloom;  /* the same for Bloom filters */
     bool is_eir;          /* as far as its handshake shows; that of release 0.1 does not */
     bool knows_functions; /* it said so; Valkey knows them without a word */
     uint32_t standalone_databases; /* in standalone client mode it has so many; else 0 */

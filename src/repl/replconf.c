@@ -108,6 +108,7 @@ static bool conf_capability(struct replconf *conf)
         { "eir-functions", CAPABILITY_FUNCTIONS },
         { "eir-no-libraries", CAPABILITY_NO_LIBRARIES },
         { CAPABILITY_JSON, CAPABILITY_DOCUMENTS },
+        { CAPABILITY_BLOOM, CAPABILITY_FILTERS },
         { CAPABILITY_REDIS, CAPABILITY_REDIS_WRITES },
         { CAPABILITY_REDIS_8_10, CAPABILITY_ALL_REDIS_WRITES },
         { CAPABILITY_NO_SLOTS, CAPABILITY_SLOTLESS },

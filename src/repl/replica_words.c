@@ -38,6 +38,7 @@ void replica_write_capabilities(const struct replica_options *options, bool doub
                             CAPABILITY_REDIS,
                             CAPABILITY_REDIS_8_10,
                             CAPABILITY_JSON,
+                            CAPABILITY_BLOOM,
                             CAPABILITY_BACK_LENGTHS,
                             options->hides_cluster ? standalone : NULL,
                             options->incarnation != 0 ? process : NULL,

@@ -1,6 +1,10 @@
 types_lib = static_library('eir_types',
   files(
     'bits.c',
+    'bloom.c',
+    'bloom_codec.c',
+    'bloom_reader.c',
+    'bloom_sizes.c',
     'btree.c',
     'btree_reader.c',
     'field.c',

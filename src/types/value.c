@@ -2,6 +2,8 @@
 #include "types/value.h"
 
 #include "base/ensure.h"
+#include "types/bloom.h"
+#include "types/json/document.h"
 #include "types/stream.h"
 #include "types/value_kind.h"
 
@@ -9,8 +11,10 @@
 static const struct value_kind *const kinds[VALUE_TYPE_COUNT] = {
     [VALUE_STRING] = &string_kind, [VALUE_LIST] = &list_kind, [VALUE_SET] = &set_kind,
     [VALUE_ZSET] = &zset_kind,     [VALUE_HASH] = &hash_kind, [VALUE_STREAM] = &stream_kind,
-    [VALUE_JSON] = &json_kind,
+    [VALUE_JSON] = &json_kind,     [VALUE_BLOOM] = &bloom_value_kind,
 };
+
+#define VALKEY_BLOOM_NAME "bloomfltr"
 
 static const struct value_kind *kind_of(enum value_type type)
 {
@@ -23,8 +27,30 @@ const char *value_type_name(enum value_type type)
     return kind_of(type)->name;
 }
 
+const char *value_name(enum value_type type, const void *value)
+{
+    bool is_of_valkey = value_module_type(type, value) == MODULE_VALKEY_BLOOM;
+    return is_of_valkey ? VALKEY_BLOOM_NAME : value_type_name(type);
+}
+
+enum module_type value_module_type(enum value_type type, const void *value)
+{
+    const struct value_kind *kind = kind_of(type);
+    return kind->module_type == NULL ? MODULE_NONE : kind->module_type(value);
+}
+
+struct module_totals module_totals_read(enum module_type type)
+{
+    ensure(type != MODULE_NONE);
+    if (type != MODULE_JSON)
+        return bloom_totals_read(type == MODULE_REDIS_BLOOM ? BLOOM_REDIS : BLOOM_VALKEY);
+    struct json_totals totals = json_totals_read();
+    return (struct module_totals){ totals.count, totals.created };
+}
+
 bool value_type_parse(struct bytes name, enum value_type *type)
 {
+    if (bytes_is_word(name, VALKEY_BLOOM_NAME)) name = bytes_text(value_type_name(VALUE_BLOOM));
     for (size_t i = 0; i < COUNT_OF(kinds); i++) {
         if (!bytes_is_word(name, kinds[i]->name)) continue;
         *type = (enum value_type)i;
@@ -100,4 +126,9 @@ const struct value_rules value_rules_preset = {
     .stream_node_max_bytes = 4096,
     .stream_node_max_entries = 100,
     .json_depth_max = 128,
+    .bloom = { .kind = BLOOM_REDIS,
+               .has_random_seed = true,
+               .size_max = 128 * MIB,
+               .defaults = { [BLOOM_REDIS] = { 100, 0.01, BLOOM_REDIS_RATIO, 2 },
+                             [BLOOM_VALKEY] = { 100, 0.01, 0.5, 2 } } },
 };

@@ -6,6 +6,8 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "types/bloom_rules.h"
+#include "types/module_type.h"
 #include "types/value_reader.h"
 
 /* The numbers are also those of the entry's header: at most eight. */
@@ -17,6 +19,7 @@ enum value_type {
     VALUE_HASH,
     VALUE_STREAM,
     VALUE_JSON,
+    VALUE_BLOOM,
     VALUE_TYPE_COUNT
 };
 
@@ -40,6 +43,7 @@ struct value_rules {
     size_t stream_node_max_entries; /* 0: no limit */
     unsigned json_depth_max;        /* json.max-path-limit */
     size_t json_size_max;           /* json.max-document-size; 0: no limit */
+    struct bloom_rules bloom;
 };
 
 /* As the options have them by default, for who has no configuration. */
@@ -47,8 +51,12 @@ extern const struct value_rules value_rules_preset;
 
 /* What TYPE answers: "string", "list" ... Static storage. */
 const char *value_type_name(enum value_type type);
+/* The same for a value, since each kind of Bloom filter has its own name. */
+const char *value_name(enum value_type type, const void *value);
 /* The opposite, in any case; false for a word that is no type. */
 bool value_type_parse(struct bytes name, enum value_type *type);
+
+enum module_type value_module_type(enum value_type type, const void *value);
 
 /* Frees the object, on any thread. */
 void value_destroy(enum value_type type, void *value);

@@ -4,6 +4,7 @@
 
 #include "base/table.h"
 #include "base/units.h"
+#include "types/module_type.h"
 #include "types/value_reader.h"
 
 struct vacate;
@@ -11,6 +12,7 @@ struct vacate;
 /* The functions of value.h, with the type known. */
 struct value_kind {
     const char *name;
+    enum module_type (*module_type)(const void *value); /* NULL: every server has the type */
     void (*destroy)(void *value);
     void *(*copy)(const void *value);
     size_t (*memory)(const void *value, size_t samples);
@@ -22,6 +24,7 @@ struct value_kind {
     void *(*vacate)(void *value, struct vacate *vacate);
 };
 
+extern const struct value_kind bloom_value_kind;
 extern const struct value_kind list_kind;
 extern const struct value_kind set_kind;
 extern const struct value_kind hash_kind;

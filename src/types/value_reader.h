@@ -14,9 +14,10 @@
 
 struct value_reader {
     /* The value to show to an encoder; borrowed. Only its type and form are reliable: the content
-     * comes from the reader. A stream is the exception, for which this is a frozen copy. */
+     * comes from the reader. For a stream this is a frozen copy, and for a Bloom filter one of all
+     * but its bits. */
     void *value;
-    size_t count;          /* the elements, list nodes or bytes of JSON that the reader yields */
+    size_t count;          /* the elements, list nodes or bytes that the reader yields */
     size_t left;           /* how many of those are still to come */
     size_t volatile_count; /* how many of a hash's fields had an expiry time */
     size_t kept_size;      /* the bytes of old state that the reader holds */

@@ -46,6 +46,7 @@ fuzz_harnesses = [
   ['tool_input', tool_input_dep],
 ]
 if check_dep.found() # it borrows the world of the unit tests
+  fuzz_harnesses += [['bloom', [commands_dep, check_dep], '3000']]
   fuzz_harnesses += [['import', [commands_dep, check_dep], '3000']]
   fuzz_harnesses += [['json', [commands_dep, check_dep], '3000']]
   fuzz_harnesses += [['redis_writes', [commands_dep, check_dep], '3000']]

@@ -744,7 +744,7 @@ class SameConversations(eirtest.TestCase):
         expected, found = inline(theirs.port, STRANGERS), inline(ours.port, STRANGERS)
         for name, data in expected.items():
             with self.subTest(connection=name):
-                self.assertEqual(lines(twins.without_json_module(found[name])), lines(data))
+                self.assertEqual(lines(twins.without_built_in_modules(found[name])), lines(data))
 
     def test_lists_and_filters(self):
         self.compare(FILTERS)

@@ -96,8 +96,8 @@ class Options(Files):
 
 
 class Rules(Files):
-    WRITTEN = ("user a on nopass ~* +@all -@bloom -get -XNACK -cluster|migration -ft.config|set\n"
-               "user b on nopass -@all +@search +bf.info +ping (~k* +@array +vadd +get)\n")
+    WRITTEN = ("user a on nopass ~* +@all -@cuckoo -get -XNACK -cluster|migration -ft.config|set\n"
+               "user b on nopass -@all +@search +cf.info +ping (~k* +@array +vadd +get)\n")
     LISTED = ["user a on nopass ~* resetchannels +@all -get",
               "user b on nopass resetchannels -@all +ping (~k* resetchannels -@all +get)"]
 
@@ -110,8 +110,8 @@ class Rules(Files):
         for server, save, name in ((self.with_file(self.WRITTEN), "CONFIG REWRITE", "redis.conf"),
                                    (self.with_users(self.WRITTEN), "ACL SAVE", "users.acl")):
             server.start()
-            self.assertIn("saved: -@bloom -XNACK -cluster|migration -ft.config|set +@search "
-                          "+bf.info +@array +vadd\n", server.log())
+            self.assertIn("saved: -@cuckoo -XNACK -cluster|migration -ft.config|set +@search "
+                          "+cf.info +@array +vadd\n", server.log())
             self.assertEqual([line.decode() for line in server.call("ACL", "LIST")[:2]],
                              self.LISTED)
             server.call(*save.split())
@@ -120,14 +120,14 @@ class Rules(Files):
     def test_clients_cannot_name_them(self):
         client = self.with_users(self.WRITTEN).start().client()
         self.assertEqual(client.call("ACL", "LOAD"), "OK")
-        for rule in "-@bloom", "+xnack", "(+bf.info)":
+        for rule in "-@cuckoo", "+xnack", "(+cf.info)":
             self.assertIn("Unknown command or", str(client.ask("ACL", "SETUSER", "a", rule)))
         self.assertIn("Unknown category", str(client.ask("ACL", "CAT", "array")))
 
     def test_a_misspelt_rule_is_refused(self):
-        for rule in "-@jsn", "-config.set", "-bf.add,-flushall", "-cluster|migraton", "-json.":
+        for rule in "-@jsn", "-config.set", "-cf.add,-flushall", "-cluster|migraton", "-json.":
             for prepare in self.with_file, self.with_users:
-                log = self.refuse_to_start(prepare(f"user a on +@all -@bloom {rule}"))
+                log = self.refuse_to_start(prepare(f"user a on +@all -@cuckoo {rule}"))
                 self.assertIn(f"'{rule}'", log)
 
 

@@ -13,10 +13,12 @@ import re
 
 from resp_client import Client, Push
 
-# The one module in HELLO is JSON for Eir, and Lua for the Valkey of the tests.
-JSON_MODULE = re.compile(rb"(modules\r\n\*1\r\n(?:\*8|%4)\r\n\$4\r\nname\r\n)\$4\r\njson\r\n"
-                         rb"\$3\r\nver\r\n:\d+\r\n\$4\r\npath\r\n\$4\r\njson\r\n")
-LUA_MODULE = rb"\1$3\r\nlua\r\n$3\r\nver\r\n:1\r\n$4\r\npath\r\n$3\r\nlua\r\n"
+# The modules in HELLO are JSON and Bloom filters for Eir, and Lua for the Valkey of the tests.
+BUILT_IN_MODULES = re.compile(
+    rb"modules\r\n\*2\r\n((?:\*8|%4)\r\n\$4\r\nname\r\n)\$4\r\njson\r\n\$3\r\nver\r\n:\d+\r\n"
+    rb"\$4\r\npath\r\n\$4\r\njson\r\n\$4\r\nargs\r\n\*0\r\n"
+    rb"\1\$2\r\nbf\r\n\$3\r\nver\r\n:\d+\r\n\$4\r\npath\r\n\$2\r\nbf\r\n")
+LUA_MODULE = rb"modules\r\n*1\r\n\1$3\r\nlua\r\n$3\r\nver\r\n:1\r\n$4\r\npath\r\n$3\r\nlua\r\n"
 
 END = "end-of-the-script"
 IDS_FROM = 300
@@ -92,14 +94,14 @@ class Conversation:
             data = re.sub(rb":%d\r\n" % client_id, b":" + label + b"\r\n", data)
             data = re.sub(rb"\bid=%d " % client_id, b"id=" + label + b" ", data)
         data = data.replace(b"127.0.0.1:%d" % self.port, b"addr-of-server")
-        data = without_json_module(data)
+        data = without_built_in_modules(data)
         for pattern, text in mask:
             data = re.sub(pattern, text, data)
         return data
 
 
-def without_json_module(data):
-    return JSON_MODULE.sub(LUA_MODULE, data)
+def without_built_in_modules(data):
+    return BUILT_IN_MODULES.sub(LUA_MODULE, data)
 
 
 def split(request):

@@ -138,6 +138,7 @@ INCLUDES = [
 GLOBALS = {
     "src/base/memory.c": "memory counters",
     "src/base/slabs.c": "the pages of small objects",
+    "src/types/bloom.c": "the counts of keys",
     "src/types/json/document.c": "memory counters",
     "src/base/log.c": "the log sink",
     "src/base/ensure.c": "the hook that dumps a trace before the abort, and what it is about",

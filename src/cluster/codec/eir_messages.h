@@ -45,6 +45,7 @@ enum eir_capability {
     EIR_CAN_CONSENSUS = 8192, /* understands MESSAGE_GROUP, and heartbeats that name a tenure */
     EIR_CAN_RECOVERY = 16384, /* knows the messages and fields that release 0.4 has added */
     EIR_CAN_AGE = 32768,      /* the same for release 0.5, whose voters count the age of copies */
+    EIR_CAN_BLOOM = 65536,    /* holds Bloom filters, from release 0.6 on */
 };
 
 /* EIR_NACK */

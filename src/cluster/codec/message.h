@@ -77,7 +77,7 @@ struct extensions {
 /* What an Eir node says in the reserved header bytes (2216-2245). Absent from Valkey nodes. */
 struct eir_header {
     bool is_present;
-    uint16_t capabilities;
+    uint32_t capabilities;
     uint8_t flags;        /* enum eir_flag */
     uint64_t incarnation; /* another one at every start of the process */
     uint64_t cluster_id;  /* first 8 bytes of the cluster id; 0 while unset */

@@ -40,6 +40,9 @@
 #define WIRE_NACK_SIZE   16
 #define WIRE_GOSSIP_SIZE 104
 #define WIRE_EIR_VERSION 1
+/* The field of capabilities is full. Every release accepts any version from 1 to 127, so that byte
+ * is 1 plus the number that the further capabilities make. */
+#define CAPABILITY_BITS 16
 
 enum wire_offset {
     AT_LENGTH = 4,
@@ -191,7 +194,7 @@ static void decode_eir(const char *at, struct eir_header *eir)
     if (at[0] != 'E' || at[1] != 'i' || at[2] < WIRE_EIR_VERSION) return;
     eir->is_present = true;
     eir->flags = (uint8_t)at[3];
-    eir->capabilities = load16(at + 4);
+    eir->capabilities = load16(at + 4) | (uint32_t)(at[2] - WIRE_EIR_VERSION) << CAPABILITY_BITS;
     eir->incarnation = load64(at + 6);
     eir->cluster_id = load64(at + 14);
     eir->sequence = load32(at + 22);
@@ -540,9 +543,9 @@ static void encode_eir(const struct eir_header *eir, char *at)
     if (!eir->is_present) return;
     at[0] = 'E';
     at[1] = 'i';
-    at[2] = WIRE_EIR_VERSION;
+    at[2] = (char)(WIRE_EIR_VERSION + (eir->capabilities >> CAPABILITY_BITS));
     at[3] = (char)eir->flags;
-    store16(at + 4, eir->capabilities);
+    store16(at + 4, (uint16_t)eir->capabilities);
     store64(at + 6, eir->incarnation);
     store64(at + 14, eir->cluster_id);
     store32(at + 22, eir->sequence);

@@ -157,7 +157,7 @@ struct peer {
     bool has_in_sync_set; /* its shard has one, by the metadata */
     uint8_t vote_right; /* enum vote_right; voters.c */
     uint8_t eir_flags;
-    uint16_t eir_capabilities;
+    uint32_t eir_capabilities;
     uint64_t incarnation; /* from its Eir header; 0: unknown */
     uint64_t in_sync_incarnation; /* of its process in that set; 0: none is */
     uint64_t cluster_id;

@@ -6,7 +6,7 @@
 
 /* clang-format off */
 static const char *const names[] = {
-    "@array", "@bloom", "@cms", "@cuckoo", "@search", "@tdigest", "@timeseries", "@topk",
+    "@array", "@cms", "@cuckoo", "@search", "@tdigest", "@timeseries", "@topk",
 
     "arcount", "ardel", "ardelrange", "arget", "argetrange", "argrep", "arinfo", "arinsert",
     "arlastitems", "arlen", "armget", "armset", "arnext", "arop", "arring", "arscan", "arseek",
@@ -26,7 +26,7 @@ static const char *const names[] = {
 /* The prefixes of the commands of Redis's modules. Accepting every name with a dot as a module
  * command would hide typos in ACL rules, such as -config.set for -config|set. */
 static const char *const prefixes[] = {
-    "_ft.", "bf.", "cf.", "cms.", "ft.", "json.", "search.", "tdigest.", "timeseries.", "topk.",
+    "_ft.", "cf.", "cms.", "ft.", "json.", "search.", "tdigest.", "timeseries.", "topk.",
     "ts.",
 };
 /* clang-format on */

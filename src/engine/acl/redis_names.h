@@ -9,7 +9,7 @@
 #include "base/bytes.h"
 
 /* Whether only Redis has this command or category. `name` is as in an ACL rule, without the sign:
- * "xnack", "cluster|migration", "@bloom". A name that matches is short and printable. */
+ * "xnack", "cluster|migration", "@cuckoo". A name that matches is short and printable. */
 bool acl_name_is_of_redis(struct bytes name);
 
 #endif

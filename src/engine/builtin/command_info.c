@@ -3,7 +3,7 @@
 #include "base/glob.h"
 #include "engine/builtin/docs.h"
 #include "engine/internal.h"
-#include "types/json/document.h"
+#include "engine/modules.h"
 #include <stdio.h>
 
 static const char *const flag_names[] = {
@@ -326,8 +326,8 @@ static size_t list_entry(struct call *call, const struct command_entry *entry,
 {
     bool is_wanted = true;
     size_t count = 0;
-    if (filter == LIST_MODULE)
-        is_wanted = entry->acl & ACL_JSON && call_arg_is(call, 4, JSON_MODULE_NAME);
+    const struct engine_module *module = engine_module_of(call->keyspace, entry->acl);
+    if (filter == LIST_MODULE) is_wanted = module != NULL && call_arg_is(call, 4, module->name);
     if (filter == LIST_CATEGORY) is_wanted = entry->acl & category_bit(call_arg(call, 4));
     if (filter == LIST_PATTERN)
         is_wanted = glob_matches_nocase(call_arg(call, 4), bytes_text(entry->name));

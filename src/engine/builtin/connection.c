@@ -4,7 +4,7 @@
 #include "base/memory.h"
 #include "engine/builtin/client.h"
 #include "engine/internal.h"
-#include "types/json/document.h"
+#include "engine/modules.h"
 #include "engine/multi.h"
 #include "engine/pubsub/pubsub.h"
 
@@ -112,16 +112,19 @@ static void auth(struct call *call)
 
 void reply_modules(struct call *call)
 {
-    reply_array(call, 1);
-    reply_map(call, 4);
-    reply_text(call, "name");
-    reply_text(call, JSON_MODULE_NAME);
-    reply_text(call, "ver");
-    reply_integer(call, JSON_MODULE_VERSION);
-    reply_text(call, "path");
-    reply_text(call, JSON_MODULE_NAME);
-    reply_text(call, "args");
-    reply_array(call, 0);
+    reply_array(call, ENGINE_MODULE_COUNT);
+    for (size_t i = 0; i < ENGINE_MODULE_COUNT; i++) {
+        const struct engine_module *module = engine_module_at(call->keyspace, i);
+        reply_map(call, 4);
+        reply_text(call, "name");
+        reply_text(call, module->name);
+        reply_text(call, "ver");
+        reply_integer(call, module->version);
+        reply_text(call, "path");
+        reply_text(call, module->name);
+        reply_text(call, "args");
+        reply_array(call, 0);
+    }
 }
 
 static void reply_greeting(struct call *call)

@@ -4,6 +4,7 @@
 #include "base/ensure.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/number.h"
 #include "engine/acl/acl.h"
 #include "engine/builtin/hot_keys.h"
 #include "engine/builtin/slot_counts.h"
@@ -52,6 +53,35 @@ static uint64_t evict_budget_ns(int64_t tenacity)
     return (uint64_t)500000 << ((tenacity - 10) / 8);
 }
 
+/* The rows of these options have checked their texts. */
+static double fraction_of(const char *text)
+{
+    double value = 0;
+    bool is_number = number_parse_double(bytes_text(text), &value);
+    ensure(is_number);
+    return value;
+}
+
+static struct bloom_parameters bloom_defaults_of(const struct config_bloom_defaults *defaults,
+                                                 double ratio)
+{
+    return (struct bloom_parameters){ .capacity = (uint64_t)defaults->capacity,
+                                      .rate = fraction_of(defaults->rate),
+                                      .ratio = ratio,
+                                      .expansion = (uint32_t)defaults->expansion };
+}
+
+static struct bloom_rules bloom_rules_of(const struct config_bloom *bloom)
+{
+    return (struct bloom_rules){
+        .kind = bloom->module == CONFIG_BLOOM_VALKEY ? BLOOM_VALKEY : BLOOM_REDIS,
+        .has_random_seed = bloom->has_random_seed,
+        .size_max = (uint64_t)bloom->size_max_bytes,
+        .defaults[BLOOM_REDIS] = bloom_defaults_of(&bloom->redis, BLOOM_REDIS_RATIO),
+        .defaults[BLOOM_VALKEY] = bloom_defaults_of(&bloom->valkey, fraction_of(bloom->ratio)),
+    };
+}
+
 struct value_rules options_value_rules(const struct node *node)
 {
     const struct config *config = node->config;
@@ -71,6 +101,7 @@ struct value_rules options_value_rules(const struct node *node)
         .stream_node_max_entries = (size_t)config->stream_node_max_entries,
         .json_depth_max = (unsigned)config->json.max_path_limit,
         .json_size_max = (size_t)config->json.max_document_size_bytes,
+        .bloom = bloom_rules_of(&config->bloom),
     };
 }
 

@@ -7,7 +7,7 @@
 #include "node/core/effects.h"
 #include "node/core/state.h"
 #include "node/repl/follow.h"
-#include "node/repl/json.h"
+#include "node/repl/module_types.h"
 #include "node/repl/pinned.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
@@ -164,7 +164,7 @@ static void feed_step(struct node *node, enum primary_event_type type)
 
 void feed_flush(struct node *node)
 {
-    json_review_replicas(node);
+    module_types_review_replicas(node);
     pinned_review_replicas(node);
     feed_step(node, PRIMARY_FLUSH);
 }

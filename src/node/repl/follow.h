@@ -6,6 +6,7 @@
 #include "node/auth/login.h"
 #include "node/core/shell.h"
 #include "node/repl/source_record.h"
+#include "types/module_type.h"
 
 struct call;
 struct link;
@@ -70,14 +71,13 @@ struct follow {
     bool has_own_id;
     int64_t loaded_offset; /* the offset of the files with which this process started, or 0 */
 
-    /* State for keeping JSON documents from replicas that cannot hold them (json.c). */
+    /* State for keeping values from replicas that cannot hold their type (module_types.c). */
     bool may_have_unfit_replica;
-    /* How many JSON documents had been created when the replicas were last checked for JSON
-     * support. */
-    uint64_t documents_reviewed;
+    /* How many values of each type had been created when the replicas were last checked. */
+    uint64_t created_reviewed[MODULE_TYPE_COUNT];
     uint64_t unportable_writes_reviewed;
-    /* The earliest time to log again that a replica was refused because it lacks JSON support. */
-    time_ms log_json_ms;
+    /* The earliest time to log again that a replica was refused because it lacks a type. */
+    time_ms log_unfit_ms;
 
     /* The state of replicating from a server outside the cluster (source.h). */
     struct source source; /* the outside server that the cluster replicates */

@@ -1,5 +1,4 @@
 /* Commands of replication: the handshake of replicas, REPLICAOF, ROLE, WAIT. */
-#include "node/repl/json.h"
 #include "node/repl/rows_replication.h"
 #include "base/error_text.h"
 #include "base/log.h"
@@ -14,6 +13,7 @@
 #include "node/repl/failover.h"
 #include "node/repl/feed.h"
 #include "node/repl/follow.h"
+#include "node/repl/module_types.h"
 #include "node/repl/pinned.h"
 #include "node/repl/replication.h"
 #include "repl/primary.h"
@@ -82,7 +82,7 @@ static bool admit_replica(struct call *call, struct follower *follower)
     }
     if (!pinned_admit_replica(call, follower)) return false;
     compat_admit_replica(node, follower);
-    if (!json_admit_replica(call, follower)) return false;
+    if (!module_types_admit_replica(call, follower)) return false;
     follower_offer_field_expiry(follower, has_expiring_fields(node));
     return true;
 }

@@ -11,7 +11,7 @@
 #include "node/core/data.h"
 #include "node/core/reading.h"
 #include "node/core/state.h"
-#include "node/repl/json.h"
+#include "node/repl/module_types.h"
 #include "persist/dump.h"
 #include "persist/snapshot.h"
 
@@ -45,7 +45,7 @@ struct restore_part {
     struct call *call; /* borrowed; the command whose snapshot bytes are being loaded, or NULL */
     struct buffer payload;
     bool has_finished_value; /* the current piece of the snapshot has completed a key's value */
-    bool has_refused_json;
+    enum module_type refused_type; /* of a key that a replica could not hold, or MODULE_NONE */
     size_t unfinished_bytes;
 };
 
@@ -149,11 +149,11 @@ static void take_key(void *context, uint32_t db, const struct entry *entry)
     struct restore_parts *parts = part->parts;
     part->has_finished_value = true;
     measure_key(parts, db, entry);
-    part->has_refused_json |=
-        entry_type(entry) == VALUE_JSON && json_has_unfit_replica(parts->node);
+    if (module_types_has_unfit_replica(parts->node, entry_module_type(entry)))
+        part->refused_type = entry_module_type(entry);
     if (parts->is_dry_run)
         drop_key(parts->scratch, db, entry, CHANGE_DELETED);
-    else if (part->has_refused_json || is_outdated(part, db, entry_key(entry)))
+    else if (part->refused_type != MODULE_NONE || is_outdated(part, db, entry_key(entry)))
         drop_key(parts->node->keyspace, db, entry, CHANGE_EVICTED);
     else
         propagate_key(part, db, entry);
@@ -223,11 +223,11 @@ bool restore_part_feed(struct restore_part *part, struct call *call, struct byte
     garbage_destroy(keyspace_garbage_take(part->parts->scratch));
     note_unfinished(part, (int64_t)memory_lasting() - before);
     if (err) return refuse(part, call);
-    if (part->has_refused_json)
-        reply_error(call, error_json_unfit_replica);
+    if (part->refused_type != MODULE_NONE)
+        reply_unfit_replica(call, part->refused_type);
     else
         reply_ok(call);
-    return !part->has_refused_json;
+    return part->refused_type == MODULE_NONE;
 }
 
 bool restore_part_end(struct restore_part *part, struct call *call)

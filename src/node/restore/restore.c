@@ -1,8 +1,9 @@
 /* LOADBACKUP: one primary's share of a restore.
  *
- *   VERSION                   of these steps: 2. Release 0.3 lacks those marked with +
+ *   VERSION                   of these steps: 3. Release 0.3 lacks those marked with +
  *   CHECK policy code...      would these libraries load? The policy is FLUSH or REPLACE
  * + DOCUMENTS                 can this shard hold JSON documents?
+ * + FILTERS kind              and Bloom filters? 0 is RedisBloom's kind, 1 valkey-bloom's. Since 3
  * + MEASURE                   begins a dry run: the next parts are measured, and change nothing
  * + FITS                      ends it; answers 1 or 0, the bytes needed, and those after eviction
  *   CLOSE run slots [FORCE]   clients get LOADING from now on; answers the number of keys
@@ -33,7 +34,7 @@
 #include "node/core/events.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
-#include "node/repl/json.h"
+#include "node/repl/module_types.h"
 #include "node/restore/part.h"
 #include "node/snapshot/snapshots.h"
 #include "persist/snapshot.h"
@@ -41,7 +42,7 @@
 #include "repl/primary.h"
 #include "script/scripts.h"
 
-#define STEPS_VERSION 2
+#define STEPS_VERSION 3
 /* A partly read value of a backup may use this many times the node's memory limit before the backup
  * is refused as too large. A string may need twice its size in the input buffer, plus its size once
  * more when it is decompressed. */
@@ -239,13 +240,26 @@ static bool run_version(struct call *call, struct node_restore *restore)
     return true;
 }
 
-/* Answers whether this shard can hold JSON documents. The tool asks before anything is deleted. */
-static bool run_documents(struct call *call, struct node_restore *restore)
+/* Answers whether this shard can hold a type. The tool asks before anything is deleted. */
+static bool answer_type(struct call *call, enum module_type type)
 {
-    if (json_has_unfit_replica(node_of(call)))
-        reply_error(call, error_json_unfit_replica);
+    if (module_types_has_unfit_replica(node_of(call), type))
+        reply_unfit_replica(call, type);
     else
         reply_ok(call);
+    return true;
+}
+
+static bool run_documents(struct call *call, struct node_restore *restore)
+{
+    return answer_type(call, MODULE_JSON);
+}
+
+static bool run_filters(struct call *call, struct node_restore *restore)
+{
+    if (call_arg_is(call, 2, "0")) return answer_type(call, MODULE_REDIS_BLOOM);
+    if (call_arg_is(call, 2, "1")) return answer_type(call, MODULE_VALKEY_BLOOM);
+    reply_syntax_error(call);
     return true;
 }
 
@@ -450,6 +464,7 @@ static const struct subcommand {
     { "version", run_version, 2, 2, FOR_ALL },
     { "check", run_check, 3, UINT32_MAX, FOR_ALL },
     { "documents", run_documents, 2, 2, FOR_ALL },
+    { "filters", run_filters, 3, 3, FOR_ALL },
     { "measure", run_measure, 2, 2, FOR_ALL },
     { "fits", run_fits, 2, 2, FOR_DRY_RUN },
     { "close", run_close, 4, 5, FOR_ALL },

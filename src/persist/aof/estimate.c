@@ -33,6 +33,7 @@ static enum err count(struct sink *sink, struct bytes bytes)
  * compress. A collection's payload is taken to be half of its memory; the rest is overhead. */
 static uint64_t estimate_large(const struct entry *entry, uint64_t memory, bool is_compressed)
 {
+    if (entry_type(entry) == VALUE_BLOOM) return memory; /* its bits are written as they are */
     struct buffer commands = { 0 };
     struct scratch scratch;
     struct bytes first;

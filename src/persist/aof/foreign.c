@@ -13,6 +13,7 @@ static const struct {
     const char *type;
     uint32_t key_step; /* the distance between key arguments; 0: the command has one key */
 } writers[] = {
+    /* clang-format off */
     { "vadd", "vectorset", 0 },
     { "vrem", "vectorset", 0 },
     { "vsetattr", "vectorset", 0 },
@@ -27,7 +28,6 @@ static const struct {
     { "json.", "RedisJSON", 0 },
     { "ts.madd", "timeseries", 3 },
     { "ts.", "timeseries", 0 },
-    { "bf.", "bloom", 0 },
     { "cf.", "cuckoo", 0 },
     { "cms.", "cms", 0 },
     { "topk.", "topk", 0 },
@@ -35,6 +35,7 @@ static const struct {
     { "ft.sugadd", "search", 0 },
     { "graph.", "graph", 0 },
     { "ft.sugdel", "search", 0 },
+    /* clang-format on */
 };
 
 static bool begins_with(struct bytes name, const char *word)
@@ -90,7 +91,7 @@ bool aof_foreign_write(const struct bytes *argv, uint32_t argc, struct foreign_w
         *write = (struct foreign_write){ FOREIGN_KEYS, writers[i].type, step };
         return true;
     }
-    if (module.size == 0) return false;
+    if (module.size == 0 || bytes_is_word(module, "bf")) return false;
     if (bytes_is_word(module, "ft") || bytes_is_word(module, "_ft")) {
         *write = (struct foreign_write){ FOREIGN_INDEX, "search", 0 };
         return !may_write_hashes(bytes_from(name, module.size + 1), argv, argc);

@@ -84,7 +84,9 @@ static void see_record(struct part_survey *part, const struct snapshot_record *r
         survey->stray_count++;
         return;
     }
-    survey->has_documents |= record->is_json;
+    survey->has_documents |= record->module_type == MODULE_JSON;
+    survey->has_filters[0] |= record->module_type == MODULE_REDIS_BLOOM;
+    survey->has_filters[1] |= record->module_type == MODULE_VALKEY_BLOOM;
     part->key_count++;
     survey->key_count++;
     if (record->expiry_ms != EXPIRY_NONE && record->expiry_ms <= survey->wall_ms)

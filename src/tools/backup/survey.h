@@ -39,6 +39,7 @@ struct snapshot_survey {
     /* The number of keys found in an RDB file for which the manifest does not list their slot. */
     uint64_t stray_count;
     bool has_documents;
+    bool has_filters[2]; /* Bloom filters of RedisBloom's kind, and of valkey-bloom's */
     uint64_t last_database;
     /* The pinned and the ordinary databases that have keys. Numbers from DATABASE_SET_LIMIT on are
      * left out. */

@@ -10,6 +10,7 @@
 #include "base/histogram.h"
 #include "base/memory.h"
 #include "base/number.h"
+#include "types/bloom.h"
 #include "types/hash.h"
 #include "types/json/document.h"
 #include "types/quicklist.h"
@@ -162,6 +163,7 @@ static size_t value_read(struct counters *counters, const struct snapshot_record
     case VALUE_HASH: return hash_read(counters, record->object);
     case VALUE_STREAM: return stream_read(counters, record->object);
     case VALUE_JSON: add_element(counters, json_document_size(record->object)); return 1;
+    case VALUE_BLOOM: add_element(counters, bloom_sums(record->object)->size); return 1;
     default: ensure_unreachable();
     }
 }
@@ -169,9 +171,9 @@ static size_t value_read(struct counters *counters, const struct snapshot_record
 static enum column column_of(const struct snapshot_record *record)
 {
     static const enum column columns[VALUE_TYPE_COUNT] = {
-        [VALUE_STRING] = STRING, [VALUE_LIST] = LIST, [VALUE_SET] = SET,
-        [VALUE_ZSET] = ZSET,     [VALUE_HASH] = HASH, [VALUE_STREAM] = STREAM,
-        [VALUE_JSON] = MODULE,
+        [VALUE_STRING] = STRING, [VALUE_LIST] = LIST,    [VALUE_SET] = SET,
+        [VALUE_ZSET] = ZSET,     [VALUE_HASH] = HASH,    [VALUE_STREAM] = STREAM,
+        [VALUE_JSON] = MODULE,   [VALUE_BLOOM] = MODULE,
     };
     return record->unsupported_type != NULL ? MODULE : columns[record->type];
 }

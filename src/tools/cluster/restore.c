@@ -62,6 +62,25 @@ static bool refuse_older(struct cluster_restore *restore, const struct restore_t
     return false;
 }
 
+/* A node whose release lacks a type may still skip its keys, if it was told to. */
+static bool skips(struct cluster_restore *restore, struct restore_target *target, const char *what)
+{
+    return left_out_ask(target->server) == SKIPPING_ON || refuse_older(restore, target, what);
+}
+
+static bool accepts_documents(struct cluster_restore *restore, struct restore_target *target)
+{
+    if (!target->has_new_steps) return skips(restore, target, "JSON documents");
+    return target_step(&restore->targets, target, "DOCUMENTS", -1);
+}
+
+static bool accepts_filters(struct cluster_restore *restore, struct restore_target *target,
+                            size_t kind)
+{
+    if (!target->has_filters) return skips(restore, target, "Bloom filters");
+    return target_step(&restore->targets, target, "FILTERS", (int64_t)kind);
+}
+
 static bool accepts_new_data(struct cluster_restore *restore)
 {
     const struct snapshot_survey *survey = restore->source.survey;
@@ -69,11 +88,9 @@ static bool accepts_new_data(struct cluster_restore *restore)
     {
         if (!target->has_new_steps && !database_set_is_empty(&survey->pinned))
             return refuse_older(restore, target, "pinned databases");
-        if (!survey->has_documents) continue;
-        if (target->has_new_steps && !target_step(&restore->targets, target, "DOCUMENTS", -1))
-            return false;
-        if (!target->has_new_steps && left_out_ask(target->server) != SKIPPING_ON)
-            return refuse_older(restore, target, "JSON documents");
+        if (survey->has_documents && !accepts_documents(restore, target)) return false;
+        for (size_t kind = 0; kind < COUNT_OF(survey->has_filters); kind++)
+            if (survey->has_filters[kind] && !accepts_filters(restore, target, kind)) return false;
     }
     return true;
 }

@@ -232,8 +232,14 @@ static void *document_vacate(void *value, struct vacate *vacate)
     return document;
 }
 
+static enum module_type document_module_type(const void *value)
+{
+    return MODULE_JSON;
+}
+
 const struct value_kind json_kind = {
     .name = "ReJSON-RL",
+    .module_type = document_module_type,
     .destroy = document_destroy,
     .copy = document_copy,
     .memory = document_memory,

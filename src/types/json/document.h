@@ -9,10 +9,6 @@
 #include "base/hash.h"
 #include "types/json/text.h"
 
-/* What MODULE LIST, HELLO and INFO say: the release of valkey-json that clients may expect. */
-#define JSON_MODULE_NAME    "json"
-#define JSON_MODULE_VERSION 10002
-
 struct json_document;
 struct json_node;
 

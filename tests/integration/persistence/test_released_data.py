@@ -10,7 +10,7 @@ import cli
 import eirtest
 import planner
 import voters
-from formats import limits
+from formats import bloom_filters, limits
 from resp_client import encode
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released")
@@ -90,6 +90,13 @@ class Samples(eirtest.TestCase):
                              '{"n":1.6000000000000001,"s":"é\\n","a":[null,true]}')
             self.assertEqual(server.call("PEXPIRETIME", "small"), 4102444800000)
             self.assertEqual(json.loads(server.call("JSON.GET", "large")), list(range(1, 4000)))
+
+    def test_bloom_filters_of_both_kinds_are_there(self):
+        for name, appendonly in ("snapshot", "no"), ("aof", "yes"):
+            server = self.new_server(appendonly=appendonly)
+            self.copy_into(server, os.path.join(SAMPLES, "bloom", name))
+            bloom_filters.check(self, server.start(), 100)
+            bloom_filters.check(self, server, 20, "later:")
 
     def test_json_writes_of_release_4_keep_their_meaning(self):
         server, sample = self.new_server(appendonly="yes"), os.path.join(SAMPLES, "json-paths")

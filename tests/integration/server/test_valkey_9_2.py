@@ -41,8 +41,10 @@ class Options(eirtest.TestCase):
 
 class Info(eirtest.TestCase):
     def test_the_pairs_of_a_line_are_separated_by_commas(self):
-        info = self.start_server().client().info("everything")
-        self.assertRegex(info["module"], r"^name=json,ver=\d+,[^;]*$")
+        server = self.start_server()
+        info = server.client().info("everything")
+        self.assertRegex(server.call("INFO", "modules"),
+                         rb"\nmodule:name=json,ver=\d+,[^;\n]*\nmodule:name=bf,ver=\d+,[^;\n]*\n")
         self.assertRegex(info["engine_0"], r"^name=LUA,[^;]*$")
 
     def test_the_fields_of_json_are_in_their_section_and_where_they_were_in_0_4(self):

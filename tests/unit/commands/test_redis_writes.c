@@ -139,8 +139,10 @@ TEST(the_new_commands_notify)
 
 TEST(the_only_module_is_json)
 {
-    expect("MODULE LIST", "*1\r\n*8\r\n$4\r\nname\r\n$4\r\njson\r\n$3\r\nver\r\n:10002\r\n"
-                          "$4\r\npath\r\n$4\r\njson\r\n$4\r\nargs\r\n*0\r\n");
+    expect("MODULE LIST", "*2\r\n*8\r\n$4\r\nname\r\n$4\r\njson\r\n$3\r\nver\r\n:10002\r\n"
+                          "$4\r\npath\r\n$4\r\njson\r\n$4\r\nargs\r\n*0\r\n"
+                          "*8\r\n$4\r\nname\r\n$2\r\nbf\r\n$3\r\nver\r\n:80800\r\n"
+                          "$4\r\npath\r\n$2\r\nbf\r\n$4\r\nargs\r\n*0\r\n");
     expect("MODULE LOAD x",
            "-ERR MODULE command not allowed. This server does not support modules\r\n");
 }
@@ -159,7 +161,7 @@ TEST(clients_do_not_get_what_only_redis_has)
         { "HSETEX h FIELDS 1 f v KEEPTTL",
           "-ERR numfields should be greater than 0 and match the provided number of fields\r\n" },
         { "VREM v e", "-ERR unknown command 'VREM', with args beginning with: 'v' 'e' \r\n" },
-        { "BF.ADD v", "-ERR unknown command 'BF.ADD', with args beginning with: 'v' \r\n" },
+        { "CF.ADD v", "-ERR unknown command 'CF.ADD', with args beginning with: 'v' \r\n" },
     };
     skip_unsupported();
     for (size_t i = 0; i < COUNT_OF(exchanges); i++) {

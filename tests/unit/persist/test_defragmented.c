@@ -8,6 +8,7 @@
 #include "keyspace/defrag.h"
 #include "keyspace/snapshot_iterator.h"
 #include "persist/dump.h"
+#include "types/bloom.h"
 #include "types/hash.h"
 #include "types/json/document.h"
 #include "types/quicklist.h"
@@ -162,6 +163,8 @@ static void *edit_value(enum value_type type, void *value, struct prng *prng, si
         if (!adds) (void)hash_remove(&hash, text, access.wall_ms);
         return hash;
     }
+    if (type == VALUE_BLOOM && bloom_add(value, text) == BLOOM_MUST_GROW)
+        ensure(bloom_grow(value, &BLOOM_LIMITS_WIDEST) == BLOOM_OK);
     if (type == VALUE_STREAM) edit_stream(value, prng, text, adds);
     return value;
 }
@@ -169,6 +172,14 @@ static void *edit_value(enum value_type type, void *value, struct prng *prng, si
 static void *value_create(enum value_type type, struct prng *prng, size_t range)
 {
     if (type == VALUE_JSON) return document_create(prng, 1 + prng_below(prng, range));
+    if (type == VALUE_BLOOM) {
+        struct bloom_shape shape = {
+            .kind = prng_below(prng, BLOOM_KIND_COUNT), .expansion = 2, .rate = 0.01, .ratio = 0.5
+        };
+        struct bloom *bloom;
+        ensure(bloom_create(&shape, 5, &BLOOM_LIMITS_WIDEST, &bloom) == BLOOM_OK);
+        return bloom;
+    }
     if (type == VALUE_HASH) { /* with a field that stays, so that the key does */
         struct hash *hash = hash_create();
         (void)hash_put(&hash, &rules, BYTES("stays"), BYTES(""), 0, HASH_EXPIRY_NONE);

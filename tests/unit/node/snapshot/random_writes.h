@@ -9,6 +9,7 @@
 #include "keyspace/evict.h"
 #include "keyspace/snapshot_iterator.h"
 #include "persist/dump.h"
+#include "types/bloom_codec.h"
 #include "unit/engine/world.h"
 #include <stdio.h>
 
@@ -21,10 +22,10 @@
 #define WRITTEN_DATABASES 3
 #define WRITTEN_TAGS      3
 
-/* %s %l %e %z %h %x %p %g %j: a key meant for a string, list, set, sorted set, hash, stream,
- * HyperLogLog, places, document; %k: any of them, %K: one of the same kind again; %n: a small
- * number; %v: a value; %d: a database; %t, %T: a time soon, in seconds and milliseconds; %D: a
- * dump. */
+/* %s %l %e %z %h %x %p %g %j %b: a key meant for a string, list, set, sorted set, hash, stream,
+ * HyperLogLog, places, document, Bloom filter; %k: any of them, %K: one of the same kind again;
+ * %n: a small number; %v: a value; %d: a database; %t, %T: a time soon, in seconds and
+ * milliseconds; %D: a dump; %L: the payload of a filter of valkey-bloom's kind, of 18 kB. */
 /* clang-format off */
 static const char *const write_forms[] = {
     "APPEND %s %v", "BITFIELD %s INCRBY u8 %n 3", "BITOP XOR %s %s %s", "DECR %s", "DECRBY %s %n",
@@ -82,6 +83,9 @@ static const char *const write_forms[] = {
     "JSON.DEL %j $.a[?(@>%n)]", "JSON.FORGET %j $.o.*", "JSON.NUMINCRBY %j $..* 1",
     "JSON.NUMMULTBY %j $.a[*] 0.5", "JSON.STRAPPEND %j $.a[0:4] '\"%v\"'", "JSON.TOGGLE %j $..*",
 
+    "BF.RESERVE %b 0.01 %n000", "BF.ADD %b %v", "BF.MADD %b %v %n %v", "BF.LOAD %b %L",
+    "BF.INSERT %b CAPACITY %n ITEMS %v %n", "BF.LOADCHUNK %b %n0 %n",
+
     /* Read commands are mixed in too, to check that they do not move values in memory during a
      * snapshot. */
     "GET %k", "RANDOMKEY", "LINDEX %l %n0", "HGETALL %h", "HLEN %h", "HRANDFIELD %h 3",
@@ -122,12 +126,26 @@ static inline unsigned writes_draw(struct writes *writes, size_t limit)
     return (unsigned)prng_below(&writes->prng, limit);
 }
 
+static inline void writes_append_filter(struct buffer *line)
+{
+    struct bloom_shape shape = {
+        .kind = BLOOM_VALKEY, .expansion = 30, .rate = 0.00001, .ratio = 0.5
+    };
+    struct buffer payload = { 0 };
+    struct bloom *bloom;
+    ensure(bloom_create(&shape, 6000, &BLOOM_LIMITS_WIDEST, &bloom) == BLOOM_OK);
+    bloom_payload_write(bloom, NULL, &payload);
+    buffer_append_quoted(line, buffer_bytes(&payload));
+    buffer_fini(&payload);
+    bloom_destroy(bloom);
+}
+
 static inline void writes_fill_in(struct writes *writes, char letter, struct buffer *line)
 {
     time_ms soon_ms = writes->world->clock.wall_ms + writes_draw(writes, 3000);
     unsigned number = 1 + writes_draw(writes, 20);
     static const int widths[] = { 0, 0, 0, 8, 30, 70, 300 };
-    if (letter == 'k') writes->kind = "slezhxpgj"[writes_draw(writes, 9)];
+    if (letter == 'k') writes->kind = "slezhxpgjb"[writes_draw(writes, 10)];
     if (letter == 'k' || letter == 'K') letter = writes->kind;
     switch (letter) {
     case 'n': buffer_append_int(line, number); break;
@@ -144,6 +162,7 @@ static inline void writes_fill_in(struct writes *writes, char letter, struct buf
         buffer_append_quoted(line, bytes_of(dump, sizeof(dump)));
         break;
     }
+    case 'L': writes_append_filter(line); break;
     default: buffer_printf(line, "{%u}%c%u", writes->tag, letter, number % 2);
     }
 }

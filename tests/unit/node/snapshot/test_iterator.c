@@ -228,6 +228,7 @@ static void furnish(struct writes *writes)
         "ZADD %z 1 1 2 2 3 3 4 4 5 5",
         "HSETEX %h EX 100 FIELDS 5 1 1 2 2 3 3 4 4 5 5",
         "PFADD %p 1",
+        "BF.ADD %b 1",
         "JSON.SET %j $ '{\"a\":[20,true,\"s\",[]],\"o\":{\"m\":1}}'",
         "GEOADD %g 5 5 1 5 5 2 5 5 3 5 5 4 5 5 5",
         "XADD {0}x0 1-* f v",

@@ -1,0 +1,48 @@
+/* How large a command may let a Bloom filter grow, and the errors beyond that. */
+#include "base/error_text.h"
+#include "base/memory.h"
+#include "commands/bloom.h"
+
+/* Like any write, one of a filter may pass maxmemory by a little. */
+#define OVERRUN_MAX MIB
+
+/* A short command can ask for a large filter, so the engine's check before the command is not
+ * enough. With eviction, other keys make room afterwards, unless this key alone is too large. */
+static uint64_t memory_max_of(const struct engine_settings *settings, uint64_t size)
+{
+    if (settings->memory_max == 0) return UINT64_MAX;
+    if (settings->may_evict) return MAX(settings->memory_max, OVERRUN_MAX);
+    size_t room = settings->memory_max - MIN(memory_lasting(), settings->memory_max);
+    return size + MAX(room, OVERRUN_MAX);
+}
+
+/* A write that a primary, an AOF or the source of a slot has accepted must be applied, whatever
+ * this node's limits are. */
+struct bloom_limits bloom_limits_of(const struct call *call, enum bloom_kind kind, uint64_t size)
+{
+    if (call_is_replayed(call)) return BLOOM_LIMITS_WIDEST;
+    const struct engine_settings *settings = engine_settings(call->engine);
+    struct bloom_limits limits = bloom_client_limits(bloom_rules_of(call));
+    limits.memory_max = memory_max_of(settings, size);
+    /* A slot migration sends a key of valkey-bloom's kind as one bulk string. */
+    if (kind == BLOOM_VALKEY)
+        limits.size_max = MIN(limits.size_max, (uint64_t)settings->bulk_size_max);
+    return limits;
+}
+
+const char *bloom_error(const struct call *call, enum bloom_fault fault)
+{
+    const char *redis_error = "ERR problem inserting into filter";
+    switch (fault) {
+    case BLOOM_FULL: return "ERR non scaling filter is full";
+    case BLOOM_TOO_LARGE: return error_bloom_too_large;
+    case BLOOM_NO_MEMORY: return "OOM command not allowed when used memory > 'maxmemory'.";
+    case BLOOM_TOO_MANY_HASHES: return error_bloom_too_many_filters;
+    case BLOOM_RATE_TOO_LOW:
+        return bloom_speaks_valkey(call) ? "ERR false positive degrades to 0 on scale out"
+                                         : redis_error;
+    case BLOOM_CAPACITY_TOO_HIGH:
+        return bloom_speaks_valkey(call) ? "ERR bad capacity" : redis_error;
+    default: ensure_unreachable();
+    }
+}
