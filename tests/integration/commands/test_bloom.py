@@ -9,6 +9,7 @@ import tempfile
 import backups
 import cli
 import eirtest
+import sites
 import slot_moves
 from eirtest import key_in_slot, wait_until
 from formats import bloom_filters, rdb_files
@@ -274,6 +275,22 @@ class Copies(eirtest.TestCase):
         shutil.copytree(os.path.join(replica.folder, "appendonlydir"),
                         os.path.join(restarted.folder, "appendonlydir"))
         self.assertEqual(restarted.start().call("BF.INFO", "new", "CAPACITY"), [7])
+
+
+class Standby(sites.TestCase):
+    @eirtest.long
+    def test_items_reach_a_standby_and_outlive_a_switch(self):
+        active, standby = self.start_two()
+        bloom_filters.create(active.nodes[0])
+        bloom_filters.add(active.nodes[0], 0, 500)
+        self.standby("follow", standby, active)
+        self.wait_streaming(standby)
+        bloom_filters.add(active.nodes[0], 500, 1000)
+        bloom_filters.create(active.nodes[0], "later:")
+        self.switch_to(standby)
+        bloom_filters.add(standby.primaries()[0], 1000, 1500)
+        self.wait_equal(active, standby)
+        bloom_filters.check(self, standby.primaries()[0], 1500)
 
 
 if __name__ == "__main__":
