@@ -273,6 +273,8 @@ int main(void)
     tcase_add_test(tests, every_element_reads_back_in_both_directions);
     tcase_add_test(tests, the_frame_of_the_format_is_read_and_written);
     tcase_add_test(tests, a_damaged_listpack_is_refused_or_sound);
+    tcase_add_test(tests, three_sizes_have_two_forms_of_back_length);
+    tcase_add_test(tests, conversion_repairs_no_damage);
     tcase_add_test(tests, a_pack_does_what_an_array_does);
     tcase_add_test(tests, a_pack_knows_what_fits);
     return suite_run("types/listpack", tests);
