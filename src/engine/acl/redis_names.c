@@ -26,7 +26,7 @@ static const char *const names[] = {
 /* The prefixes of the commands of Redis's modules. Accepting every name with a dot as a module
  * command would hide typos in ACL rules, such as -config.set for -config|set. */
 static const char *const prefixes[] = {
-    "_ft.", "cf.", "cms.", "ft.", "json.", "search.", "tdigest.", "timeseries.", "topk.",
+    "_ft.", "bf.", "cf.", "cms.", "ft.", "json.", "search.", "tdigest.", "timeseries.", "topk.",
     "ts.",
 };
 /* clang-format on */
