@@ -17,6 +17,7 @@ unit_directories = {
   'repl': [repl_dep],
   'resp': [resp_dep],
   'script': [interpreter_dep],
+  'search': [search_dep],
   'server': [server_dep],
   'tools': [backup_read_dep, benchmark_dep, cluster_plan_dep, local_input_dep, tool_input_dep],
   'types': [types_dep],

@@ -1,0 +1,78 @@
+/* The definition of an index: what FT.CREATE and FT.ALTER have said. It is all that is saved and
+ * replicated of an index, and never changes once it is made. */
+#ifndef EIR_SEARCH_DEFINITION_H
+#define EIR_SEARCH_DEFINITION_H
+
+#include "base/buffer.h"
+#include "search/distance.h"
+#include "search/limits.h"
+
+struct json_path;
+struct search_language;
+
+enum search_field_type { FIELD_TEXT, FIELD_TAG, FIELD_NUMERIC, FIELD_VECTOR };
+
+enum search_field_flag {
+    FIELD_SORTABLE = 1 << 0,
+    FIELD_UNF = 1 << 1, /* sorted as it is, and not in lower case */
+    FIELD_NOINDEX = 1 << 2,
+    FIELD_NOSTEM = 1 << 3,
+    FIELD_CASESENSITIVE = 1 << 4,
+    FIELD_SUFFIXTRIE = 1 << 5, /* only shown: suffixes are found without it */
+    FIELD_INDEXEMPTY = 1 << 6,
+    FIELD_INDEXMISSING = 1 << 7,
+};
+
+struct vector_options {
+    enum vector_type type;
+    enum vector_metric metric;
+    uint32_t dimension;
+    bool is_hnsw;
+    uint32_t m, ef_construction, ef_runtime, initial_capacity, block_size;
+    double epsilon;
+};
+
+struct search_field {
+    struct bytes name;       /* as queries say it */
+    struct bytes identifier; /* the hash's field, or the text of the JSON path */
+    struct json_path *path;  /* owned; NULL in an index on hashes */
+    enum search_field_type type;
+    unsigned flags;     /* enum search_field_flag */
+    uint8_t text_index; /* of a TEXT field: its place among those */
+    char separator;     /* of a TAG field; 0: a value is one tag */
+    double weight;      /* of a TEXT field */
+    struct vector_options vector;
+};
+
+/* All texts and arrays are owned. */
+struct search_definition {
+    struct bytes name;
+    bool is_json;
+    bool skips_initial_scan;
+    struct bytes *prefixes; /* at least one; an empty one stands for all keys */
+    size_t prefix_count;
+    struct search_field *fields;
+    size_t field_count;
+    struct search_language *language; /* the stemmer and the stop words (words.h) */
+};
+
+/* Reads the arguments of FT.CREATE, from the name on. NULL: `error` says why. */
+struct search_definition *search_definition_create(const struct bytes *argv, size_t argc,
+                                                   struct search_error *error);
+/* Returns a new definition with the fields of FT.ALTER appended; `argv` begins after the name. */
+struct search_definition *search_definition_alter(const struct search_definition *definition,
+                                                  const struct bytes *argv, size_t argc,
+                                                  struct search_error *error);
+void search_definition_destroy(struct search_definition *definition); /* NULL is allowed */
+
+/* The arguments of an FT.CREATE, from the name on, that gives an equal definition. They are in the
+ * form that valkey-search takes too, where there is one. The definition owns them. */
+const struct bytes *search_definition_arguments(const struct search_definition *definition,
+                                                size_t *count);
+
+bool search_definition_covers(const struct search_definition *definition, struct bytes key);
+/* Returns the index of the field with this name, or -1. */
+ptrdiff_t search_definition_find_field(const struct search_definition *definition,
+                                       struct bytes name);
+
+#endif

@@ -1,0 +1,42 @@
+/* The indexed values of one key, read from its hash or JSON document. */
+#ifndef EIR_SEARCH_DOCUMENT_H
+#define EIR_SEARCH_DOCUMENT_H
+
+#include "keyspace/entry.h"
+#include "search/definition.h"
+
+struct search_value {
+    uint32_t field;
+    double number;     /* of a NUMERIC field */
+    struct bytes text; /* TEXT and TAG: not yet cut or normalized. VECTOR: the elements */
+};
+
+/* All zero is empty. One struct serves many keys in turn, and keeps its memory. */
+struct search_document {
+    /* In the order of the fields. A JSON field may have several. The texts are borrowed until the
+     * next write to the keyspace, or the next use of this struct. */
+    struct search_value *values;
+    size_t value_count;
+    time_ms expiry_ms;         /* of the key, or EXPIRY_NONE */
+    time_ms due_ms;            /* when the first of these values expires by itself, or TIME_NEVER */
+    struct buffer room, texts; /* private */
+};
+
+enum document_result {
+    DOCUMENT_READ,
+    DOCUMENT_OTHER_TYPE, /* the key is no document of this index */
+    DOCUMENT_BAD,        /* a value keeps the key out of the index: `error` says which */
+};
+
+enum document_result search_document_read(struct search_document *document,
+                                          const struct search_definition *definition,
+                                          const struct entry *entry, time_ms wall_ms,
+                                          struct search_error *error);
+/* Reads only the values of one field, as SORTBY needs them. */
+enum document_result search_document_read_field(struct search_document *document,
+                                                const struct search_definition *definition,
+                                                const struct entry *entry, uint32_t field,
+                                                time_ms wall_ms);
+void search_document_fini(struct search_document *document);
+
+#endif

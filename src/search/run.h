@@ -1,0 +1,29 @@
+/* One query from its arrival to its rows: it waits for a backfill and for the keys that were stale
+ * when it began, scans, and checks its rows against the keys. */
+#ifndef EIR_SEARCH_RUN_H
+#define EIR_SEARCH_RUN_H
+
+#include "search/catalog.h"
+
+struct search_run;
+
+/* Adopts the request. NULL as the request only waits, as FT.INFO does for an exact count. */
+struct search_run *search_run_create(struct search_catalog *catalog, struct catalog_entry *entry,
+                                     struct search_request *request, const uint8_t *slots);
+void search_run_destroy(struct search_run *run); /* at any time; NULL is allowed */
+
+enum run_state {
+    RUN_MORE,
+    RUN_AWAITS_BACKFILL, /* catalog_work has to finish that first */
+    RUN_DONE,
+    RUN_FAILED, /* `error` says why: a limit, or the index was dropped or altered meanwhile */
+};
+enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t *work,
+                               struct search_error *error);
+
+/* After RUN_DONE, and until the next write: each row's key exists, and matches the query. */
+const struct search_scan *search_run_scan(const struct search_run *run);
+const struct search_request *search_run_request(const struct search_run *run);
+struct catalog_entry *search_run_entry(const struct search_run *run);
+
+#endif

@@ -1,0 +1,2 @@
+/* Cutting, lower case and stems. */
+#include "search/words.h"
