@@ -6,9 +6,9 @@
 #include "base/buffer.h"
 #include "search/distance.h"
 #include "search/limits.h"
+#include "search/words.h"
 
 struct json_path;
-struct search_language;
 
 enum search_field_type { FIELD_TEXT, FIELD_TAG, FIELD_NUMERIC, FIELD_VECTOR };
 
@@ -28,7 +28,8 @@ struct vector_options {
     enum vector_metric metric;
     uint32_t dimension;
     bool is_hnsw;
-    uint32_t m, ef_construction, ef_runtime, initial_capacity, block_size;
+    uint32_t m, ef_construction, ef_runtime; /* of HNSW */
+    uint32_t initial_capacity, block_size;   /* 0: not given */
     double epsilon;
 };
 
@@ -44,6 +45,15 @@ struct search_field {
     struct vector_options vector;
 };
 
+/* Options with which other servers save memory. FT.INFO shows them, and they have no effect. */
+enum search_index_flag {
+    INDEX_NOOFFSETS = 1 << 0,
+    INDEX_NOHL = 1 << 1, /* also set by NOOFFSETS */
+    INDEX_NOFIELDS = 1 << 2,
+    INDEX_NOFREQS = 1 << 3,
+    INDEX_MAXTEXTFIELDS = 1 << 4,
+};
+
 /* All texts and arrays are owned. */
 struct search_definition {
     struct bytes name;
@@ -54,6 +64,16 @@ struct search_definition {
     struct search_field *fields;
     size_t field_count;
     struct search_language *language; /* the stemmer and the stop words (words.h) */
+    struct language_options words;    /* what `language` was made of */
+    unsigned flags;                   /* enum search_index_flag */
+    double score;                     /* SCORE and SCORE_FIELD are kept for ranking */
+    struct bytes score_field;         /* empty: none */
+
+    /* These are private. */
+    uint16_t *by_name; /* the indexes of the fields, in the order of their names */
+    struct bytes *arguments;
+    size_t argument_count;
+    char *texts; /* all texts above lie here */
 };
 
 /* Reads the arguments of FT.CREATE, from the name on. NULL: `error` says why. */
@@ -69,6 +89,11 @@ void search_definition_destroy(struct search_definition *definition); /* NULL is
  * form that valkey-search takes too, where there is one. The definition owns them. */
 const struct bytes *search_definition_arguments(const struct search_definition *definition,
                                                 size_t *count);
+
+/* The keywords of FT.CREATE, in upper case. */
+const char *search_field_type_name(enum search_field_type type);
+const char *search_vector_type_name(enum vector_type type);
+const char *search_vector_metric_name(enum vector_metric metric);
 
 bool search_definition_covers(const struct search_definition *definition, struct bytes key);
 /* Returns the index of the field with this name, or -1. */

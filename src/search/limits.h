@@ -9,8 +9,24 @@
 #define SEARCH_FIELDS_MAX      1024
 #define SEARCH_TEXT_FIELDS_MAX 128
 #define SEARCH_DIMENSION_MAX   32768
-#define SEARCH_QUERY_SIZE_MAX  MIB
-#define SEARCH_DEPTH_MAX       250
+#define SEARCH_PREFIXES_MAX    1024
+#define SEARCH_STOP_WORDS_MAX  10000
+/* The bytes of all arguments of a definition. */
+#define SEARCH_DEFINITION_SIZE_MAX MIB
+
+#define SEARCH_QUERY_SIZE_MAX MIB
+#define SEARCH_DEPTH_MAX      250
+/* The words, tags, ranges and operators of one query. */
+#define SEARCH_NODES_MAX      65536
+#define SEARCH_PARAMETERS_MAX 65536
+/* The bytes that a query's parameters stand for. A parameter counts each time that it is named. */
+#define SEARCH_PARAMETER_BYTES_MAX (4 * MIB)
+/* The vectors of one query: that of KNN, and those of VECTOR_RANGE. */
+#define SEARCH_QUERY_VECTORS_MAX 1024
+/* The keys of INKEYS, and the fields of RETURN. Each list also has a limit on its bytes. */
+#define SEARCH_KEYS_MAX       100000
+#define SEARCH_RETURNED_MAX   4096
+#define SEARCH_LIST_BYTES_MAX (16 * MIB)
 /* The words or tags that all affixes of one query may stand for. */
 #define SEARCH_EXPANSIONS_MAX 100000
 /* LIMIT's offset plus its count, and KNN's k. */

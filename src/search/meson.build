@@ -4,6 +4,9 @@ utf8proc_dep = dependency('libutf8proc')
 
 search_lib = static_library('eir_search',
   files(
+    'arguments.c',
+    'definition.c',
+    'schema.c',
     'words.c',
   ),
   include_directories: src_inc,

@@ -76,11 +76,14 @@ struct search_request {
     struct bytes *keys;
     size_t key_count;
 
+    bool has_sort_keys;               /* WITHSORTKEYS */
     bool has_content;                 /* false with NOCONTENT or RETURN 0 */
     struct search_returned *returned; /* none: all fields */
     size_t returned_count;
     unsigned dialect;   /* 0: the client has named none */
     time_ms timeout_ms; /* -1: the client has named none */
+
+    struct request_block *blocks; /* private: all that the request points to lies in these */
 };
 
 /* Reads the arguments of FT.SEARCH, from the query on. A query without DIALECT gets dialect 1's

@@ -1,0 +1,139 @@
+/* Making a definition from FT.CREATE and FT.ALTER.
+ *
+ * A client's words are read into a draft, which is written in the stored form, and the definition
+ * is read from that form. So whatever a client can define is known to load again, and all texts of
+ * a definition lie in the one block of its arguments. */
+#include "search/definition.h"
+
+#include "base/memory.h"
+#include "search/schema.h"
+#include "types/json/path.h"
+
+static void definition_fini(struct search_definition *definition)
+{
+    for (size_t i = 0; i < definition->field_count; i++) {
+        if (definition->fields[i].path != NULL) json_path_fini(definition->fields[i].path);
+        memory_free(definition->fields[i].path);
+    }
+    words_language_destroy(definition->language);
+    memory_free(definition->fields);
+    memory_free(definition->by_name);
+    memory_free(definition->prefixes);
+    memory_free(definition->arguments);
+    memory_free(definition->texts);
+}
+
+void search_definition_destroy(struct search_definition *definition)
+{
+    if (definition == NULL) return;
+    definition_fini(definition);
+    memory_free(definition);
+}
+
+static bool check_size(const struct bytes *argv, size_t argc, struct search_error *error)
+{
+    /* The count is bounded too, since empty arguments cost time. */
+    if (argc <= SEARCH_DEFINITION_SIZE_MAX &&
+        arguments_total_size(argv, argc) <= SEARCH_DEFINITION_SIZE_MAX)
+        return true;
+    return search_fail(error, "Definition is limited to %zu bytes",
+                       (size_t)SEARCH_DEFINITION_SIZE_MAX);
+}
+
+static bool read_stored(struct search_definition *into, const struct search_definition *stored,
+                        struct search_error *error)
+{
+    struct arguments arguments = { .argv = stored->arguments,
+                                   .count = stored->argument_count,
+                                   .first_number = 1,
+                                   .error = error };
+    return schema_read(into, &arguments);
+}
+
+static bool has_same_fields(const struct search_definition *a, const struct search_definition *b)
+{
+    if (a->field_count != b->field_count) return false;
+    for (size_t i = 0; i < a->field_count; i++) {
+        const struct search_field *left = &a->fields[i], *right = &b->fields[i];
+        if (left->flags != right->flags || !bytes_equal(left->identifier, right->identifier))
+            return false;
+    }
+    return true;
+}
+
+static struct search_definition *create_from(const struct search_definition *draft,
+                                             struct search_error *error)
+{
+    struct search_definition *definition = memory_alloc_zero(sizeof(*definition));
+    schema_write(draft, definition);
+    bool is_valid = check_size(definition->arguments, definition->argument_count, error);
+    /* Only a field called AS, among others that are called like types, can be misread. */
+    if (is_valid &&
+        (!read_stored(definition, definition, error) || !has_same_fields(draft, definition)))
+        is_valid = search_fail(error, "Field `AS` cannot be told from the keyword here");
+    if (!is_valid) {
+        search_definition_destroy(definition);
+        return NULL;
+    }
+    definition->language = words_language_create(&definition->words);
+    return definition;
+}
+
+struct search_definition *search_definition_create(const struct bytes *argv, size_t argc,
+                                                   struct search_error *error)
+{
+    if (!check_size(argv, argc, error)) return NULL;
+    struct arguments arguments = { .argv = argv, .count = argc, .first_number = 1, .error = error };
+    struct search_definition draft = { 0 };
+    struct search_definition *created =
+        schema_read(&draft, &arguments) ? create_from(&draft, error) : NULL;
+    definition_fini(&draft);
+    return created;
+}
+
+static bool read_schema_add(struct arguments *arguments)
+{
+    /* An altered index is built anew, so it cannot keep old documents without the new fields. */
+    if (arguments_accept(arguments, "SKIPINITIALSCAN"))
+        return arguments_refuse(arguments, "SKIPINITIALSCAN");
+    if (arguments_accept(arguments, "SCHEMA") && arguments_accept(arguments, "ADD")) return true;
+    return arguments_fail(arguments, "Unknown action passed to ALTER: SCHEMA ADD must follow");
+}
+
+struct search_definition *search_definition_alter(const struct search_definition *definition,
+                                                  const struct bytes *argv, size_t argc,
+                                                  struct search_error *error)
+{
+    struct arguments arguments = { .argv = argv, .count = argc, .first_number = 2, .error = error };
+    if (!check_size(argv, argc, error) || !read_schema_add(&arguments)) return NULL;
+
+    struct search_definition draft = { 0 };
+    bool is_read = read_stored(&draft, definition, error) && schema_read_fields(&draft, &arguments);
+    draft.skips_initial_scan = false;
+    struct search_definition *altered = is_read ? create_from(&draft, error) : NULL;
+    definition_fini(&draft);
+    return altered;
+}
+
+const struct bytes *search_definition_arguments(const struct search_definition *definition,
+                                                size_t *count)
+{
+    *count = definition->argument_count;
+    return definition->arguments;
+}
+
+bool search_definition_covers(const struct search_definition *definition, struct bytes key)
+{
+    for (size_t i = 0; i < definition->prefix_count; i++) {
+        if (bytes_starts_with(key, definition->prefixes[i])) return true;
+    }
+    return false;
+}
+
+ptrdiff_t search_definition_find_field(const struct search_definition *definition,
+                                       struct bytes name)
+{
+    bool is_there;
+    size_t place = schema_place_of(definition, name, &is_there);
+    return is_there ? definition->by_name[place] : -1;
+}
