@@ -17,8 +17,11 @@ struct search_document {
      * next write to the keyspace, or the next use of this struct. */
     struct search_value *values;
     size_t value_count;
-    time_ms expiry_ms;         /* of the key, or EXPIRY_NONE */
-    time_ms due_ms;            /* when the first of these values expires by itself, or TIME_NEVER */
+    time_ms expiry_ms; /* of the key, or EXPIRY_NONE */
+    /* The last millisecond in which all these values hold, if one expires by itself; or TIME_NEVER.
+     * It is set after DOCUMENT_BAD too, since the bad value may be the one that expires. */
+    time_ms due_ms;
+    int64_t work;              /* what reading has cost (limits.h), whatever its result */
     struct buffer room, texts; /* private */
 };
 

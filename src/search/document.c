@@ -1,0 +1,311 @@
+/* Reads the values of a key by a definition. The rules are those of Redis: a missing value, or a
+ * JSON null, is no value, but one of the wrong kind keeps the whole key out of the index. */
+#include "search/document.h"
+
+#include "base/ensure.h"
+#include "base/number.h"
+#include "search/arguments.h"
+#include "types/hash.h"
+#include "types/json/select.h"
+#include <math.h>
+
+/* After a large key, the buffers give back what exceeds the largest vector. */
+#define KEPT_SIZE_MAX (SEARCH_DIMENSION_MAX * sizeof(double))
+/* A unit of json_select takes as long as this many units of search. */
+#define WORK_PER_JSON_WORK 3
+#define WORK_PER_VALUE     4
+#define BYTES_PER_WORK     64
+
+struct reading {
+    struct search_document *document;
+    const struct search_field *field;
+    uint32_t field_index;
+    time_ms wall_ms;
+    struct search_error *error;
+    /* What all the paths of a definition may still spend on one JSON document. Both depend only on
+     * its text, so every replica leaves out the same documents. */
+    int64_t path_work_left, size_left;
+};
+
+static bool refuse(struct reading *reading, const char *reason)
+{
+    search_fail(reading->error, "Field '%s' %s", search_shown(reading->field->name).text, reason);
+    return false;
+}
+
+static struct search_value *add_value(struct reading *reading)
+{
+    struct search_document *document = reading->document;
+    struct search_value *value = (void *)buffer_reserve(&document->room, sizeof(*value));
+    document->room.size += sizeof(*value);
+    document->value_count++;
+    document->work += WORK_PER_VALUE;
+    *value = (struct search_value){ .field = reading->field_index, .text = BYTES_EMPTY };
+    return value;
+}
+
+/* Adds a value whose text is the end of `texts`, from `start` on. That buffer may still move, so
+ * the text has no address until finish() gives it one. */
+static void add_own_text(struct reading *reading, size_t start)
+{
+    size_t size = reading->document->texts.size - start;
+    struct search_value *value = add_value(reading);
+    if (size > 0) value->text = bytes_of(NULL, size);
+}
+
+static void finish(struct search_document *document)
+{
+    document->values = (void *)document->room.data;
+    size_t at = 0;
+    for (size_t i = 0; at < document->texts.size; i++) {
+        ensure(i < document->value_count);
+        struct bytes *text = &document->values[i].text;
+        if (text->data != NULL) continue;
+        text->data = document->texts.data + at;
+        at += text->size;
+    }
+}
+
+static size_t vector_size(const struct search_field *field)
+{
+    return field->vector.dimension * vector_element_size(field->vector.type);
+}
+
+/* --- hashes --- */
+
+static bool check_blob(struct reading *reading, struct bytes blob)
+{
+    const struct search_field *field = reading->field;
+    if (blob.size != vector_size(field)) {
+        search_fail(reading->error, "Field '%s' has %zu bytes, but its vectors have %zu",
+                    search_shown(field->name).text, blob.size, vector_size(field));
+        return false;
+    }
+    reading->document->work += (int64_t)(blob.size / BYTES_PER_WORK);
+    return vector_is_finite(field->vector.type, blob) ||
+           refuse(reading, "has a vector with NaN or an infinity");
+}
+
+static bool read_hash_field(struct reading *reading, const struct hash *hash)
+{
+    struct search_document *document = reading->document;
+    const struct search_field *field = reading->field;
+    struct hash_item item;
+    document->work += WORK_PER_VALUE;
+    if (!hash_find(hash, field->identifier, reading->wall_ms, &item)) return true;
+    if (item.expiry_ms != HASH_EXPIRY_NONE)
+        document->due_ms = MIN(document->due_ms, item.expiry_ms);
+
+    if (field->type == FIELD_NUMERIC) {
+        double number;
+        document->work += (int64_t)(item.value.size / BYTES_PER_WORK);
+        if (!number_parse_double(item.value, &number)) return refuse(reading, "is not a number");
+        add_value(reading)->number = number + 0.0; /* -0 becomes 0 */
+        return true;
+    }
+    if (field->type == FIELD_VECTOR && !check_blob(reading, item.value)) return false;
+
+    /* A small hash keeps an integer as a number, whose text exists only in `item`. */
+    if ((uintptr_t)item.value.data - (uintptr_t)&item < sizeof(item)) {
+        size_t start = document->texts.size;
+        buffer_append(&document->texts, item.value);
+        add_own_text(reading, start);
+    } else {
+        add_value(reading)->text = item.value.size == 0 ? BYTES_EMPTY : item.value;
+    }
+    return true;
+}
+
+/* --- JSON --- */
+
+/* Paths can match one value many times, so a small document could yield a huge index entry. */
+static bool spend_size(struct reading *reading, size_t size)
+{
+    reading->document->work += (int64_t)(size / BYTES_PER_WORK);
+    reading->size_left -= (int64_t)size;
+    if (reading->size_left >= 0 && reading->document->value_count < SEARCH_VALUES_MAX) return true;
+    return refuse(reading, "matches too many values, or too large ones");
+}
+
+static bool refuse_type(struct reading *reading, enum json_type type)
+{
+    static const char *const names[] = {
+        [JSON_NULL] = "null",       [JSON_BOOLEAN] = "a boolean", [JSON_NUMBER] = "a number",
+        [JSON_STRING] = "a string", [JSON_ARRAY] = "an array",    [JSON_OBJECT] = "an object",
+    };
+    search_fail(reading->error, "Field '%s' has %s, which does not fit a %s field",
+                search_shown(reading->field->name).text, names[type],
+                search_field_type_name(reading->field->type));
+    return false;
+}
+
+static double read_number(struct reading *reading, const struct json_value *number)
+{
+    reading->document->work += 2 * WORK_PER_VALUE;
+    return json_numeric_of(json_value_text(number)).real;
+}
+
+static void add_string(struct reading *reading, struct bytes string)
+{
+    struct bytes inner = bytes_of(string.data + 1, string.size - 2);
+    if (bytes_index_of(inner, '\\') < 0) {
+        add_value(reading)->text = inner;
+        return;
+    }
+    size_t start = reading->document->texts.size;
+    json_string_decode(string, &reading->document->texts);
+    add_own_text(reading, start);
+}
+
+static bool read_scalar(struct reading *reading, const struct json_value *value, bool is_alone)
+{
+    enum json_type type = json_value_type(value);
+    enum search_field_type wanted = reading->field->type;
+    if (!spend_size(reading, value->size)) return false;
+    if (type == JSON_NULL) return true;
+
+    if (type == JSON_NUMBER && wanted == FIELD_NUMERIC)
+        add_value(reading)->number = read_number(reading, value) + 0.0;
+    else if (type == JSON_STRING && wanted != FIELD_NUMERIC)
+        add_string(reading, json_value_text(value));
+    else if (type == JSON_BOOLEAN && wanted == FIELD_TAG && is_alone)
+        add_value(reading)->text = json_value_text(value);
+    else if (type == JSON_BOOLEAN && wanted == FIELD_TAG)
+        return refuse(reading, "has a boolean among several tags");
+    else
+        return refuse_type(reading, type);
+    return true;
+}
+
+static bool read_vector(struct reading *reading, const struct json_value *array)
+{
+    const struct vector_options *options = &reading->field->vector;
+    if (json_value_type(array) == JSON_NULL) return true;
+    if (json_value_type(array) != JSON_ARRAY) return refuse_type(reading, json_value_type(array));
+    if (json_count(array) != options->dimension) {
+        search_fail(reading->error, "Field '%s' has %zu elements, but its vectors have %u",
+                    search_shown(reading->field->name).text, json_count(array), options->dimension);
+        return false;
+    }
+    size_t size = vector_size(reading->field);
+    if (!spend_size(reading, MAX(size, array->size))) return false;
+
+    struct buffer *texts = &reading->document->texts;
+    char *elements = buffer_reserve(texts, size);
+    struct json_cursor cursor;
+    json_cursor_init(&cursor, array, 0);
+    for (size_t at = 0; at < size; at += vector_element_size(options->type)) {
+        struct json_value element;
+        if (!json_cursor_next(&cursor, &element)) ensure_unreachable();
+        if (json_value_type(&element) != JSON_NUMBER)
+            return refuse(reading, "has a vector with an element that is not a number");
+        vector_element_write(options->type, read_number(reading, &element), elements + at);
+    }
+    if (!vector_is_finite(options->type, bytes_of(elements, size)))
+        return refuse(reading, "has a vector with a number that is too large for its type");
+    texts->size += size;
+    add_own_text(reading, texts->size - size);
+    return true;
+}
+
+static bool read_elements(struct reading *reading, const struct json_value *array)
+{
+    struct json_cursor cursor;
+    json_cursor_init(&cursor, array, 0);
+    for (struct json_value element; json_cursor_next(&cursor, &element);)
+        if (!read_scalar(reading, &element, false)) return false;
+    return true;
+}
+
+static bool read_matches(struct reading *reading, const struct json_values *matches)
+{
+    bool is_vector = reading->field->type == FIELD_VECTOR, is_alone = matches->count == 1;
+    if (!is_vector && is_alone && json_value_type(matches->items) == JSON_ARRAY)
+        return read_elements(reading, matches->items);
+    for (size_t i = 0; i < matches->count; i++) {
+        const struct json_value *match = &matches->items[i];
+        if (!(is_vector ? read_vector(reading, match) : read_scalar(reading, match, is_alone)))
+            return false;
+    }
+    return true;
+}
+
+static bool read_json_field(struct reading *reading, const struct json_document *json)
+{
+    struct json_selection selection = { 0 };
+    enum json_fault fault =
+        json_select(json, reading->field->path, JSON_TO_READ, reading->path_work_left, &selection);
+    reading->path_work_left -= selection.work;
+    reading->document->work += WORK_PER_JSON_WORK * (WORK_PER_VALUE + selection.work);
+    bool is_read = fault == JSON_OK ? read_matches(reading, &selection.matches)
+                                    : refuse(reading, "has a path that takes too much work");
+    json_selection_fini(&selection);
+    return is_read;
+}
+
+/* --- keys --- */
+
+static void begin(struct search_document *document, const struct entry *entry)
+{
+    buffer_trim(&document->room, KEPT_SIZE_MAX);
+    buffer_trim(&document->texts, KEPT_SIZE_MAX);
+    document->values = NULL;
+    document->value_count = 0;
+    document->expiry_ms = entry_expiry_ms(entry);
+    document->due_ms = TIME_NEVER;
+    document->work = 1;
+}
+
+/* Reads the fields from the reading's `field_index` up to `end`. */
+static enum document_result read_fields(struct reading *reading,
+                                        const struct search_definition *definition,
+                                        const struct entry *entry, size_t end)
+{
+    begin(reading->document, entry);
+    if (entry_type(entry) != (definition->is_json ? VALUE_JSON : VALUE_HASH))
+        return DOCUMENT_OTHER_TYPE;
+    const void *value = entry_value(entry);
+    if (definition->is_json) {
+        size_t size = json_document_size(value);
+        reading->path_work_left = json_work_allowed(size);
+        reading->size_left = (int64_t)(SEARCH_VALUES_SIZE_BASE + SEARCH_VALUES_SIZE_FACTOR * size);
+    }
+    for (; reading->field_index < end; reading->field_index++) {
+        reading->field = &definition->fields[reading->field_index];
+        if (definition->is_json ? read_json_field(reading, value) : read_hash_field(reading, value))
+            continue;
+        reading->document->value_count = 0;
+        return DOCUMENT_BAD;
+    }
+    finish(reading->document);
+    return DOCUMENT_READ;
+}
+
+enum document_result search_document_read(struct search_document *document,
+                                          const struct search_definition *definition,
+                                          const struct entry *entry, time_ms wall_ms,
+                                          struct search_error *error)
+{
+    struct reading reading = { .document = document, .wall_ms = wall_ms, .error = error };
+    return read_fields(&reading, definition, entry, definition->field_count);
+}
+
+enum document_result search_document_read_field(struct search_document *document,
+                                                const struct search_definition *definition,
+                                                const struct entry *entry, uint32_t field,
+                                                time_ms wall_ms)
+{
+    ensure(field < definition->field_count);
+    struct search_error error;
+    struct reading reading = {
+        .document = document, .field_index = field, .wall_ms = wall_ms, .error = &error
+    };
+    return read_fields(&reading, definition, entry, (size_t)field + 1);
+}
+
+void search_document_fini(struct search_document *document)
+{
+    buffer_fini(&document->room);
+    buffer_fini(&document->texts);
+    *document = (struct search_document){ 0 };
+}
