@@ -60,6 +60,9 @@ endif
 
 lz4_dep = dependency('liblz4', version: '>=1.9')
 zstd_dep = dependency('libzstd', version: '>=1.4')
+# libstemmer has no file for pkg-config.
+stemmer_dep = cc.find_library('stemmer', has_headers: 'libstemmer.h')
+utf8proc_dep = dependency('libutf8proc')
 threads_dep = dependency('threads')
 edit_dep = dependency('libedit', required: get_option('cli'))
 archive_dep = dependency('libarchive', version: '>=3.4', required: get_option('cli'), disabler: true)

@@ -10,7 +10,8 @@
 #define SQUARE_MAX     1e30
 #define SQUARE_EXTREME (-1.0) /* stands for any other square but 0 */
 
-/* What takes a unit of work: reading from main memory, and computing without vector instructions. */
+/* What takes a unit of work: reading from main memory, and computing without vector instructions.
+ */
 #define BYTES_PER_WORK    256
 #define ELEMENTS_PER_WORK 2
 

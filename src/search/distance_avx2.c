@@ -1,5 +1,5 @@
-/* The sums of distances with AVX2 and FMA. Only these functions are compiled for it, so the program still
- * starts on a processor without it. */
+/* The sums of distances with AVX2 and FMA. Only these functions are compiled for it, so the program
+ * still starts on a processor without it. */
 #include "search/distance_sums.h"
 
 #if defined(__x86_64__)

@@ -14,6 +14,12 @@
 /* The bytes of all arguments of a definition. */
 #define SEARCH_DEFINITION_SIZE_MAX MIB
 
+/* The values that the paths of an index may find in one JSON document. Their bytes are limited to
+ * the base plus a multiple of the document's size. */
+#define SEARCH_VALUES_MAX         1000000
+#define SEARCH_VALUES_SIZE_BASE   (16 * MIB)
+#define SEARCH_VALUES_SIZE_FACTOR 8
+
 #define SEARCH_QUERY_SIZE_MAX MIB
 #define SEARCH_DEPTH_MAX      250
 /* The words, tags, ranges and operators of one query. */

@@ -1,12 +1,16 @@
-# libstemmer has no file for pkg-config.
-stemmer_dep = meson.get_compiler('c').find_library('stemmer', has_headers: 'libstemmer.h')
-utf8proc_dep = dependency('libutf8proc')
-
 search_lib = static_library('eir_search',
   files(
     'arguments.c',
     'definition.c',
+    'distance.c',
+    'distance_avx2.c',
+    'distance_avx512.c',
+    'distance_neon.c',
+    'document.c',
     'schema.c',
+    'vectors.c',
+    'vectors_scan.c',
+    'vectors_tidy.c',
     'words.c',
   ),
   include_directories: src_inc,

@@ -20,7 +20,8 @@ bool vector_store_holds(const struct vector_store *store, uint64_t id,
  * scan still knows them by the old id. */
 void vector_store_put(struct vector_store *store, uint64_t old_id, uint64_t id,
                       const struct search_value *values, size_t count, int64_t *work);
-/* Kills a document's vectors, if it has any. It only searches and marks, so the gate can call it. */
+/* Kills a document's vectors, if it has any. It only searches and marks, so the gate can call it.
+ */
 void vector_store_kill(struct vector_store *store, uint64_t id);
 
 /* Whether vector_store_tidy can give memory back now. What an open scan may still read has to wait

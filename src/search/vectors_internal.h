@@ -29,13 +29,14 @@ struct vector_segment {
     uint32_t dead_count; /* of the vectors */
     size_t bytes;
     bool is_closed;
-    /* A segment with enough dead vectors is in the store's `untidy`, since this time of its clock. */
+    /* A segment with enough dead vectors is in the store's `untidy`, since this time of its clock.
+     */
     struct list_link untidy_link;
     uint64_t untidy_since;
 };
 
 struct vector_shelf {
-    uint64_t first_id;              /* of the segment's first row, here for a search without misses */
+    uint64_t first_id; /* of the segment's first row, here for a search without misses */
     struct vector_segment *segment; /* owned; never empty */
 };
 
