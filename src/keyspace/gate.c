@@ -41,8 +41,8 @@ struct table_cell *gate_cell(const struct keyspace *keyspace, const struct key *
     return find_cell(keyspace, key);
 }
 
-void gate_tell(struct keyspace *keyspace, const struct access *access, const struct key *key,
-               enum change_kind kind)
+static inline void tell(struct keyspace *keyspace, const struct access *access,
+                        const struct key *key, enum change_kind kind)
 {
     if (kind != CHANGE_EXPIRED) keyspace->dirty++;
     watches_touch(&keyspace->watches, key, kind == CHANGE_EXPIRED);
@@ -51,6 +51,32 @@ void gate_tell(struct keyspace *keyspace, const struct access *access, const str
     bool is_of_any = (keyspace->wanted_kinds | ALWAYS_TOLD) >> kind & 1;
     if (!is_of_any && keyspace->awaited[keyspace_await_place(key)] == 0) return;
     changes_append(access->changes, kind, key->db, (int32_t)key->slot, key->bytes);
+}
+
+/* A function of its own, so that a write without an observer saves no registers for the call. */
+static __attribute__((noinline)) void tell_observed(struct keyspace *keyspace,
+                                                    const struct access *access,
+                                                    const struct key *key, enum change_kind kind)
+{
+    const struct table_cell *cell = find_cell(keyspace, key);
+    keyspace->observer->changed(keyspace->observer->context, key,
+                                cell == NULL ? NULL : table_cell_entry(cell));
+    tell(keyspace, access, key, kind);
+}
+
+void gate_tell(struct keyspace *keyspace, const struct access *access, const struct key *key,
+               enum change_kind kind)
+{
+    if (__builtin_expect(keyspace->observer != NULL, 0))
+        tell_observed(keyspace, access, key, kind);
+    else
+        tell(keyspace, access, key, kind);
+}
+
+void keyspace_observe(struct keyspace *keyspace, const struct keyspace_observer *observer)
+{
+    ensure(observer == NULL || keyspace->observer == NULL);
+    keyspace->observer = observer;
 }
 
 void gate_tell_missed(struct keyspace *keyspace, const struct access *access, const struct key *key)

@@ -34,6 +34,11 @@ bool keyspace_key_is_hidden(const struct keyspace *keyspace, uint32_t db, struct
            slot_is_hidden(keyspace, keyspace_slot_of(keyspace, db, key));
 }
 
+const uint8_t *keyspace_hidden_slots(const struct keyspace *keyspace)
+{
+    return keyspace->hidden_count > 0 ? keyspace->hidden : NULL;
+}
+
 size_t keyspace_shown_count(const struct keyspace *keyspace, uint32_t db)
 {
     size_t count = keyspace_count(keyspace, db);

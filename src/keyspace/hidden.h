@@ -11,6 +11,8 @@
 
 void keyspace_hide_slot(struct keyspace *keyspace, uint32_t slot, bool is_hidden);
 bool keyspace_key_is_hidden(const struct keyspace *keyspace, uint32_t db, struct bytes key);
+/* Returns a bit for each slot, set if it is hidden, or NULL if none is. Borrowed. */
+const uint8_t *keyspace_hidden_slots(const struct keyspace *keyspace);
 /* Like keyspace_count and keyspace_database_stats_read, but without the keys of hidden slots, which
  * are still being imported. */
 size_t keyspace_shown_count(const struct keyspace *keyspace, uint32_t db);

@@ -9,6 +9,7 @@
 #include "keyspace/inline.h"
 #include "keyspace/items.h"
 #include "keyspace/keyspace.h"
+#include "keyspace/observer.h"
 
 /* ---- entry.c ---- */
 
@@ -211,6 +212,8 @@ struct keyspace {
     uint64_t dirty;
     uint64_t moves; /* changes whenever a cell may have another entry, or none */
     struct snapshot_iterator *iterators; /* borrowed; those that are not complete, chained */
+    /* Borrowed; NULL: there is none. */
+    const struct keyspace_observer *observer;
     struct keyspace_stats stats;
     struct garbage *garbage;       /* owned */
     struct evict_pool *evict_pool; /* owned; NULL until something is evicted */
@@ -238,7 +241,7 @@ struct table_cell *gate_live_cell(struct keyspace *keyspace, const struct access
                                   const struct key *key);
 struct table_cell *gate_seen_cell(struct keyspace *keyspace, const struct access *access,
                                   const struct key *key);
-/* Everybody who must hear of it does: watchers, dirt, the list of changes. */
+/* Everybody who must hear of it does: watchers, dirt, the observer, the list of changes. */
 void gate_tell(struct keyspace *keyspace, const struct access *access, const struct key *key,
                enum change_kind kind);
 /* A reader did not find the key: counted, and told. */

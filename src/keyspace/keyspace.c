@@ -41,6 +41,7 @@ void keyspace_destroy(struct keyspace *keyspace)
 {
     if (keyspace == NULL) return;
     ensure(keyspace->iterators == NULL);
+    ensure(keyspace->observer == NULL);
     for (uint32_t db = 0; db < keyspace->database_count; db++)
         database_fini(&keyspace->databases[db]);
     memory_free(keyspace->databases);

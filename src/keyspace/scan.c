@@ -13,6 +13,7 @@ struct scan {
     const struct access *access;
     keyspace_visit visit;
     void *context;
+    bool sees_hidden;
     size_t count; /* visited, dead ones too */
 };
 
@@ -35,7 +36,7 @@ static uint64_t scan_slots(const struct database *database, int32_t only_slot, u
         place = 0;
     }
     for (size_t left = count * BUCKETS_A_KEY; left > 0 && scan->count < count; left--) {
-        place = slot_is_hidden(scan->keyspace, slot)
+        place = !scan->sees_hidden && slot_is_hidden(scan->keyspace, slot)
                     ? 0
                     : table_scan(database_table(database, slot), place, scan_visit, scan);
         if (place != 0) continue;
@@ -46,22 +47,39 @@ static uint64_t scan_slots(const struct database *database, int32_t only_slot, u
     return place << SLOT_BITS | slot;
 }
 
+static uint64_t scan_database(struct scan *scan, uint32_t db, int32_t slot, uint64_t cursor,
+                              size_t count)
+{
+    const struct database *database = keyspace_database(scan->keyspace, db);
+    count = MIN(MAX(count, (size_t)1), SIZE_MAX / BUCKETS_A_KEY);
+    if (database->count == 0) return 0;
+    if (scan->keyspace->is_clustered) return scan_slots(database, slot, cursor, count, scan);
+    for (size_t left = count * BUCKETS_A_KEY; left > 0 && scan->count < count; left--) {
+        cursor = table_scan(database->table, cursor, scan_visit, scan);
+        if (cursor == 0) break;
+    }
+    return cursor;
+}
+
 uint64_t keyspace_scan(const struct keyspace *keyspace, const struct access *access, uint32_t db,
                        int32_t slot, uint64_t cursor, size_t count, keyspace_visit visit,
                        void *context)
 {
-    const struct database *database = keyspace_database(keyspace, db);
     struct scan scan = {
         .keyspace = keyspace, .access = access, .visit = visit, .context = context
     };
-    count = MIN(MAX(count, (size_t)1), SIZE_MAX / BUCKETS_A_KEY);
-    if (database->count == 0) return 0;
-    if (keyspace->is_clustered) return scan_slots(database, slot, cursor, count, &scan);
-    for (size_t left = count * BUCKETS_A_KEY; left > 0 && scan.count < count; left--) {
-        cursor = table_scan(database->table, cursor, scan_visit, &scan);
-        if (cursor == 0) break;
-    }
-    return cursor;
+    return scan_database(&scan, db, slot, cursor, count);
+}
+
+uint64_t keyspace_scan_all(const struct keyspace *keyspace, uint32_t db, uint64_t cursor,
+                           size_t count, keyspace_visit visit, void *context)
+{
+    struct scan scan = { .keyspace = keyspace,
+                         .access = &(struct access){ .ignores_expiry = true },
+                         .visit = visit,
+                         .context = context,
+                         .sees_hidden = true };
+    return scan_database(&scan, db, -1, cursor, count);
 }
 
 /* Whoever moves a slot deletes the keys that it was given and asks again. From a fixed start each

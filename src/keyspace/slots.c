@@ -73,6 +73,7 @@ size_t keyspace_flush(struct keyspace *keyspace, const struct access *access, ui
     size_t count = snapshot_iterators_drop_database(keyspace, db);
     keyspace->dirty += count;
     tell_flushed(keyspace, access, db, -1);
+    if (keyspace->observer != NULL) keyspace->observer->flushed(keyspace->observer->context, db);
     return count;
 }
 
@@ -99,6 +100,8 @@ size_t keyspace_drop_slot(struct keyspace *keyspace, const struct access *access
     size_t count = snapshot_iterators_drop_slot(keyspace, db, slot);
     keyspace->dirty += count;
     tell_flushed(keyspace, access, db, (int32_t)slot);
+    if (keyspace->observer != NULL)
+        keyspace->observer->slot_dropped(keyspace->observer->context, db, slot);
     return count;
 }
 
@@ -125,6 +128,8 @@ void keyspace_swap(struct keyspace *keyspace, const struct access *access, uint3
     keyspace->dirty++;
     tell_flushed(keyspace, access, first, -1);
     tell_flushed(keyspace, access, second, -1);
+    if (keyspace->observer != NULL)
+        keyspace->observer->swapped(keyspace->observer->context, first, second);
 }
 
 void keyspace_adopt(struct keyspace *keyspace, const struct access *access, struct keyspace *other)
@@ -149,4 +154,5 @@ void keyspace_adopt(struct keyspace *keyspace, const struct access *access, stru
     }
     keyspace->garbage = garbage_join(keyspace->garbage, keyspace_garbage_take(other));
     keyspace_destroy(other);
+    if (keyspace->observer != NULL) keyspace->observer->adopted(keyspace->observer->context);
 }

@@ -28,12 +28,19 @@ uint32_t catalog_db(const struct catalog_entry *entry);
 size_t catalog_alias_count(const struct catalog_entry *entry);
 struct bytes catalog_alias_at(const struct catalog_entry *entry, size_t index);
 
+/* No other index of this catalog has had this number. An index keeps it when it is altered. */
+uint64_t catalog_id(const struct catalog_entry *entry);
+
 /* These adopt the definition, and begin a backfill. The name must be free, or stay the same. */
 struct catalog_entry *catalog_add(struct search_catalog *catalog, uint32_t db,
                                   struct search_definition *definition);
 void catalog_redefine(struct search_catalog *catalog, struct catalog_entry *entry,
                       struct search_definition *definition);
-/* In constant time. Its queries fail. */
+/* Begins a backfill in spite of SKIPINITIALSCAN. A definition that was loaded needs that, since
+ * nothing records which keys have been written since it was made. */
+void catalog_rescan(struct search_catalog *catalog, struct catalog_entry *entry);
+/* In constant time. Its queries fail. A flush of its database drops an index too, and SWAPDB moves
+ * it with its keys. */
 void catalog_drop(struct search_catalog *catalog, struct catalog_entry *entry);
 /* Gives the alias to `entry`, from whichever index had it; with NULL, removes it. */
 void catalog_set_alias(struct search_catalog *catalog, uint32_t db, struct bytes alias,
@@ -43,6 +50,31 @@ void catalog_set_alias(struct search_catalog *catalog, uint32_t db, struct bytes
 
 bool catalog_has_work(const struct search_catalog *catalog, time_ms wall_ms);
 void catalog_work(struct search_catalog *catalog, time_ms wall_ms, int64_t *work);
+/* Works only on this index, until its backfill is complete or `work` is spent. */
+void catalog_backfill(struct search_catalog *catalog, struct catalog_entry *entry, time_ms wall_ms,
+                      int64_t *work);
+
+/* For DROPINDEX DD, once a run has waited: visits a few keys from `cursor` on, beginning at 0, and
+ * returns the next cursor, or 0 at the end. Each key is in the index at that moment, and `visit`
+ * may delete it. */
+uint64_t catalog_scan_keys(struct search_catalog *catalog, struct catalog_entry *entry,
+                           uint64_t cursor, time_ms wall_ms, search_visit visit, void *context);
+
+/* The contents of dropped indexes, or NULL. The caller has any thread free them by
+ * catalog_garbage_destroy. Until then they do not count towards maxmemory. */
+void *catalog_garbage_take(struct search_catalog *catalog);
+void catalog_garbage_destroy(void *garbage);
+
+/* ---- Figures ---- */
+
+/* How far all indexes together are behind the keys. Reading it takes constant time. */
+struct catalog_lag {
+    uint64_t stale_count;
+    size_t backfill_count;
+    size_t bloated_count;  /* indexes of which more than a quarter is dead */
+    size_t awaiting_count; /* queries that wait for a backfill */
+};
+struct catalog_lag catalog_lag(const struct search_catalog *catalog);
 
 struct catalog_stats {
     struct search_index_stats index;
@@ -54,5 +86,9 @@ struct catalog_stats {
     uint64_t query_count;
 };
 void catalog_stats_read(const struct catalog_entry *entry, struct catalog_stats *stats);
+/* The sums over all indexes, and the share of the least advanced backfill. Queries and failures
+ * include those of dropped indexes. */
+void catalog_totals_read(const struct search_catalog *catalog, struct catalog_stats *stats);
+void catalog_totals_reset(struct search_catalog *catalog); /* CONFIG RESETSTAT */
 
 #endif

@@ -24,6 +24,7 @@ enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t 
 /* After RUN_DONE, and until the next write: each row's key exists, and matches the query. */
 const struct search_scan *search_run_scan(const struct search_run *run);
 const struct search_request *search_run_request(const struct search_run *run);
+/* NULL once the run has failed because of its index. */
 struct catalog_entry *search_run_entry(const struct search_run *run);
 
 #endif

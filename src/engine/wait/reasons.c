@@ -66,6 +66,9 @@ static const struct wait_row rows[WAIT_REASON_COUNT] = {
     [WAIT_BACKUP_CUT] = {
         .name = "backup_cut", .stops = CHANGES, .pauses = PAUSES_DATA,
         .summary = "A backup is opening the snapshots of all shards at one moment." },
+    [WAIT_INDEXING] = {
+        .name = "indexing", .stops = CMD_WRITE,
+        .summary = "Search indexes are too far behind the writes, or hold too many dead entries." },
     /* With too few in-sync replicas, a synchronous command waits until a deadline before it fails.
      * That gives replicas time to attach to a new primary or to reconnect. */
     [WAIT_COPIES] = {

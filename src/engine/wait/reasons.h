@@ -25,6 +25,7 @@ enum wait_reason {
     WAIT_FAILOVER,
     WAIT_CLIENT_PAUSE,
     WAIT_BACKUP_CUT,
+    WAIT_INDEXING,
     WAIT_COPIES,
     WAIT_BARRIER,
     /* The reasons above delay a command's start. Those below block a command that has started. */

@@ -57,6 +57,8 @@ struct node {
     struct engine *engine;
     struct scripts *scripts;
     struct keyspace *keyspace; /* the databases that the node serves */
+    /* The search indexes on those databases; search_service owns them. */
+    struct search_catalog *catalog;
     struct backlog *backlog;
     struct primary *primary;
     struct replica *replica;
@@ -95,6 +97,7 @@ struct node {
     struct proxy_reports *proxy_reports; /* state for detecting lost Pub/Sub messages */
     struct proxy *proxy;
     struct relay *relay;
+    struct search *search;
     struct secret *secret;
     struct sentinel_port *sentinel; /* the state of sentinel-port: sentinel/sentinel.c */
     struct share *share;

@@ -1,0 +1,192 @@
+/* The service of search: how much of the event loop the indexes get, and when writers wait.
+ *
+ * Indexing has a snapshot's kind of budget, with shares that grow with the need. A replica's stream
+ * never waits for it, since that would delay a failover. It need not: its primary's writers wait,
+ * and however often a key is written, it is stale only once. */
+#include "node/search/search.h"
+
+#include "node/core/effects.h"
+#include "node/core/state.h"
+#include "node/snapshot/job_budget.h"
+#include "search/catalog.h"
+
+#define SLICE_WORK 1000 /* about 10 microseconds, after which the clock is read */
+#define SLICES_MAX 256  /* in a turn, even if time is left */
+/* While writers wait, a turn indexes for at least this long. Readers hardly notice it, and less
+ * would waste the time in the event loop. */
+#define WAITING_TURN_NS 50000
+/* A node is ready after so long, even if it has not indexed what it has loaded. */
+#define WARMING_MAX_MS 600000
+
+struct search {
+    struct job_budget budget;
+    bool has_budget;   /* the last turn had work too */
+    uint64_t commands; /* the engine's count at the last turn */
+    int64_t fixed_work;
+    bool is_overloaded;
+    bool was_replica;
+    time_ms warming_until_ms; /* 0: the node is not warming */
+};
+
+static struct search *search_of(const struct node *node)
+{
+    return node->search;
+}
+
+struct search_catalog *search_catalog_of(const struct node *node)
+{
+    return node->catalog;
+}
+
+void search_fix_work(struct node *node, int64_t work)
+{
+    search_of(node)->fixed_work = work;
+}
+
+static void search_init(struct node *node)
+{
+    node->catalog = catalog_create(node->keyspace);
+    search_of(node)->fixed_work = -1;
+}
+
+static void search_fini(struct node *node)
+{
+    catalog_destroy(node->catalog);
+    node->catalog = NULL;
+}
+
+/* ---- Readiness ----
+ *
+ * Only loaded keys keep a node from being ready. A backfill for FT.CREATE must not, and neither may
+ * the rest of one after a promotion: an orchestrator would withdraw a serving primary's address. */
+
+static void begin_warming(struct node *node)
+{
+    search_of(node)->warming_until_ms = node->clock.now_ms + WARMING_MAX_MS;
+    search_of(node)->was_replica = node_is_replica(node);
+}
+
+static void search_read_aux(struct node *node, const struct snapshot_result *result,
+                            bool is_full_sync)
+{
+    (void)result;
+    if (is_full_sync) begin_warming(node);
+}
+
+static void search_role_changed(struct node *node)
+{
+    struct search *search = search_of(node);
+    if (search->was_replica && !node_is_replica(node)) search->warming_until_ms = 0;
+    search->was_replica = node_is_replica(node);
+}
+
+bool search_is_warming(const struct node *node)
+{
+    if (node->clock.now_ms >= search_of(node)->warming_until_ms) return false;
+    struct catalog_lag lag = catalog_lag(node->catalog);
+    return lag.backfill_count > 0 || lag.stale_count > SEARCH_STALE_MAX;
+}
+
+/* ---- The turn ---- */
+
+static bool has_work(const struct node *node)
+{
+    return catalog_has_work(node->catalog, node->clock.wall_ms) &&
+           node_keyspace_is_consistent(node) && !node->is_stopping &&
+           search_of(node)->fixed_work != 0;
+}
+
+static struct snapshot_job_shares shares_of(const struct node *node)
+{
+    struct catalog_lag lag = catalog_lag(node->catalog);
+    if (search_of(node)->is_overloaded)
+        return (struct snapshot_job_shares){ .due_percent = 50, .spare_percent = 95 };
+    if (lag.awaiting_count > 0 || search_is_warming(node) ||
+        (lag.stale_count > 0 && lag.backfill_count == 0))
+        return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
+    /* Nobody waits for this backfill, or for tidying. */
+    return (struct snapshot_job_shares){ .due_percent = 10, .spare_percent = 25 };
+}
+
+static int64_t credit_now(struct node *node, uint64_t now_ns)
+{
+    struct search *search = search_of(node);
+    uint64_t commands = engine_counters(node->engine)->commands;
+    bool has_commands = commands != search->commands;
+    search->commands = commands;
+    if (!search->has_budget) job_budget_init(&search->budget, now_ns);
+    int64_t credit_ns = job_budget_begin(&search->budget, shares_of(node), now_ns, has_commands);
+    return wait_is_set(node->engine, WAIT_INDEXING) ? MAX(credit_ns, WAITING_TURN_NS) : credit_ns;
+}
+
+static void work_in_budget(struct node *node)
+{
+    uint64_t start_ns = node->options.ticks(), now_ns = start_ns;
+    int64_t credit_ns = credit_now(node, start_ns);
+    for (unsigned i = 0; i < SLICES_MAX && (int64_t)(now_ns - start_ns) <= credit_ns; i++) {
+        int64_t work = SLICE_WORK;
+        catalog_work(node->catalog, node->clock.wall_ms, &work);
+        now_ns = node->options.ticks();
+        if (work > 0) break;
+    }
+    job_budget_end(&search_of(node)->budget, now_ns);
+}
+
+/* At its deadline the engine lifts the wait reason and runs the waiting requests, before it is set
+ * again here. So no request waits longer, and all writers together bring one more batch. */
+static void hold_writers(struct node *node)
+{
+    struct search *search = search_of(node);
+    struct catalog_lag lag = catalog_lag(node->catalog);
+    uint64_t stale_max = search->is_overloaded ? SEARCH_STALE_MAX / 2 : SEARCH_STALE_MAX;
+    search->is_overloaded = lag.stale_count > stale_max || lag.bloated_count > 0;
+    bool must_wait = search->is_overloaded && !node_is_replica(node) && !node_is_loading(node);
+    if (must_wait == wait_is_set(node->engine, WAIT_INDEXING)) return;
+    if (must_wait)
+        wait_set(node->engine, WAIT_INDEXING, node->clock.now_ms + SEARCH_WAIT_MAX_MS);
+    else
+        wait_lift(node->engine, WAIT_INDEXING);
+}
+
+static void search_turn(struct node *node)
+{
+    struct search *search = search_of(node);
+    node_free_later(node, catalog_garbage_take(node->catalog), catalog_garbage_destroy);
+    bool is_due = has_work(node);
+    if (is_due) {
+        node_mark(node, "propagation");
+        int64_t work = search->fixed_work;
+        if (work < 0)
+            work_in_budget(node);
+        else
+            catalog_work(node->catalog, node->clock.wall_ms, &work);
+        node_mark(node, "indexing");
+    }
+    search->has_budget = is_due;
+    if (search->is_overloaded || catalog_count(node->catalog) > 0) hold_writers(node);
+    if (search->warming_until_ms != 0 && !search_is_warming(node)) search->warming_until_ms = 0;
+}
+
+static bool search_is_busy(const struct node *node)
+{
+    if (!has_work(node) || search_of(node)->fixed_work > 0) return false;
+    return !job_budget_rests(&search_of(node)->budget) || wait_is_set(node->engine, WAIT_INDEXING);
+}
+
+static time_ms search_deadline(const struct node *node)
+{
+    return has_work(node) ? node->clock.now_ms + 1 : TIME_NEVER;
+}
+
+const struct service search_service = {
+    .name = "search",
+    SERVICE_FIELD(search),
+    .create = search_init,
+    .begin = begin_warming,
+    .destroy = search_fini,
+    .turn[PHASE_AFTER_CLIENTS] = search_turn,
+    .deadline = search_deadline,
+    .is_busy = search_is_busy,
+    .role_changed = search_role_changed,
+    .read_aux = search_read_aux,
+};

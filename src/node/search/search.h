@@ -1,0 +1,24 @@
+/* The service of search: it owns the node's catalog, and gives it time to keep the indexes up to
+ * date. */
+#ifndef EIR_NODE_SEARCH_SEARCH_H
+#define EIR_NODE_SEARCH_SEARCH_H
+
+#include "node/core/service.h"
+
+struct search_catalog;
+
+/* Writers wait while all indexes together have more stale keys than this. A query may have to read
+ * them all first, which takes a few milliseconds. */
+#define SEARCH_STALE_MAX 2048
+/* Then waiting writers are let through after so long, however far behind the indexes are. */
+#define SEARCH_WAIT_MAX_MS 100
+
+struct search_catalog *search_catalog_of(const struct node *node);
+/* Whether the node has yet to index the keys that it has loaded, or got by a full sync. */
+bool search_is_warming(const struct node *node);
+/* For tests: each turn does exactly so much work, which may be none. -1 goes by time again. */
+void search_fix_work(struct node *node, int64_t work);
+
+extern const struct service search_service;
+
+#endif

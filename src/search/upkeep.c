@@ -1,0 +1,266 @@
+/* The work that keeps indexes true to the keys: reading stale keys, backfills, and tidying.
+ *
+ * A document enters an index in one way only: its key is stale, and is read. A backfill merely
+ * makes keys stale, a few at a time. */
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "keyspace/hidden.h"
+#include "search/catalog_internal.h"
+
+/* An index yields to the next one after so much work, which is about 10 microseconds. */
+#define TURN_WORK 1000
+/* The work of looking at one key, beside that of indexing it: a cache miss or two. */
+#define KEY_WORK 10
+/* A step of a backfill, or of catalog_scan_keys, visits about so many keys. */
+#define STEP_KEYS 16
+/* A database of so many keys is made stale at once, so that no query waits for its backfill. */
+#define SMALL_DATABASE_KEYS 256
+/* Fewer dead bytes are not worth a writer's wait, whatever their share. */
+#define BLOAT_BYTES_MIN (4 * MIB)
+/* FT.INFO shows so much of a key that could not be indexed. */
+#define FAILED_KEY_SIZE_MAX KIB
+
+/* ---- Accounts ---- */
+
+static void set_lag(struct catalog_entry *entry, struct catalog_lag lag)
+{
+    struct catalog_lag *sum = &entry->catalog->lag;
+    sum->stale_count = sum->stale_count - entry->lag.stale_count + lag.stale_count;
+    sum->backfill_count = sum->backfill_count - entry->lag.backfill_count + lag.backfill_count;
+    sum->bloated_count = sum->bloated_count - entry->lag.bloated_count + lag.bloated_count;
+    entry->lag = lag;
+}
+
+static void set_busy(struct catalog_entry *entry, bool is_busy)
+{
+    if (!is_busy)
+        list_remove(&entry->busy_link);
+    else if (!list_link_is_in(&entry->busy_link))
+        list_append(&entry->catalog->busy, &entry->busy_link);
+}
+
+/* No dead byte counts towards maxmemory. If those beyond a quarter did, eviction would go on taking
+ * keys for memory that is already on its way back. The wait of writers is what limits them. */
+void upkeep_account(struct catalog_entry *entry)
+{
+    struct derived *derived = entry->derived;
+    struct search_index_stats stats;
+    search_index_stats_read(derived->index, &stats);
+    memory_waits_now(MEMORY_INDEXES, &derived->uncounted_bytes, stats.dead_bytes);
+
+    bool is_untidy = search_index_is_untidy(derived->index);
+    bool is_bloated = is_untidy && stats.dead_bytes > MAX(stats.bytes / 4, (size_t)BLOAT_BYTES_MIN);
+    set_lag(entry, (struct catalog_lag){ .stale_count = derived->stale.queued_count,
+                                         .backfill_count = entry->backfill.is_running,
+                                         .bloated_count = is_bloated });
+    set_busy(entry, is_untidy || entry->backfill.is_running || derived->stale.queued_count > 0);
+    heap_set(&entry->catalog->timers, &entry->timer, heap_due_ms(&derived->stale.timers));
+}
+
+void upkeep_withdraw(struct catalog_entry *entry)
+{
+    set_lag(entry, (struct catalog_lag){ 0 });
+    set_busy(entry, false);
+    heap_remove(&entry->catalog->timers, &entry->timer);
+}
+
+/* ---- Stale keys ---- */
+
+bool upkeep_takes_type(const struct catalog_entry *entry, const struct entry *stored)
+{
+    return entry_type(stored) == (entry->definition->is_json ? VALUE_JSON : VALUE_HASH);
+}
+
+/* Every write of a document comes here, so this does only its own part of upkeep_account. */
+void upkeep_mark(struct catalog_entry *entry, const struct key *key)
+{
+    stale_add(&entry->derived->stale, key, false);
+    struct catalog_lag lag = entry->lag;
+    lag.stale_count = entry->derived->stale.queued_count;
+    set_lag(entry, lag);
+    set_busy(entry, true);
+}
+
+static void note_failure(struct catalog_entry *entry, struct bytes key,
+                         const struct search_error *error)
+{
+    entry->failure_count++;
+    entry->catalog->failure_count++;
+    buffer_clear(&entry->last_failure);
+    buffer_append(&entry->last_failure, bytes_text(error->text));
+    buffer_clear(&entry->last_failed_key);
+    buffer_append(&entry->last_failed_key,
+                  bytes_of(key.data, MIN(key.size, (size_t)FAILED_KEY_SIZE_MAX)));
+}
+
+/* A key that has expired is indexed like any other, and scans leave it out. On a replica it may
+ * yet be revived by its primary, whose clock decides. */
+static void read_key(struct catalog_entry *entry, struct stale_key *stale, time_ms wall_ms,
+                     int64_t *work)
+{
+    struct search_document *document = &entry->catalog->document;
+    struct key key = { .bytes = bytes_of(stale->bytes, stale->size),
+                       .hash = stale->hash,
+                       .slot = stale->slot,
+                       .db = entry->db };
+    struct access access = { .wall_ms = wall_ms, .ignores_expiry = true };
+    const struct entry *stored = keyspace_peek(entry->catalog->keyspace, &access, &key);
+    struct search_error error;
+    enum document_result result = DOCUMENT_OTHER_TYPE;
+    if (stored != NULL)
+        result = search_document_read(document, entry->definition, stored, wall_ms, &error);
+    if (result == DOCUMENT_READ)
+        search_index_put(entry->derived->index, key.bytes, key.slot, document, work);
+    else
+        search_index_remove(entry->derived->index, key.bytes);
+    if (result == DOCUMENT_BAD) note_failure(entry, key.bytes, &error);
+    *work -= KEY_WORK + (stored == NULL ? 0 : document->work);
+
+    time_ms due_ms = result == DOCUMENT_OTHER_TYPE ? TIME_NEVER : document->due_ms;
+    if (due_ms != TIME_NEVER) due_ms = MAX(due_ms, wall_ms) + 1; /* a field lives through its ms */
+    stale_put_off(&entry->derived->stale, stale, due_ms);
+    if (entry->backfill.owed_count > 0) entry->backfill.owed_count--;
+}
+
+bool upkeep_catch_up(struct catalog_entry *entry, uint64_t ticket, time_ms due_ms, time_ms wall_ms,
+                     int64_t *work)
+{
+    const struct stale_keys *keys = &entry->derived->stale;
+    struct stale_key *stale;
+    for (bool has_read = false;; has_read = true) {
+        stale = stale_peek_before(keys, ticket);
+        if (stale == NULL) stale = stale_peek_due(keys, MIN(due_ms, wall_ms));
+        if (stale == NULL || *work <= 0) {
+            if (has_read) upkeep_account(entry);
+            return stale == NULL;
+        }
+        read_key(entry, stale, wall_ms, work);
+    }
+}
+
+void upkeep_refresh(struct catalog_entry *entry, struct bytes name, time_ms wall_ms, int64_t *work)
+{
+    const struct stale_keys *keys = &entry->derived->stale;
+    if (keys->queued_count == 0 && stale_peek_due(keys, wall_ms) == NULL) return;
+    struct key key = keyspace_key(entry->catalog->keyspace, entry->db, name);
+    struct stale_key *stale = stale_find(keys, &key);
+    if (stale == NULL || !stale_key_is_due(stale, wall_ms)) return;
+    read_key(entry, stale, wall_ms, work);
+    upkeep_account(entry);
+}
+
+/* ---- Backfills ---- */
+
+/* The backfill's keys go to the front of the queue, and for each of them one that a client has
+ * written is read too. So neither can starve the other. */
+static void backfill_key(void *context, const struct entry *stored)
+{
+    struct catalog_entry *entry = context;
+    entry->backfill.visited_count++;
+    if (!upkeep_takes_type(entry, stored)) return;
+    if (!search_definition_covers(entry->definition, entry_key(stored))) return;
+    struct key key = keyspace_key(entry->catalog->keyspace, entry->db, entry_key(stored));
+    stale_add(&entry->derived->stale, &key, true);
+    entry->backfill.owed_count += 2;
+}
+
+static void backfill_step(struct catalog_entry *entry, int64_t *work)
+{
+    struct backfill *backfill = &entry->backfill;
+    uint64_t before = backfill->visited_count;
+    backfill->owed_count = 0;
+    backfill->cursor = keyspace_scan_all(entry->catalog->keyspace, entry->db, backfill->cursor,
+                                         STEP_KEYS, backfill_key, entry);
+    backfill->is_running = backfill->cursor != 0;
+    *work -= (int64_t)(backfill->visited_count - before + 1) * KEY_WORK;
+}
+
+void upkeep_begin_backfill(struct catalog_entry *entry)
+{
+    entry->backfill = (struct backfill){ .is_running = true };
+    int64_t work = SEARCH_ANY_WORK;
+    if (keyspace_count(entry->catalog->keyspace, entry->db) <= SMALL_DATABASE_KEYS)
+        while (entry->backfill.is_running) backfill_step(entry, &work);
+    upkeep_account(entry);
+}
+
+/* Moves the backfill on, or reads one key. False: there was nothing to do. */
+static bool index_step(struct catalog_entry *entry, time_ms wall_ms, int64_t *work)
+{
+    const struct stale_keys *keys = &entry->derived->stale;
+    struct stale_key *stale = stale_peek_before(keys, UINT64_MAX);
+    if (stale == NULL) stale = stale_peek_due(keys, wall_ms);
+    if (entry->backfill.is_running && (stale == NULL || entry->backfill.owed_count == 0))
+        backfill_step(entry, work);
+    else if (stale != NULL)
+        read_key(entry, stale, wall_ms, work);
+    else
+        return false;
+    return true;
+}
+
+void catalog_backfill(struct search_catalog *catalog, struct catalog_entry *entry, time_ms wall_ms,
+                      int64_t *work)
+{
+    ensure(entry->catalog == catalog);
+    while (entry->backfill.is_running && *work > 0) index_step(entry, wall_ms, work);
+    upkeep_account(entry);
+}
+
+/* ---- All indexes ---- */
+
+bool catalog_has_work(const struct search_catalog *catalog, time_ms wall_ms)
+{
+    return !list_is_empty(&catalog->busy) || heap_due_ms(&catalog->timers) <= wall_ms;
+}
+
+/* Tidying gets every other turn of an index, or else steady writes would put it off for ever. */
+static void take_turn(struct catalog_entry *entry, time_ms wall_ms, int64_t *work)
+{
+    if (entry->tidies_next && search_index_is_untidy(entry->derived->index))
+        search_index_tidy(entry->derived->index, work);
+    else
+        while (*work > 0 && index_step(entry, wall_ms, work)) {}
+    entry->tidies_next = !entry->tidies_next;
+    set_busy(entry, false); /* if it has more work, it joins the end of the list */
+    upkeep_account(entry);
+}
+
+void catalog_work(struct search_catalog *catalog, time_ms wall_ms, int64_t *work)
+{
+    while (*work > 0 && catalog_has_work(catalog, wall_ms)) {
+        struct heap_node *timer;
+        while ((timer = heap_take_due(&catalog->timers, wall_ms)) != NULL)
+            set_busy(CONTAINER_OF(timer, struct catalog_entry, timer), true);
+        int64_t granted = MIN(*work, TURN_WORK), left = granted;
+        take_turn(LIST_FIRST(&catalog->busy, struct catalog_entry, busy_link), wall_ms, &left);
+        *work -= MAX(granted - left, KEY_WORK);
+    }
+}
+
+/* ---- The keys of an index ---- */
+
+static void copy_key(void *context, struct bytes key)
+{
+    buffer_append(context, bytes_of(&key.size, sizeof(key.size)));
+    buffer_append(context, key);
+}
+
+uint64_t catalog_scan_keys(struct search_catalog *catalog, struct catalog_entry *entry,
+                           uint64_t cursor, time_ms wall_ms, search_visit visit, void *context)
+{
+    struct buffer copies = { 0 };
+    cursor = search_index_scan_keys(entry->derived->index, cursor, STEP_KEYS, copy_key, &copies);
+    int64_t work = SEARCH_ANY_WORK;
+    for (size_t at = 0; at < copies.size;) {
+        size_t size;
+        memcpy(&size, copies.data + at, sizeof(size));
+        struct bytes key = bytes_of(copies.data + at + sizeof(size), size);
+        at += sizeof(size) + size;
+        if (keyspace_key_is_hidden(catalog->keyspace, entry->db, key)) continue;
+        upkeep_refresh(entry, key, wall_ms, &work);
+        if (search_index_has(entry->derived->index, key)) visit(context, key);
+    }
+    buffer_fini(&copies);
+    return cursor;
+}
