@@ -52,3 +52,9 @@ foreach directory, links : unit_directories
       env: ['CK_DEFAULT_TIMEOUT=60', 'CK_FORK=' + (shares ? 'no' : 'yes')], timeout: 120)
   endforeach
 endforeach
+
+# For tools/builds, which tries the distances on another processor without compiling all of search.
+executable('unit_distance', 'search/test_distance.c',
+  objects: search_lib.extract_objects('distance.c', 'distance_avx2.c', 'distance_avx512.c', 'distance_neon.c'),
+  include_directories: [src_inc, tests_inc], dependencies: [base_dep, check_dep], link_with: unit_main,
+  c_args: ['-include', 'lib/unit.h'] + test_c_args, build_by_default: false)

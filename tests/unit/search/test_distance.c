@@ -1,8 +1,204 @@
-/* Distances between vectors. */
-#include "search/distance.h"
+/* Distances between vectors: each instruction set against the scalar code, and that against known
+ * values. tools/builds runs this file for NEON too. */
+#include "base/prng.h"
+#include "search/distance_sums.h"
 
-TEST(each_type_has_its_size)
+#include <float.h>
+#include <math.h>
+#include <sys/mman.h>
+
+#define AREA_SIZE  (64 * KIB) /* a multiple of every page size */
+#define ALIGNMENTS 64
+/* Two rounds of the widest loop, and every rest after them. */
+#define DIMENSION_LIMIT 200
+
+#define EACH_SET(set)                                                                              \
+    const struct distance_sums *set;                                                               \
+    for (size_t rank = 0; (set = distance_sums_at(rank)) != NULL; rank++)
+
+/* Returns the end of an area that is followed by a page which may not be read. */
+static char *area_create(void)
 {
-    ck_assert_uint_eq(vector_element_size(VECTOR_FLOAT64), 8);
-    ck_assert_uint_eq(vector_element_size(VECTOR_BFLOAT16), 2);
+    char *area = mmap(NULL, 2 * AREA_SIZE, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    ck_assert(area != MAP_FAILED && mprotect(area, AREA_SIZE, PROT_READ | PROT_WRITE) == 0);
+    return area + AREA_SIZE;
+}
+
+static void write_all(enum vector_type type, const double *values, size_t count, char *elements)
+{
+    for (size_t i = 0; i < count; i++)
+        vector_element_write(type, values[i], elements + i * vector_element_size(type));
+}
+
+/* Small integers have exact sums in any order, so one lost or doubled element shows. */
+TEST_LOOP(each_set_agrees_with_the_scalar_code_at_every_length_and_alignment, 0, VECTOR_TYPE_COUNT)
+{
+    struct prng prng;
+    prng_init(&prng, 1);
+    char *a_end = area_create(), *b_end = area_create();
+    for (size_t count = 0; count <= DIMENSION_LIMIT; count++) {
+        char x[DIMENSION_LIMIT * 8], y[DIMENSION_LIMIT * 8];
+        size_t each = vector_element_size(_i), size = count * each;
+        for (size_t at = 0; at < size; at += each) {
+            vector_element_write(_i, (double)prng_below(&prng, 201) - 100, x + at);
+            vector_element_write(_i, (double)prng_below(&prng, 201) - 100, y + at);
+        }
+        double product = distance_scalar.products[_i](x, y, count);
+        double difference = distance_scalar.squared_differences[_i](x, y, count);
+        for (size_t gap = 0; gap < ALIGNMENTS; gap++) {
+            const char *a = memcpy(a_end - gap - size, x, size);
+            const char *b = memcpy(b_end - gap * (count | 1) % ALIGNMENTS - size, y, size);
+            EACH_SET(set)
+            {
+                if (set == &distance_scalar) continue;
+                if (set->products[_i](a, b, count) != product ||
+                    set->squared_differences[_i](a, b, count) != difference)
+                    ck_abort_msg("%s differs: %zu elements, gap %zu", set->name, count, gap);
+            }
+        }
+    }
+}
+
+TEST_LOOP(fractions_differ_only_by_rounding, 0, VECTOR_TYPE_COUNT)
+{
+    enum { COUNT = 1539 };
+    static char a[COUNT * 8], b[COUNT * 8];
+    struct prng prng;
+    prng_init(&prng, 2);
+    for (size_t at = 0; at < COUNT * vector_element_size(_i); at += vector_element_size(_i)) {
+        vector_element_write(_i, (double)prng_below(&prng, 1u << 31) / 3e9, a + at);
+        vector_element_write(_i, (double)prng_below(&prng, 1u << 31) / 3e9, b + at);
+    }
+    double slack = _i == VECTOR_FLOAT64 ? 1e-13 : 2e-6;
+    double product = distance_scalar.products[_i](a, b, COUNT);
+    double difference = distance_scalar.squared_differences[_i](a, b, COUNT);
+    EACH_SET(set)
+    {
+        ck_assert_double_eq_tol(set->products[_i](a, b, COUNT), product, slack * product);
+        ck_assert_double_eq_tol(set->squared_differences[_i](a, b, COUNT), difference,
+                                slack * difference);
+    }
+}
+
+TEST(the_fastest_set_is_chosen)
+{
+    const char *expected = "scalar";
+#if defined(__x86_64__)
+    if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma"))
+        expected = __builtin_cpu_supports("avx512f") ? "avx512" : "avx2";
+#elif defined(__aarch64__)
+    expected = "neon";
+#endif
+    ck_assert_str_eq(distance_sums_at(0)->name, expected);
+    ck_assert(vector_space_of(VECTOR_FLOAT16, METRIC_IP, 3).sum ==
+              distance_sums_at(0)->products[VECTOR_FLOAT16]);
+}
+
+static uint16_t narrowed(enum vector_type type, double value)
+{
+    uint16_t bits;
+    vector_element_write(type, value, (char *)&bits);
+    return bits;
+}
+
+TEST_LOOP(every_number_of_16_bits_is_read_written_and_rounded, VECTOR_BFLOAT16, VECTOR_FLOAT16 + 1)
+{
+    uint16_t infinity = _i == VECTOR_FLOAT16 ? 0x7c00 : 0x7f80;
+    uint16_t ones[16] = { narrowed(_i, 1) };
+    ck_assert_uint_eq(ones[0], _i == VECTOR_FLOAT16 ? 0x3c00 : 0x3f80);
+    for (unsigned bits = 0; bits <= UINT16_MAX; bits++) {
+        uint16_t elements[16] = { (uint16_t)bits }, next = (uint16_t)(bits + 1);
+        double value = vector_element_at(_i, (char *)elements, 0);
+        bool is_finite = (bits & infinity) != infinity;
+        if (!isfinite(value) == is_finite ||
+            vector_is_finite(_i, bytes_of(elements, 2)) != is_finite)
+            ck_abort_msg("%x is misjudged", bits);
+        if (!is_finite) continue;
+        if (narrowed(_i, value) != bits) ck_abort_msg("%x is not written back", bits);
+        EACH_SET(set)
+        {
+            if (set->products[_i]((char *)elements, (char *)ones, 16) != value)
+                ck_abort_msg("%s misreads %x", set->name, bits);
+        }
+        if ((next & infinity) == infinity) continue;
+        double middle = (value + vector_element_at(_i, (char *)&next, 0)) / 2;
+        if (narrowed(_i, middle) != (bits % 2 == 0 ? bits : next) ||
+            narrowed(_i, middle * (1 - 1e-12)) != bits ||
+            narrowed(_i, middle * (1 + 1e-12)) != next)
+            ck_abort_msg("what lies above %x is rounded wrongly", bits);
+    }
+    ck_assert_uint_eq(narrowed(_i, 1e300), infinity);
+    ck_assert_uint_eq(narrowed(VECTOR_FLOAT16, 65519.9), 0x7bff);
+    ck_assert_uint_eq(narrowed(VECTOR_FLOAT16, 65520), 0x7c00);
+}
+
+TEST_LOOP(an_infinity_is_found_at_every_place, 0, VECTOR_TYPE_COUNT)
+{
+    static const double largest[] = { FLT_MAX, DBL_MAX, 0x1.fep127, 65504 };
+    size_t each = vector_element_size(_i);
+    char elements[9 * 8];
+    for (size_t size = each; size <= 9 * each; size += each) {
+        vector_element_write(_i, -largest[_i], elements + size - each);
+        ck_assert(vector_is_finite(_i, bytes_of(elements, size)));
+        for (size_t at = 0; at < size; at += each) {
+            vector_element_write(_i, INFINITY, elements + at);
+            ck_assert(!vector_is_finite(_i, bytes_of(elements, size)));
+            vector_element_write(_i, -largest[_i], elements + at);
+        }
+    }
+}
+
+/* The pair is padded with zeros to `dimension`, up to 16, so that it can reach the vector loops. */
+static double distance(enum vector_type type, enum vector_metric metric, const double a[2],
+                       const double b[2], size_t dimension)
+{
+    char x[16 * 8] = { 0 }, y[16 * 8] = { 0 };
+    write_all(type, a, 2, x);
+    write_all(type, b, 2, y);
+    struct vector_space space = vector_space_of(type, metric, dimension);
+    int64_t work = 0;
+    double result = vector_distance(&space, (struct vector){ x, vector_square(&space, x) },
+                                    (struct vector){ y, vector_square(&space, y) }, &work);
+    ck_assert_int_lt(work, 0);
+    return result;
+}
+
+static const struct {
+    enum vector_type type;
+    enum vector_metric metric;
+    double a[2], b[2], distance;
+} known[] = {
+    { VECTOR_FLOAT32, METRIC_L2, { 1, 0 }, { 4, 4 }, 25 },
+    { VECTOR_FLOAT16, METRIC_L2, { 60000, 0 }, { -60000, 0 }, 1.44e10f },
+    { VECTOR_BFLOAT16, METRIC_IP, { 1, 2 }, { 3, 0.5 }, -3 },
+    { VECTOR_FLOAT32, METRIC_COSINE, { 1, 0 }, { 3, 4 }, 1 - 0.6f },
+    { VECTOR_FLOAT64, METRIC_COSINE, { 1, 0 }, { 3, 4 }, 1 - 0.6 },
+    { VECTOR_FLOAT32, METRIC_COSINE, { 0.1, 0.7 }, { 0.1, 0.7 }, 0 },
+    { VECTOR_FLOAT64, METRIC_COSINE, { 0.1, 0.7 }, { -0.1, -0.7 }, 2 },
+    /* A vector of zeros has no direction. */
+    { VECTOR_FLOAT32, METRIC_COSINE, { 0, -0.0 }, { 3, 4 }, 1 },
+    { VECTOR_FLOAT16, METRIC_COSINE, { 0, 0 }, { 0, 0 }, 1 },
+    /* The squares of these overflow or vanish. */
+    { VECTOR_FLOAT32, METRIC_COSINE, { 0x3p120, 0x4p120 }, { 0x1p-149, 0 }, 1 - 0.6f },
+    { VECTOR_FLOAT64, METRIC_COSINE, { 1e300, 0 }, { -1e-300, 0 }, 2 },
+    { VECTOR_FLOAT32, METRIC_IP, { 3e38, 3e38 }, { 3e38, -3e38 }, 1 },
+    { VECTOR_FLOAT32, METRIC_IP, { 3e38, 0 }, { 3e38, 0 }, -INFINITY },
+    { VECTOR_FLOAT32, METRIC_L2, { 3e38, 0 }, { -3e38, 0 }, INFINITY },
+    { VECTOR_FLOAT32, METRIC_L2, { INFINITY, 0 }, { INFINITY, 0 }, INFINITY },
+    { VECTOR_FLOAT32, METRIC_COSINE, { INFINITY, 0 }, { 1, 0 }, INFINITY },
+};
+
+TEST_LOOP(a_known_pair_has_its_distance, 0, COUNT_OF(known))
+{
+    for (size_t dimension = 2; dimension <= 16; dimension += 14)
+        ck_assert_double_eq(
+            distance(known[_i].type, known[_i].metric, known[_i].a, known[_i].b, dimension),
+            known[_i].distance);
+}
+
+TEST(a_sum_that_overflows_both_ways_is_not_nan)
+{
+    const double a[] = { 1e300, 1e300 }, b[] = { 1e300, -1e300 };
+    ck_assert(!isnan(distance(VECTOR_FLOAT64, METRIC_IP, a, b, 2)));
+    ck_assert(!isnan(distance(VECTOR_FLOAT64, METRIC_IP, a, b, 16)));
 }
