@@ -68,6 +68,7 @@ engine_lib = static_library('eir_engine',
     'wait/uncommitted.c',
     'wait/waiters.c',
     'wait/waits.c',
+    'wait/yield.c',
   ),
   include_directories: src_inc, dependencies: [keyspace_dep, types_dep, resp_dep, base_dep])
 engine_dep = declare_dependency(link_with: engine_lib, include_directories: src_inc, dependencies: [keyspace_dep, types_dep, resp_dep, base_dep])

@@ -3,6 +3,7 @@
 #include "engine/builtin/hot_keys.h"
 #include "engine/internal.h"
 #include "engine/wait/uncommitted.h"
+#include "engine/wait/yield.h"
 
 struct command_entry *engine_find_entry(const struct engine *engine, const struct bytes *argv,
                                         uint32_t argc)
@@ -73,6 +74,12 @@ static void tell_observers(struct engine *engine, const struct call *call)
         monitor_tell(engine, call);
 }
 
+/* What the call that is ending has taken in earlier turns. */
+static uint64_t earlier_ns(const struct engine *engine)
+{
+    return engine->waiting.served != NULL ? engine->waiting.served->spent_ns : 0;
+}
+
 /* It took long, or many bytes: the logs decide which of them it concerns. */
 void call_note(const struct call *call, uint64_t taken_ns, size_t replied)
 {
@@ -80,7 +87,7 @@ void call_note(const struct call *call, uint64_t taken_ns, size_t replied)
     bool is_fast = call->entry->flags & CMD_FAST;
     latency_note(engine, is_fast ? LATENCY_FAST_COMMAND : LATENCY_COMMAND, taken_ns);
     const uint64_t values[COMMANDLOG_KINDS] = {
-        [COMMANDLOG_SLOW] = taken_ns / 1000,
+        [COMMANDLOG_SLOW] = (taken_ns + earlier_ns(engine)) / 1000,
         [COMMANDLOG_LARGE_REQUEST] = engine->request_bytes,
         [COMMANDLOG_LARGE_REPLY] = replied,
     };
@@ -141,8 +148,9 @@ static void count_call(struct engine *engine, const struct call *call, uint64_t 
         engine->counters.longest_ns = taken;
         engine->counters.longest_name = entry->name;
     }
-    if (engine->settings.tracks_latency) latency_count(entry, taken, 1);
-    if (taken >= engine->notable.ns || engine->request_bytes + replied >= engine->notable.bytes)
+    uint64_t whole = taken + earlier_ns(engine);
+    if (engine->settings.tracks_latency) latency_count(entry, whole, 1);
+    if (whole >= engine->notable.ns || engine->request_bytes + replied >= engine->notable.bytes)
         call_note(call, taken, replied);
     if (call->is_failed) entry->statistics.failed++;
     engine->counters.commands++;
@@ -167,6 +175,8 @@ void engine_run_call(struct engine *engine, struct call *call)
     engine->counters.command_ns += taken;
     if (!session_waits(call->session))
         count_call(engine, call, taken, call->writer->output->size - output_before);
+    else
+        yield_count_slice(call->session, taken);
     struct session *caller = engine->running != NULL ? engine->running : call->session;
     if (call->entry->flags & CMD_WRITE) uncommitted_note_write(engine, call, caller);
     if (engine->observers != 0 || caller->flags & SESSION_TRACKING) tell_observers(engine, call);

@@ -16,6 +16,7 @@
 #include "engine/internal.h"
 #include "engine/words.h"
 #include "resp/plain.h"
+#include "engine/wait/yield.h"
 
 /* --- timers ------------------------------------------------------------------------------ */
 
@@ -56,6 +57,7 @@ time_ms engine_deadline(const struct engine *engine)
     if (engine->room.is_evicting) return engine->clock.now_ms + 1;
     time_ms due_ms = heap_due_ms(&engine->deadlines);
     if (coroutine_is_unfinished(&engine->runner.coroutine)) return due_ms;
+    due_ms = MIN(due_ms, MAX(yield_due_ms(&engine->waiting), engine->clock.now_ms));
     return engine->waiting.is_ready ? MIN(due_ms, engine->waiting.retry_ms) : due_ms;
 }
 
@@ -477,6 +479,7 @@ void engine_turn(struct engine *engine, struct engine_clock clock,
     engine->plain.is_known = false;
     coroutine_turn(engine);
     handle_timeouts(engine);
+    if (yield_due_ms(&engine->waiting) <= clock.now_ms) yield_turn(engine);
     if (engine->waiting.is_ready) blocking_serve(engine);
     if (engine->settings.memory_max > 0)
         room_check(engine);

@@ -23,21 +23,21 @@ static void timed_out(struct engine *engine, struct session *session)
     if (session->needs_barrier) uncommitted_note_reply(engine, session, from);
 }
 
-/* A call that waited in vain is a call like others to the logs, though it took no time to speak
- * of: what it waited is not counted. */
+/* A call that waited in vain is a call like others to the logs, though only the time of its slices
+ * counts (yield.h), and not what it waited. */
 void blocking_note_vain(struct engine *engine, struct session *session)
 {
     const struct waiter *waiter = session->blocked.waiter;
     if (waiter == NULL) return;
-    if (engine->settings.tracks_latency) latency_count(waiter->entry, 0, 1);
-    if (engine->notable.ns > 0) return;
+    if (engine->settings.tracks_latency) latency_count(waiter->entry, waiter->spent_ns, 1);
+    if (engine->notable.ns > waiter->spent_ns) return;
     struct call call = { .engine = engine,
                          .session = session,
                          .entry = waiter->entry,
                          .argc = waiter->argc,
                          .argv = waiter->argv,
                          .wall_ms = engine->clock.wall_ms };
-    uint64_t values[COMMANDLOG_KINDS] = { [COMMANDLOG_SLOW] = 0 };
+    uint64_t values[COMMANDLOG_KINDS] = { [COMMANDLOG_SLOW] = waiter->spent_ns / 1000 };
     commandlog_note(&call, values);
 }
 
@@ -63,6 +63,7 @@ bool call_block_on_keys(struct call *call, const struct block_wish *wish)
 void session_refuse_blocked(struct engine *engine, struct session *session, const char *error)
 {
     bool is_muted = session->blocked.is_muted || session_takes_refusal(engine, session, error);
+    if (session->blocked.waiter != NULL) session->needs_barrier = false;
     session_unblock(engine, session);
     count_waited(engine, session);
     session->last_command->statistics.rejected++;
@@ -73,8 +74,7 @@ void session_refuse_blocked(struct engine *engine, struct session *session, cons
 
 /* --- to be served ------------------------------------------------------------------------ */
 
-/* Runs the row again. False: it may not run now. */
-static bool serve(struct engine *engine, struct waiter *waiter)
+bool blocking_run_again(struct engine *engine, struct waiter *waiter)
 {
     struct session *session = waiter->session;
     struct batch_item item = { .entry = waiter->entry, .argc = waiter->argc };
@@ -87,8 +87,10 @@ static bool serve(struct engine *engine, struct waiter *waiter)
     engine->waiting.served = NULL;
     session->flags &= ~(uint32_t)(SESSION_ASKING | SESSION_REPLY_SKIP);
     if (executed == MUST_WAIT) waiter->is_waiting = true;
-    if (!waiter->is_waiting) session_unblock(engine, session);
-    return executed != MUST_WAIT;
+    if (waiter->is_waiting) return executed != MUST_WAIT;
+    session_unblock(engine, session);
+    session->needs_barrier = false; /* its reply has taken the barrier */
+    return true;
 }
 
 static bool may_be_served(struct engine *engine, const struct awaited_key *key,
@@ -126,7 +128,7 @@ static bool serve_key(struct engine *engine, struct awaited_key *key)
         if (taker != TAKER_PRESENT && !list_link_is_in(&key->withheld_link))
             list_append(&engine->waiting.withheld, &key->withheld_link);
         if (taker == TAKER_ASKED) break;
-        if (taker == TAKER_PRESENT && !serve(engine, wait->waiter)) return false;
+        if (taker == TAKER_PRESENT && !blocking_run_again(engine, wait->waiter)) return false;
     }
     return true;
 }

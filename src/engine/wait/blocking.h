@@ -40,6 +40,8 @@ void session_refuse_blocked(struct engine *engine, struct session *session, cons
 
 /* ---- For the engine's own files ---- */
 
+/* Runs the waiter's row again, and unblocks it unless it waits on. False: it may not run now. */
+bool blocking_run_again(struct engine *engine, struct waiter *waiter);
 /* Runs who waits for ready keys; between two commands. Only called while one is ready. */
 void blocking_serve(struct engine *engine);
 /* Role or slots changed: who waits for what will not come here is told so. */

@@ -17,6 +17,8 @@ void waiting_init(struct waiting *waiting, struct hash_key hash_key)
     list_init(&waiting->ready);
     list_init(&waiting->withheld);
     list_init(&waiting->waiters);
+    list_init(&waiting->yielded);
+    list_init(&waiting->delayed);
     waiting->rules = (struct table_rules){ name_of, hash_key };
 }
 
@@ -226,6 +228,7 @@ void waiter_destroy(struct waiting *waiting, struct waiter *waiter)
         if (list_is_empty(&key->waits) && !key->is_served) awaited_key_drop(waiting, key);
     }
     if (waiter->type == VALUE_STREAM) waiting->editing_count--;
+    if (waiter->state != NULL) waiter->destroy(waiter->state);
     list_remove(&waiter->link);
     memory_free_sized(waiter, waiter->memory);
 }

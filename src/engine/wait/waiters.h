@@ -18,6 +18,9 @@ struct waiting {
     struct list ready;     /* those of them that may have something, in the order of the changes */
     struct list withheld;  /* keys that have something for a waiter who may be gone */
     struct list waiters;   /* all, oldest first */
+    struct list yielded;   /* those that wait for no key, but for their next slice: yield.h */
+    struct list delayed;   /* those of that kind whose slice had to wait, until `delayed_ms` */
+    time_ms delayed_ms;
     struct waiter *served; /* whose row runs again now */
     time_ms retry_ms;      /* what is ready had to wait: until then */
     bool is_ready;         /* `ready` is not empty */
@@ -53,7 +56,7 @@ struct key_wait {
 
 /* One allocation: this, the waits, the argv, and all its bytes. */
 struct waiter {
-    struct list_link link; /* in waiting.waiters */
+    struct list_link link; /* in waiting.waiters, .yielded or .delayed */
     struct session *session;
     struct command_entry *entry;
     size_t memory;
@@ -62,6 +65,9 @@ struct waiter {
     uint32_t wait_count; /* a key that is named twice is waited for once */
     int32_t slot;
     struct slot_count uncounted; /* what it has cost its slot so far */
+    void *state;                 /* owned; of a call that has yielded, else NULL */
+    void (*destroy)(void *state);
+    uint64_t spent_ns; /* in the slices before the present one */
     uint8_t type;
     bool wakes_when_gone;
     bool is_waiting; /* false while its row runs again, unless the row wants to wait on */

@@ -1,0 +1,109 @@
+/* The queue of calls that have yielded. */
+#include "engine/wait/yield.h"
+
+#include "base/error_text.h"
+#include "engine/internal.h"
+#include "engine/wait/blocking.h"
+
+/* A turn begins no further slice after this time, or after so many. The number also bounds a turn
+ * whose clock stands still, as in the simulators. */
+#define TURN_NS         100000
+#define TURN_SLICES_MAX 8
+/* A slice that may not run, as during CLIENT PAUSE or without a lease, is tried this often. */
+#define RETRY_MS 5
+
+bool call_may_yield(const struct call *call)
+{
+    const struct session *session = call->session;
+    return session->kind == SESSION_CLIENT && !(session->flags & (SESSION_EXECUTING | SESSION_MULTI));
+}
+
+void *call_yielded_state(const struct call *call)
+{
+    const struct waiter *waiter = call->session->blocked.waiter;
+    return waiter != NULL ? waiter->state : NULL;
+}
+
+static void timed_out(struct engine *engine, struct session *session)
+{
+    session->last_command->statistics.calls++;
+    session->last_command->statistics.failed++;
+    session->command_count++;
+    engine->counters.commands++;
+    /* The error says nothing of the data, so it needs no barrier. */
+    session->needs_barrier = false;
+    if (!session->blocked.is_muted) engine_error(engine, &session->writer, error_query_timeout);
+}
+
+void call_yield(struct call *call, const struct yield *yield)
+{
+    ensure(yield->state != NULL);
+    struct engine *engine = call->engine;
+    struct blocked *blocked = &call->session->blocked;
+    if (blocked->waiter != NULL) {
+        ensure(blocked->waiter == engine->waiting.served);
+        ensure(blocked->waiter->state == yield->state);
+        blocked->waiter->is_waiting = true;
+        return;
+    }
+    /* CLIENT UNBLOCK ends only calls that can time out, and so no write that is half done. */
+    bool can_end = !(call->entry->flags & CMD_WRITE);
+    ensure(can_end || yield->deadline_ms == TIME_NEVER);
+    bool is_blocked = call_block(call, BLOCK_HOST, yield->deadline_ms, can_end ? timed_out : NULL);
+    ensure(is_blocked);
+    struct waiter *waiter = waiter_create(&engine->waiting, call, &(struct block_wish){ 0 });
+    waiter->state = yield->state;
+    waiter->destroy = yield->destroy;
+    list_remove(&waiter->link);
+    list_append(&engine->waiting.yielded, &waiter->link);
+    blocked->waiter = waiter;
+    blocked->is_muted = call->writer == &engine->nowhere_writer;
+    call->session->held_bytes += waiter->memory;
+}
+
+void yield_count_slice(struct session *session, uint64_t taken_ns)
+{
+    struct waiter *waiter = session->blocked.waiter;
+    if (waiter->state != NULL) waiter->spent_ns += taken_ns;
+}
+
+static void move_to(struct list *list, struct waiter *waiter)
+{
+    list_remove(&waiter->link);
+    list_append(list, &waiter->link);
+}
+
+static void run_slice(struct engine *engine, struct waiter *waiter)
+{
+    struct waiting *waiting = &engine->waiting;
+    move_to(&waiting->yielded, waiter);
+    if (waiter->session->close != SESSION_STAYS) {
+        session_unblock(engine, waiter->session);
+        return;
+    }
+    /* A slice that must wait is no reason for those to wait whose keys are ready. */
+    time_ms retry_ms = waiting->retry_ms;
+    if (blocking_run_again(engine, waiter)) return;
+    waiting->retry_ms = retry_ms;
+    if (list_is_empty(&waiting->delayed)) waiting->delayed_ms = engine->clock.now_ms + RETRY_MS;
+    move_to(&waiting->delayed, waiter);
+}
+
+void yield_turn(struct engine *engine)
+{
+    struct waiting *waiting = &engine->waiting;
+    if (coroutine_is_unfinished(&engine->runner.coroutine)) return;
+    if (engine->clock.now_ms >= waiting->delayed_ms) {
+        LIST_EACH(&waiting->delayed, struct waiter, waiter, link)
+        {
+            move_to(&waiting->yielded, waiter);
+        }
+    }
+    uint64_t start = engine->ticks_last;
+    for (int i = 0; i < TURN_SLICES_MAX && engine->ticks_last - start < TURN_NS; i++) {
+        struct waiter *waiter = LIST_FIRST(&waiting->yielded, struct waiter, link);
+        if (waiter == NULL) break;
+        run_slice(engine, waiter);
+    }
+    engine->plain.is_known = false;
+}
