@@ -103,3 +103,15 @@ bool glob_matches_nocase(struct bytes pattern, struct bytes text)
 {
     return matches(pattern, text, true);
 }
+
+bool glob_covers_prefix(struct bytes pattern, struct bytes prefix)
+{
+    bool ends_in_star = false; /* and not in an escaped one, or one of a class */
+    bool has_only_stars = true;
+    for (size_t at = 0; at < pattern.size;) {
+        ends_in_star = pattern.data[at] == '*';
+        has_only_stars &= ends_in_star;
+        (void)element_matches(pattern, &at, 0, false);
+    }
+    return ends_in_star && (has_only_stars || glob_matches(pattern, prefix));
+}

@@ -8,5 +8,7 @@
 
 bool glob_matches(struct bytes pattern, struct bytes text);
 bool glob_matches_nocase(struct bytes pattern, struct bytes text);
+/* Whether the pattern ends in a star, and matches every text that begins with `prefix`. */
+bool glob_covers_prefix(struct bytes pattern, struct bytes prefix);
 
 #endif

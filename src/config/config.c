@@ -11,7 +11,7 @@ const struct config_table *const config_tables[CONFIG_TABLE_COUNT] = {
     &config_table_network,     &config_table_tls,      &config_table_process,
     &config_table_keyspace,    &config_table_commands, &config_table_durability,
     &config_table_replication, &config_table_cluster,  &config_table_standalone,
-    &config_table_bloom, &config_table_hidden,
+    &config_table_bloom,       &config_table_search,   &config_table_hidden,
 };
 
 size_t config_row_count(void)

@@ -80,8 +80,9 @@ struct config_table {
 };
 extern const struct config_table config_table_network, config_table_tls, config_table_process,
     config_table_keyspace, config_table_commands, config_table_durability, config_table_replication,
-    config_table_cluster, config_table_standalone, config_table_bloom, config_table_hidden;
-#define CONFIG_TABLE_COUNT 11
+    config_table_cluster, config_table_standalone, config_table_bloom, config_table_search,
+    config_table_hidden;
+#define CONFIG_TABLE_COUNT 12
 extern const struct config_table *const config_tables[CONFIG_TABLE_COUNT];
 
 #define CONFIG_FIELD(name) .offset = offsetof(struct config, name)

@@ -246,6 +246,19 @@ static bool role_read(struct parser *parser, const struct bytes *words, size_t c
 
 static bool words_read(struct parser *parser, const struct bytes *words, size_t count);
 
+/* RediSearch 2 takes its options as arguments of `loadmodule`, and not all of them have values. */
+static void search_arguments_read(struct config_search *search, const struct bytes *words,
+                                  size_t count)
+{
+    if (search->default_dialect == 0) search->default_dialect = 1;
+    for (size_t at = 1; at + 1 < count; at++) {
+        struct bytes value = words[at + 1];
+        bool is_dialect = value.size == 1 && value.data[0] >= '1' && value.data[0] <= '4';
+        if (is_dialect && bytes_is_word(words[at], "default_dialect"))
+            search->default_dialect = value.data[0] - '0';
+    }
+}
+
 /* Older releases of RedisBloom take their defaults as arguments of `loadmodule`. */
 static bool bloom_arguments_read(struct parser *parser, const struct bytes *words, size_t count)
 {
@@ -264,6 +277,7 @@ static bool module_read(struct parser *parser, const struct bytes *words, size_t
     const char *unused = config_redis_module_unused(words[0]);
     if (unused == NULL)
         return refuse(parser, "loadmodule is not supported: this server has no modules");
+    if (config_is_redisearch(words[0])) search_arguments_read(&parser->config->search, words, count);
     enum config_bloom_module bloom = config_bloom_module_of(words[0]);
     if (bloom == CONFIG_BLOOM_VALKEY) parser->config->bloom.module = bloom;
     if (bloom == CONFIG_BLOOM_VALKEY && count == 1) return true;

@@ -29,6 +29,8 @@
 /* The options of Redis modules accept any text, because modules define their own value formats.
  * They are marked as secret, because some modules have taken passwords in them. */
 #define OF_MODULE .kind = &config_text, .flags = CONFIG_SECRET, .unused = NO_MODULE
+#define OF_SEARCH .kind = &config_text, .flags = CONFIG_SECRET, \
+    .unused = "search is built in, and has only the options that CONFIG GET search-* shows"
 
 /* clang-format off */
 static const struct config_row rows[] = {
@@ -100,7 +102,8 @@ static const struct config_row rows[] = {
 /* Options of the search and JSON modules are matched by prefix, because each release of those adds
  * some. */
 static const struct config_row prefix_rows[] = {
-    { .name = "search-", OF_MODULE },
+    { .name = "search-", OF_SEARCH },
+    { .name = "search.", OF_SEARCH },
     { .name = "json.", .kind = &config_text,
       .unused = "JSON is built in, and has only the options that CONFIG GET json.* shows" },
 };
@@ -263,13 +266,17 @@ enum config_bloom_module config_bloom_module_of(struct bytes path)
     return glob_matches(BYTES("*valkey?bloom.so"), file) ? CONFIG_BLOOM_VALKEY : CONFIG_BLOOM_NONE;
 }
 
+bool config_is_redisearch(struct bytes path)
+{
+    return bytes_equal(file_of(path), BYTES("redisearch.so"));
+}
+
 /* Returns why loading the module at `path` can be skipped, or NULL. Redis 8 loads the Bloom,
  * search, time series and JSON modules whether they are used or not. They only add types and
  * commands, so using a missing one gives an error. An unknown module is not skipped, since it may
  * authenticate clients or filter commands. */
 const char *config_redis_module_unused(struct bytes path)
 {
-    static const char *const bundled[] = { "redisearch.so", "redistimeseries.so" };
     struct bytes file = file_of(path);
     if (config_bloom_module_of(path) == CONFIG_BLOOM_VALKEY)
         return "Bloom filters are built in. Give the module's options on lines of their own";
@@ -279,9 +286,10 @@ const char *config_redis_module_unused(struct bytes path)
     if (bytes_equal(file, BYTES("libjson.so"))) return "JSON is built in";
     if (bytes_equal(file, BYTES("rejson.so")))
         return "JSON is built in, with the commands of valkey-json, some of which differ";
-    for (size_t i = 0; i < COUNT_OF(bundled); i++)
-        if (bytes_equal(file, bytes_text(bundled[i])))
-            return "modules are not supported; the commands of this one are unknown, and data "
-                   "with its keys is refused";
+    if (config_is_redisearch(path) || bytes_equal(file, BYTES("libsearch.so")))
+        return "search is built in, but lacks some of the module's commands and options";
+    if (bytes_equal(file, BYTES("redistimeseries.so")))
+        return "modules are not supported; the commands of this one are unknown, and data "
+               "with its keys is refused";
     return NULL;
 }

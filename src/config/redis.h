@@ -31,6 +31,7 @@ void config_translation_fini(struct config_translation *translation);
 
 /* Why `loadmodule` of this file may be ignored; NULL if it must not be. */
 const char *config_redis_module_unused(struct bytes path);
+bool config_is_redisearch(struct bytes path);
 /* Which Bloom module the file is, if any. */
 enum config_bloom_module config_bloom_module_of(struct bytes path);
 

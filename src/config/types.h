@@ -217,6 +217,15 @@ struct config_bloom {
     bool is_defragmented;
 };
 
+enum config_search_resp3 { CONFIG_SEARCH_BY_CLIENT, CONFIG_SEARCH_MAPS, CONFIG_SEARCH_ARRAYS };
+
+/* The options whose names begin with "search-". */
+struct config_search {
+    int64_t default_dialect;
+    int64_t timeout_ms;
+    int resp3_replies; /* enum config_search_resp3 */
+};
+
 /* The options whose names begin with "json.". */
 struct config_json {
     int64_t max_path_limit;

@@ -141,6 +141,7 @@ struct config {
     int64_t stream_node_max_bytes, stream_node_max_entries;
     struct config_json json;
     struct config_bloom bloom;
+    struct config_search search;
 
     /* commands: what they do and what is recorded about them */
     unsigned notify_keyspace_events; /* enum config_notify */

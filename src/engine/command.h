@@ -50,6 +50,7 @@ enum command_flag {
                                     done and what they wrote is in the stream (engine_run_last) */
     CMD_RUNS = 1 << 28,          /* runs commands that it is told: scripts and functions */
     CMD_IMPORTS = 1 << 29,       /* the source of a slot move says it: SESSION_MEMBER */
+    CMD_NAMES_INDEX = 1 << 30,   /* a cluster admits it as if its first argument were a key */
 };
 #define CMD_SHOWN_LAST CMD_ASKING
 
@@ -79,8 +80,9 @@ enum acl_category {
     ACL_SCRIPTING = 1 << 20,
     ACL_JSON = 1 << 21,
     ACL_BLOOM = 1 << 22,
+    ACL_SEARCH = 1 << 23,
 };
-#define ACL_CATEGORY_COUNT 23
+#define ACL_CATEGORY_COUNT 24
 
 enum command_group {
     GROUP_GENERIC,
@@ -99,7 +101,7 @@ enum command_group {
     GROUP_GEO,
     GROUP_STREAM,
     GROUP_BITMAP,
-    GROUP_MODULE, /* JSON and Bloom filters: what Valkey says of the commands of a module */
+    GROUP_MODULE, /* JSON, Bloom filters, search: what Valkey says of the commands of a module */
 };
 
 enum doc_flag {

@@ -31,6 +31,11 @@ void reply_unknown_command(struct call *call)
         for (const char *c = parent->name; *c != '\0'; c++)
             buffer_append_byte(&text, (char)(*c >= 'a' && *c <= 'z' ? *c - 32 : *c));
         buffer_append_text(&text, " HELP.");
+    } else if (call->argv[0].size > 3 && bytes_is_word(bytes_of(call->argv[0].data, 3), "ft.")) {
+        /* MODULE LIST names search, so a client has reason to expect all of its commands. */
+        buffer_append_text(&text, "ERR unknown command '");
+        append_shown(&text, call->argv[0], SHOWN_MAX);
+        buffer_append_text(&text, "', which is not among this server's search commands");
     } else {
         buffer_append_text(&text, "ERR unknown command '");
         append_shown(&text, call->argv[0], SHOWN_MAX);

@@ -12,7 +12,9 @@ const struct engine_module *engine_module_at(const struct keyspace *keyspace, si
         [BLOOM_REDIS] = { "bf", 80800, ACL_BLOOM, false },
         [BLOOM_VALKEY] = { "bf", 10001, ACL_BLOOM, true },
     };
+    static const struct engine_module search = { "search", 21032, ACL_SEARCH, true };
     ensure(index < ENGINE_MODULE_COUNT);
+    if (index == 2) return &search;
     return index == 0 ? &json : &blooms[keyspace_value_rules(keyspace)->bloom.kind];
 }
 

@@ -14,7 +14,7 @@ struct engine_module {
     bool is_upper_case; /* how its errors name a command */
 };
 
-#define ENGINE_MODULE_COUNT 2
+#define ENGINE_MODULE_COUNT 3
 
 /* The keyspace's rules say which of the two Bloom modules Eir shows itself as. */
 const struct engine_module *engine_module_at(const struct keyspace *keyspace, size_t index);

@@ -352,6 +352,27 @@ static void await_handover(const struct call *call, struct refusal *refusal)
     if (call->now_ms < until_ms) delay(refusal, WAIT_FAILOVER, until_ms);
 }
 
+/* Returns the slot that stands for the index that a client's request names, or -1. It sends the
+ * client from a replica to the primary, and makes the request need a lease and a cluster that is up.
+ * It is no key's slot, so a transaction or script may use an index beside the keys of any slot. */
+static int32_t slot_of_index(const struct call *call)
+{
+    const struct session *session = call->session;
+    if (session->kind != SESSION_CLIENT) return -1;
+    const struct bytes *argv = call->entry->flags & CMD_NAMES_INDEX ? call->argv : NULL;
+    if (call->entry->flags & CMD_IS_EXEC && session->queue_flags_any & CMD_NAMES_INDEX) {
+        const struct queued_command *queued = session->queue_first;
+        while (!(queued->entry->flags & CMD_NAMES_INDEX)) queued = queued->next;
+        argv = queued->argv;
+    }
+    if (argv == NULL) return -1;
+    uint32_t db = database_of(call);
+    uint32_t slot = keyspace_is_pinned(call->keyspace, db) ? pinned_slot(db) : key_slot(argv[1]);
+    /* The proxy sends a request without keys to any primary, and would do so again. */
+    bool is_elsewhere = call->engine->permit.verdicts[slot] == SLOT_ELSEWHERE;
+    return is_elsewhere && call_origin(call) == ORIGIN_HOP ? -1 : (int32_t)slot;
+}
+
 static void decide_cluster(struct engine *engine, const struct call *call, uint32_t flags,
                            struct refusal *refusal)
 {
@@ -362,6 +383,7 @@ static void decide_cluster(struct engine *engine, const struct call *call, uint3
     const struct interception *intercept = &call->session->intercept;
     if (keys.slot < 0 && intercept->has_slot) slot_add(&keys, intercept->slot);
     refusal->slot = keys.slot;
+    if (keys.slot < 0) keys.slot = slot_of_index(call);
     /* A script that does not say whether it writes cannot wait once it has begun. */
     bool may_write = flags & (CMD_RUNS | CMD_IS_EXEC) && flags & CMD_MAY_REPLICATE;
     if (may_write && !has_lease && !permit->is_replica &&

@@ -196,6 +196,7 @@ struct session {
     bool has_logged_in;          /* else it is authenticated only while the default user is open */
     bool was_authenticated;      /* before a RESET */
     bool was_refused_by_standby; /* it was answered READONLY while the cluster was a standby */
+    bool is_glide;               /* its library is GLIDE, which wants other replies of search */
     bool has_published;          /* set by PUBLISH; the node clears it when the reply is due */
 
     /* What CLIENT LIST shows. Texts are owned and never NULL. */

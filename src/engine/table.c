@@ -60,7 +60,7 @@ const char *const command_categories[ACL_CATEGORY_COUNT] = {
     "keyspace", "read",   "write",       "set",       "sortedset",  "list",        "hash",
     "string",   "bitmap", "hyperloglog", "geo",       "stream",     "pubsub",      "admin",
     "fast",     "slow",   "blocking",    "dangerous", "connection", "transaction", "scripting",
-    "json",     "bloom",
+    "json",     "bloom",  "search",
 };
 
 int command_category_find(struct bytes name)

@@ -37,6 +37,8 @@
 #define SEARCH_EXPANSIONS_MAX 100000
 /* LIMIT's offset plus its count, and KNN's k. */
 #define SEARCH_ROWS_MAX 1000000
+/* The bytes of one reply to FT.SEARCH. */
+#define SEARCH_REPLY_SIZE_MAX GIB
 
 /* Long work is done in slices. A function takes `int64_t *work`, subtracts what it has spent, and
  * returns soon after that has fallen to zero. A unit is about 10 ns. */

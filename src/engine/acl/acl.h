@@ -108,6 +108,10 @@ struct acl_verdict acl_check_call(const struct call *call);
 /* Whether the caller's ACL allows reading all keys. Commands such as SORT ... BY require that,
  * because they read keys that their arguments do not name. */
 bool acl_call_reads_any_key(const struct call *call);
+/* Whether the caller's ACL gives `access` to every key that begins with one of the prefixes, as the
+ * commands of a search index require. */
+bool acl_call_covers_prefixes(const struct call *call, const struct bytes *prefixes, size_t count,
+                              enum acl_access access);
 bool acl_allows_subscriptions(const struct acl_user *user, const struct session *session);
 /* The client on whose behalf a call runs: its session, or the caller of its script. */
 const struct session *acl_caller(const struct call *call);

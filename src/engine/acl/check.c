@@ -217,3 +217,20 @@ bool acl_call_reads_any_key(const struct call *call)
     }
     return false;
 }
+
+bool acl_call_covers_prefixes(const struct call *call, const struct bytes *prefixes, size_t count,
+                              enum acl_access access)
+{
+    const struct session *caller = acl_caller(call);
+    if (!(caller->flags & SESSION_RESTRICTED)) return true;
+    struct acl_request request = request_of(call);
+    for (uint32_t i = 0; i < caller->user->granted_count; i++) {
+        const struct acl_selector *selector = caller->user->granted[i];
+        size_t covered = selector->has_all_keys ? count : 0;
+        while (covered < count && acl_words_cover(&selector->keys, prefixes[covered], access))
+            covered++;
+        if (covered == count && !check_selector(call->engine, selector, &request).reason)
+            return true;
+    }
+    return false;
+}

@@ -6,7 +6,7 @@
 
 /* clang-format off */
 static const char *const names[] = {
-    "@array", "@cms", "@cuckoo", "@search", "@tdigest", "@timeseries", "@topk",
+    "@array", "@cms", "@cuckoo", "@tdigest", "@timeseries", "@topk",
 
     "arcount", "ardel", "ardelrange", "arget", "argetrange", "argrep", "arinfo", "arinsert",
     "arlastitems", "arlen", "armget", "armset", "arnext", "arop", "arring", "arscan", "arseek",

@@ -155,3 +155,12 @@ bool acl_words_match(const struct acl_words *words, struct bytes text, uint8_t m
     }
     return false;
 }
+
+bool acl_words_cover(const struct acl_words *words, struct bytes prefix, uint8_t marks)
+{
+    for (uint32_t i = 0; i < words->count; i++) {
+        bool has_marks = (words->items[i].marks & marks) == marks;
+        if (has_marks && glob_covers_prefix(acl_word_at(words, i), prefix)) return true;
+    }
+    return false;
+}

@@ -55,5 +55,7 @@ void acl_words_pack(struct acl_words *words);
 /* True if the text matches a glob pattern of the list that has all the flags in `marks`. The list
  * must not have been edited since acl_words_pack. */
 bool acl_words_match(const struct acl_words *words, struct bytes text, uint8_t marks);
+/* The same for all texts that begin with `prefix`, which one pattern must match. */
+bool acl_words_cover(const struct acl_words *words, struct bytes prefix, uint8_t marks);
 
 #endif

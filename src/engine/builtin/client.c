@@ -64,6 +64,7 @@ static void client_setinfo(struct call *call)
         return;
     }
     client_set_text(text, call_arg(call, 3));
+    call->session->is_glide = strncmp(call->session->library_name, "Glide", 5) == 0;
     reply_ok(call);
 }
 

@@ -109,6 +109,7 @@ static struct hop_state state_of(const struct node *node, const struct proxy_cli
         .is_pinned = keyspace_is_pinned(node->keyspace, (uint32_t)session->db),
         .is_resp3 = session->writer.protocol == 3,
         .is_no_touch = flags & SESSION_NO_TOUCH,
+        .is_glide = session->is_glide,
         .sync = flags & SESSION_SYNC_CHOSEN ? sync : HOP_SYNC_DEFAULT,
         .version = version_needed(node, client),
     };

@@ -33,7 +33,8 @@ enum {
     IS_RESP3 = 4,
     IS_NO_TOUCH = 8,
     HAS_SLOT = 16,
-    ANSWERS_PING = 32
+    ANSWERS_PING = 32,
+    IS_GLIDE = 64
 };
 
 static const struct {
@@ -72,7 +73,7 @@ static void state_to_numbers(const struct hop_state *state, uint64_t *numbers)
     numbers[AT_FLAGS] = (state->is_user_open ? IS_USER_OPEN : 0) |
                         (state->is_pinned ? IS_PINNED : 0) | (state->is_resp3 ? IS_RESP3 : 0) |
                         (state->is_no_touch ? IS_NO_TOUCH : 0) | (state->has_slot ? HAS_SLOT : 0) |
-                        (state->answers_ping ? ANSWERS_PING : 0);
+                        (state->answers_ping ? ANSWERS_PING : 0) | (state->is_glide ? IS_GLIDE : 0);
     numbers[AT_SYNC] = state->sync;
     numbers[AT_VERSION] = state->version;
     numbers[AT_SLOT] = state->slot;
@@ -95,6 +96,7 @@ static bool state_of_numbers(const uint64_t *numbers, struct hop_state *state)
                                  .is_resp3 = flags & IS_RESP3,
                                  .answers_ping = flags & ANSWERS_PING,
                                  .is_no_touch = flags & IS_NO_TOUCH,
+                                 .is_glide = flags & IS_GLIDE,
                                  .sync = (enum hop_sync)numbers[AT_SYNC],
                                  .version = numbers[AT_VERSION],
                                  .has_slot = flags & HAS_SLOT,

@@ -66,6 +66,7 @@ struct hop_state {
     bool is_pinned; /* the proxy's node has `db` in its cluster-pinned-databases */
     bool is_resp3;
     bool is_no_touch;
+    bool is_glide; /* as in struct session; since release 0.6 */
     enum hop_sync sync;
     /* The metadata version that a member needs before it runs the forwarded requests, because the
      * metadata hold the settings that all nodes share. */

@@ -71,6 +71,17 @@ static const struct {
     { "acl|delrole",      { .kind = ROUTE_USERS } },
     { "config|set",       { .kind = ROUTE_OPTIONS } },
 
+    { "ft.create",      { .kind = ROUTE_KEYS, QUEUED } },
+    { "ft.alter",       { .kind = ROUTE_KEYS, QUEUED } },
+    { "ft.dropindex",   { .kind = ROUTE_KEYS, QUEUED } },
+    { "ft.drop",        { .kind = ROUTE_KEYS, QUEUED } },
+    { "ft.aliasadd",    { .kind = ROUTE_KEYS, QUEUED } },
+    { "ft.aliasupdate", { .kind = ROUTE_KEYS, QUEUED } },
+    { "ft.aliasdel",    { .kind = ROUTE_KEYS, QUEUED } },
+    { "ft.search",      { .kind = ROUTE_KEYS, QUEUED } },
+    { "ft.info",        { .kind = ROUTE_KEYS, QUEUED } },
+    { "ft._list",       { .kind = ROUTE_KEYS, QUEUED } },
+
     { "subscribe",    { .kind = ROUTE_SUBSCRIBE } },
     { "psubscribe",   { .kind = ROUTE_SUBSCRIBE } },
     { "ssubscribe",   { .kind = ROUTE_SUBSCRIBE } },

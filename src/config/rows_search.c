@@ -1,0 +1,30 @@
+/* Options of search. The first two have the names that Redis 8 gives them. */
+#include "config/internal.h"
+
+/* clang-format off */
+static const struct config_word resp3_words[] = {
+    { "auto", CONFIG_SEARCH_BY_CLIENT },
+    { "maps", CONFIG_SEARCH_MAPS },
+    { "arrays", CONFIG_SEARCH_ARRAYS },
+    { NULL, 0 },
+};
+
+static const struct config_row rows[] = {
+    { .name = "search-default-dialect", .kind = &config_int, CONFIG_FIELD(search.default_dialect),
+      .preset = "0", .max = 4, .flags = CONFIG_OURS,
+      .text = "Dialect of a query that names none. With 0, it has the precedence of dialect 2, and "
+              "may use the forms of dialect 1 too.",
+      .more = "A loadmodule line for RediSearch turns 0 into 1, which is that module's default." },
+    { .name = "search-timeout", .kind = &config_int, CONFIG_FIELD(search.timeout_ms),
+      .preset = "30000", .max = INT32_MAX, .flags = CONFIG_OURS,
+      .text = "Milliseconds after which a query without TIMEOUT fails; 0: never.",
+      .more = "The time includes its wait for an index that is being built." },
+    { .name = "search-resp3-replies", .kind = &config_enum, CONFIG_FIELD(search.resp3_replies),
+      .preset = "auto", .words = resp3_words, .flags = CONFIG_OURS,
+      .text = "Whether search commands answer in RESP3 with the maps of RediSearch, or with the "
+              "flat arrays of valkey-search.",
+      .more = "With auto, a client gets arrays if the name of its library begins with Glide." },
+};
+/* clang-format on */
+
+const struct config_table config_table_search = { rows, COUNT_OF(rows), "SEARCH", NULL };
