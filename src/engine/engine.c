@@ -28,6 +28,7 @@ struct engine *engine_create(const struct engine_options *options)
     engine->is_member = options->is_member;
     engine->on_stream_error = options->on_stream_error;
     engine->on_unsupported = options->on_unsupported;
+    engine->on_index_record = options->on_index_record;
     engine->refuses_type = options->refuses_type;
     engine->output_room = options->output_room;
     engine->find_taker = options->find_taker;
@@ -142,6 +143,16 @@ void engine_register_fallback(struct engine *engine, const struct command *row,
     engine_register_replayed(engine, row, 1);
     table->fallback = command_table_find(table, bytes_text(row->name));
     table->fallback_takes = takes;
+}
+
+void engine_hide_from_streams(struct engine *engine, struct bytes prefix)
+{
+    for (uint32_t i = 0; i < engine->table.count; i++) {
+        struct command_entry *entry = engine->table.entries[i];
+        if (!bytes_starts_with(bytes_text(entry->name), prefix)) continue;
+        entry->is_hidden_from_streams = true;
+        entry->is_found_by_name = false;
+    }
 }
 
 enum err engine_rename(struct engine *engine, struct bytes from, struct bytes to)

@@ -97,6 +97,8 @@ struct engine_options {
     void (*on_stream_error)(const struct call *call, struct bytes error);
     /* See call_note_unsupported; may be NULL. */
     void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
+    /* A primary's stream or the AOF has a record of a search index; may be NULL. */
+    void (*on_index_record)(const struct call *call, struct bytes text);
     /* See call_may_create; may be NULL. */
     bool (*refuses_type)(const struct call *call, enum module_type type);
     /* See call_output_room; may be NULL. */
@@ -118,6 +120,9 @@ void engine_register_replayed(struct engine *engine, const struct command *rows,
 /* One more such row, for the unknown commands that `takes` accepts. */
 void engine_register_fallback(struct engine *engine, const struct command *row,
                               bool (*takes)(const struct bytes *argv, uint32_t argc));
+/* Makes the rows whose names begin with `prefix` unknown to a primary's stream and to an AOF. They
+ * are for commands that Eir never propagates, and that mean something else from other programs. */
+void engine_hide_from_streams(struct engine *engine, struct bytes prefix);
 
 /* rename-command, once all rows are registered; an empty `to` removes the command. ERR_NOT_FOUND:
  * no such command; ERR_EXISTS: there is one of the new name. */

@@ -86,6 +86,7 @@ struct engine {
     enum member_proof (*is_member)(void *host, struct bytes ticket); /* may be NULL */
     void (*on_stream_error)(const struct call *call, struct bytes error); /* may be NULL */
     void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
+    void (*on_index_record)(const struct call *call, struct bytes text); /* may be NULL */
     size_t (*output_room)(const struct call *call);
     bool (*refuses_type)(const struct call *call, enum module_type type);
     enum taker (*find_taker)(void *host, const struct session *session);

@@ -2,6 +2,7 @@
  * missing. The error of any other command goes to on_stream_error, as on a replica. */
 #include "engine/replay.h"
 
+#include "base/data_ping.h"
 #include "base/ensure.h"
 #include "engine/internal.h"
 
@@ -47,7 +48,7 @@ enum replay_result engine_replay(struct engine *engine, struct session *session,
     if (entry == NULL) return REPLAY_UNKNOWN_COMMAND;
     if (!command_takes(entry->command, argc)) return REPLAY_WRONG_ARITY;
     if (is_of_other_mode(engine, entry)) return REPLAY_OTHER_MODE;
-    if (!belongs_in_aof(entry) && !restore_mark_is_record(argv, argc)) return REPLAY_DONE;
+    if (!belongs_in_aof(entry) && !ping_carries_data(argv, argc)) return REPLAY_DONE;
     if (source != NULL)
         execute_from(engine, session, (struct batch_item){ .entry = entry, .argc = argc }, argv,
                      source);

@@ -32,6 +32,7 @@ struct command_entry {
     bool is_plain;  /* see engine_run_plain */
     /* Its name alone leads to it, whoever asks and whatever follows; so it may be cached. */
     bool is_found_by_name;
+    bool is_hidden_from_streams;
     uint8_t key_shape;
     int16_t key_first, key_last, key_step; /* as COMMAND INFO shows them */
     struct command_statistics statistics;

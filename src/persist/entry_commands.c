@@ -5,6 +5,7 @@
 #include "persist/entry_commands.h"
 
 #include "base/ensure.h"
+#include "base/index_record.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include "resp/reply.h"
@@ -509,6 +510,13 @@ void entry_commands_write_header(const struct snapshot_options *options, struct 
         char word[RESTORE_MARK_TEXT_MAX];
         struct bytes argv[] = { BYTES("PING"), restore_mark_word(&options->restore_mark, word) };
         resp_write_command(into, COUNT_OF(argv), argv);
+    }
+    for (struct bytes list = options->indexes, text; index_records_next(&list, &text);) {
+        struct buffer word = { 0 };
+        buffer_append_text(&word, INDEX_RECORD_PREFIX);
+        buffer_append(&word, text);
+        resp_write_command(into, 2, (struct bytes[]){ BYTES("PING"), buffer_bytes(&word) });
+        buffer_fini(&word);
     }
     for (size_t i = 0; i < options->library_count; i++) {
         struct bytes argv[] = { BYTES("FUNCTION"), BYTES("LOAD"), options->libraries[i] };

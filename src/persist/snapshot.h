@@ -87,6 +87,7 @@ struct snapshot_options {
     struct bytes imports;          /* of struct snapshot_import */
     struct bytes slot_states;      /* cluster-slot-states; empty: not written */
     struct bytes standby;          /* eir-standby (repl/pair_heartbeat.h); likewise */
+    struct bytes indexes;          /* a list of records (base/index_record.h) */
     const struct bytes *libraries; /* function libraries, raw text with their "#!" line */
     size_t library_count;
     /* Called about every 256 KiB, or after every few keys; NULL: nobody looks. */
@@ -206,6 +207,7 @@ struct snapshot_result {
     struct buffer imports;     /* of struct snapshot_import */
     struct buffer slot_states; /* cluster-slot-states */
     struct buffer standby;     /* eir-standby */
+    struct buffer indexes;     /* a list of the fields eir-index, unchecked; not for a visitor */
     struct bytes *libraries;   /* owned by the reader; terminated texts */
     size_t library_count;
 };

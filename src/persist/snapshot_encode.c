@@ -9,6 +9,7 @@
  * The bytes of one value must be contiguous. So keys that arrive between the pieces of a large
  * value are deferred until it is complete. */
 #include "base/ensure.h"
+#include "base/index_record.h"
 #include "base/number.h"
 #include "keyspace/pinned.h"
 #include "persist/entry_commands.h"
@@ -111,6 +112,8 @@ static void put_header(struct rdb_writer *out, const struct snapshot_options *op
     put_field_integer(out, "aof-base", options->is_append_base);
     if (options->slot_states.size > 0) put_field(out, "cluster-slot-states", options->slot_states);
     if (options->standby.size > 0) put_field(out, "eir-standby", options->standby);
+    for (struct bytes list = options->indexes, text; index_records_next(&list, &text);)
+        put_field(out, INDEX_RECORD_FIELD, text);
     for (size_t i = 0; i < options->library_count; i++) {
         rdb_put_byte(out, RDB_FUNCTION);
         rdb_put_string(out, options->libraries[i]);

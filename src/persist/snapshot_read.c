@@ -7,6 +7,7 @@
 #include "base/compress.h"
 #include "base/digest.h"
 #include "base/ensure.h"
+#include "base/index_record.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include "persist/checksum_search.h"
@@ -96,6 +97,7 @@ void snapshot_reader_destroy(struct snapshot_reader *reader)
     memory_free(reader->result.libraries);
     buffer_fini(&reader->result.slot_states);
     buffer_fini(&reader->result.standby);
+    buffer_fini(&reader->result.indexes);
     buffer_fini(&reader->result.imports);
     buffer_fini(&reader->waiting);
     buffer_fini(&reader->key);
@@ -327,6 +329,8 @@ static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor
     } else if (bytes_equal(name, BYTES("eir-standby"))) {
         buffer_clear(&result->standby);
         buffer_append(&result->standby, value);
+    } else if (bytes_equal(name, BYTES(INDEX_RECORD_FIELD)) && reader->options.visit == NULL) {
+        index_records_add(&result->indexes, value);
     }
     return RDB_OK;
 }

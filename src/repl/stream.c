@@ -1,9 +1,9 @@
 /* Commands out of a primary's stream: see stream.h for the picture. */
 #include "repl/stream.h"
 
+#include "base/data_ping.h"
 #include "base/ensure.h"
 #include "base/number.h"
-#include "base/restore_mark.h"
 
 #define INPUT_KEEP_MAX     (256 * KIB) /* memory kept while nothing waits */
 #define INPUT_COMPACT_FROM (64 * KIB)  /* applied bytes that are worth moving the rest for */
@@ -152,8 +152,8 @@ void stream_done(struct stream *stream)
     const struct bytes *argv = stream->request.argv;
     bool sets_slot = stream->request.argc > 1 && bytes_is_word(argv[0], "cluster") &&
                      bytes_is_word(argv[1], "setslot");
-    bool is_mark = restore_mark_is_record(argv, stream->request.argc);
-    pass_item(stream, is_mark || (!sets_slot && !changes_no_data(argv[0])));
+    bool has_data = ping_carries_data(argv, stream->request.argc);
+    pass_item(stream, has_data || (!sets_slot && !changes_no_data(argv[0])));
 }
 
 /* Behind MULTI: is EXEC there? Remembers how far it looked. */
@@ -238,7 +238,7 @@ static enum stream_item take_own(struct stream *stream, bool *is_own)
     struct bytes name = request->argv[0];
     *is_own = true;
     if (bytes_is_word(name, "ping")) {
-        *is_own = !restore_mark_is_record(request->argv, request->argc);
+        *is_own = !ping_carries_data(request->argv, request->argc);
         if (!*is_own) return STREAM_COMMAND;
         if (names_other_slots(stream)) return STREAM_OTHER_SLOTS;
         if (request->argc == 2) take_epoch(stream, request->argv[1]);

@@ -137,6 +137,7 @@ if edit_dep.found()
       'cluster/report.c',
       'cluster/reshard.c',
       'cluster/restore.c',
+      'cluster/restore_indexes.c',
       'cluster/restore_room.c',
       'cluster/restore_send.c',
       'cluster/scale.c',

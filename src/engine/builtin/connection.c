@@ -1,5 +1,6 @@
 /* Commands about the connection itself: PING, HELLO, AUTH, SELECT and the like. */
 #include "base/compatible.h"
+#include "base/data_ping.h"
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "engine/builtin/client.h"
@@ -17,6 +18,11 @@ static void ping(struct call *call)
             restore_mark_parse(bytes_from(call_arg(call, 1), strlen(RESTORE_MARK_PREFIX)));
         engine_set_restore_mark(call->engine, &mark);
         keyspace_dirty_add(call->keyspace, 1);
+        call_propagate_nothing(call);
+    }
+    if (session_is_stream(call->session) && ping_carries_index(call->argv, call->argc)) {
+        struct bytes text = bytes_from(call_arg(call, 1), strlen(INDEX_RECORD_PREFIX));
+        if (call->engine->on_index_record != NULL) call->engine->on_index_record(call, text);
         call_propagate_nothing(call);
     }
     if (call->argc > 2) {

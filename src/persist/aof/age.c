@@ -2,6 +2,7 @@
 #include "persist/aof/age.h"
 
 #include "base/hash.h"
+#include "base/index_record.h"
 #include "persist/entry_commands.h"
 #include <stdlib.h>
 
@@ -124,6 +125,8 @@ uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_
     uint64_t sum = 0;
     for (size_t i = 0; i < about->library_count; i++)
         sum += keep_term(terms, hash_bytes(&(struct hash_key){ { 0 } }, about->libraries[i]));
+    for (struct bytes list = about->indexes, text; index_records_next(&list, &text);)
+        sum += keep_term(terms, hash_bytes(&(struct hash_key){ { 0 } }, text));
     struct buffer command = { 0 };
     struct keyspace_walk walk;
     keyspace_walk_init(&walk);

@@ -52,7 +52,7 @@ enum aof_age aof_age_in_shard(const struct data_epoch *aof, const struct data_ep
 /* Returns a digest of the data, for when it is unknown whether the AOF or the snapshot is newer:
  * either may be loaded if both hold the same data. Equal keys and functions give equal digests in
  * any order and encoding. State that Valkey does not write to its AOF is left out. `about` supplies
- * the function libraries and the progress callback. */
+ * the function libraries, the search indexes and the progress callback. */
 uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_options *about,
                          struct buffer *terms);
 /* Whether every digest in `part` is also in `whole`; sorts both buffers. To fill such a buffer with

@@ -2,6 +2,7 @@
 #include "tools/backup/survey.h"
 
 #include "base/ensure.h"
+#include "base/index_record.h"
 #include "base/memory.h"
 #include "persist/snapshot.h"
 #include <stdio.h>
@@ -10,6 +11,9 @@
 #define LARGE_VALUE_SIZE   (1 * MIB)
 #define LIBRARIES_MAX      10000
 #define LIBRARIES_SIZE_MAX (64 * MIB)
+/* A server has at most 1,000 indexes, and a usual one takes a few hundred bytes. */
+#define INDEXES_MAX      2000
+#define INDEXES_SIZE_MAX (2 * GIB)
 
 struct snapshot_survey *survey_create(const struct backup_manifest *manifest, time_ms wall_ms)
 {
@@ -34,6 +38,8 @@ void survey_destroy(struct snapshot_survey *survey)
     }
     for (size_t i = 0; i < survey->library_count; i++) buffer_fini(&survey->libraries[i]);
     memory_free(survey->libraries);
+    buffer_fini(&survey->indexes);
+    buffer_fini(&survey->index_names);
     memory_free(survey->parts);
     keyspace_destroy(survey->keyspace);
     memory_free(survey);
@@ -75,6 +81,34 @@ static void see_library(struct snapshot_survey *survey, struct bytes code)
     survey->library_bytes += code.size;
 }
 
+/* Lists the index under its database and name. False: it is listed already. A record that cannot be
+ * parsed is never listed, so that a restore reports each. */
+static bool list_index(struct snapshot_survey *survey, struct bytes text)
+{
+    struct index_record record;
+    if (!index_record_parse(text, &record)) return true;
+    struct buffer name = { 0 };
+    index_record_describe(&record, &name);
+    index_record_fini(&record);
+    struct bytes list = buffer_bytes(&survey->index_names), other;
+    bool is_new = true;
+    while (is_new && index_records_next(&list, &other))
+        is_new = !bytes_equal(other, buffer_bytes(&name));
+    if (is_new) index_records_add(&survey->index_names, buffer_bytes(&name));
+    buffer_fini(&name);
+    return is_new;
+}
+
+static void see_index(struct snapshot_survey *survey, struct bytes text)
+{
+    if (survey->index_count == INDEXES_MAX || survey->indexes.size + text.size > INDEXES_SIZE_MAX) {
+        fail(survey, "more than 2,000 search indexes, or more than 2 GB of them");
+    } else if (list_index(survey, text)) {
+        index_records_add(&survey->indexes, text);
+        survey->index_count++;
+    }
+}
+
 static void see_record(struct part_survey *part, const struct snapshot_record *record)
 {
     struct snapshot_survey *survey = part->survey;
@@ -112,6 +146,9 @@ static void see(void *context, const struct snapshot_sighting *sighting)
     if (sighting->sight == SNAPSHOT_SEES_KEY) part->key_offset = sighting->offset;
     if (sighting->is_relaxed) survey->later_version = (int)sighting->number;
     if (sighting->sight == SNAPSHOT_SEES_LIBRARY) see_library(survey, sighting->value);
+    if (sighting->sight == SNAPSHOT_SEES_FIELD &&
+        bytes_equal(sighting->name, BYTES(INDEX_RECORD_FIELD)))
+        see_index(survey, sighting->value);
     if (sighting->sight != SNAPSHOT_SEES_DATABASE) return;
     survey->last_database = MAX(survey->last_database, sighting->number);
     if (sighting->number < DATABASE_SET_LIMIT)

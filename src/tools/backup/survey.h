@@ -49,6 +49,10 @@ struct snapshot_survey {
     struct buffer *libraries; /* owned; the code of the function libraries, the first per name */
     size_t library_count, library_bytes;
     size_t conflict_count; /* libraries left out because their name was taken */
+    /* The records of the search indexes (base/index_record.h), the first of each name. */
+    struct buffer indexes;
+    struct buffer index_names; /* a list of the same form, with index_record_describe of each */
+    size_t index_count;
     char why[320];         /* the error message; empty before an error */
     /* An optional callback, called for each item of a snapshot that the survey counts. */
     void (*observe)(void *context, size_t part_index, const struct snapshot_sighting *sighting);

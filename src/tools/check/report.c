@@ -5,6 +5,7 @@
  * may hold something that this build refuses to load, which [info] lines at the end report. */
 #include "tools/check/report.h"
 
+#include "base/index_record.h"
 #include "base/ensure.h"
 
 #include <inttypes.h>
@@ -92,6 +93,7 @@ void check_report_visit(void *context, const struct snapshot_sighting *sighting)
     case SNAPSHOT_SEES_FIELD:
         if (bytes_equal(sighting->name, BYTES("valkey-ver")))
             report->support->has_redis_json = false;
+        report->indexes += bytes_equal(sighting->name, BYTES(INDEX_RECORD_FIELD));
         break;
     case SNAPSHOT_SEES_MODULE: break;
     }
@@ -167,6 +169,7 @@ static void print_counts(const struct check_report *report)
            "[info] %" PRIu64 " already expired\n"
            "[info] %" PRIu64 " functions\n",
            report->keys, report->expiring, report->expired, report->libraries);
+    if (report->indexes > 0) printf("[info] %" PRIu64 " search indexes\n", report->indexes);
     /* If the snapshot is part of an AOF, the data that Eir does not support are reported later,
      * after the AOF's commands. */
     if (!report->support->is_aof) check_support_print(report->support);
@@ -198,6 +201,7 @@ static void print_json(const struct check_report *report, const char *name,
     json_integer(&json, "expiring", (int64_t)report->expiring);
     json_integer(&json, "expired", (int64_t)report->expired);
     json_integer(&json, "functions", (int64_t)report->libraries);
+    if (report->indexes > 0) json_integer(&json, "indexes", (int64_t)report->indexes);
     if (report->stats != NULL) check_stats_json(report->stats, &json);
     json_close(&json, '}');
     json_print(&json);

@@ -10,6 +10,7 @@
 #include "base/number.h"
 #include "tools/cluster/check.h"
 #include "tools/cluster/left_out.h"
+#include "tools/cluster/restore_indexes.h"
 #include "tools/cluster/restore_room.h"
 #include "tools/cluster/restore_send.h"
 #include "tools/cluster/verify.h"
@@ -24,6 +25,7 @@ struct cluster_restore {
     bool flushes;
     bool skips_bad_libraries;
     struct sent_keys keys;
+    size_t index_count;     /* restored search indexes */
     uint64_t evicted_count; /* restored keys that the nodes have evicted */
 };
 
@@ -123,8 +125,8 @@ static bool may_flush(struct cluster_restore *restore)
     }
     if (error != NULL)
         console_print(restore->console, CONSOLE_BAD,
-                      "[ERR] %s. To delete all its keys and functions, restore from a directory "
-                      "or file with --cluster-flush %s\n",
+                      "[ERR] %s. To delete all its keys, functions and indexes, restore from a "
+                      "directory or file with --cluster-flush %s\n",
                       error, restore->targets.name);
     return error == NULL && accepts_set_aside(restore);
 }
@@ -294,6 +296,9 @@ static bool flush_all(struct cluster_restore *restore)
         if (!target_flush(&restore->targets, target)) return false;
         if (restore->flushes && !server_command(target->server, "FUNCTION", "FLUSH", NULL))
             return false;
+        if (restore->flushes && target->has_indexes &&
+            !target_step(&restore->targets, target, "INDEXFLUSH", -1))
+            return false;
     }
     return true;
 }
@@ -330,6 +335,7 @@ static bool load_and_seal(struct cluster_restore *restore, struct restore_mark *
     if (restore->source.is_pipe && (!accepts_gaps(restore) || !accepts_types(restore)))
         return false;
     if (!load_libraries(restore)) return false;
+    if (!restore_indexes_load(targets, restore->source.survey, &restore->index_count)) return false;
     *mark =
         (struct restore_mark){ RESTORE_LOADED, targets->run_id, source_digest(&restore->source) };
     TARGETS_EACH(targets, target)
@@ -516,6 +522,7 @@ static bool run_restore(struct cluster_restore *restore)
         return finish_earlier(restore);
     if (!may_flush(restore) || !has_databases(restore) || !plan_pinned(restore)) return false;
     if (!has_rights(restore) || !takes_libraries(restore) || !accepts_types(restore)) return false;
+    if (!restore_indexes_check(&restore->targets, source->survey, restore->flushes)) return false;
     if (!accepts_new_data(restore) || !restore_room_check(&restore->targets, source)) return false;
 
     console_print(restore->console, CONSOLE_TITLE, ">>> Closing %s to clients, and loading\n",
@@ -544,12 +551,19 @@ static void print_result(const struct cluster_restore *restore)
     json_integer(json, "expired_keys", (int64_t)keys->expired_count);
     json_integer(json, "evicted_keys", (int64_t)restore->evicted_count);
     json_integer(json, "libraries", (int64_t)survey->library_count);
+    json_integer(json, "indexes", (int64_t)restore->index_count);
+    json_integer(json, "skipped_indexes", (int64_t)(survey->index_count - restore->index_count));
     json_integer(json, "shards", (int64_t)restore->targets.count);
     json_integer(json, "unreachable_replicas", (int64_t)missed);
     console_print(restore->console, CONSOLE_GOOD,
                   "[OK] Restored. Keys: %" PRIu64 " (and %" PRIu64
                   " that had expired). Function libraries: %zu\n",
                   key_count, keys->expired_count, survey->library_count);
+    if (survey->index_count > 0)
+        console_print(restore->console,
+                      restore->index_count == survey->index_count ? CONSOLE_GOOD : CONSOLE_WARNING,
+                      "Search indexes restored: %zu of %zu\n", restore->index_count,
+                      survey->index_count);
 }
 
 int subcommand_restore(struct cluster_run *run)

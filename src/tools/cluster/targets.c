@@ -77,7 +77,7 @@ static bool ask_version(struct restore_target *target)
     if (reply == NULL) return false;
     target->has_new_steps =
         reply->type != RESP_ERROR || !bytes_equal(reply->text, BYTES("ERR syntax error"));
-    target->has_filters =
+    target->has_filters = target->has_indexes =
         target->has_new_steps && (reply->type != RESP_INTEGER || reply->integer >= 3);
     resp_value_destroy(reply);
     return true;

@@ -28,6 +28,7 @@ struct restore_target {
     struct target_state state;
     bool has_new_steps; /* the node has LOADBACKUP MEASURE, FITS, FLUSH and EVICT (after 0.3) */
     bool has_filters;   /* the node has LOADBACKUP FILTERS (after 0.5) */
+    bool has_indexes;   /* and its steps for search indexes */
     bool needs_flush;   /* the node had keys when this restore closed it to clients */
     /* The node has replied that this tool's restore or dry run is no longer in progress, as when
      * another restore has taken over. */

@@ -1,6 +1,7 @@
 /* The subcommand verify: checks a backup, and prints what it holds. */
 #include "tools/cluster/verify.h"
 
+#include "base/index_record.h"
 #include "os/clock.h"
 #include "tools/cluster/json.h"
 #include "tools/cluster/run.h"
@@ -116,6 +117,7 @@ static void print_json(const struct backup_source *source, bool is_complete)
     json_integer(json, "stray_keys", (int64_t)survey->stray_count);
     json_integer(json, "databases", (int64_t)survey->last_database + 1);
     json_integer(json, "libraries", (int64_t)survey->library_count);
+    json_integer(json, "indexes", (int64_t)survey->index_count);
     json_open(json, "parts", '[');
     for (size_t i = 0; i < manifest->part_count; i++) {
         if (manifest->parts[i].kind != BACKUP_PART_SNAPSHOT) continue;
@@ -158,6 +160,9 @@ static void print_text(const struct backup_source *source)
         struct bytes name = survey_library_name(buffer_bytes(&survey->libraries[i]));
         console_print(console, CONSOLE_PLAIN, "Function library %.*s\n", (int)name.size, name.data);
     }
+    for (struct bytes list = buffer_bytes(&survey->index_names), name;
+         index_records_next(&list, &name);)
+        console_print(console, CONSOLE_PLAIN, "Search index %.*s\n", (int)name.size, name.data);
     console_print(console, CONSOLE_PLAIN,
                   "Keys: %" PRIu64 ", of which %" PRIu64 " %s expired. Databases: %" PRIu64 "\n",
                   survey->key_count, survey->expired_count,
