@@ -22,13 +22,16 @@
 
 #define SEARCH_QUERY_SIZE_MAX MIB
 #define SEARCH_DEPTH_MAX      250
+/* All arguments of one FT.SEARCH, with its parameters and keys. */
+#define SEARCH_ARGUMENTS_MAX 250000
 /* The words, tags, ranges and operators of one query. */
 #define SEARCH_NODES_MAX      65536
 #define SEARCH_PARAMETERS_MAX 65536
 /* The bytes that a query's parameters stand for. A parameter counts each time that it is named. */
 #define SEARCH_PARAMETER_BYTES_MAX (4 * MIB)
 /* The vectors of one query: that of KNN, and those of VECTOR_RANGE. */
-#define SEARCH_QUERY_VECTORS_MAX 1024
+#define SEARCH_QUERY_VECTORS_MAX      256
+#define SEARCH_DISTANCE_NAME_SIZE_MAX 1024
 /* The keys of INKEYS, and the fields of RETURN. Each list also has a limit on its bytes. */
 #define SEARCH_KEYS_MAX       100000
 #define SEARCH_RETURNED_MAX   4096

@@ -56,6 +56,11 @@ static size_t append_wide_lower(struct bytes text, struct buffer *into)
         buffer_append_byte(into, text.data[0]);
         return 1;
     }
+    /* The capital I with a dot is the only letter whose lower case is two code points. */
+    if (point == 0x130) {
+        buffer_append_text(into, "i\xcc\x87");
+        return (size_t)size;
+    }
     uint8_t *room = (uint8_t *)buffer_reserve(into, 4);
     into->size += (size_t)utf8proc_encode_char(utf8proc_tolower(point), room);
     return (size_t)size;

@@ -1,0 +1,367 @@
+/* The options of FT.SEARCH. They are read before the query, which depends on several of them. */
+#include "search/request.h"
+
+#include "base/memory.h"
+#include "search/parser.h"
+#include <stdlib.h>
+
+#define DEFAULT_LIMIT 10
+
+struct options {
+    struct arguments arguments;
+    struct parser parser;
+    const char *language; /* NULL: that of the index */
+    bool is_verbatim;
+    bool has_no_content;
+    size_t sort_at; /* the place of SORTBY's field among the arguments; 0: there is none */
+    struct node_list filters;
+    unsigned seen; /* a bit for each row of the table below */
+};
+
+/* Each of these would change the rows or their order. */
+static const char *const refused_options[] = {
+    "WITHSCORES", "SCORER",    "EXPLAINSCORE", "WITHPAYLOADS", "PAYLOAD",     "EXPANDER", "SLOP",
+    "INORDER",    "HIGHLIGHT", "SUMMARIZE",    "GEOFILTER",    "NOSTOPWORDS", NULL,
+};
+/* The total is always exact, and one shard is always all shards. */
+static const char *const idle_options[] = {
+    "WITHCOUNT", "WITHOUTCOUNT", "ALLSHARDS", "SOMESHARDS", "CONSISTENT", "INCONSISTENT", NULL,
+};
+
+static bool read_list(struct options *options, const char *keyword, size_t max,
+                      const struct bytes **list, size_t *count)
+{
+    if (!arguments_list(&options->arguments, keyword, max, list, count)) return false;
+    if (arguments_total_size(*list, *count) <= SEARCH_LIST_BYTES_MAX) return true;
+    return arguments_fail(&options->arguments, "Bad arguments for %s: they exceed %zu bytes",
+                          keyword, (size_t)SEARCH_LIST_BYTES_MAX);
+}
+
+/* ---- RETURN ---- */
+
+static int compare_returned(const void *a, const void *b)
+{
+    const struct search_returned *left = *(struct search_returned *const *)a;
+    const struct search_returned *right = *(struct search_returned *const *)b;
+    int order = bytes_compare(left->name, right->name);
+    return order != 0 ? order : (left > right) - (left < right);
+}
+
+/* A row is a map, so only the first field of each name is kept. */
+static void drop_repeated_names(struct search_request *request)
+{
+    size_t count = request->returned_count;
+    if (count < 2) return;
+    struct search_returned **sorted = memory_alloc(count * sizeof(void *));
+    for (size_t i = 0; i < count; i++) sorted[i] = &request->returned[i];
+    qsort(sorted, count, sizeof(void *), compare_returned);
+    for (size_t i = 1; i < count; i++) {
+        if (bytes_equal(sorted[i - 1]->name, sorted[i]->name)) sorted[i]->identifier.data = NULL;
+    }
+    memory_free(sorted);
+
+    request->returned_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (request->returned[i].identifier.data != NULL)
+            request->returned[request->returned_count++] = request->returned[i];
+    }
+}
+
+static bool read_return(struct options *options)
+{
+    struct parser *parser = &options->parser;
+    struct search_request *request = parser->request;
+    const struct bytes *list;
+    size_t count;
+    if (!read_list(options, "RETURN", SEARCH_RETURNED_MAX, &list, &count)) return false;
+    if (count == 0) options->has_no_content = true;
+
+    request->returned = parser_alloc_zero(parser, count * sizeof(*request->returned));
+    for (size_t i = 0; i < count; i++) {
+        struct search_returned *field = &request->returned[request->returned_count++];
+        field->name = field->identifier = parser_keep(parser, list[i]);
+        if (i + 1 == count || !bytes_is_word(list[i + 1], "AS")) continue;
+        i += 2;
+        if (i == count)
+            return arguments_fail(&options->arguments, "Bad arguments for RETURN: AS needs a name");
+        field->name = parser_keep(parser, list[i]);
+    }
+    drop_repeated_names(request);
+    return true;
+}
+
+/* ---- The other options ---- */
+
+static bool read_parameters(struct options *options)
+{
+    struct arguments *arguments = &options->arguments;
+    struct parser *parser = &options->parser;
+    const struct bytes *list;
+    size_t count;
+    if (!read_list(options, "PARAMS", 2 * SEARCH_PARAMETERS_MAX, &list, &count)) return false;
+    if (count == 0 || count % 2 != 0)
+        return arguments_fail(arguments, "Parameters must be specified in PARAM VALUE pairs");
+
+    parser->parameter_count = count / 2;
+    parser->parameters = memory_alloc(parser->parameter_count * sizeof(*parser->parameters));
+    for (size_t i = 0; i < parser->parameter_count; i++)
+        parser->parameters[i] = (struct query_parameter){ list[2 * i], list[2 * i + 1] };
+    struct bytes duplicate;
+    if (parser_sort_parameters(parser, &duplicate)) return true;
+    return arguments_fail(arguments, "Duplicate parameter `%s`", search_shown(duplicate).text);
+}
+
+static bool read_keys(struct options *options)
+{
+    struct search_request *request = options->parser.request;
+    const struct bytes *list;
+    if (!read_list(options, "INKEYS", SEARCH_KEYS_MAX, &list, &request->key_count)) return false;
+    request->has_keys = true;
+    request->keys = parser_alloc_zero(&options->parser, request->key_count * sizeof(*list));
+    for (size_t i = 0; i < request->key_count; i++)
+        request->keys[i] = parser_keep(&options->parser, list[i]);
+    return true;
+}
+
+static const struct search_field *find_field(struct options *options, const char *keyword,
+                                             struct bytes name, enum search_field_type type)
+{
+    const struct search_definition *definition = options->parser.definition;
+    ptrdiff_t index = search_definition_find_field(definition, name);
+    if (index >= 0 && definition->fields[index].type == type) return &definition->fields[index];
+    arguments_fail(&options->arguments, "Bad arguments for %s: `%s` is no %s field", keyword,
+                   search_shown(name).text, search_field_type_name(type));
+    return NULL;
+}
+
+static bool read_fields(struct options *options)
+{
+    const struct bytes *list;
+    size_t count;
+    if (!read_list(options, "INFIELDS", SEARCH_FIELDS_MAX, &list, &count)) return false;
+    struct text_fields named = { 0 }, *scope = &options->parser.scope.fields;
+    for (size_t i = 0; i < count; i++) {
+        const struct search_field *field = find_field(options, "INFIELDS", list[i], FIELD_TEXT);
+        if (field == NULL) return false;
+        text_fields_add(&named, field->text_index);
+    }
+    if (count > 0) *scope = text_fields_select(*scope, named, true);
+    return true;
+}
+
+static bool read_filter_bound(struct arguments *arguments, struct query_bound *bound)
+{
+    struct bytes text;
+    if (!arguments_text(arguments, "FILTER", &text)) return false;
+    if (query_bound_parse(text, bound)) return true;
+    return arguments_fail(arguments, "Bad arguments for FILTER: `%s` is no number",
+                          search_shown(text).text);
+}
+
+static bool read_filter(struct options *options)
+{
+    struct arguments *arguments = &options->arguments;
+    struct bytes name;
+    struct query_bound min, max;
+    if (!arguments_text(arguments, "FILTER", &name)) return false;
+    const struct search_field *field = find_field(options, "FILTER", name, FIELD_NUMERIC);
+    if (field == NULL || !read_filter_bound(arguments, &min) || !read_filter_bound(arguments, &max))
+        return false;
+    if (field->flags & FIELD_NOINDEX) field = NULL;
+    node_list_add(&options->filters, query_range(&options->parser, field, min, max));
+    return !options->parser.has_failed;
+}
+
+static bool read_sort(struct options *options)
+{
+    struct bytes name;
+    options->sort_at = options->arguments.at;
+    if (!arguments_text(&options->arguments, "SORTBY", &name)) return false;
+    if (!arguments_accept(&options->arguments, "ASC"))
+        options->parser.request->is_descending = arguments_accept(&options->arguments, "DESC");
+    return true;
+}
+
+static bool read_limit(struct options *options)
+{
+    struct arguments *arguments = &options->arguments;
+    struct search_request *request = options->parser.request;
+    if (!arguments_integer(arguments, "LIMIT", 0, SEARCH_ROWS_MAX, &request->offset) ||
+        !arguments_integer(arguments, "LIMIT", 0, SEARCH_ROWS_MAX, &request->limit))
+        return false;
+    if (request->offset + request->limit <= SEARCH_ROWS_MAX) return true;
+    return arguments_fail(arguments, "LIMIT exceeds maximum of %d", SEARCH_ROWS_MAX);
+}
+
+static bool read_dialect(struct options *options)
+{
+    uint64_t dialect;
+    if (!arguments_integer(&options->arguments, "DIALECT", 1, 4, &dialect)) return false;
+    options->parser.request->dialect = (unsigned)dialect;
+    options->parser.rules = dialect == 1 ? RULES_DIALECT_1 : RULES_DIALECT_2;
+    return true;
+}
+
+static bool read_timeout(struct options *options)
+{
+    uint64_t timeout_ms;
+    if (!arguments_integer(&options->arguments, "TIMEOUT", 0, INT64_MAX, &timeout_ms)) return false;
+    /* 49 days are as good as for ever, and can be added to any time. */
+    options->parser.request->timeout_ms =
+        timeout_ms < UINT32_MAX ? (time_ms)timeout_ms : UINT32_MAX;
+    return true;
+}
+
+static bool read_language(struct options *options)
+{
+    return arguments_language(&options->arguments, &options->language);
+}
+
+static const struct option {
+    const char *keyword;
+    bool (*read)(struct options *options);
+    bool may_repeat;
+} valued_options[] = {
+    { "LIMIT", read_limit, true },        { "DIALECT", read_dialect, true },
+    { "PARAMS", read_parameters, false }, { "RETURN", read_return, false },
+    { "SORTBY", read_sort, false },       { "TIMEOUT", read_timeout, true },
+    { "FILTER", read_filter, true },      { "INKEYS", read_keys, false },
+    { "INFIELDS", read_fields, false },   { "LANGUAGE", read_language, true },
+};
+
+static bool read_option(struct options *options)
+{
+    struct arguments *arguments = &options->arguments;
+    for (size_t i = 0; i < sizeof(valued_options) / sizeof(valued_options[0]); i++) {
+        const struct option *row = &valued_options[i];
+        if (!arguments_accept(arguments, row->keyword)) continue;
+        if ((options->seen & 1u << i) && !row->may_repeat)
+            return arguments_fail(arguments, "Multiple %s are not allowed", row->keyword);
+        options->seen |= 1u << i;
+        return row->read(options);
+    }
+    if (arguments_accept(arguments, "NOCONTENT")) {
+        options->has_no_content = true;
+    } else if (arguments_accept(arguments, "VERBATIM")) {
+        options->is_verbatim = true;
+    } else if (arguments_accept(arguments, "WITHSORTKEYS")) {
+        options->parser.request->has_sort_keys = true;
+    } else if (arguments_accept_any(arguments, idle_options) < 0) {
+        int refused = arguments_accept_any(arguments, refused_options);
+        if (refused >= 0) return arguments_refuse(arguments, refused_options[refused]);
+        return arguments_fail_unknown(arguments);
+    }
+    return true;
+}
+
+/* ---- The whole request ---- */
+
+static bool find_order(struct search_request *request, const struct search_definition *definition,
+                       struct bytes name)
+{
+    for (size_t i = 0; i < request->distance_count; i++) {
+        if (!bytes_equal(request->distances[i]->distance_name, name)) continue;
+        request->order = ORDER_BY_DISTANCE;
+        request->order_index = (uint32_t)i;
+        return true;
+    }
+    ptrdiff_t index = search_definition_find_field(definition, name);
+    if (index < 0 || definition->fields[index].type == FIELD_VECTOR) return false;
+    request->order = ORDER_BY_FIELD;
+    request->order_index = (uint32_t)index;
+    return true;
+}
+
+/* SORTBY is resolved last, since it may name a distance of the query. */
+static bool resolve_sort(struct options *options)
+{
+    if (options->sort_at == 0) return true;
+    struct parser *parser = &options->parser;
+    struct bytes name = options->arguments.argv[options->sort_at];
+    if (find_order(parser->request, parser->definition, name)) return true;
+    if (bytes_starts_with(name, BYTES("@")) &&
+        find_order(parser->request, parser->definition, bytes_from(name, 1)))
+        return true;
+    options->arguments.at = options->sort_at + 1;
+    return arguments_fail(&options->arguments,
+                          "Property `%s` not loaded nor in schema as TEXT, TAG or NUMERIC",
+                          search_shown(name).text);
+}
+
+static void collect_text_fields(struct parser *parser)
+{
+    for (size_t i = 0; i < parser->definition->field_count; i++) {
+        const struct search_field *field = &parser->definition->fields[i];
+        if (field->type != FIELD_TEXT || (field->flags & FIELD_NOINDEX)) continue;
+        unsigned index = field->text_index;
+        text_fields_add(&parser->scope.fields, index);
+        if (field->flags & FIELD_NOSTEM) text_fields_add(&parser->unstemmed_fields, index);
+        if (field->flags & FIELD_INDEXEMPTY) text_fields_add(&parser->empty_fields, index);
+    }
+}
+
+static bool read_query(struct options *options, struct bytes text)
+{
+    struct parser *parser = &options->parser;
+    struct search_language *other = NULL;
+    if (options->language != NULL && strcmp(options->language, parser->definition->words.name) != 0)
+        other = words_language_create(&(struct language_options){ .name = options->language });
+    if (!options->is_verbatim)
+        parser->stemmer = other != NULL ? other : parser->definition->language;
+    parser->lexer = (struct lexer){ .text = text.size > 0 ? text : BYTES_EMPTY,
+                                    .language = parser->definition->language,
+                                    .has_single_quotes = parser->rules == RULES_DIALECT_2 };
+
+    node_list_add(&options->filters, query_parse(parser));
+    parser->request->query = parser_join(parser, QUERY_AND, options->filters);
+    words_language_destroy(other);
+    return !parser->has_failed;
+}
+
+static bool read_request(struct options *options)
+{
+    struct arguments *arguments = &options->arguments;
+    struct bytes query;
+    if (!arguments_text(arguments, "FT.SEARCH", &query)) return false;
+    if (query.size > SEARCH_QUERY_SIZE_MAX)
+        return arguments_fail(arguments, "Query exceeds %zu bytes", (size_t)SEARCH_QUERY_SIZE_MAX);
+    if (arguments->count > SEARCH_ARGUMENTS_MAX)
+        return search_fail(arguments->error, "Query exceeds %d arguments", SEARCH_ARGUMENTS_MAX);
+
+    collect_text_fields(&options->parser);
+    while (arguments_left(arguments) > 0) {
+        if (!read_option(options)) return false;
+    }
+    options->parser.request->has_content = !options->has_no_content;
+    return read_query(options, query) && resolve_sort(options);
+}
+
+struct search_request *search_request_create(const struct search_definition *definition,
+                                             const struct bytes *argv, size_t argc,
+                                             bool is_dialect_1, struct search_error *error)
+{
+    struct search_request *request = memory_alloc_zero(sizeof(*request));
+    request->limit = DEFAULT_LIMIT;
+    request->timeout_ms = -1;
+    struct options options = {
+        .arguments = { .argv = argv, .count = argc, .first_number = 2, .error = error },
+        .parser = { .definition = definition,
+                    .request = request,
+                    .error = error,
+                    .rules = is_dialect_1 ? RULES_DIALECT_1 : RULES_BOTH },
+    };
+    bool is_read = read_request(&options);
+    memory_free(options.parser.parameters);
+    buffer_fini(&options.parser.unescaped);
+    buffer_fini(&options.parser.lowered);
+    if (is_read) return request;
+    search_request_destroy(request);
+    return NULL;
+}
+
+void search_request_destroy(struct search_request *request)
+{
+    if (request == NULL) return;
+    parser_free_blocks(request->blocks);
+    memory_free(request);
+}
