@@ -234,6 +234,8 @@ void benchmark_options_print_help(void)
            "           allkeys-lru and 200mb, unless the servers have another limit or evict\n"
            "  snapshot a writer's longest wait, and the extra memory, during BGSAVE of one key\n"
            "           with a million members (-r); -t hash,set,zset,list,stream selects types\n"
+           "  search   the cost of an index on a million hashes (-r): HSET, a query, memory and\n"
+           "           pauses; and exact KNN over a tenth as many vectors. -t hashes,vectors\n"
            "  fairness PING latency while 256 clients send pipelines of 1000 ZADDs\n"
            "  replica  a replica's CPU time per SET and its time to catch up, after ten seconds\n"
            "           of SETs at full speed with pipeline 16 on a million keys\n"

@@ -11,6 +11,7 @@
 #include "tools/benchmark/proxy.h"
 #include "tools/benchmark/replica.h"
 #include "tools/benchmark/scripts.h"
+#include "tools/benchmark/search.h"
 #include "tools/benchmark/snapshot.h"
 #include "tools/benchmark/sweep.h"
 #include "tools/benchmark/threads.h"
@@ -349,6 +350,7 @@ static const struct scenario scenarios[] = {
     { "elements", benchmark_elements },
     { "cache", benchmark_cache },
     { "snapshot", benchmark_snapshot },
+    { "search", benchmark_search },
     { "fairness", benchmark_fairness },
     { "replica", benchmark_replica },
     { "scripts", benchmark_scripts },
