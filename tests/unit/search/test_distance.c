@@ -121,7 +121,8 @@ TEST_LOOP(every_number_of_16_bits_is_read_written_and_rounded, VECTOR_BFLOAT16, 
                 ck_abort_msg("%s misreads %x", set->name, bits);
         }
         if ((next & infinity) == infinity) continue;
-        double middle = (value + vector_element_at(_i, (char *)&next, 0)) / 2;
+        elements[1] = next;
+        double middle = (value + vector_element_at(_i, (char *)elements, 1)) / 2;
         if (narrowed(_i, middle) != (bits % 2 == 0 ? bits : next) ||
             narrowed(_i, middle * (1 - 1e-12)) != bits ||
             narrowed(_i, middle * (1 + 1e-12)) != next)
