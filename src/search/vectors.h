@@ -43,7 +43,7 @@ struct vector_hit {
     double distance;
 };
 
-/* Borrows the store, and `query`, which has the type and size of the field. */
+/* Borrows the store, and copies `query`, which has the type and size of the field. */
 struct vector_scan *vector_scan_create(struct vector_store *store, struct bytes query);
 void vector_scan_destroy(struct vector_scan *scan); /* NULL is allowed */
 

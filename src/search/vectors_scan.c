@@ -6,13 +6,21 @@
 #include "base/memory.h"
 #include <math.h>
 
+#define LINE_SIZE 64
+/* The sums at the end of each vector interrupt the processor's own reading ahead, which costs a
+ * quarter of the speed. Prefetching this far ahead covers the latency of main memory. */
+#define PREFETCH_DISTANCE (6 * KIB)
+
 struct vector_scan *vector_scan_create(struct vector_store *store, struct bytes query)
 {
     ensure(query.size == store->space.size);
-    struct vector_scan *scan = memory_alloc(sizeof(*scan));
+    /* The query is read once for each vector, so its copy begins at a cache line. */
+    struct vector_scan *scan = memory_alloc(sizeof(*scan) + LINE_SIZE + query.size);
+    char *copy = (char *)(scan + 1);
+    copy = memcpy(copy + -(uintptr_t)copy % LINE_SIZE, query.data, query.size);
     *scan = (struct vector_scan){
         .store = store,
-        .query = { .elements = query.data, .square = vector_square(&store->space, query.data) },
+        .query = { .elements = copy, .square = vector_square(&store->space, copy) },
         .last_id = store->last_id,
         .clock = store->clock,
         .cursor = 1,
@@ -61,6 +69,15 @@ bool vector_scan_is_done(const struct vector_scan *scan)
     return scan->cursor > scan->last_id;
 }
 
+/* It is inlined, because gcc drops a call of a function that only prefetches. */
+static inline __attribute__((always_inline)) void prefetch_after(
+    const struct vector_segment *segment, const struct vector_row *row, size_t size)
+{
+    size_t start = row->first * size + MAX(size, PREFETCH_DISTANCE);
+    size_t end = MIN(start + MIN(size, PREFETCH_DISTANCE), segment->vector_count * size);
+    for (size_t at = start; at < end; at += LINE_SIZE) __builtin_prefetch(segment->elements + at);
+}
+
 size_t vector_scan_next(struct vector_scan *scan, struct vector_hit *hits, size_t capacity,
                         int64_t *work)
 {
@@ -75,10 +92,11 @@ size_t vector_scan_next(struct vector_scan *scan, struct vector_hit *hits, size_
         }
         const struct vector_segment *segment = store->shelves[place.segment].segment;
         const struct vector_row *row = &segment->rows[place.row];
-        if (sees(scan, row))
+        *work -= 1;
+        if (sees(scan, row)) {
+            prefetch_after(segment, row, store->space.size);
             hits[count++] = (struct vector_hit){ row->id, nearest(scan, segment, row, work) };
-        else
-            *work -= 1;
+        }
         scan->cursor = row->first_id + 1;
         if (++place.row == segment->row_count)
             place = (struct vector_place){ .segment = place.segment + 1 };
