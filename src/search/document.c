@@ -16,7 +16,7 @@
 #define WORK_PER_VALUE     4
 #define BYTES_PER_WORK     64
 
-struct reading {
+struct key_reading {
     struct search_document *document;
     const struct search_field *field;
     uint32_t field_index;
@@ -27,13 +27,13 @@ struct reading {
     int64_t path_work_left, size_left;
 };
 
-static bool refuse(struct reading *reading, const char *reason)
+static bool refuse(struct key_reading *reading, const char *reason)
 {
     search_fail(reading->error, "Field '%s' %s", search_shown(reading->field->name).text, reason);
     return false;
 }
 
-static struct search_value *add_value(struct reading *reading)
+static struct search_value *add_value(struct key_reading *reading)
 {
     struct search_document *document = reading->document;
     struct search_value *value = (void *)buffer_reserve(&document->room, sizeof(*value));
@@ -46,7 +46,7 @@ static struct search_value *add_value(struct reading *reading)
 
 /* Adds a value whose text is the end of `texts`, from `start` on. That buffer may still move, so
  * the text has no address until finish() gives it one. */
-static void add_own_text(struct reading *reading, size_t start)
+static void add_own_text(struct key_reading *reading, size_t start)
 {
     size_t size = reading->document->texts.size - start;
     struct search_value *value = add_value(reading);
@@ -73,7 +73,7 @@ static size_t vector_size(const struct search_field *field)
 
 /* --- hashes --- */
 
-static bool check_blob(struct reading *reading, struct bytes blob)
+static bool check_blob(struct key_reading *reading, struct bytes blob)
 {
     const struct search_field *field = reading->field;
     if (blob.size != vector_size(field)) {
@@ -86,7 +86,7 @@ static bool check_blob(struct reading *reading, struct bytes blob)
            refuse(reading, "has a vector with NaN or an infinity");
 }
 
-static bool read_hash_field(struct reading *reading, const struct hash *hash)
+static bool read_hash_field(struct key_reading *reading, const struct hash *hash)
 {
     struct search_document *document = reading->document;
     const struct search_field *field = reading->field;
@@ -119,7 +119,7 @@ static bool read_hash_field(struct reading *reading, const struct hash *hash)
 /* --- JSON --- */
 
 /* Paths can match one value many times, so a small document could yield a huge index entry. */
-static bool spend_size(struct reading *reading, size_t size)
+static bool spend_size(struct key_reading *reading, size_t size)
 {
     reading->document->work += (int64_t)(size / BYTES_PER_WORK);
     reading->size_left -= (int64_t)size;
@@ -127,7 +127,7 @@ static bool spend_size(struct reading *reading, size_t size)
     return refuse(reading, "matches too many values, or too large ones");
 }
 
-static bool refuse_type(struct reading *reading, enum json_type type)
+static bool refuse_type(struct key_reading *reading, enum json_type type)
 {
     static const char *const names[] = {
         [JSON_NULL] = "null",       [JSON_BOOLEAN] = "a boolean", [JSON_NUMBER] = "a number",
@@ -139,13 +139,13 @@ static bool refuse_type(struct reading *reading, enum json_type type)
     return false;
 }
 
-static double read_number(struct reading *reading, const struct json_value *number)
+static double read_number(struct key_reading *reading, const struct json_value *number)
 {
     reading->document->work += 2 * WORK_PER_VALUE;
     return json_numeric_of(json_value_text(number)).real;
 }
 
-static void add_string(struct reading *reading, struct bytes string)
+static void add_string(struct key_reading *reading, struct bytes string)
 {
     struct bytes inner = bytes_of(string.data + 1, string.size - 2);
     if (bytes_index_of(inner, '\\') < 0) {
@@ -157,7 +157,7 @@ static void add_string(struct reading *reading, struct bytes string)
     add_own_text(reading, start);
 }
 
-static bool read_scalar(struct reading *reading, const struct json_value *value, bool is_alone)
+static bool read_scalar(struct key_reading *reading, const struct json_value *value, bool is_alone)
 {
     enum json_type type = json_value_type(value);
     enum search_field_type wanted = reading->field->type;
@@ -177,7 +177,7 @@ static bool read_scalar(struct reading *reading, const struct json_value *value,
     return true;
 }
 
-static bool read_vector(struct reading *reading, const struct json_value *array)
+static bool read_vector(struct key_reading *reading, const struct json_value *array)
 {
     const struct vector_options *options = &reading->field->vector;
     if (json_value_type(array) == JSON_NULL) return true;
@@ -208,7 +208,7 @@ static bool read_vector(struct reading *reading, const struct json_value *array)
     return true;
 }
 
-static bool read_elements(struct reading *reading, const struct json_value *array)
+static bool read_elements(struct key_reading *reading, const struct json_value *array)
 {
     struct json_cursor cursor;
     json_cursor_init(&cursor, array, 0);
@@ -217,7 +217,7 @@ static bool read_elements(struct reading *reading, const struct json_value *arra
     return true;
 }
 
-static bool read_matches(struct reading *reading, const struct json_values *matches)
+static bool read_matches(struct key_reading *reading, const struct json_values *matches)
 {
     bool is_vector = reading->field->type == FIELD_VECTOR, is_alone = matches->count == 1;
     if (!is_vector && is_alone && json_value_type(matches->items) == JSON_ARRAY)
@@ -230,7 +230,7 @@ static bool read_matches(struct reading *reading, const struct json_values *matc
     return true;
 }
 
-static bool read_json_field(struct reading *reading, const struct json_document *json)
+static bool read_json_field(struct key_reading *reading, const struct json_document *json)
 {
     struct json_selection selection = { 0 };
     enum json_fault fault =
@@ -257,7 +257,7 @@ static void begin(struct search_document *document, const struct entry *entry)
 }
 
 /* Reads the fields from the reading's `field_index` up to `end`. */
-static enum document_result read_fields(struct reading *reading,
+static enum document_result read_fields(struct key_reading *reading,
                                         const struct search_definition *definition,
                                         const struct entry *entry, size_t end)
 {
@@ -286,7 +286,7 @@ enum document_result search_document_read(struct search_document *document,
                                           const struct entry *entry, time_ms wall_ms,
                                           struct search_error *error)
 {
-    struct reading reading = { .document = document, .wall_ms = wall_ms, .error = error };
+    struct key_reading reading = { .document = document, .wall_ms = wall_ms, .error = error };
     return read_fields(&reading, definition, entry, definition->field_count);
 }
 
@@ -297,7 +297,7 @@ enum document_result search_document_read_field(struct search_document *document
 {
     ensure(field < definition->field_count);
     struct search_error error;
-    struct reading reading = {
+    struct key_reading reading = {
         .document = document, .field_index = field, .wall_ms = wall_ms, .error = &error
     };
     return read_fields(&reading, definition, entry, (size_t)field + 1);
