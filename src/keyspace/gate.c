@@ -60,7 +60,7 @@ static __attribute__((noinline)) void tell_observed(struct keyspace *keyspace,
 {
     const struct table_cell *cell = find_cell(keyspace, key);
     keyspace->observer->changed(keyspace->observer->context, key,
-                                cell == NULL ? NULL : table_cell_entry(cell));
+                                cell == NULL ? NULL : table_cell_entry(cell), kind);
     tell(keyspace, access, key, kind);
 }
 

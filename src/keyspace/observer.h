@@ -12,7 +12,8 @@
 struct keyspace_observer {
     void *context;
     /* The key's value or expiry has changed. `entry` gives its type; NULL: the key is gone. */
-    void (*changed)(void *context, const struct key *key, const struct entry *entry);
+    void (*changed)(void *context, const struct key *key, const struct entry *entry,
+                    enum change_kind kind);
     void (*flushed)(void *context, uint32_t db);
     void (*slot_dropped)(void *context, uint32_t db, uint32_t slot);
     void (*swapped)(void *context, uint32_t first, uint32_t second);

@@ -73,13 +73,17 @@ static void forget_key(struct catalog_entry *entry, const struct key *key)
     if (was_indexed || stale != NULL) upkeep_account(entry);
 }
 
-static void on_changed(void *context, const struct key *key, const struct entry *stored)
+/* While a query waits for stale keys, a deleted key only becomes stale too. A transaction may be
+ * about to write it again, and that query would then miss both the old document and the new one. */
+static void on_changed(void *context, const struct key *key, const struct entry *stored,
+                       enum change_kind kind)
 {
     struct search_catalog *catalog = context;
     if (!catalog->prefixes.is_sorted) gather_prefixes(catalog);
     const struct prefix *prefix = prefixes_find(&catalog->prefixes, key->db, key->bytes);
     for (; prefix != NULL; prefix = prefix->parent) {
-        if (stored != NULL && upkeep_takes_type(prefix->entry, stored))
+        bool is_awaited = prefix->entry->catching_up_count > 0 && kind != CHANGE_EVICTED;
+        if (is_awaited || (stored != NULL && upkeep_takes_type(prefix->entry, stored)))
             upkeep_mark(prefix->entry, key);
         else
             forget_key(prefix->entry, key);
