@@ -68,6 +68,7 @@
 #include "node/repl/stream_errors.h"
 #include "node/restore/restore.h"
 #include "node/rows.h"
+#include "node/search/search.h"
 #include "node/sentinel/sentinel.h"
 #include "node/share/share.h"
 #include "node/snapshot/snapshots.h"
@@ -134,6 +135,7 @@ static const struct service *const services[] = {
     &backup_download_service,
     &backup_last_service,
     &snapshot_jobs_service, /* gives those that have just started their first slice */
+    &search_service,        /* after all that write keys or change the role */
 
     &relay_service, /* before clients, to which it hands connections and their first bytes */
     &proxy_service, /* before clients too: it lets those go on whose replies have come */

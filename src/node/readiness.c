@@ -29,6 +29,7 @@
 #include "node/load.h"
 #include "node/node.h"
 #include "node/repl/follow.h"
+#include "node/search/search.h"
 #include "node/snapshot/snapshots.h"
 #include "repl/replica.h"
 #include <stdio.h>
@@ -224,6 +225,7 @@ const char *node_why_not_ready(struct node *node)
     if (restore_mark_is_closed(&engine_permit(node->engine)->restore_mark))
         return "a backup is being restored";
     if (node->is_stopping) return "the server is stopping";
+    if (search_is_warming(node)) return "the search indexes are being built";
     struct replica_view replica;
     replica_look(node->replica, &replica);
     return node->cluster == NULL ? why_not_standalone(node, &replica)
