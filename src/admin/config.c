@@ -19,6 +19,7 @@
 #include "node/snapshot/snapshots.h"
 #include "repl/primary.h"
 #include "script/scripts.h"
+#include "search/catalog.h"
 
 struct config_reply {
     struct call *call;
@@ -310,6 +311,7 @@ static void run_resetstat(struct call *call)
     turns_reset(node);
     sentinel_reset_counters(node);
     scripts_reset_counters(node->scripts);
+    catalog_totals_reset(node->catalog);
     node->traffic = (struct traffic){ 0 };
     struct node_io_stats *io = node->options.io_stats;
     if (io != NULL) io->reads = io->writes = 0;

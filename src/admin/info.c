@@ -35,6 +35,7 @@ static const struct info_section sections[] = {
     { "cpu", "CPU", SHOWN_BY_DEFAULT | SHOWN_BY_ALL, info_cpu },
     { "modules", "Modules", SHOWN_BY_DEFAULT | SHOWN_BY_ALL, info_modules },
     { "json_core_metrics", "json_core_metrics", SHOWN_BY_MODULE, info_json },
+    { "search", "Search", SHOWN_BY_MODULE, info_search },
     { "commandstats", "Commandstats", SHOWN_BY_ALL, info_commandstats },
     { "errorstats", "Errorstats", SHOWN_BY_DEFAULT | SHOWN_BY_ALL, info_errorstats },
     { "latencystats", "Latencystats", SHOWN_BY_ALL, info_latencystats },
@@ -52,10 +53,11 @@ static unsigned sections_wanted(const struct bytes *words, size_t count, bool is
     for (size_t i = 0; i < count; i++) {
         bool is_all = bytes_is_word(words[i], "all") || bytes_is_word(words[i], "everything");
         bool is_default = bytes_is_word(words[i], "default");
-        bool is_module = bytes_is_word(words[i], "everything") ||
-                         bytes_is_word(words[i], "modules") || bytes_is_word(words[i], "json");
+        bool is_module =
+            bytes_is_word(words[i], "everything") || bytes_is_word(words[i], "modules");
         for (size_t at = 0; at < COUNT_OF(sections); at++) {
-            bool is_named = bytes_is_word(words[i], sections[at].name);
+            bool is_named = bytes_is_word(words[i], sections[at].name) ||
+                            (sections[at].print == info_json && bytes_is_word(words[i], "json"));
             bool is_in = (is_all && sections[at].shown & SHOWN_BY_ALL) ||
                          (is_module && sections[at].shown & SHOWN_BY_MODULE) ||
                          (is_default && sections[at].shown & SHOWN_BY_DEFAULT);

@@ -82,6 +82,9 @@ void info_cpu(struct node *node, struct info_sink *sink);
 void info_modules(struct node *node, struct info_sink *sink);
 void info_json(struct node *node, struct info_sink *sink);
 
+/* info_search.c */
+void info_search(struct node *node, struct info_sink *sink);
+
 /* cluster_consensus.c: a part of CLUSTER INFO */
 void info_consensus(const struct node *node, struct info_sink *sink);
 

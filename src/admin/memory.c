@@ -106,9 +106,13 @@ static size_t reply_parts(struct call *call, const struct node *node,
         { "db.dict.rehashing.count", 0 },
     };
     reply_items(call, before, COUNT_OF(before));
+    /* Without an index, the reply has exactly Valkey's items. */
+    const struct item indexes = { "search.indexes", (int64_t)shares->indexes };
+    size_t index_items = shares->indexes > 0;
+    reply_items(call, &indexes, index_items);
     size_t databases = reply_databases(call);
     reply_items(call, behind, COUNT_OF(behind));
-    return COUNT_OF(before) + databases + COUNT_OF(behind);
+    return COUNT_OF(before) + index_items + databases + COUNT_OF(behind);
 }
 
 static size_t reply_keys(struct call *call, const struct node *node, size_t overhead)

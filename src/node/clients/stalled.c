@@ -16,6 +16,7 @@
 #include "node/core/state.h"
 #include "repl/backlog.h"
 #include "script/scripts.h"
+#include "search/catalog.h"
 #include <stdio.h>
 
 #define BOUND_MIN  ((size_t)64 * MIB)
@@ -112,9 +113,12 @@ void memory_shares_measure(const struct node *node, struct memory_shares *shares
     size_t stream = memory_waiting(MEMORY_STREAM);
     size_t replicas = node->client_memory->of[true];
     size_t backlog = MIN(backlog_memory(node->backlog), backlog_size_max(node->backlog));
+    struct catalog_stats search;
+    catalog_totals_read(node->catalog, &search);
     *shares = (struct memory_shares){
         .uncounted = client_buffer_bytes() + stream + memory_waiting(MEMORY_GARBAGE) +
-                     memory_waiting(MEMORY_SNAPSHOTS),
+                     memory_waiting(MEMORY_SNAPSHOTS) + memory_waiting(MEMORY_INDEXES),
+        .indexes = search.index.bytes - MIN(search.index.dead_bytes, search.index.bytes),
         .backlog = backlog,
         .replication = backlog + stream,
         .replicas = replicas > 0 ? replicas + stream : 0,
@@ -126,7 +130,7 @@ void memory_shares_measure(const struct node *node, struct memory_shares *shares
         view.eval_memory + view.functions_memory + view.texts_memory + view.libraries_memory;
     shares->overhead = scripts + node->memory_at_start + keyspace_table_memory(node->keyspace) +
                        backlog + shares->uncounted + node->clients.count * sizeof(struct session) +
-                       shares->cluster_links;
+                       shares->cluster_links + shares->indexes;
 }
 
 /* ---- startup ------------------------------------------------------------------------------ */

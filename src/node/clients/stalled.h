@@ -25,6 +25,7 @@ struct memory_shares {
     size_t replicas;
     size_t clients;
     size_t cluster_links;
+    size_t indexes; /* of search, without their dead entries, which are in `uncounted` */
 };
 void memory_shares_measure(const struct node *node, struct memory_shares *shares);
 

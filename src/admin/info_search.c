@@ -1,0 +1,84 @@
+/* The section Search of INFO, and the metrics of each index.
+ *
+ * A client chooses an index's name, so INFO shows only sums. FT.INFO has the rest. */
+#include "admin/info.h"
+
+#include "node/search/search.h"
+#include "search/catalog.h"
+#include <stdio.h>
+
+/* A label repeats in every sample, so it has at most so many bytes of a name. */
+#define LABEL_NAME_SIZE_MAX 200
+
+/* A label's value ends at a zero byte, so that one is escaped here. The page escapes the others. */
+static void spell_name(struct bytes name, struct buffer *into)
+{
+    for (size_t i = 0; i < MIN(name.size, (size_t)LABEL_NAME_SIZE_MAX); i++) {
+        if (name.data[i] == '\0')
+            buffer_append_text(into, "\\x00");
+        else
+            buffer_append_byte(into, name.data[i]);
+    }
+    buffer_append_byte(into, '\0');
+}
+
+static void measure_index(const struct catalog_entry *entry, struct info_sink *sink)
+{
+    struct catalog_stats stats;
+    catalog_stats_read(entry, &stats);
+    const struct info_row rows[] = {
+        { NULL, INT(stats.index.document_count),
+          GAUGE("eir_search_index_documents", "Documents in the index") },
+        { NULL, INT(stats.index.bytes),
+          GAUGE("eir_search_index_memory_bytes", "Memory of the index") },
+        { NULL, INT(stats.stale_count),
+          GAUGE("eir_search_index_stale_keys", "Changed keys that the index has yet to read") },
+        { NULL, REAL(stats.backfill_share, 2),
+          GAUGE("eir_search_index_backfill_ratio", "Progress of the backfill; 1 when complete") },
+        { NULL, INT(stats.query_count),
+          COUNTER("eir_search_index_queries_total", "Queries of the index") },
+        { NULL, INT(stats.failure_count),
+          COUNTER("eir_search_index_failures_total", "Times that a key could not be indexed") },
+    };
+    char db[16];
+    (void)snprintf(db, sizeof(db), "db%u", catalog_db(entry));
+    struct buffer name = { 0 };
+    spell_name(catalog_definition(entry)->name, &name);
+    const struct metric_label labels[] = { { "db", db }, { "index", name.data } };
+    info_label(sink, labels, COUNT_OF(labels));
+    info_add(sink, rows, COUNT_OF(rows));
+    info_label(sink, NULL, 0);
+    buffer_fini(&name);
+}
+
+void info_search(struct node *node, struct info_sink *sink)
+{
+    const struct search_catalog *catalog = search_catalog_of(node);
+    struct catalog_stats stats;
+    catalog_totals_read(catalog, &stats);
+    const struct info_row rows[] = {
+        { "search_number_of_indexes", INT(catalog_count(catalog)),
+          GAUGE("search_number_of_indexes", "Search indexes") },
+        { "search_total_indexed_documents", INT(stats.index.document_count),
+          GAUGE("search_total_indexed_documents", "Documents in all indexes") },
+        { "search_used_memory_bytes", INT(stats.index.bytes),
+          GAUGE("search_used_memory_bytes", "Memory of all indexes") },
+        { "eir_search_dead_bytes", INT(stats.index.dead_bytes),
+          GAUGE("eir_search_dead_bytes",
+                "Memory of indexes that is about to be freed, and does not count for maxmemory") },
+        { "eir_search_stale_keys", INT(stats.stale_count),
+          GAUGE("eir_search_stale_keys", "Changed keys that indexes have yet to read") },
+        { "eir_search_backfills", INT(catalog_lag(catalog).backfill_count),
+          GAUGE("eir_search_backfills", "Indexes that are still reading the existing keys") },
+        { "eir_search_backfill_ratio", REAL(stats.backfill_share, 2),
+          GAUGE("eir_search_backfill_ratio",
+                "Progress of the least advanced backfill; 1 if there is none") },
+        { "eir_search_queries", INT(stats.query_count),
+          COUNTER("eir_search_queries_total", "Queries of all indexes") },
+        { "eir_search_failures", INT(stats.failure_count),
+          COUNTER("eir_search_failures_total", "Times that any index could not take a key") },
+    };
+    info_add(sink, rows, COUNT_OF(rows));
+    for (size_t i = 0; sink->page != NULL && i < catalog_count(catalog); i++)
+        measure_index(catalog_at(catalog, i), sink);
+}
