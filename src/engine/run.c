@@ -17,6 +17,7 @@ struct command_entry *engine_find_streamed(const struct engine *engine, const st
                                            uint32_t argc)
 {
     struct command_entry *entry = command_table_find_streamed(&engine->table, argv[0]);
+    if (entry != NULL && entry->is_hidden_from_streams) entry = NULL;
     if (entry == NULL || !command_takes(entry->command, argc)) {
         const struct command_table *table = &engine->replayed_table;
         struct command_entry *replayed = command_table_find(table, argv[0]);

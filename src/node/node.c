@@ -46,6 +46,7 @@
 #include "node/core/effects.h"
 #include "node/core/events.h"
 #include "node/core/events_file.h"
+#include "node/core/indexes.h"
 #include "node/core/long_script.h"
 #include "node/core/options.h"
 #include "node/core/permit.h"
@@ -107,6 +108,7 @@ static const struct service *const services[] = {
     &compat_service,      /* begins before the bus and replication connect to a primary */
     &failover_service,
     &failover_order_service,
+    &indexes_service,
     &stop_service,
     /* Hands the garbage of clients and of the services above to the background. */
     &data_service,
@@ -208,6 +210,9 @@ static void register_rows(struct node *node)
     engine_register(node->engine, &restore_row, 1);
     const struct node_rows *given = node->options.rows;
     for (; given != NULL && given->rows != NULL; given++) register_given(node, given);
+    /* Indexes are replicated as records (core/indexes.h). So FT commands in a stream are of
+     * RediSearch or valkey-search, whose indexes are not loaded (commands/unsupported.c). */
+    engine_hide_from_streams(node->engine, BYTES("ft."));
 }
 
 static void create_engine(struct node *node)
@@ -222,6 +227,7 @@ static void create_engine(struct node *node)
         .is_member = login_take_ticket,
         .on_stream_error = stream_errors_note,
         .on_unsupported = stream_errors_note_unsupported,
+        .on_index_record = indexes_replay,
         .refuses_type = module_types_is_refused,
         .output_room = limits_output_room,
         .find_taker = relay_find_taker,

@@ -11,6 +11,9 @@
 #define SEARCH_DIMENSION_MAX   32768
 #define SEARCH_PREFIXES_MAX    1024
 #define SEARCH_STOP_WORDS_MAX  10000
+/* The aliases of one index, and the bytes of one alias. */
+#define SEARCH_ALIASES_MAX    1000
+#define SEARCH_ALIAS_SIZE_MAX KIB
 /* The bytes of all arguments of a definition. */
 #define SEARCH_DEFINITION_SIZE_MAX MIB
 

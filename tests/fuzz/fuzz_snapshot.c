@@ -1,9 +1,11 @@
 /* Fuzzes the snapshot reader: whole, and in pieces whose size the first byte chooses; both ways
- * must end alike, and what was loaded must be written and read back. */
+ * must end alike, and what was loaded must be written and read back. That includes the definitions
+ * of search indexes. */
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "persist/dump.h"
 #include "persist/snapshot.h"
+#include "search/stored.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -12,6 +14,36 @@ enum skipping { SKIPS_NONE, SKIPS_UNSUPPORTED, SKIPS_ALL };
 static bool wants_no_key(void *context, struct bytes key)
 {
     return false;
+}
+
+/* Applies the records to an empty catalog, and appends those that it then has. Returns how many
+ * were refused. */
+static size_t apply_indexes(struct keyspace *keyspace, struct bytes list, struct buffer *result)
+{
+    struct search_catalog *catalog = catalog_create(keyspace);
+    size_t refused = 0;
+    for (struct bytes text; index_records_next(&list, &text);) {
+        struct index_record record = { 0 };
+        struct search_error error;
+        bool is_parsed = index_record_parse(text, &record);
+        if (is_parsed) (void)stored_conflicts(catalog, &record);
+        refused += !is_parsed || !stored_apply(catalog, keyspace, &record, &error);
+        index_record_fini(&record);
+    }
+    ensure(list.size == 0);
+    stored_write_all(catalog, result);
+    catalog_destroy(catalog);
+    return refused;
+}
+
+static void round_trip_indexes(struct keyspace *keyspace, struct bytes list)
+{
+    struct buffer first = { 0 }, second = { 0 };
+    if (list.size > 0) apply_indexes(keyspace, list, &first);
+    if (first.size > 0) ensure(apply_indexes(keyspace, buffer_bytes(&first), &second) == 0);
+    ensure(bytes_equal(buffer_bytes(&first), buffer_bytes(&second)));
+    buffer_fini(&first);
+    buffer_fini(&second);
 }
 
 static enum err load(struct bytes bytes, size_t step, struct keyspace *into, uint64_t *keys,
@@ -37,6 +69,8 @@ static enum err load(struct bytes bytes, size_t step, struct keyspace *into, uin
     ensure(err == ERR_NONE || snapshot_reader_error(reader)->reason[0] != '\0');
     ensure(err || skips != SKIPS_NONE || snapshot_reader_result(reader)->unsupported.count == 0);
     *keys = snapshot_reader_result(reader)->keys_loaded;
+    if (skips == SKIPS_NONE)
+        round_trip_indexes(into, buffer_bytes(&snapshot_reader_result(reader)->indexes));
     snapshot_reader_destroy(reader);
     return err;
 }

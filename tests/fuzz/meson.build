@@ -38,7 +38,7 @@ fuzz_harnesses = [
   ['request', resp_dep],
   ['script_values', [commands_dep, script_dep]],
   ['sentinel', node_dep, '5000'],
-  ['snapshot', persist_dep],
+  ['snapshot', [persist_dep, search_dep]],
   ['source', node_dep],
   ['standby', node_dep],
   ['stats', cluster_dep],

@@ -14,6 +14,7 @@
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
+#include "node/core/indexes.h"
 #include "node/core/long_script.h"
 #include "node/core/options.h"
 #include "node/core/reading.h"
@@ -217,7 +218,7 @@ bool follow_has_data(const struct node *node)
 {
     size_t library_count;
     (void)scripts_libraries(node->scripts, &library_count);
-    return node_has_keys(node) || library_count > 0;
+    return node_has_keys(node) || library_count > 0 || indexes_exist(node);
 }
 
 bool follow_has_own_data(const struct node *node)

@@ -109,7 +109,7 @@ bool follow_starts_as_replica(const struct node *node);
 void follow_start(struct node *node, const char *host, uint16_t port);
 /* Follows a primary in a cluster, where it is identified by its node id as well as its address. */
 void follow_node(struct node *node, const struct node_id *id, const struct address *address);
-/* Whether the node has keys or function libraries. */
+/* Whether the node has keys, function libraries or search indexes. */
 bool follow_has_data(const struct node *node);
 /* Whether the node has data that did not come from the outside server that the cluster replicates
  * (CLUSTER SOURCE). */

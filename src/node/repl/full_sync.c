@@ -171,6 +171,7 @@ static void stream_begin(struct node *node, struct repl_snapshot wanted)
     options.codec = wanted.is_packed ? CODEC_LZ4 : CODEC_NONE;
     options.has_checksum = options.has_checksum && !wanted.skips_checksum;
     if (!wanted.has_functions) options.library_count = 0;
+    if (!wanted.has_keys) options.indexes = BYTES_EMPTY;
     sync_stream_begin(node, &options, jobs, count, wanted.is_for_standby);
 }
 

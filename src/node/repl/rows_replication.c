@@ -6,6 +6,7 @@
 #include "node/core/commit.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
+#include "node/core/indexes.h"
 #include "node/core/permit.h"
 #include "node/core/state.h"
 #include "node/repl/client_mode.h"
@@ -123,6 +124,7 @@ static void run_psync(struct call *call)
         result = primary_psync(node->primary, follower, argc - 1, call->argv, call->now_ms,
                                node->repl_effects);
     }
+    if (result == PSYNC_TAKEN) indexes_note_replica(node, follower);
     if (result == PSYNC_TAKEN) become_replica_link(node, call);
     repl_perform(node);
 }

@@ -109,7 +109,7 @@ void stream_errors_note_unsupported(const struct call *call, const char *type,
     node->follow->log_skip_ms = node->clock.now_ms + SKIP_LOG_PERIOD_MS;
     struct buffer text = { 0 };
     if (key == NULL) {
-        buffer_append_text(&text, "a search index, which Eir does not support");
+        buffer_append_text(&text, "a search index of another program");
     } else {
         buffer_printf(&text, "the %s key ", type);
         buffer_append_quoted(&text,

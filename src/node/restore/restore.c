@@ -4,10 +4,13 @@
  *   CHECK policy code...      would these libraries load? The policy is FLUSH or REPLACE
  * + DOCUMENTS                 can this shard hold JSON documents?
  * + FILTERS kind              and Bloom filters? 0 is RedisBloom's kind, 1 valkey-bloom's. Since 3
+ * + INDEXCHECK record         does no search index differ from this one? Since 3, like the next
+ * + INDEXLOAD record          adds it; answers OK, or with a text why it is left out
+ * + INDEXFLUSH                drops all search indexes
  * + MEASURE                   begins a dry run: the next parts are measured, and change nothing
  * + FITS                      ends it; answers 1 or 0, the bytes needed, and those after eviction
  *   CLOSE run slots [FORCE]   clients get LOADING from now on; answers the number of keys
- * + FLUSH                     deletes all keys, also where FLUSHALL is disabled
+ * + FLUSH                     deletes all keys but no index, also where FLUSHALL is disabled
  * + EVICT                     keys may be evicted while they are loaded
  *   PART n slots [open]       part n begins (part.h); slots are a bitmap of 2,048 bytes
  * + PART n slots open WHOLE   the same, if the backup and this cluster pin different databases
@@ -32,15 +35,18 @@
 #include "engine/room.h"
 #include "node/core/commit.h"
 #include "node/core/events.h"
+#include "node/core/indexes.h"
 #include "node/core/state.h"
 #include "node/migrate/migrate.h"
 #include "node/repl/module_types.h"
+#include "node/restore/index_steps.h"
 #include "node/restore/part.h"
 #include "node/snapshot/snapshots.h"
 #include "persist/snapshot.h"
 #include "repl/backlog.h"
 #include "repl/primary.h"
 #include "script/scripts.h"
+#include "search/stored.h"
 
 #define STEPS_VERSION 3
 /* A partly read value of a backup may use this many times the node's memory limit before the backup
@@ -331,11 +337,36 @@ static bool run_close(struct call *call, struct node_restore *restore)
  * Otherwise an earlier, displaced restore could delete the keys that the current one has loaded. */
 static bool run_flush(struct call *call, struct node_restore *restore)
 {
+    struct buffer indexes = { 0 };
+    stored_write_all(node_of(call)->catalog, &indexes);
     engine_counters(call->engine)->has_flushed_all = true;
     keyspace_flush_all(call->keyspace, call->access);
     hot_keys_reset(call->engine);
     call_changed(call);
     call_propagate_in(call, -1, 2, (struct bytes[]){ BYTES("FLUSHALL"), BYTES("ASYNC") });
+    /* The flush has dropped the search indexes, here and on the replicas. */
+    indexes_add(node_of(call), buffer_bytes(&indexes));
+    indexes_propagate_all(node_of(call), call);
+    buffer_fini(&indexes);
+    reply_ok(call);
+    return true;
+}
+
+static bool run_index_check(struct call *call, struct node_restore *restore)
+{
+    index_step_check(call);
+    return true;
+}
+
+static bool run_index_load(struct call *call, struct node_restore *restore)
+{
+    index_step_load(call);
+    return true;
+}
+
+static bool run_index_flush(struct call *call, struct node_restore *restore)
+{
+    indexes_drop_all(node_of(call), call);
     reply_ok(call);
     return true;
 }
@@ -465,6 +496,9 @@ static const struct subcommand {
     { "check", run_check, 3, UINT32_MAX, FOR_ALL },
     { "documents", run_documents, 2, 2, FOR_ALL },
     { "filters", run_filters, 3, 3, FOR_ALL },
+    { "indexcheck", run_index_check, 3, 3, FOR_ALL },
+    { "indexload", run_index_load, 3, 3, FOR_RESTORER },
+    { "indexflush", run_index_flush, 2, 2, FOR_RESTORER },
     { "measure", run_measure, 2, 2, FOR_ALL },
     { "fits", run_fits, 2, 2, FOR_DRY_RUN },
     { "close", run_close, 4, 5, FOR_ALL },

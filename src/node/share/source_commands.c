@@ -47,8 +47,8 @@ static const char *why_not_here(const struct node *node)
 static const char *why_not_replaced(const struct node *node)
 {
     if (node->follow->source.port != 0 ? follow_has_own_data(node) : follow_has_data(node))
-        return "ERR The cluster has keys or functions, which the source would replace. Delete them "
-               "first, by FLUSHALL and FUNCTION FLUSH";
+        return "ERR The cluster has keys or functions, or indexes, which the source would replace. "
+               "Delete them first, by FLUSHALL and FUNCTION FLUSH";
     if (cluster_shares(node->cluster, SHARED_FUNCTIONS))
         return "ERR Shared functions would replace those of the source. Take them off "
                "cluster-share until after the cut-over";

@@ -13,6 +13,7 @@
 #include "node/core/data.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
+#include "node/core/indexes.h"
 #include "node/core/reading.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
@@ -152,7 +153,8 @@ bool snapshots_save(struct node *node)
     return true;
 }
 
-static bool load_whole(struct node *node, struct keyspace *keyspace)
+/* `indexes` gets the records of the search indexes, which are to follow the keys. */
+static bool load_whole(struct node *node, struct keyspace *keyspace, struct buffer *indexes)
 {
     struct snapshot_reader_options options = reading_options(node, keyspace);
     /* Readers of the stream must see them go. */
@@ -169,6 +171,7 @@ static bool load_whole(struct node *node, struct keyspace *keyspace)
     if (err) reading_log_refused(node, reader);
     if (!err) data_note_load(node, result);
     if (!err) reading_log_skipped(node, result);
+    if (!err) buffer_append(indexes, buffer_bytes(&result->indexes));
     snapshot_reader_destroy(reader);
     return err == ERR_NONE;
 }
@@ -176,11 +179,15 @@ static bool load_whole(struct node *node, struct keyspace *keyspace)
 bool snapshots_reload(struct node *node)
 {
     struct keyspace *loaded = data_create_keyspace(node);
-    bool is_done = load_whole(node, loaded);
-    if (is_done)
+    struct buffer indexes = { 0 };
+    bool is_done = load_whole(node, loaded, &indexes);
+    if (is_done) {
         data_adopt(node, loaded);
-    else
+        indexes_replace(node, buffer_bytes(&indexes));
+    } else {
         keyspace_destroy(loaded);
+    }
+    buffer_fini(&indexes);
     return is_done;
 }
 
@@ -201,12 +208,15 @@ static bool merge_one(struct node *node, const struct entry *entry, uint32_t db,
 bool snapshots_merge(struct node *node, bool replaces)
 {
     struct keyspace *loaded = data_create_keyspace(node);
-    bool is_done = load_whole(node, loaded);
+    struct buffer indexes = { 0 };
+    bool is_done = load_whole(node, loaded, &indexes);
     struct keyspace_walk walk;
     keyspace_walk_init(&walk);
     const struct entry *entry;
     while (is_done && (entry = keyspace_walk_next(loaded, &walk)) != NULL)
         is_done = merge_one(node, entry, walk.db, replaces);
+    if (is_done) indexes_add(node, buffer_bytes(&indexes));
+    buffer_fini(&indexes);
     keyspace_destroy(loaded);
     engine_keys_replaced(node->engine);
     return is_done;

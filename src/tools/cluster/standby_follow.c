@@ -82,13 +82,18 @@ static bool is_settled(struct view *view)
     return true;
 }
 
-/* Sets `has_data` if the node has keys or functions. Returns false if it does not tell. */
+/* Sets `has_data` if the node has keys, functions or search indexes. Returns false if it does not
+ * tell. */
 static bool find_data(struct remote_node *server, bool *has_data)
 {
     struct resp_value *info = server_ask(server, "INFO", NULL);
     if (info == NULL) return false;
     *has_data |= (info->text.size > 0 && strstr(info->text.data, ":keys=") != NULL) ||
                  info_reply_unsigned(info, "number_of_libraries") > 0;
+    resp_value_destroy(info);
+    info = server_ask(server, "INFO", "search", NULL);
+    if (info == NULL) return false;
+    *has_data |= info_reply_unsigned(info, "search_number_of_indexes") > 0;
     resp_value_destroy(info);
     return true;
 }
@@ -132,7 +137,7 @@ static bool may_replace_data(struct view *view)
     if (has_data)
         console_print(
             view->console, CONSOLE_BAD,
-            "[ERR] The cluster of %s has keys or functions. Are the arguments swapped? "
+            "[ERR] The cluster of %s has keys or functions, or indexes. Are the arguments swapped? "
             "The standby comes first.\nTo delete all data of %s, add --cluster-flush %s\n",
             entry->address, entry->address, id);
     return !has_data;
@@ -144,8 +149,8 @@ static bool flush_all(struct view *view)
     for (size_t i = 0; i < view->count; i++) {
         struct remote_node *server = view->servers[i];
         if (server->self.slots.count == 0) continue;
-        console_print(view->console, CONSOLE_TITLE, ">>> Deleting the keys and functions of %s\n",
-                      server->address);
+        console_print(view->console, CONSOLE_TITLE,
+                      ">>> Deleting the keys, functions and indexes of %s\n", server->address);
         if (!server_command(server, "FLUSHALL", "ASYNC", NULL) ||
             !server_command(server, "FUNCTION", "FLUSH", NULL))
             return false;

@@ -10,7 +10,7 @@ import cli
 import eirtest
 import planner
 import voters
-from formats import bloom_filters, limits
+from formats import bloom_filters, limits, search_indexes
 from resp_client import encode
 
 SAMPLES = os.path.join(eirtest.ROOT, "tests", "data", "released")
@@ -97,6 +97,13 @@ class Samples(eirtest.TestCase):
             self.copy_into(server, os.path.join(SAMPLES, "bloom", name))
             bloom_filters.check(self, server.start(), 100)
             bloom_filters.check(self, server, 20, "later:")
+
+    def test_search_indexes_are_there(self):
+        for name, appendonly in ("snapshot", "no"), ("aof", "yes"):
+            server = self.new_server(appendonly=appendonly)
+            self.copy_into(server, os.path.join(SAMPLES, "search", name))
+            search_indexes.check(self, server.start())
+            search_indexes.check(self, server, 2)
 
     def test_json_writes_of_release_4_keep_their_meaning(self):
         server, sample = self.new_server(appendonly="yes"), os.path.join(SAMPLES, "json-paths")

@@ -1,0 +1,213 @@
+/* Stores and replicates the definitions of search indexes.
+ *
+ * Valkey and releases before 0.6 pass over the records, so as replicas they get all keys and no
+ * index. Once upgraded, such a replica has the right offset, and still no index. A primary
+ * therefore repeats its indexes in the stream after each sync. That costs little, since a record
+ * changes nothing on a node that has its index. */
+#include "node/core/indexes.h"
+
+#include "node/core/events.h"
+#include "node/core/state.h"
+#include "persist/snapshot.h"
+#include "repl/primary.h"
+#include "search/stored.h"
+
+#define NAME_SHOWN_MAX 64
+
+struct indexes {
+    struct buffer list; /* the records that the last snapshot has borrowed for its header */
+    bool owes_repeat;
+    bool has_warned; /* of the replicas that were there when the first index came */
+};
+
+static struct indexes *indexes_of(const struct node *node)
+{
+    return service_state(node, &indexes_service);
+}
+
+bool indexes_exist(const struct node *node)
+{
+    return catalog_count(node->catalog) > 0;
+}
+
+/* ---- Replicas that take no index ---- */
+
+/* Search came with the same release as Bloom filters, which a replica announces. */
+static bool may_lack_search(const struct follower_view *view)
+{
+    return view->may_lack_bloom;
+}
+
+static void warn_if_lacking(void *node, const struct follower_view *view)
+{
+    if (may_lack_search(view))
+        node_emit(node, EVENT_REPLICA_LACKS_INDEXES,
+                  .node = { .host = view->ip, .port = view->port });
+}
+
+static void warn_once(struct node *node)
+{
+    struct indexes *indexes = indexes_of(node);
+    if (!indexes->has_warned)
+        primary_each(node->primary, node->clock.now_ms, warn_if_lacking, node);
+    indexes->has_warned = true;
+}
+
+void indexes_note_replica(struct node *node, const struct follower *follower)
+{
+    if (!indexes_exist(node)) return;
+    struct follower_view view;
+    follower_look(follower, node->clock.now_ms, &view);
+    warn_if_lacking(node, &view);
+    indexes_of(node)->owes_repeat |= !may_lack_search(&view);
+}
+
+/* ---- Propagating ---- */
+
+static void propagate(struct node *node, struct call *call, const struct catalog_entry *entry,
+                      enum index_verb verb)
+{
+    struct buffer word = { 0 };
+    buffer_append_text(&word, INDEX_RECORD_PREFIX);
+    stored_write(entry, verb, &word);
+    struct bytes argv[] = { BYTES("PING"), buffer_bytes(&word) };
+    /* The record names its database, so it needs no SELECT. */
+    if (call != NULL)
+        call_propagate_in(call, -1, COUNT_OF(argv), argv);
+    else
+        engine_propagate(node->engine, -1, COUNT_OF(argv), argv);
+    buffer_fini(&word);
+}
+
+void indexes_propagate(struct node *node, struct call *call, const struct catalog_entry *entry)
+{
+    keyspace_dirty_add(node->keyspace, 1);
+    propagate(node, call, entry, INDEX_SET);
+    warn_once(node);
+}
+
+void indexes_propagate_drop(struct node *node, struct call *call, const struct catalog_entry *entry)
+{
+    keyspace_dirty_add(node->keyspace, 1);
+    propagate(node, call, entry, INDEX_DROP);
+}
+
+void indexes_propagate_loaded(struct node *node, struct call *call,
+                              const struct catalog_entry *entry)
+{
+    keyspace_dirty_add(node->keyspace, 1);
+    propagate(node, call, entry, INDEX_LOAD);
+    warn_once(node);
+}
+
+void indexes_propagate_all(struct node *node, struct call *call)
+{
+    for (size_t i = 0; i < catalog_count(node->catalog); i++)
+        propagate(node, call, catalog_at(node->catalog, i), INDEX_LOAD);
+}
+
+void indexes_drop_all(struct node *node, struct call *call)
+{
+    while (indexes_exist(node)) {
+        struct catalog_entry *entry = catalog_at(node->catalog, catalog_count(node->catalog) - 1);
+        indexes_propagate_drop(node, call, entry);
+        catalog_drop(node->catalog, entry);
+    }
+}
+
+/* A replica cannot add to the stream that it passes on. Its own replicas get the records when it
+ * resumes, or by a full sync. */
+static void repeat_if_owed(struct node *node)
+{
+    if (!indexes_exist(node) || !indexes_of(node)->owes_repeat) return;
+    if (engine_stream_is_paused(node->engine) || engine_is_paused(node->engine)) return;
+    indexes_of(node)->owes_repeat = false;
+    if (!node_is_replica(node) && !node->is_standby && !node->is_stopping && !node_is_loading(node))
+        indexes_propagate_all(node, NULL);
+}
+
+/* ---- Applying ---- */
+
+/* The records that could not be applied. Only the first is named, however many a file has. */
+struct failures {
+    int64_t count;
+    struct buffer name;
+    struct search_error error;
+};
+
+static void apply(struct node *node, struct bytes text, struct failures *failures)
+{
+    struct search_error error = { "its record is damaged, or is of a later release" };
+    struct index_record record = { 0 };
+    bool is_parsed = index_record_parse(text, &record);
+    bool is_applied = is_parsed && stored_apply(node->catalog, node->keyspace, &record, &error);
+    if (!is_applied && failures->count++ == 0) {
+        struct bytes name = is_parsed ? record.argv[0] : BYTES("?");
+        buffer_append_quoted(&failures->name, bytes_of(name.data, MIN(name.size, NAME_SHOWN_MAX)));
+        failures->error = error;
+    }
+    index_record_fini(&record);
+}
+
+static void log_failures(struct node *node, struct failures *failures)
+{
+    if (failures->count > 0)
+        node_emit(node, EVENT_INDEXES_DROPPED, .count = failures->count,
+                  .quote = buffer_bytes(&failures->name), .cause = failures->error.text,
+                  .is_cause_private = true);
+    buffer_fini(&failures->name);
+}
+
+void indexes_replay(const struct call *call, struct bytes text)
+{
+    struct node *node = node_of(call);
+    struct failures failures = { 0 };
+    apply(node, text, &failures);
+    log_failures(node, &failures);
+    keyspace_dirty_add(node->keyspace, 1);
+}
+
+void indexes_add(struct node *node, struct bytes list)
+{
+    struct failures failures = { 0 };
+    for (struct bytes text; index_records_next(&list, &text);) apply(node, text, &failures);
+    log_failures(node, &failures);
+}
+
+void indexes_replace(struct node *node, struct bytes list)
+{
+    while (indexes_exist(node))
+        catalog_drop(node->catalog, catalog_at(node->catalog, catalog_count(node->catalog) - 1));
+    indexes_add(node, list);
+}
+
+/* ---- The service ---- */
+
+static void indexes_write_aux(const struct node *node, struct snapshot_options *options,
+                              bool is_streamed)
+{
+    struct buffer *list = &indexes_of(node)->list;
+    buffer_trim(list, 0);
+    stored_write_all(node->catalog, list);
+    options->indexes = buffer_bytes(list);
+}
+
+static void indexes_read_aux(struct node *node, const struct snapshot_result *result,
+                             bool is_full_sync)
+{
+    indexes_replace(node, buffer_bytes(&result->indexes));
+}
+
+static void indexes_destroy(struct node *node)
+{
+    buffer_fini(&indexes_of(node)->list);
+}
+
+const struct service indexes_service = {
+    .name = "indexes",
+    .size = sizeof(struct indexes),
+    .destroy = indexes_destroy,
+    .turn[PHASE_KEYSPACE] = repeat_if_owed,
+    .write_aux = indexes_write_aux,
+    .read_aux = indexes_read_aux,
+};

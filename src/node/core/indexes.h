@@ -1,0 +1,41 @@
+/* The definitions of search indexes as a part of the node's data: in snapshots, in the AOF and in
+ * the replication stream. Each node builds the contents for itself. */
+#ifndef EIR_NODE_CORE_INDEXES_H
+#define EIR_NODE_CORE_INDEXES_H
+
+#include "base/bytes.h"
+
+struct call;
+struct catalog_entry;
+struct follower;
+struct node;
+
+bool indexes_exist(const struct node *node);
+
+/* Propagates an index after it was made, altered, or has got or lost an alias, and counts that as a
+ * change. `call` is NULL outside a command. */
+void indexes_propagate(struct node *node, struct call *call, const struct catalog_entry *entry);
+/* The same just before the index is dropped. */
+void indexes_propagate_drop(struct node *node, struct call *call,
+                            const struct catalog_entry *entry);
+/* The same for an index that has come from a backup. */
+void indexes_propagate_loaded(struct node *node, struct call *call,
+                              const struct catalog_entry *entry);
+/* Propagates all indexes, for readers of the stream that may lack them. */
+void indexes_propagate_all(struct node *node, struct call *call);
+/* Drops all indexes, and propagates that. */
+void indexes_drop_all(struct node *node, struct call *call);
+
+/* Applies a record (base/index_record.h) from the primary or the AOF. */
+void indexes_replay(const struct call *call, struct bytes text);
+/* Applies a list of records, after the keys that go with them are in the keyspace. What cannot be
+ * applied is logged, and never fails a load. indexes_replace first drops the present indexes. */
+void indexes_add(struct node *node, struct bytes list);
+void indexes_replace(struct node *node, struct bytes list);
+
+/* A replica has begun a sync. */
+void indexes_note_replica(struct node *node, const struct follower *follower);
+
+extern const struct service indexes_service;
+
+#endif
