@@ -7,6 +7,7 @@
 #include "commits.h"
 #include "copies.h"
 #include "from_redis.h"
+#include "indexes.h"
 #include "linear.h"
 #include "listeners.h"
 #include "look.h"
@@ -231,6 +232,7 @@ static void heal_and_audit(struct deep *deep)
         if (deep->options.has_sync_clients) linear_audit(deep);
         if (deep->options.has_proxy) proxy_clients_audit(deep);
         ledger_audit(deep);
+        if (deep->options.hides_cluster) indexes_audit(deep);
         backup_tool_audit(deep);
         if (deep->options.has_proxy) listeners_audit(deep);
     } else if (operator_heal(deep)) {
@@ -275,6 +277,8 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
     if (episode->primary == DEEP_NOBODY) episode->primary = commits_primary(deep, episode->group);
     trace_note(deep, "EPISODE %s: slot %u at n%u", episode->fault->name, episode->slot,
                episode->primary);
+    if (deep->options.hides_cluster && deep->nodes[episode->primary].node != NULL)
+        indexes_change(deep, episode->primary);
     episode->fault->play(deep, episode);
     if (reshapes && deep_violation(deep) == NULL && operator_heal(deep)) reshape_finish(deep);
     if (deep->options.has_sync_clients) expect_sync_service(deep, episode);

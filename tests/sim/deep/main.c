@@ -41,6 +41,7 @@ static const char usage[] =
     "  --standby         an active cluster and its standby, with faults of their own\n"
     "  --story NAME,...  with --standby: these episodes of standby.c, without further faults\n"
     "  --standalone      one shard in consensus mode, with cluster-client-mode standalone\n"
+    "                    and search indexes\n"
     "  --pinned          half of the keys are in pinned databases\n"
     "  --proxy           in consensus mode, with clients of proxy-port; --pinned unless --sync\n"
     "  --sync            in consensus mode, with synchronous clients: they must be linearizable\n"

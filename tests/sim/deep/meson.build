@@ -1,9 +1,10 @@
 # The deep simulation: whole nodes. `deep --help` lists its options and the kinds of fault.
 deep_program = executable('deep', sim_shared,
   files('audit.c', 'backup.c', 'bounds.c', 'client.c', 'commits.c', 'copies.c', 'doubt.c',
-    'faults.c', 'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'ledger.c',
-    'linear.c', 'listeners.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c', 'operator.c',
-    'outages.c', 'proxy_client.c', 'reshape.c', 'restarts.c', 'restoring.c', 'runs.c', 'scans.c',
+    'faults.c', 'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'indexes.c',
+    'ledger.c', 'linear.c', 'listeners.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c',
+    'operator.c', 'outages.c',
+    'proxy_client.c', 'reshape.c', 'restarts.c', 'restoring.c', 'runs.c', 'scans.c',
     'scripts.c', 'sharing.c', 'sites.c', 'sites_data.c', 'situations.c', 'standby.c', 'storm.c',
     'sync_client.c', 'syncs.c', 'trace.c', 'trap.c', 'way_in.c', 'wire.c', 'world.c'),
   include_directories: [src_inc, tests_inc], c_args: test_c_args, link_args: test_link_args,
