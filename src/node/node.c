@@ -69,6 +69,7 @@
 #include "node/repl/stream_errors.h"
 #include "node/restore/restore.h"
 #include "node/rows.h"
+#include "node/search/rows_search.h"
 #include "node/search/search.h"
 #include "node/sentinel/sentinel.h"
 #include "node/share/share.h"
@@ -206,6 +207,7 @@ static void register_rows(struct node *node)
     options_limit_scripts(node);
     engine_register(node->engine, node_server_rows, node_server_row_count);
     engine_register(node->engine, node_replication_rows, node_replication_row_count);
+    engine_register(node->engine, node_search_rows, node_search_row_count);
     engine_register(node->engine, &node_migrate_row, 1);
     engine_register(node->engine, &restore_row, 1);
     const struct node_rows *given = node->options.rows;

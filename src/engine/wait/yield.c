@@ -15,7 +15,8 @@
 bool call_may_yield(const struct call *call)
 {
     const struct session *session = call->session;
-    return session->kind == SESSION_CLIENT && !(session->flags & (SESSION_EXECUTING | SESSION_MULTI));
+    return session->kind == SESSION_CLIENT &&
+           !(session->flags & (SESSION_EXECUTING | SESSION_MULTI));
 }
 
 void *call_yielded_state(const struct call *call)

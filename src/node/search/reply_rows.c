@@ -1,0 +1,399 @@
+/* The reply of FT.SEARCH: the total, and for each row its key and the values that were asked for.
+ *
+ * The reply is written in one step, so that each row still matches when it is read. Its size has a
+ * limit, because RETURN can name one large value many times. */
+#include "base/error_text.h"
+#include "node/search/commands.h"
+#include "types/hash.h"
+#include "types/json/select.h"
+#include <math.h>
+#include <stdio.h>
+
+/* Whatever the limits on output and memory are, a reply of this size is allowed. */
+#define REPLY_SIZE_MIN MIB
+/* The work that each JSON path may take for each row, beside that of reading the document. */
+#define PATH_WORK 256
+
+enum column_kind { COLUMN_ABSENT, COLUMN_KEY, COLUMN_DISTANCE, COLUMN_FIELD, COLUMN_PATH };
+
+/* A value that each row has, unless its key lacks it. */
+struct column {
+    enum column_kind kind;
+    struct bytes name;
+    struct bytes field;           /* of the hash */
+    size_t distance_index;        /* into the request's `distances` */
+    const struct json_path *path; /* that of the index's field, or `own_path` */
+    struct json_path own_path;
+};
+
+struct page {
+    struct call *call;
+    const struct search_request *request;
+    const struct search_definition *definition;
+    uint32_t db;
+    bool is_flat;
+    bool has_all_matches;   /* of a JSON path, as an array: from dialect 3 on */
+    bool has_all_fields;    /* of a hash, after the columns */
+    struct column *columns; /* owned */
+    size_t column_count;
+
+    size_t output_max; /* the size of the output at which the reply is too large */
+    int64_t path_work;
+    const char *error;
+    struct buffer text;
+    struct json_selection selection;
+    struct search_document document;
+};
+
+/* ---- Columns ---- */
+
+static void set_field(struct column *column, const struct search_field *field)
+{
+    column->kind = field->path != NULL ? COLUMN_PATH : COLUMN_FIELD;
+    column->field = field->identifier;
+    column->path = field->path;
+}
+
+static bool set_distance(const struct search_request *request, struct column *column,
+                         struct bytes name)
+{
+    for (size_t i = 0; i < request->distance_count; i++) {
+        if (!bytes_equal(request->distances[i]->distance_name, name)) continue;
+        column->kind = COLUMN_DISTANCE;
+        column->distance_index = i;
+        return true;
+    }
+    return false;
+}
+
+/* What names nothing, such as a malformed path, is left out of each row, as by both modules. */
+static void add_column(struct page *page, struct bytes identifier, struct bytes name)
+{
+    const struct search_definition *definition = page->definition;
+    struct column *column = &page->columns[page->column_count++];
+    *column = (struct column){ .name = name, .field = identifier };
+    if (set_distance(page->request, column, identifier)) return;
+    ptrdiff_t field = search_definition_find_field(definition, identifier);
+    if (field >= 0) {
+        set_field(column, &definition->fields[field]);
+    } else if (bytes_equal(identifier, BYTES("__key"))) {
+        column->kind = COLUMN_KEY;
+    } else if (!definition->is_json) {
+        column->kind = COLUMN_FIELD;
+    } else if (!json_path_is_legacy(identifier) &&
+               json_path_init(&column->own_path, identifier, JSON_SYNTAX_CURRENT) == JSON_OK) {
+        column->kind = COLUMN_PATH;
+        column->path = &column->own_path;
+    }
+}
+
+/* Without RETURN, the distances and the field of SORTBY stand before the whole key. */
+static void add_default_columns(struct page *page)
+{
+    const struct search_request *request = page->request;
+    for (size_t i = 0; i < request->distance_count; i++) {
+        struct bytes name = request->distances[i]->distance_name;
+        add_column(page, name, name);
+    }
+    if (request->order == ORDER_BY_FIELD) {
+        struct bytes name = page->definition->fields[request->order_index].name;
+        if (!bytes_equal(name, BYTES("$"))) add_column(page, name, name);
+    }
+    if (page->definition->is_json) add_column(page, BYTES("$"), BYTES("$"));
+    page->has_all_fields = !page->definition->is_json;
+}
+
+static void plan_columns(struct page *page)
+{
+    const struct search_request *request = page->request;
+    size_t count_max = MAX(request->returned_count, request->distance_count + 2);
+    page->columns = memory_alloc(count_max * sizeof(*page->columns));
+    for (size_t i = 0; i < request->returned_count; i++)
+        add_column(page, request->returned[i].identifier, request->returned[i].name);
+    if (request->returned_count == 0) add_default_columns(page);
+}
+
+/* ---- Values. Each function returns the number of pairs that it has written ---- */
+
+static bool goes_on(struct page *page)
+{
+    if (page->call->writer->output->size > page->output_max) page->error = error_reply_too_large;
+    return page->error == NULL;
+}
+
+static void write_distance(struct call *call, double distance)
+{
+    if (fabs(distance) < 1e15 && distance == trunc(distance))
+        resp_bulk_integer(call->writer, (int64_t)distance);
+    else
+        resp_bulk_format(call->writer, "%.12g", distance);
+}
+
+static size_t write_item(struct call *call, struct bytes name, const struct hash_item *item)
+{
+    reply_bytes(call, name);
+    if (item->shared != NULL)
+        resp_bulk_shared(call->writer, item->shared, item->value);
+    else
+        reply_bytes(call, item->value);
+    return 1;
+}
+
+/* RediSearch gives a string without its quotes, and a boolean as 1 or 0. */
+static void write_json_value(struct page *page, const struct json_value *value)
+{
+    enum json_type type = json_value_type(value);
+    if (type == JSON_NULL) {
+        reply_null(page->call);
+        return;
+    }
+    if (type == JSON_STRING)
+        json_string_decode(json_value_text(value), &page->text);
+    else if (type == JSON_BOOLEAN)
+        buffer_append_byte(&page->text, value->text[0] == 't' ? '1' : '0');
+    else
+        json_value_print(value, &page->text);
+    reply_bytes(page->call, buffer_bytes(&page->text));
+}
+
+static void write_json_values(struct page *page, const struct json_values *values)
+{
+    for (size_t i = 0; i < values->count; i++) {
+        buffer_append_byte(&page->text, i == 0 ? '[' : ',');
+        json_value_print(&values->items[i], &page->text);
+    }
+    buffer_append_byte(&page->text, ']');
+    reply_bytes(page->call, buffer_bytes(&page->text));
+}
+
+static size_t write_path(struct page *page, const struct column *column,
+                         const struct json_document *document)
+{
+    struct json_selection *selection = &page->selection;
+    selection->matches.count = 0;
+    selection->size = 0;
+    page->path_work += PATH_WORK;
+    enum json_fault fault =
+        json_select(document, column->path, JSON_TO_READ, page->path_work, selection);
+    page->path_work -= selection->work;
+    if (fault != JSON_OK) page->error = "ERR the JSON paths of RETURN take too much work";
+    if (page->has_all_matches && selection->size > page->output_max)
+        page->error = error_reply_too_large;
+    if (page->error != NULL || selection->matches.count == 0) return 0;
+
+    reply_bytes(page->call, column->name);
+    buffer_clear(&page->text);
+    if (page->has_all_matches)
+        write_json_values(page, &selection->matches);
+    else
+        write_json_value(page, &selection->matches.items[0]);
+    return 1;
+}
+
+static size_t write_column(struct page *page, const struct column *column,
+                           const struct search_row *row, const struct entry *entry)
+{
+    struct call *call = page->call;
+    struct hash_item item;
+    switch (column->kind) {
+    case COLUMN_ABSENT: return 0;
+    case COLUMN_KEY:
+        reply_bytes(call, column->name);
+        reply_bytes(call, row->key);
+        return 1;
+    case COLUMN_DISTANCE:
+        if (isnan(row->distances[column->distance_index])) return 0;
+        reply_bytes(call, column->name);
+        write_distance(call, row->distances[column->distance_index]);
+        return 1;
+    case COLUMN_FIELD:
+        if (!hash_find(entry_value(entry), column->field, call->wall_ms, &item)) return 0;
+        return write_item(call, column->name, &item);
+    case COLUMN_PATH: return write_path(page, column, entry_value(entry));
+    }
+    ensure_unreachable();
+}
+
+static bool is_column(const struct page *page, struct bytes name)
+{
+    for (size_t i = 0; i < page->column_count; i++)
+        if (bytes_equal(page->columns[i].name, name)) return true;
+    return false;
+}
+
+/* A name may stand only once in a map, so a column hides the hash's field of the same name. */
+static size_t write_all_fields(struct page *page, const struct hash *hash)
+{
+    struct hash_walk walk = { 0 };
+    struct hash_item item;
+    size_t count = 0;
+    while (hash_walk_next(hash, &walk, page->call->wall_ms, &item) && goes_on(page))
+        if (!is_column(page, item.field)) count += write_item(page->call, item.field, &item);
+    return count;
+}
+
+static void write_content(struct page *page, const struct search_row *row,
+                          const struct entry *entry)
+{
+    struct resp_writer *writer = page->call->writer;
+    struct output_mark mark = resp_begin(writer);
+    size_t count = 0;
+    if (page->definition->is_json)
+        page->path_work +=
+            json_work_allowed(json_document_size(entry_value(entry))) - json_work_allowed(0);
+    for (size_t i = 0; i < page->column_count && goes_on(page); i++)
+        count += write_column(page, &page->columns[i], row, entry);
+    if (page->has_all_fields) count += write_all_fields(page, entry_value(entry));
+    if (page->is_flat)
+        resp_end_array(writer, mark, 2 * count);
+    else
+        resp_end_map(writer, mark, count);
+}
+
+/* ---- Sort keys: a number after "#", or a text after "$" ---- */
+
+static void write_field_sort_key(struct page *page, const struct entry *entry)
+{
+    struct call *call = page->call;
+    uint32_t index = page->request->order_index;
+    const struct search_field *field = &page->definition->fields[index];
+    struct search_document *document = &page->document;
+    enum document_result result =
+        search_document_read_field(document, page->definition, entry, index, call->wall_ms);
+    if (result != DOCUMENT_READ || document->value_count == 0) {
+        reply_null(call);
+    } else if (field->type == FIELD_NUMERIC) {
+        resp_bulk_format(call->writer, "#%.17g", document->values[0].number);
+    } else {
+        buffer_clear(&page->text);
+        buffer_append_byte(&page->text, '$');
+        if ((field->flags & (FIELD_SORTABLE | FIELD_UNF)) == FIELD_SORTABLE)
+            words_append_lower(document->values[0].text, &page->text);
+        else
+            buffer_append(&page->text, document->values[0].text);
+        reply_bytes(call, buffer_bytes(&page->text));
+    }
+}
+
+static void write_sort_key(struct page *page, const struct search_row *row,
+                           const struct entry *entry)
+{
+    const struct search_request *request = page->request;
+    if (request->order == ORDER_BY_FIELD)
+        write_field_sort_key(page, entry);
+    else if (request->order == ORDER_BY_DISTANCE && !isnan(row->distances[request->order_index]))
+        resp_bulk_format(page->call->writer, "#%.17g", row->distances[request->order_index]);
+    else
+        reply_null(page->call);
+}
+
+/* ---- Rows ---- */
+
+/* A key whose content is sent counts as read, so eviction sees that it is in use. */
+static const struct entry *find_entry(const struct page *page, struct bytes name)
+{
+    struct call *call = page->call;
+    struct key key = keyspace_key(call->keyspace, page->db, name);
+    const struct entry *entry = page->request->has_content
+                                    ? keyspace_find_for_read(call->keyspace, call->access, &key)
+                                    : keyspace_peek(call->keyspace, call->access, &key);
+    ensure(entry != NULL);
+    ensure(entry_type(entry) == (page->definition->is_json ? VALUE_JSON : VALUE_HASH));
+    return entry;
+}
+
+static void write_label(struct page *page, const char *name)
+{
+    if (!page->is_flat) reply_simple(page->call, name);
+}
+
+static void write_row(struct page *page, const struct search_row *row)
+{
+    struct call *call = page->call;
+    const struct search_request *request = page->request;
+    size_t part_count = (size_t)request->has_sort_keys + request->has_content;
+    const struct entry *entry = part_count > 0 ? find_entry(page, row->key) : NULL;
+    if (!page->is_flat) reply_map(call, 2 + part_count);
+    write_label(page, "id");
+    reply_bytes(call, row->key);
+    if (request->has_sort_keys) {
+        write_label(page, "sortkey");
+        write_sort_key(page, row, entry);
+    }
+    if (request->has_content) {
+        write_label(page, "extra_attributes");
+        write_content(page, row, entry);
+    }
+    if (page->is_flat) return;
+    reply_simple(call, "values");
+    reply_array(call, 0);
+}
+
+static void write_page(struct page *page, const struct search_scan *scan)
+{
+    struct call *call = page->call;
+    size_t count = search_scan_row_count(scan);
+    int64_t total = (int64_t)search_scan_total(scan);
+    if (page->is_flat) {
+        size_t width = 1 + (size_t)page->request->has_sort_keys + page->request->has_content;
+        reply_array(call, 1 + count * width);
+        reply_integer(call, total);
+    } else {
+        reply_map(call, 5);
+        reply_simple(call, "attributes");
+        reply_array(call, 0);
+        reply_simple(call, "format");
+        reply_simple(call, "STRING");
+        reply_simple(call, "results");
+        reply_array(call, count);
+    }
+    for (size_t i = 0; i < count && goes_on(page); i++) {
+        struct search_row row = search_scan_row_at(scan, i);
+        write_row(page, &row);
+    }
+    if (page->is_flat) return;
+    reply_simple(call, "total_results");
+    reply_integer(call, total);
+    reply_simple(call, "warning");
+    reply_array(call, 0);
+}
+
+static size_t reply_size_max(const struct call *call)
+{
+    size_t memory_max = engine_settings(call->engine)->memory_max;
+    size_t size = MIN(call_output_room(call), SEARCH_REPLY_SIZE_MAX);
+    return MAX(memory_max != 0 ? MIN(size, memory_max) : size, REPLY_SIZE_MIN);
+}
+
+static void page_fini(struct page *page)
+{
+    for (size_t i = 0; i < page->column_count; i++) json_path_fini(&page->columns[i].own_path);
+    memory_free(page->columns);
+    buffer_fini(&page->text);
+    json_selection_fini(&page->selection);
+    search_document_fini(&page->document);
+}
+
+void reply_search_rows(struct call *call, const struct search_run *run, unsigned dialect)
+{
+    struct output *output = call->writer->output;
+    const struct catalog_entry *entry = search_run_entry(run);
+    struct page page = {
+        .call = call,
+        .request = search_run_request(run),
+        .definition = catalog_definition(entry),
+        .db = catalog_db(entry),
+        .is_flat = index_replies_flat(call),
+        .has_all_matches = dialect >= 3,
+        .output_max = output->size + reply_size_max(call),
+        .path_work = json_work_allowed(0),
+    };
+    if (page.request->has_content) plan_columns(&page);
+    struct output_mark start = output_mark(output);
+    write_page(&page, search_run_scan(run));
+    if (!goes_on(&page)) {
+        output_rewind(output, start);
+        reply_error(call, page.error);
+    }
+    page_fini(&page);
+}

@@ -1,0 +1,60 @@
+/* The rows of the search commands.
+ *
+ * They show no keys, as in valkey-search: an index's name is no key to ACL, and cluster clients may
+ * send these commands to any node. */
+#include "node/search/rows_search.h"
+
+#include "node/search/commands.h"
+
+#define OF_SEARCH .acl = ACL_SEARCH, .group = GROUP_MODULE, .since = "9.1.0", .is_ours = true
+#define READS     (CMD_READ | CMD_NAMES_INDEX)
+#define DEFINES   (CMD_WRITE | CMD_DENY_OOM | CMD_NAMES_INDEX)
+/* The keys that a drop deletes are in many slots, so they are propagated in no transaction. */
+#define DROPS (CMD_WRITE | CMD_NAMES_INDEX | CMD_FINDS_KEYS)
+
+/* clang-format off */
+const struct command node_search_rows[] = {
+    { .name = "ft.create", .run = ft_create, .arity = -2, .flags = DEFINES, OF_SEARCH,
+      .args = "index [ON=key-type(HASH|JSON)] [PREFIX=prefixes{count:integer prefix...}] "
+              "[option...] SCHEMA=fields{field [AS=name] type(TEXT|TAG|NUMERIC|VECTOR) "
+              "[field-option...]}...",
+      .complexity = "O(1). The keys that exist are indexed in the background.",
+      .summary = "Creates a search index on hashes or JSON documents." },
+    { .name = "ft.alter", .run = ft_alter, .arity = -2, .flags = DEFINES, OF_SEARCH,
+      .args = "index SCHEMA ADD=fields{field [AS=name] type(TEXT|TAG|NUMERIC|VECTOR) "
+              "[field-option...]}...",
+      .complexity = "O(1). The keys are indexed again in the background.",
+      .summary = "Adds fields to a search index." },
+    { .name = "ft.dropindex", .run = ft_dropindex, .arity = -2, .flags = DROPS, OF_SEARCH,
+      .args = "index [DD]", .complexity = "O(1); with DD, O(N) for N documents.",
+      .summary = "Drops a search index, and with DD deletes its keys too." },
+    { .name = "ft.drop", .run = ft_drop, .arity = -2, .flags = DROPS, OF_SEARCH,
+      .args = "index [KEEPDOCS]", .complexity = "O(N) for N documents; with KEEPDOCS, O(1).",
+      .summary = "Drops a search index, and without KEEPDOCS deletes its keys too.",
+      .doc_flags = DOC_DEPRECATED, .deprecated_since = "9.1.0", .replaced_by = "`FT.DROPINDEX`" },
+    { .name = "ft.aliasadd", .run = ft_aliasadd, .arity = 3, .flags = DEFINES, OF_SEARCH,
+      .args = "alias index", .complexity = "O(1)",
+      .summary = "Gives a search index another name." },
+    { .name = "ft.aliasupdate", .run = ft_aliasupdate, .arity = 3, .flags = DEFINES, OF_SEARCH,
+      .args = "alias index", .complexity = "O(1)",
+      .summary = "Gives an alias to a search index, and takes it from the index that had it." },
+    { .name = "ft.aliasdel", .run = ft_aliasdel, .arity = 2, .flags = CMD_WRITE | CMD_NAMES_INDEX,
+      OF_SEARCH, .args = "alias", .complexity = "O(1)",
+      .summary = "Removes an alias of a search index." },
+    { .name = "ft.search", .run = ft_search, .arity = -3, .flags = READS, OF_SEARCH,
+      .args = "index query [NOCONTENT] [RETURN=return{count:integer field...}] "
+              "[SORTBY=sortby{field [order(ASC|DESC)]}] [LIMIT=limit{offset:integer count:integer}] "
+              "[INKEYS=inkeys{count:integer name...}] [PARAMS=params{count:integer word...}] "
+              "[DIALECT=dialect:integer] [TIMEOUT=milliseconds:integer] [option...]",
+      .complexity = "O(N) for N documents that are evaluated.",
+      .summary = "Returns the documents of a search index that match a query." },
+    { .name = "ft.info", .run = ft_info, .arity = -2, .flags = READS, OF_SEARCH,
+      .args = "index", .complexity = "O(N) for N fields.",
+      .summary = "Returns the definition, size and state of a search index." },
+    { .name = "ft._list", .run = ft_list, .arity = 1, .flags = CMD_READ, OF_SEARCH,
+      .complexity = "O(N) for N indexes.",
+      .summary = "Returns the names of the database's search indexes." },
+};
+/* clang-format on */
+
+const size_t node_search_row_count = COUNT_OF(node_search_rows);
