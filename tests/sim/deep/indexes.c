@@ -2,6 +2,7 @@
 #include "indexes.h"
 
 #include "look.h"
+#include "node/core/state.h"
 #include "operator.h"
 #include "search/stored.h"
 

@@ -1,6 +1,8 @@
 /* Records of indexes: their text, and what they do to a catalog. */
 #include "search/stored.h"
 
+#include <stdio.h>
+
 #define TAG_INDEX(name) name " SCHEMA t TAG"
 #define WORDS_MAX       16
 
