@@ -37,6 +37,8 @@ fuzz_harnesses = [
   ['replica', repl_dep],
   ['request', resp_dep],
   ['script_values', [commands_dep, script_dep]],
+  ['search_definition', search_dep],
+  ['search_query', search_dep, '10000'],
   ['sentinel', node_dep, '5000'],
   ['snapshot', [persist_dep, search_dep]],
   ['source', node_dep],

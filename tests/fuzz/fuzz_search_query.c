@@ -1,0 +1,97 @@
+/* Fuzzes the queries and options of FT.SEARCH: a request is refused with a reason, or it has a tree
+ * on which a scan can rely. */
+#include "search/request.h"
+#include "search_lines.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+#define FIELDS                                                                                     \
+    "SCHEMA t TEXT u TEXT NOSTEM INDEXEMPTY o TEXT NOINDEX g TAG c TAG CASESENSITIVE INDEXEMPTY "  \
+    "n NUMERIC m NUMERIC NOINDEX v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
+
+static void check_field(const struct search_definition *definition, uint32_t field,
+                        enum search_field_type type)
+{
+    ensure(field < definition->field_count);
+    ensure(definition->fields[field].type == type);
+    ensure(!(definition->fields[field].flags & FIELD_NOINDEX));
+}
+
+static void check_vector(const struct search_definition *definition,
+                         const struct query_vector *vector)
+{
+    check_field(definition, vector->field, FIELD_VECTOR);
+    ensure(vector->bytes.size == 4);
+    ensure(vector_is_finite(VECTOR_FLOAT32, vector->bytes));
+}
+
+/* Returns how many vectors of the tree name their distance. */
+static size_t check_node(const struct search_definition *definition, const struct query_node *node,
+                         size_t depth)
+{
+    ensure(depth <= 2 * SEARCH_DEPTH_MAX + 8);
+    size_t child_count = 0, named_count = node->vector.distance_name.size > 0;
+    for (const struct query_node *child = node->first_child; child != NULL; child = child->next) {
+        if (node->kind == QUERY_PHRASE) ensure(child->kind == QUERY_WORD && child->stem.size == 0);
+        named_count += check_node(definition, child, depth + 1);
+        child_count++;
+    }
+    if (node->kind == QUERY_AND || node->kind == QUERY_OR || node->kind == QUERY_PHRASE)
+        ensure(child_count >= 2);
+    else
+        ensure(child_count == (node->kind == QUERY_NOT ? 1 : 0));
+
+    if (node->kind == QUERY_WORD)
+        ensure(node->text_fields.bits[0] >= 1 && node->text_fields.bits[0] <= 3);
+    if (node->kind == QUERY_WORD || node->kind == QUERY_TAG)
+        ensure(node->match == MATCH_EXACT || node->text.size > 0);
+    if (node->kind == QUERY_TAG) check_field(definition, node->field, FIELD_TAG);
+    if (node->kind == QUERY_RANGE) check_field(definition, node->field, FIELD_NUMERIC);
+    if (node->kind == QUERY_VECTOR_RANGE) check_vector(definition, &node->vector);
+    ensure(node->min <= node->max);
+    return named_count;
+}
+
+static void check_request(const struct search_definition *definition,
+                          const struct search_request *request)
+{
+    ensure(request->query->next == NULL);
+    size_t named_count = check_node(definition, request->query, 0);
+    ensure(request->distance_count == named_count + request->has_knn);
+    if (request->has_knn) check_vector(definition, &request->knn);
+    if (request->has_knn) ensure(request->distances[0] == &request->knn);
+    if (request->order == ORDER_BY_DISTANCE) ensure(request->order_index < request->distance_count);
+    if (request->order == ORDER_BY_FIELD) ensure(request->order_index < definition->field_count);
+    ensure(request->offset + request->limit <= SEARCH_ROWS_MAX);
+}
+
+static void run(struct bytes schema, struct bytes input)
+{
+    struct lines lines;
+    struct search_error error;
+    lines_init(&lines, schema, ' ');
+    struct search_definition *definition = search_definition_create(lines.argv, lines.argc, &error);
+    ensure(definition != NULL);
+    lines_fini(&lines);
+
+    for (int is_dialect_1 = 0; is_dialect_1 < 2; is_dialect_1++) {
+        error.text[0] = 0;
+        lines_init(&lines, input, '\n');
+        struct search_request *request =
+            search_request_create(definition, lines.argv, lines.argc, is_dialect_1, &error);
+        lines_fini(&lines);
+        if (request != NULL)
+            check_request(definition, request);
+        else
+            check_error(&error);
+        search_request_destroy(request);
+    }
+    search_definition_destroy(definition);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    run(size % 4 > 0 ? BYTES("i " FIELDS) : BYTES("i PUNCTUATION _e, " FIELDS),
+        bytes_of(data, size));
+    return 0;
+}

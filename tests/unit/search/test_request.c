@@ -1,0 +1,341 @@
+/* Parsing the queries and options of FT.SEARCH. */
+#include "base/memory.h"
+#include "search/request.h"
+#include "spoken.h"
+
+#define SCHEMA                                                                                     \
+    "i SCHEMA t TEXT u TEXT NOSTEM INDEXEMPTY off TEXT NOINDEX g TAG c TAG CASESENSITIVE "         \
+    "INDEXEMPTY n NUMERIC a.b NUMERIC v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
+/* Four letters are one finite float. */
+#define VECTOR "PARAMS 2 q abcd"
+#define D1     "VERBATIM DIALECT 1"
+#define D2     "VERBATIM DIALECT 2"
+
+static struct search_definition *definition;
+static struct search_request *request;
+static struct search_error error;
+static struct buffer text;
+
+static void set_up(void)
+{
+    definition = spoken_define(BYTES(SCHEMA), &error);
+    ck_assert_ptr_nonnull(definition);
+}
+
+static void tear_down(void)
+{
+    search_request_destroy(request);
+    request = NULL;
+    search_definition_destroy(definition);
+    buffer_fini(&text);
+}
+
+TEST_FIXTURE(set_up, tear_down);
+
+static bool parse_bytes(struct bytes query, struct bytes options, bool is_dialect_1)
+{
+    struct spoken spoken = { .argv = { query }, .argc = 1 };
+    spoken_add(&spoken, options);
+    search_request_destroy(request);
+    error.text[0] = 0;
+    request = search_request_create(definition, spoken.argv, spoken.argc, is_dialect_1, &error);
+    return request != NULL;
+}
+
+static void parse(const char *query, const char *options)
+{
+    bool is_parsed = parse_bytes(bytes_text(query), bytes_text(options), false);
+    ck_assert_msg(is_parsed, "%s: %s", query, error.text);
+}
+
+static void expect_error(struct bytes query, struct bytes options, const char *reason)
+{
+    ck_assert_msg(!parse_bytes(query, options, false), "no error '%s'", reason);
+    ck_assert_msg(strstr(error.text, reason) != NULL, "'%s' lacks '%s'", error.text, reason);
+}
+
+/* A word is shown with its stem after a slash, and with its field unless it is sought in both. */
+static void show_term(const struct query_node *node)
+{
+    static const char *const fields[] = { "?", "t:", "u:", "" };
+    if (node->kind == QUERY_WORD) buffer_append_text(&text, fields[node->text_fields.bits[0]]);
+    buffer_append_text(&text, node->kind == QUERY_TAG ? "{" : "");
+    if (node->match == MATCH_SUFFIX || node->match == MATCH_INFIX) buffer_append_text(&text, "..");
+    buffer_append(&text, node->text);
+    if (node->match == MATCH_PREFIX || node->match == MATCH_INFIX) buffer_append_text(&text, "..");
+    if (node->stem.size > 0) buffer_printf(&text, "/%.*s", (int)node->stem.size, node->stem.data);
+    buffer_append_text(&text, node->kind == QUERY_TAG ? "}" : "");
+}
+
+static void show(const struct query_node *node)
+{
+    static const char *const names[] = { "all", "none", "and", "or", "not", "phrase" };
+    if (node->kind == QUERY_WORD || node->kind == QUERY_TAG)
+        show_term(node);
+    else if (node->kind == QUERY_RANGE)
+        buffer_printf(&text, "[%.17g %.17g]", node->min, node->max);
+    else if (node->kind == QUERY_VECTOR_RANGE)
+        buffer_printf(&text, "within %g", node->max);
+    else
+        buffer_append_text(&text, names[node->kind]);
+
+    for (const struct query_node *child = node->first_child; child != NULL; child = child->next) {
+        buffer_append_text(&text, child == node->first_child ? "(" : ",");
+        show(child);
+        if (child->next == NULL) buffer_append_text(&text, ")");
+    }
+}
+
+static void expect_tree(const char *expected)
+{
+    buffer_clear(&text);
+    show(request->query);
+    buffer_append_byte(&text, 0);
+    ck_assert_str_eq(text.data, expected);
+}
+
+/* Each row has a query, its options, and the tree or a part of the error. */
+static const char *const trees[][3] = {
+    { "", "", "none" },
+    { " * ", "", "all" },
+    { "(*) (@g:{x})", "", "and(all,{x})" },
+    { "Walking", "", "walking/walk" },
+    { "häuser", "LANGUAGE german", "häuser/haus" },
+    { "@u:walking", "", "u:walking" },
+    { "@t|u:walking", "", "or(t:walking/walk,u:walking)" },
+    { "walking", "INFIELDS 1 u", "u:walking/walk" },
+    { "@t:x", "INFIELDS 1 u", "none" },
+    { "@off:x", D2, "none" },
+    { "x the -of (it|is) y", D2, "and(x,y)" },
+    { "-the", D2, "none" },
+    { "x, y.z! b's c's", D2, "and(x,y,z,b,s,c,s)" },
+    { "x\\-y x-y x-1 3.14 007", D2, "and(x-y,x,not(y),x,-1,3.14,007)" },
+    { "-info -5x", D2, "and(not(info),not(5x))" },
+    { "Xy* *xy *xy* the* \"x y\"*", "", "and(xy..,..xy,..xy..,the..,x y..)" },
+    { "\"Walking the-dog\" \"runs\" \"the\"", "", "and(phrase(walking,dog),runs)" },
+    { "@u:\"\"", D2, "u:" },
+    { "~x y", D2, "and(all,y)" },
+    { "(x)=>{$weight: 2; $inorder: false;} y", D2, "and(x,y)" },
+
+    { "@g : { Red   Oak | the | \"A|b\" | x\\-y | user-1 | d\\ r* | *e }", D2,
+      "or({red oak},{the},{a|b},{x-y},{user-1},{d r..},{..e})" },
+    { "@c:{Oak | \"\" | a\\b}", D2, "or({Oak},{},{a\\b})" },
+    { "@g:{$p | $p*} $p", "VERBATIM PARAMS 2 p X|y)*", "and(or({x|y)*},{x|y)*..}),x|y)*)" },
+    { "$p", "VERBATIM PARAMS 4 p $q q x", "$q" },
+
+    { "@n:[-inf +INF] @n:[.5,1e2] @a\\.b:[3]", D2, "and([-inf inf],[0.5 100],[3 3])" },
+    { "@n:[(1 (2]", D2, "[1.0000000000000002 1.9999999999999998]" },
+    { "@n:[2 1] @n:[(1 1] @n>inf", D2, "and(none,none,none)" },
+    { "@n==1 @n != 2 @n<=-3 @n>1", D2, "and([1 1],not([2 2]),[-inf -3],[1.0000000000000002 inf])" },
+    { "@n:[-$a $b]", "PARAMS 4 a 5 b (2", "[-5 1.9999999999999998]" },
+    { "*", "FILTER n 1 2 FILTER n 0 inf", "and([1 2],[0 inf],all)" },
+    { "@missing:{x} | @g:x | @t:[1 2]", "", "or(none,none,none)" },
+
+    { "@g:{x} @n:[1 2] =>[KNN 2 @v $q]", VECTOR, "and({x},[1 2])" },
+    { "-@v:[vector_range 0.5 $q]", VECTOR, "not(within 0.5)" },
+    { "~@v:[VECTOR_RANGE 1 $q]=>{$yield_distance_as: d}", VECTOR, "or(within 1,all)" },
+
+    { "@t:'x y' z", "VERBATIM", "and(and(t:x,t:y),z)" },
+    { "@t:'x y' z", D1, "and(t:x,t:y,t:z)" },
+    { "@t:'x y' z", D2, "and(phrase(t:x,t:y),z)" },
+};
+
+TEST_LOOP(a_query_becomes_its_tree, 0, COUNT_OF(trees))
+{
+    parse(trees[_i][0], trees[_i][1]);
+    expect_tree(trees[_i][2]);
+}
+
+/* Each row has a query, its tree in dialect 1, and that in dialect 2. */
+static const char *const dialects[][3] = {
+    { "w x | y z", "or(and(w,x),and(y,z))", "or(and(w,x),and(y,z))" },
+    { "-x -y", "and(not(x),not(y))", "and(not(x),not(y))" },
+    { "@t:x @u:y", "and(t:x,u:y)", "and(t:x,u:y)" },
+    { "@t:-x @u:y", "and(not(t:x),u:y)", "and(not(t:x),u:y)" },
+    { "-x y", "not(and(x,y))", "and(not(x),y)" },
+    { "~x y", "all", "and(all,y)" },
+    { "-x | y", "not(or(x,y))", "or(not(x),y)" },
+    { "-@g:{x} @n:[0 7]", "not(and({x},[0 7]))", "and(not({x}),[0 7])" },
+    { "@t:x y", "and(t:x,t:y)", "and(t:x,y)" },
+    { "@t:x | y", "or(t:x,t:y)", "or(t:x,y)" },
+    { "@g:{x} y | z", "and({x},or(y,z))", "or(and({x},y),z)" },
+    { "x y* | z", "and(x,or(y..,z))", "or(and(x,y..),z)" },
+    { "@g:{x} | y", "or({x},{y})", "or({x},y)" },
+};
+
+TEST_LOOP(only_dialect_1_has_its_precedence, 0, COUNT_OF(dialects))
+{
+    struct bytes query = bytes_text(dialects[_i][0]);
+    parse(dialects[_i][0], D1);
+    expect_tree(dialects[_i][1]);
+    ck_assert(parse_bytes(query, BYTES("VERBATIM"), true));
+    expect_tree(dialects[_i][1]);
+
+    parse(dialects[_i][0], "VERBATIM");
+    expect_tree(dialects[_i][2]);
+    ck_assert(parse_bytes(query, BYTES(D2), true));
+    expect_tree(dialects[_i][2]);
+}
+
+static const char *const errors[][3] = {
+    { "x || y", "", "Syntax error at offset 3 near | y" },
+    { "(x y", "", "Syntax error at offset 4: the query ends too early" },
+    { "x)\r\n", "", "Syntax error at offset 1 near )??" },
+    { "x *", "", "Syntax error at offset 2" },
+    { "\"x y", "", "Syntax error at offset 0" },
+    { "@g:{x-y}", "", "Syntax error at offset 5 near -y}" },
+    { "@g:{}", "", "Syntax error at offset 4" },
+    { "@n:[1 nan]", "", "Syntax error at offset 6" },
+    { "@n:[1 2 3]", "", "Syntax error at offset 8" },
+    { "@$f:x", "PARAMS 2 f t", "Syntax error at offset 1" },
+    { "@t:(@u:x)", D2, "Syntax error at offset 4" },
+    { "x @missing:y", D2, "Unknown field `missing` at offset 2" },
+    { "@g:x", D2, "Expected a TEXT field, but `g` is a TAG field" },
+    { "@g:{\"\"}", "", "INDEXEMPTY" },
+    { "@t:\"\"", "", "INDEXEMPTY" },
+    { "x $p", "PARAMS 2 P y", "No such parameter `p` at offset 2" },
+    { "@n:[$p 1]", "PARAMS 2 p x", "`x` is no number" },
+    { "x=>{$oak: 1}", "", "Invalid attribute `oak` at offset 4" },
+    { "x=>{$yield_distance_as: d}", "", "Invalid attribute" },
+
+    { "%x%", "", "fuzzy terms" },
+    { "w'x?'", "", "patterns" },
+    { "@g:{w'x?'}", D2, "patterns" },
+    { "ismissing(@g)", "", "ismissing" },
+    { "(x y)=>{$slop: 1}", "", "$slop" },
+    { "(x y)=>{$inorder: true}", "", "$inorder" },
+    { "x", "WITHSCORES", "Unsupported argument `WITHSCORES`" },
+    { "x", "slop 1", "Unsupported argument `SLOP`" },
+
+    { "*=>[KNN 1 @v $q]", "PARAMS 2 q abc", "blob size (3)" },
+    { "*=>[KNN 1 @v $q]", "PARAMS 2 q \xff\xff\xff\xff", "NaN" },
+    { "*=>[KNN 1 @n $q]", VECTOR, "Expected a VECTOR field" },
+    { "*=>[KNN -1 @v $q]", VECTOR, "Syntax error" },
+    { "*=>[KNN 1000001 @v $q]", VECTOR, "KNN exceeds" },
+    { "*=>[KNN 1 @v $q AS n]", VECTOR, "already exists in schema" },
+    { "*=>[KNN 1 @v $q AS d]=>{$YIELD_DISTANCE_AS: e}", VECTOR, "specified twice" },
+    { "@v:[VECTOR_RANGE 1 $q]=>{$YIELD_DISTANCE_AS: d}=>[KNN 1 @v $q AS d]", VECTOR,
+      "more than once" },
+    { "(*=>[KNN 1 @v $q])", VECTOR, "Syntax error at offset 2" },
+    { "*=>[KNN 1 @v $q] x", VECTOR, "Syntax error at offset 17" },
+    { "@v:[VECTOR_RANGE -1 $q]", VECTOR, "not negative" },
+
+    { "*", "NOCONTENT OAK", "Unknown argument `OAK` (argument 4)" },
+    { "*", "SORTBY oak NOCONTENT", "`oak` not loaded nor in schema" },
+    { "*", "SORTBY n SORTBY t", "Multiple SORTBY" },
+    { "*", "LIMIT 1 1000000", "LIMIT exceeds" },
+    { "*", "RETURN 2 t AS", "AS needs a name" },
+    { "*", "RETURN 4097 t", "from 0 to 4096" },
+    { "*", "INKEYS 100001 k", "from 0 to 100000" },
+    { "*", "PARAMS 3 a b c", "pairs" },
+    { "*", "PARAMS 6 a 1 b 2 a 3", "Duplicate parameter `a`" },
+    { "*", "FILTER t 1 2", "`t` is no NUMERIC field" },
+    { "*", "DIALECT 5", "DIALECT" },
+};
+
+TEST_LOOP(a_wrong_request_is_refused_with_its_place, 0, COUNT_OF(errors))
+{
+    expect_error(bytes_text(errors[_i][0]), bytes_text(errors[_i][1]), errors[_i][2]);
+}
+
+TEST(options_have_defaults)
+{
+    parse("*", "");
+    ck_assert(request->has_content && !request->has_keys && !request->has_knn);
+    ck_assert(request->offset == 0 && request->limit == 10 && request->order == ORDER_BY_KEY);
+    ck_assert(request->dialect == 0 && request->timeout_ms == -1);
+    parse("*", "RETURN 0 SOMESHARDS WITHCOUNT");
+    ck_assert(!request->has_content);
+}
+
+TEST(a_request_owns_its_options)
+{
+    buffer_append_text(&text, "return 6 t AS x n g g sortby n desc limit 3 4 inkeys 2 k l "
+                              "timeout 7 dialect 3 withsortkeys");
+    ck_assert(parse_bytes(BYTES("*"), buffer_bytes(&text), false));
+    memset(text.data, 0, text.size);
+    ck_assert_uint_eq(request->returned_count, 3);
+    ck_assert(bytes_equal(request->returned[0].identifier, BYTES("t")));
+    ck_assert(bytes_equal(request->returned[0].name, BYTES("x")));
+    ck_assert(bytes_equal(request->returned[2].name, BYTES("g")));
+    ck_assert(request->order == ORDER_BY_FIELD && request->order_index == 5);
+    ck_assert(request->is_descending && request->offset == 3 && request->limit == 4);
+    ck_assert(request->key_count == 2 && bytes_equal(request->keys[1], BYTES("l")));
+    ck_assert(request->timeout_ms == 7 && request->dialect == 3 && request->has_sort_keys);
+}
+
+TEST(the_distance_of_knn_comes_first)
+{
+    parse("@v:[VECTOR_RANGE 1 $q]=>{$EPSILON: 0.1; $YIELD_DISTANCE_AS: my_d}=>[KNN $k @v $q "
+          "EF_RUNTIME $k HYBRID_POLICY BATCHES BATCH_SIZE 5]",
+          "PARAMS 4 q abcd k 3 SORTBY my_d");
+    ck_assert(request->has_knn && request->k == 3 && request->knn.field == 7);
+    ck_assert(bytes_equal(request->knn.bytes, BYTES("abcd")));
+    ck_assert(bytes_equal(request->knn.distance_name, BYTES("__v_score")));
+    ck_assert_uint_eq(request->distance_count, 2);
+    ck_assert_ptr_eq(request->distances[0], &request->knn);
+    ck_assert_ptr_eq(request->distances[1], &request->query->vector);
+    ck_assert(request->order == ORDER_BY_DISTANCE && request->order_index == 1);
+}
+
+TEST(words_are_cut_by_the_punctuation_of_their_index)
+{
+    search_definition_destroy(definition);
+    definition = spoken_define(BYTES("i PUNCTUATION _ SCHEMA t TEXT g_h TAG"), &error);
+    parse("x.y_z @g_h:{x_y}", "VERBATIM");
+    expect_tree("and(t:x.y,t:z,{x_y})");
+}
+
+/* ---- Limits ---- */
+
+static struct bytes repeated(const char *before, size_t count, const char *middle,
+                             const char *after)
+{
+    buffer_clear(&text);
+    spoken_repeat(&text, before, count);
+    buffer_append_text(&text, middle);
+    spoken_repeat(&text, after, count);
+    return buffer_bytes(&text);
+}
+
+static const char *const nestings[][2] = {
+    { "(", ")" }, { "-", "" }, { "~", "" }, { "@t:", "" }, { "(x|y ", ")" },
+};
+
+TEST_LOOP(every_kind_of_nesting_is_limited, 0, 2 * COUNT_OF(nestings))
+{
+    const char *const *pair = nestings[_i / 2];
+    struct bytes options = _i % 2 == 0 ? BYTES("") : BYTES(D1);
+    ck_assert(parse_bytes(repeated(pair[0], SEARCH_DEPTH_MAX, "x", pair[1]), options, false));
+    expect_error(repeated(pair[0], SEARCH_DEPTH_MAX + 1, "x", pair[1]), options, "nested");
+    expect_error(repeated(pair[0], 100000, "x", pair[1]), options, "nested");
+}
+
+TEST(size_nodes_and_vectors_are_limited)
+{
+    ck_assert(parse_bytes(repeated("x", SEARCH_QUERY_SIZE_MAX, "", ""), BYTES(""), false));
+    expect_error(repeated("x", SEARCH_QUERY_SIZE_MAX, "x", ""), BYTES(""), "Query exceeds");
+    ck_assert(parse_bytes(repeated("x ", SEARCH_NODES_MAX - 1, "", ""), BYTES(D2), false));
+    expect_error(repeated("x ", SEARCH_NODES_MAX, "", ""), BYTES(D2), "terms and operators");
+
+    const char *range = "@v:[VECTOR_RANGE 1 $q]";
+    ck_assert(parse_bytes(repeated(range, SEARCH_QUERY_VECTORS_MAX, "", ""), BYTES(VECTOR), false));
+    expect_error(repeated(range, SEARCH_QUERY_VECTORS_MAX, range, ""), BYTES(VECTOR), "vectors");
+}
+
+TEST(a_parameter_counts_each_time_that_it_is_named)
+{
+    struct buffer options = { 0 };
+    buffer_append_text(&options, "PARAMS 2 p ");
+    spoken_repeat(&options, "x", SEARCH_PARAMETER_BYTES_MAX / 4);
+    ck_assert(parse_bytes(repeated("$p ", 4, "", ""), buffer_bytes(&options), false));
+    expect_error(repeated("$p ", 50000, "", ""), buffer_bytes(&options), "bytes at offset 12");
+    buffer_fini(&options);
+}
+
+TEST(a_usual_request_takes_few_allocations)
+{
+    uint64_t before = memory_allocation_count();
+    parse("@g:{red} @n:[1 2]", "LIMIT 0 10 DIALECT 2");
+    ck_assert_uint_le(memory_allocation_count() - before, 4);
+}
