@@ -1,0 +1,281 @@
+/* What an index promises of its ids, its memory and the length of a step. test_scan.c has the
+ * results of queries. */
+#include "base/memory.h"
+#include "search/scan.h"
+#include <stdio.h>
+
+static struct search_definition *definition;
+static struct keyspace *keyspace; /* it stays empty */
+static struct search_index *the_index;
+static struct search_request *request;
+static struct search_scan *scan;
+static struct search_error error;
+static struct buffer text;
+static time_ms expiry_ms;
+enum { TEXT_FIELD, TAG_FIELD, NUMBER_FIELD };
+
+static void set_up(void)
+{
+    struct bytes argv[20];
+    size_t argc = 0;
+    struct bytes rest = BYTES("i SCHEMA t TEXT INDEXEMPTY g TAG INDEXEMPTY n NUMERIC");
+    while (bytes_next_part(&rest, ' ', &argv[argc])) argc++;
+    definition = search_definition_create(argv, argc, &error);
+    the_index = search_index_create(definition, &(struct hash_key){ { 3, 4 } });
+    keyspace = keyspace_create(&(struct keyspace_options){ .database_count = 1 });
+    expiry_ms = EXPIRY_NONE;
+}
+
+static void end_scan(void)
+{
+    search_scan_destroy(scan);
+    search_request_destroy(request);
+    scan = NULL;
+    request = NULL;
+}
+
+static void tear_down(void)
+{
+    end_scan();
+    search_index_destroy(the_index);
+    search_definition_destroy(definition);
+    keyspace_destroy(keyspace);
+    buffer_fini(&text);
+}
+
+TEST_FIXTURE(set_up, tear_down);
+
+static struct bytes key_of(unsigned number)
+{
+    static char key[16];
+    return bytes_of(key, (size_t)snprintf(key, sizeof(key), "k%06u", number));
+}
+
+static void put_values(unsigned key, struct search_value *values, size_t count)
+{
+    struct search_document document = { values, count, expiry_ms, TIME_NEVER };
+    search_index_put(the_index, key_of(key), key % 8, &document, &(int64_t){ 0 });
+}
+
+/* The document has a common word and tag, and a word, a tag and a number of its version. */
+static void put(unsigned key, unsigned version)
+{
+    char words[32], tags[32];
+    snprintf(words, sizeof(words), "common w%uxing", version);
+    snprintf(tags, sizeof(tags), "all,t%u", version);
+    struct search_value values[] = { { TEXT_FIELD, 0, bytes_text(words) },
+                                     { TAG_FIELD, 0, bytes_text(tags) },
+                                     { NUMBER_FIELD, version } };
+    put_values(key, values, COUNT_OF(values));
+}
+
+static void fill(unsigned count)
+{
+    for (unsigned key = 0; key < count; key++) put(key, key);
+}
+
+static struct search_index_stats stats(void)
+{
+    struct search_index_stats now;
+    search_index_stats_read(the_index, &now);
+    return now;
+}
+
+static void tidy(void)
+{
+    while (search_index_is_untidy(the_index)) {
+        int64_t work = 100;
+        search_index_tidy(the_index, &work);
+        if (work < -500) ck_abort_msg("a step of tidying took %d", (int)(100 - work));
+    }
+}
+
+static void begin_scan(const char *query)
+{
+    end_scan();
+    struct bytes argv[] = { bytes_text(query), BYTES("DIALECT"), BYTES("2") };
+    request = search_request_create(definition, argv, COUNT_OF(argv), false, &error);
+    ck_assert_msg(request != NULL, "%s", error.text);
+    scan = search_scan_create(the_index, request, &(struct search_scope){ keyspace, 0, 1000 });
+}
+
+static unsigned step_count;
+
+/* Returns the total, or -1. No step may take much more than it is given. */
+static int64_t finish_scan(void)
+{
+    enum scan_state state;
+    step_count = 0;
+    do {
+        int64_t work = 100;
+        state = search_scan_step(scan, &work, &error);
+        if (work < -300) ck_abort_msg("a step of a scan took %d", (int)(100 - work));
+        step_count++;
+    } while (state == SCAN_MORE || (state == SCAN_DONE && !search_scan_rows_hold(scan, 1000)));
+    return state == SCAN_DONE ? (int64_t)search_scan_total(scan) : -1;
+}
+
+static int64_t count(const char *query)
+{
+    begin_scan(query);
+    return finish_scan();
+}
+
+TEST(a_document_keeps_its_id_unless_an_indexed_value_changes)
+{
+    put(1, 1);
+    put(1, 1);
+    expiry_ms = 999;
+    put(1, 1);
+    ck_assert_uint_eq(stats().max_id, 1);
+    ck_assert_int_eq(count("*"), 0);
+    put(1, 2);
+    ck_assert_uint_eq(stats().max_id, 2);
+    ck_assert_uint_eq(stats().document_count, 1);
+}
+
+TEST(a_value_that_moves_to_another_field_is_a_change)
+{
+    put_values(1, &(struct search_value){ TEXT_FIELD, 0, BYTES("x") }, 1);
+    put_values(1, &(struct search_value){ TAG_FIELD, 0, BYTES("x") }, 1);
+    ck_assert_int_eq(count("@g:{x} -x"), 1);
+}
+
+TEST(one_of_several_values_matches_and_no_phrase_spans_two)
+{
+    struct search_value values[] = {
+        { TEXT_FIELD, 0, BYTES("red fox") },
+        { TEXT_FIELD, 0, BYTES("") },
+        { TEXT_FIELD, 0, BYTES("old dog") },
+        { TAG_FIELD, 0, BYTES("x") },
+        { TAG_FIELD, 0, BYTES("x,") },
+        { NUMBER_FIELD, 1 },
+        { NUMBER_FIELD, 9 },
+        { NUMBER_FIELD, 9 },
+    };
+    put_values(1, values, COUNT_OF(values));
+    put(2, 20);
+    ck_assert_int_eq(count("\"old dog\" @g:{x} @n:[9 9] @n:[0 10] @t:\"\" @g:{\"\"}"), 1);
+    ck_assert_int_eq(count("@n:[0 10]"), 1);
+    ck_assert_int_eq(count("\"fox old\" | @n:[2 8]"), 0);
+}
+
+TEST_LOOP(each_deletion_shows_at_once_and_all_memory_comes_back, 0, 2)
+{
+    size_t empty_bytes = stats().bytes;
+    put(0, 0); /* the stemmer and the scratch keep a little */
+    size_t others_bytes = memory_used() - stats().bytes;
+    fill(5000);
+    ck_assert_uint_le(memory_used() - others_bytes, stats().bytes + stats().bytes / 50);
+    ck_assert_uint_ge(memory_used() - others_bytes, stats().bytes - stats().bytes / 50);
+    if (_i == 1) begin_scan("common");
+    for (unsigned key = 0; key < 5000; key++) {
+        struct search_index_stats before = stats();
+        search_index_remove(the_index, key_of(key * 7 % 5000));
+        if (stats().bytes - stats().dead_bytes + 100 > before.bytes - before.dead_bytes)
+            ck_abort_msg("deletion %u does not show", key);
+    }
+    ck_assert_uint_eq(stats().bytes - stats().dead_bytes, empty_bytes);
+    tidy();
+    if (_i == 1) ck_assert_int_eq(finish_scan(), 5000);
+    end_scan();
+    tidy();
+    ck_assert_uint_eq(stats().bytes, empty_bytes);
+}
+
+static void count_key(void *context, struct bytes key)
+{
+    ++*(unsigned *)context;
+}
+
+TEST(dropped_slots_are_gone_at_once_and_their_memory_follows)
+{
+    size_t empty_bytes = stats().bytes;
+    fill(4000);
+    begin_scan("@g:{all}");
+    for (uint32_t slot = 0; slot < 4; slot++) search_index_drop_slot(the_index, slot);
+    put(0, 0);
+    ck_assert_uint_eq(stats().document_count, 2001);
+    ck_assert_uint_ge(stats().dead_bytes, stats().bytes * 2 / 5);
+    unsigned key_count = 0;
+    uint64_t cursor = 0;
+    do cursor = search_index_scan_keys(the_index, cursor, 10, count_key, &key_count);
+    while (cursor != 0);
+    ck_assert_uint_eq(key_count, 2001);
+    tidy();
+    ck_assert_int_eq(finish_scan(), 4000);
+    ck_assert_int_eq(count("@g:{all}"), 2001);
+
+    end_scan();
+    for (uint32_t slot = 0; slot < 8; slot++) search_index_drop_slot(the_index, slot);
+    tidy();
+    ck_assert_uint_eq(stats().bytes, empty_bytes);
+}
+
+/* Some documents are never written again, so the live ids lie ever further apart. */
+TEST(endless_rewrites_leak_nothing_although_a_scan_is_always_open)
+{
+    fill(500);
+    size_t bytes = stats().bytes;
+    for (unsigned i = 0; i < 50000; i++) {
+        put(i / 200 + i % 250, 1000 + i);
+        if (i % 20 != 0) continue;
+        struct search_request *old_request = request;
+        struct search_scan *old = scan;
+        scan = NULL;
+        request = NULL;
+        begin_scan("w1*");
+        search_scan_step(scan, &(int64_t){ 200 }, &error);
+        search_scan_destroy(old);
+        search_request_destroy(old_request);
+        tidy();
+        if (stats().bytes > bytes * 3 / 2) ck_abort_msg("%zu bytes after %u", stats().bytes, i);
+    }
+    ck_assert_int_eq(count("-missing"), 500);
+    ck_assert_uint_lt(step_count, 100);
+}
+
+TEST(a_rare_operand_lets_a_query_skip)
+{
+    fill(20000);
+    ck_assert_int_eq(count("common @g:{all} @n:[0 +inf] -w1xing @g:{t19000}"), 1);
+    ck_assert_uint_lt(step_count, 10);
+    ck_assert_int_eq(count("@g:{all} @n:[19000 19019]"), 20);
+    ck_assert_uint_lt(step_count, 10);
+    ck_assert_int_eq(count("\"common w19000xing\""), 1);
+    ck_assert_uint_lt(step_count, 10);
+}
+
+TEST(wide_and_long_queries_go_in_short_steps)
+{
+    fill(10000);
+    for (int i = 0; i < 20000; i++) buffer_append_text(&text, "la lo ");
+    buffer_append_text(&text, "lo end");
+    put_values(10000, &(struct search_value){ TEXT_FIELD, 0, buffer_bytes(&text) }, 1);
+    ck_assert_int_eq(count("*xing"), 10000);
+    ck_assert_int_eq(count("-@g:{t1*}"), 10001 - 1111);
+    ck_assert_int_eq(count("@n:[1 4000]"), 4000);
+    ck_assert_int_eq(count("\"la lo lo\""), 1);
+    ck_assert_uint_gt(step_count, 200);
+    ck_assert_int_eq(count("\"la la\""), 0);
+}
+
+TEST(too_many_expansions_are_an_error_and_count_over_the_whole_query)
+{
+    for (int i = 0; i < SEARCH_EXPANSIONS_MAX / 2; i++) buffer_printf(&text, "xy%d,", i);
+    put_values(1, &(struct search_value){ TAG_FIELD, 0, buffer_bytes(&text) }, 1);
+    ck_assert_int_eq(count("@g:{xy*} @g:{*xy*}"), 1);
+    ck_assert_int_eq(count("@g:{xy*} @g:{*xy*} @g:{*49999}"), -1);
+    ck_assert_ptr_nonnull(strstr(error.text, "more than 100000"));
+}
+
+TEST(deleted_rows_give_way_even_beyond_the_spare_ones)
+{
+    fill(5000);
+    begin_scan("*");
+    while (search_scan_step(scan, &(int64_t){ 1000 }, &error) == SCAN_MORE) continue;
+    for (unsigned key = 0; key < 3000; key++) search_index_remove(the_index, key_of(key));
+    ck_assert_int_eq(finish_scan(), 5000);
+    ck_assert_uint_eq(search_scan_row_count(scan), 10);
+    ck_assert(bytes_equal(search_scan_row_at(scan, 0).key, key_of(3000)));
+}

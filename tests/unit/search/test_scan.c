@@ -1,0 +1,527 @@
+/* Scans against a naive model. Several run side by side in tiny slices, and between those, keys are
+ * written, deleted and expire, slots are dropped, and the index is tidied. */
+#include "base/digest.h"
+#include "base/memory.h"
+#include "search/scan.h"
+#include "types/hash.h"
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define KEYS_MAX   700
+#define WORDS_MAX  200
+#define SLOTS      4
+#define TEXT_COUNT 3
+#define SCHEMA                                                                                     \
+    "i SCHEMA t TEXT u TEXT NOSTEM w TEXT g TAG n NUMERIC m NUMERIC "                              \
+    "v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2"
+enum { TAG_FIELD = TEXT_COUNT, N_FIELD, M_FIELD, VECTOR_FIELD };
+
+/* These are followed by numbered ones, which are rare, so that terms come and go. */
+static const char *const common_words[] = { "run",   "runs",   "running", "runner", "fly",
+                                            "flies", "flying", "red",     "bored" };
+#define VOCABULARY 60
+static char words[VOCABULARY][24], stems[VOCABULARY][24];
+
+struct model_doc {
+    bool exists, has_vector;
+    uint64_t written; /* the count of writes at its last one */
+    time_ms expiry_ms;
+    uint8_t words[WORDS_MAX], fields[WORDS_MAX], tags[2];
+    size_t word_count, tag_count;
+    double numbers[2]; /* NaN: none */
+    float vector[2];
+};
+
+struct model_row {
+    int key;
+    double value; /* NaN: none */
+    char text[64];
+};
+
+struct model_scan {
+    struct search_scan *scan;
+    struct search_request request;
+    struct query_node nodes[400];
+    size_t node_count;
+    struct bytes keys[40];
+    const struct query_vector *distances[1];
+    float vector[2];
+    uint8_t slots[SLOT_COUNT / 8];
+    bool has_slots;
+    uint64_t written;
+    struct model_row rows[KEYS_MAX];
+    size_t row_count;
+};
+
+static struct prng prng;
+static struct keyspace *keyspace;
+static struct search_definition *definition;
+static struct search_index *the_index;
+static struct search_document document;
+static struct model_doc docs[KEYS_MAX];
+static char names[KEYS_MAX][16];
+static int key_count;
+static uint64_t write_count, row_count, refill_count, kept_rewritten_count;
+static time_ms wall_ms;
+
+static int below(int limit)
+{
+    return (int)prng_below(&prng, (uint64_t)limit);
+}
+
+static int random_word(void)
+{
+    return below(below(4) == 0 ? VOCABULARY : (int)COUNT_OF(common_words));
+}
+
+static void set_up(void)
+{
+    struct bytes argv[40];
+    size_t argc = 0;
+    for (struct bytes rest = BYTES(SCHEMA); bytes_next_part(&rest, ' ', &argv[argc]);) argc++;
+    definition = search_definition_create(argv, argc, &(struct search_error){ 0 });
+    keyspace = keyspace_create(
+        &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
+    the_index = search_index_create(definition, &(struct hash_key){ { 1, 2 } });
+    for (size_t i = 0; i < VOCABULARY; i++) {
+        if (i < COUNT_OF(common_words))
+            snprintf(words[i], sizeof(words[i]), "%s", common_words[i]);
+        else
+            snprintf(words[i], sizeof(words[i]), "%s%zu", i % 2 ? "ru" : "longerthan8", i);
+        bytes_to_text(words_stem(definition->language, bytes_text(words[i])), stems[i], 24);
+    }
+    for (int i = 0; i < KEYS_MAX; i++) snprintf(names[i], sizeof(names[i]), "k%d", i);
+    memset(docs, 0, sizeof(docs));
+    wall_ms = 1000;
+    row_count = refill_count = kept_rewritten_count = 0;
+}
+
+static void tear_down(void)
+{
+    search_index_destroy(the_index);
+    search_definition_destroy(definition);
+    keyspace_destroy(keyspace);
+    search_document_fini(&document);
+}
+
+TEST_FIXTURE(set_up, tear_down);
+
+/* ---- Writes ---- */
+
+static void put_field(struct hash **hash, size_t field, struct bytes value)
+{
+    hash_put(hash, &value_rules_preset, definition->fields[field].name, value, 0, HASH_EXPIRY_NONE);
+}
+
+static void print_tags(const struct model_doc *doc, char text[64])
+{
+    snprintf(text, 64, "%s%s%s", words[doc->tags[0]], doc->tag_count > 1 ? "," : "",
+             doc->tag_count > 1 ? words[doc->tags[1]] : "");
+}
+
+static void store(int key)
+{
+    struct model_doc *doc = &docs[key];
+    struct hash *hash = hash_create();
+    hash_put(&hash, &value_rules_preset, BYTES("other"), BYTES("x"), 0, HASH_EXPIRY_NONE);
+    for (size_t field = 0; field < TEXT_COUNT; field++) {
+        struct buffer text = { 0 };
+        for (size_t i = 0; i < doc->word_count; i++)
+            if (doc->fields[i] == field) buffer_printf(&text, "%s ", words[doc->words[i]]);
+        if (text.size > 0) put_field(&hash, field, buffer_bytes(&text));
+        buffer_fini(&text);
+    }
+    char text[64];
+    print_tags(doc, text);
+    if (doc->tag_count > 0) put_field(&hash, TAG_FIELD, bytes_text(text));
+    for (size_t i = 0; i < 2; i++) {
+        snprintf(text, sizeof(text), "%g", doc->numbers[i]);
+        if (!isnan(doc->numbers[i])) put_field(&hash, N_FIELD + i, bytes_text(text));
+    }
+    if (doc->has_vector) put_field(&hash, VECTOR_FIELD, bytes_of(doc->vector, sizeof(doc->vector)));
+
+    struct key name = keyspace_key(keyspace, 0, bytes_text(names[key]));
+    const struct entry *entry =
+        keyspace_put_value(keyspace, &(struct access){ 0 }, &name, VALUE_HASH, hash,
+                           &(struct put){ .expiry_ms = doc->expiry_ms });
+    ck_assert(search_document_read(&document, definition, entry, wall_ms,
+                                   &(struct search_error){ 0 }) == DOCUMENT_READ);
+    search_index_put(the_index, name.bytes, (uint32_t)(key % SLOTS), &document, &(int64_t){ 0 });
+    doc->exists = true;
+    doc->written = ++write_count;
+}
+
+static double random_number(void)
+{
+    return below(30) == 0 ? (below(2) ? INFINITY : -INFINITY) : (below(200) - 100) / 4.0;
+}
+
+static void write_doc(int key)
+{
+    struct model_doc *doc = &docs[key];
+    int change = doc->exists ? below(4) : 0;
+    doc->expiry_ms = below(8) == 0 ? wall_ms - 2 + below(12) : EXPIRY_NONE;
+    for (size_t i = 0; change <= 1 && i < 2; i++)
+        doc->numbers[i] = below(8) == 0 ? NAN : random_number();
+    if (change == 0 || change == 2) {
+        /* The occurrences of a long text's one word fill more than a block. */
+        bool is_long = below(100) == 0;
+        doc->word_count = is_long ? WORDS_MAX : (size_t)below(9);
+        for (size_t i = 0, field = 0; i < doc->word_count; i++) {
+            if (field + 1 < TEXT_COUNT && below(is_long ? 100 : 4) == 0) field++;
+            doc->fields[i] = (uint8_t)field;
+            doc->words[i] = (uint8_t)(is_long && below(30) > 0 ? 0 : random_word());
+        }
+        doc->tag_count = (size_t)below(3);
+        for (size_t i = 0; i < 2; i++) doc->tags[i] = (uint8_t)random_word();
+    }
+    if (change == 0) {
+        doc->has_vector = below(6) > 0;
+        for (size_t i = 0; i < 2; i++) doc->vector[i] = (float)below(8);
+    }
+    store(key);
+}
+
+static void forget(int key)
+{
+    struct key name = keyspace_key(keyspace, 0, bytes_text(names[key]));
+    keyspace_delete(keyspace, &(struct access){ 0 }, &name);
+    docs[key].exists = false;
+    docs[key].written = ++write_count;
+}
+
+static void delete_doc(int key)
+{
+    ck_assert(search_index_has(the_index, bytes_text(names[key])) == docs[key].exists);
+    ck_assert(search_index_remove(the_index, bytes_text(names[key])) == docs[key].exists);
+    forget(key);
+}
+
+static void disturb(void)
+{
+    int choice = below(1000);
+    if (choice < 550) {
+        write_doc(below(key_count));
+    } else if (choice < 650) {
+        delete_doc(below(key_count));
+    } else if (choice < 652) {
+        int slot = below(SLOTS);
+        search_index_drop_slot(the_index, (uint32_t)slot);
+        for (int key = slot; key < key_count; key += SLOTS) forget(key);
+    } else if (choice < 670) {
+        wall_ms++;
+    } else {
+        search_index_tidy(the_index, &(int64_t){ 1 + below(below(2) ? 50 : 3000) });
+    }
+}
+
+/* ---- Random requests ---- */
+
+static struct query_node *random_node(struct model_scan *scan, int depth);
+
+static void add_children(struct model_scan *scan, struct query_node *node, int count, int depth)
+{
+    for (struct query_node **link = &node->first_child; count-- > 0; link = &(*link)->next) {
+        if (node->kind != QUERY_PHRASE) {
+            *link = random_node(scan, depth - 1);
+            continue;
+        }
+        *link = &scan->nodes[scan->node_count++];
+        **link = (struct query_node){ .kind = QUERY_WORD, .text = bytes_text(words[below(4)]) };
+    }
+}
+
+static void choose_term(struct query_node *node)
+{
+    int word = random_word();
+    node->field = TAG_FIELD;
+    node->text = bytes_text(words[word]);
+    node->match = below(3) == 0 ? (enum term_match)(1 + below(3)) : MATCH_EXACT;
+    if (node->match == MATCH_SUFFIX || node->match == MATCH_INFIX)
+        node->text = bytes_from(node->text, (size_t)below((int)node->text.size));
+    if (node->match == MATCH_PREFIX || node->match == MATCH_INFIX)
+        node->text.size -= (size_t)below((int)node->text.size);
+    if (node->kind == QUERY_WORD && node->match == MATCH_EXACT && below(4) > 0)
+        node->stem = bytes_text(stems[word]);
+}
+
+static struct query_node *random_node(struct model_scan *scan, int depth)
+{
+    static const enum query_kind kinds[] = {
+        QUERY_ALL, QUERY_NONE,  QUERY_PHRASE, QUERY_WORD,  QUERY_WORD,
+        QUERY_TAG, QUERY_RANGE, QUERY_RANGE,  QUERY_RANGE, QUERY_VECTOR_RANGE,
+        QUERY_AND, QUERY_AND,   QUERY_OR,     QUERY_NOT,
+    };
+    struct query_node *node = &scan->nodes[scan->node_count++];
+    bool is_leaf = depth == 0 || scan->node_count > 200 || below(3) == 0;
+    *node = (struct query_node){ .kind = kinds[is_leaf ? below(10) : 10 + below(4)] };
+    node->text_fields.bits[0] = below(2) ? 7 : 1 + (uint64_t)below(7);
+    if (node->kind == QUERY_WORD || node->kind == QUERY_TAG) {
+        choose_term(node);
+    } else if (node->kind == QUERY_RANGE) {
+        node->field = N_FIELD + (uint32_t)below(2);
+        node->min = below(3) == 0 ? -INFINITY : random_number();
+        node->max = below(3) == 0 ? node->min + below(3) : below(2) ? INFINITY : random_number();
+    } else if (node->kind == QUERY_VECTOR_RANGE) {
+        node->vector = scan->request.knn;
+        node->max = below(40);
+    } else if (node->kind == QUERY_NOT) {
+        add_children(scan, node, 1, depth);
+    } else if (node->kind != QUERY_ALL && node->kind != QUERY_NONE) {
+        add_children(scan, node, 2 + below(below(10) == 0 ? 10 : 2), depth);
+    }
+    return node;
+}
+
+static void choose_request(struct model_scan *scan)
+{
+    struct search_request *request = &scan->request;
+    for (size_t i = 0; i < 2; i++) scan->vector[i] = (float)below(8);
+    *request = (struct search_request){
+        .has_knn = below(4) == 0,
+        .k = (uint64_t)below(30),
+        .knn = { VECTOR_FIELD, bytes_of(scan->vector, sizeof(scan->vector)) },
+        .offset = below(3) == 0 ? (uint64_t)below(20) : 0,
+        .limit = below(5) == 0 ? KEYS_MAX : (uint64_t)below(12),
+        .has_keys = below(8) == 0,
+        .keys = scan->keys,
+        .key_count = (size_t)below(COUNT_OF(scan->keys)),
+        .distances = scan->distances,
+    };
+    scan->node_count = 0;
+    request->query = random_node(scan, below(4));
+    for (size_t i = 0; i < request->key_count; i++)
+        scan->keys[i] = bytes_text(names[below(key_count)]);
+    scan->distances[0] = request->has_knn ? &request->knn : &request->query->vector;
+    request->distance_count = request->has_knn || request->query->kind == QUERY_VECTOR_RANGE;
+    request->order = (enum search_order)below(2 + (int)request->distance_count);
+    if (request->order == ORDER_BY_FIELD) request->order_index = TAG_FIELD + (uint32_t)below(3);
+    request->is_descending = request->order != ORDER_BY_KEY && below(2);
+    scan->has_slots = below(6) == 0;
+    scan->slots[0] = (uint8_t)below(1 << SLOTS);
+}
+
+/* ---- The model's answers ---- */
+
+static bool text_matches(const struct query_node *node, const char *word)
+{
+    size_t size = strlen(word), sought = node->text.size;
+    for (size_t at = 0; at + sought <= size; at++) {
+        bool may_begin = at == 0 || node->match == MATCH_SUFFIX || node->match == MATCH_INFIX;
+        bool may_end =
+            at + sought == size || node->match == MATCH_PREFIX || node->match == MATCH_INFIX;
+        if (may_begin && may_end && memcmp(word + at, node->text.data, sought) == 0) return true;
+    }
+    return false;
+}
+
+static bool matches_at(const struct query_node *node, const struct model_doc *doc, size_t at)
+{
+    if (node->kind == QUERY_PHRASE) {
+        for (const struct query_node *word = node->first_child; word; word = word->next, at++)
+            if (at == doc->word_count || !(node->text_fields.bits[0] >> doc->fields[at] & 1) ||
+                !text_matches(word, words[doc->words[at]]))
+                return false;
+        return true;
+    }
+    const char *word = words[doc->words[at]];
+    bool is_stemmed = doc->fields[at] != 1 && strlen(word) >= WORDS_STEMMED_SIZE_MIN;
+    return (node->text_fields.bits[0] >> doc->fields[at] & 1) &&
+           (text_matches(node, word) || bytes_equal(node->stem, bytes_text(word)) ||
+            (is_stemmed && bytes_equal(node->stem, bytes_text(stems[doc->words[at]]))));
+}
+
+static double distance_of(const struct model_scan *scan, const struct model_doc *doc)
+{
+    double x = doc->vector[0] - scan->vector[0], y = doc->vector[1] - scan->vector[1];
+    return doc->has_vector ? x * x + y * y : NAN;
+}
+
+static bool node_matches(const struct model_scan *scan, const struct query_node *node,
+                         const struct model_doc *doc)
+{
+    size_t count = 0, true_count = 0;
+    switch (node->kind) {
+    case QUERY_ALL: return true;
+    case QUERY_NONE: return false;
+    case QUERY_VECTOR_RANGE: return distance_of(scan, doc) <= node->max;
+    case QUERY_RANGE:
+        return doc->numbers[node->field - N_FIELD] >= node->min &&
+               doc->numbers[node->field - N_FIELD] <= node->max;
+    case QUERY_TAG:
+        for (size_t i = 0; i < doc->tag_count; i++)
+            true_count += text_matches(node, words[doc->tags[i]]);
+        return true_count > 0;
+    case QUERY_WORD:
+    case QUERY_PHRASE:
+        for (size_t i = 0; i < doc->word_count; i++) true_count += matches_at(node, doc, i);
+        return true_count > 0;
+    default:
+        for (const struct query_node *child = node->first_child; child; child = child->next) {
+            count++;
+            true_count += node_matches(scan, child, doc);
+        }
+        return node->kind == QUERY_OR ? true_count > 0
+                                      : true_count == (node->kind == QUERY_AND ? count : 0);
+    }
+}
+
+static bool key_matches(const struct model_scan *scan, int key)
+{
+    const struct model_doc *doc = &docs[key];
+    bool is_listed = !scan->request.has_keys;
+    for (size_t i = 0; !is_listed && i < scan->request.key_count; i++)
+        is_listed = scan->keys[i].data == names[key];
+    return doc->exists && is_listed && (doc->expiry_ms < 0 || doc->expiry_ms >= wall_ms) &&
+           (!scan->has_slots || scan->slots[0] >> key % SLOTS & 1) &&
+           (doc->has_vector || !scan->request.has_knn) &&
+           node_matches(scan, scan->request.query, doc);
+}
+
+static bool sorts_by_text(const struct search_request *request)
+{
+    return request->order == ORDER_BY_FIELD && request->order_index == TAG_FIELD;
+}
+
+static struct model_row row_of(const struct model_scan *scan, int key)
+{
+    const struct search_request *request = &scan->request;
+    struct model_row row = { .key = key };
+    if (sorts_by_text(request) && docs[key].tag_count == 0)
+        row.value = NAN;
+    else if (sorts_by_text(request))
+        print_tags(&docs[key], row.text);
+    else if (request->order == ORDER_BY_FIELD)
+        row.value = docs[key].numbers[request->order_index - N_FIELD];
+    else if (request->order == ORDER_BY_DISTANCE || request->has_knn)
+        row.value = distance_of(scan, &docs[key]);
+    return row;
+}
+
+static bool is_descending;
+
+static int compare_rows(const void *left, const void *right)
+{
+    const struct model_row *a = left, *b = right;
+    if (!isnan(a->value) != !isnan(b->value)) return isnan(a->value) ? 1 : -1;
+    int order = a->value < b->value ? -1 : a->value > b->value ? 1 : strcmp(a->text, b->text);
+    if (order == 0) return strcmp(names[a->key], names[b->key]);
+    return is_descending ? -order : order;
+}
+
+static void sort_rows(struct model_scan *scan, bool descends)
+{
+    is_descending = descends;
+    qsort(scan->rows, scan->row_count, sizeof(*scan->rows), compare_rows);
+}
+
+static void begin(struct model_scan *scan)
+{
+    const struct search_request *request = &scan->request;
+    choose_request(scan);
+    scan->row_count = 0;
+    for (int key = 0; key < key_count; key++)
+        if (key_matches(scan, key))
+            scan->rows[scan->row_count++] =
+                (struct model_row){ key, distance_of(scan, &docs[key]) };
+    bool is_nearest_first = request->order != ORDER_BY_FIELD && !request->is_descending;
+    if (request->has_knn && !is_nearest_first) {
+        sort_rows(scan, false);
+        scan->row_count = MIN(scan->row_count, request->k);
+    }
+    for (size_t i = 0; i < scan->row_count; i++) scan->rows[i] = row_of(scan, scan->rows[i].key);
+    sort_rows(scan, request->is_descending);
+    scan->written = write_count;
+    struct search_scope scope = { keyspace, 0, wall_ms, scan->has_slots ? scan->slots : NULL };
+    scan->scan = search_scan_create(the_index, request, &scope);
+}
+
+/* Each row matches now, and they are in the order of their present values. */
+static void check_rows(const struct model_scan *scan, bool is_on_page[KEYS_MAX])
+{
+    struct model_row before;
+    is_descending = scan->request.is_descending;
+    for (size_t i = 0; i < search_scan_row_count(scan->scan); i++) {
+        struct search_row row = search_scan_row_at(scan->scan, i);
+        char name[16];
+        bytes_to_text(row.key, name, sizeof(name));
+        struct model_row now = row_of(scan, atoi(name + 1));
+        bool has_distance = scan->request.distance_count == 0 ||
+                            row.distances[0] == distance_of(scan, &docs[now.key]);
+        if (!key_matches(scan, now.key)) ck_abort_msg("%s does not match", name);
+        if (!has_distance) ck_abort_msg("%s has a wrong distance", name);
+        if (i > 0 && compare_rows(&before, &now) >= 0) ck_abort_msg("%s is out of order", name);
+        is_on_page[now.key] = true;
+        kept_rewritten_count += docs[now.key].written > scan->written;
+        before = now;
+    }
+}
+
+static void check(const struct model_scan *scan)
+{
+    const struct search_request *request = &scan->request;
+    uint64_t k = request->has_knn ? request->k : UINT64_MAX;
+    ck_assert_uint_eq(search_scan_total(scan->scan), MIN(scan->row_count, k));
+    bool is_on_page[KEYS_MAX] = { false };
+    check_rows(scan, is_on_page);
+    /* Texts are read when their documents are met, so writes can change the order of the scan. */
+    if (sorts_by_text(request) && write_count > scan->written) return;
+
+    /* The page has the first rows behind the offset, of which only changed ones may be missing. */
+    uint64_t end = MIN(request->offset + request->limit, k), found = 0;
+    for (size_t i = request->offset; i < scan->row_count && request->offset + found < end; i++) {
+        int key = scan->rows[i].key;
+        found += is_on_page[key];
+        if (!is_on_page[key] && docs[key].written <= scan->written && key_matches(scan, key))
+            ck_abort_msg("%s is missing", names[key]);
+    }
+    ck_assert_uint_eq(found, search_scan_row_count(scan->scan));
+    row_count += found;
+}
+
+static void step(struct model_scan *scan, int work_max)
+{
+    if (scan->scan == NULL) begin(scan);
+    struct search_error error;
+    enum scan_state state = search_scan_step(scan->scan, &(int64_t){ 1 + below(work_max) }, &error);
+    if (state == SCAN_FAILED) ck_abort_msg("%s", error.text);
+    if (state == SCAN_MORE && below(3000) > 0) return;
+    if (state == SCAN_DONE) {
+        for (int i = below(2) ? 0 : below(8); i > 0; i--) disturb();
+        if (!search_scan_rows_hold(scan->scan, wall_ms)) {
+            refill_count++;
+            return;
+        }
+        check(scan);
+    }
+    search_scan_destroy(scan->scan);
+    scan->scan = NULL;
+}
+
+/* The first argument multiplies the length of a run. */
+TEST_LOOP(scans_agree_with_a_naive_model_whatever_happens_between_their_steps, 0, 12)
+{
+    static struct model_scan scans[3];
+    prng_init(&prng, (uint64_t)_i);
+    key_count = (int[]){ 12, 60, 200, KEYS_MAX }[_i % 4];
+    int work_max = (int[]){ 3, 40, 1000 }[_i / 4] * (1 + key_count / 100);
+    int step_count = (_i < 8 ? 60000 : 4000) * (unit_argument(0) ? atoi(unit_argument(0)) : 1);
+    for (int key = 0; key < key_count; key++) write_doc(key);
+    for (int i = 0; i < step_count; i++) {
+        step(&scans[below(i / 1000 % 2 ? 3 : 1)], work_max);
+        if (below(_i < 8 ? 10 : 1) == 0) disturb();
+    }
+    for (size_t i = 0; i < COUNT_OF(scans); i++) {
+        search_scan_destroy(scans[i].scan);
+        scans[i].scan = NULL;
+    }
+    ck_assert(row_count > 100 && refill_count > 0 && kept_rewritten_count > 0);
+
+    for (int key = 0; key < key_count; key++) delete_doc(key);
+    search_index_tidy(the_index, &(int64_t){ SEARCH_ANY_WORK });
+    struct search_index_stats stats;
+    search_index_stats_read(the_index, &stats);
+    ck_assert_uint_eq(stats.document_count + stats.term_count + stats.record_count, 0);
+    ck_assert_uint_eq(stats.dead_bytes, 0);
+}
