@@ -32,8 +32,8 @@ class Older:
     def test_as_a_replica_it_has_all_keys_and_gets_the_indexes_once_upgraded(self):
         ours = self.start_server(repl_diskless_sync_delay=0)
         search_indexes.create(ours, 1)
-        older = self.start_server(program=self.program(), replicaof=["127.0.0.1", ours.port],
-                                  **self.options)
+        older = self.start_server(program=self.program(), **self.options)
+        older.call("REPLICAOF", "127.0.0.1", ours.port)
         wait_replicated(ours)
         self.assertIn("gets all keys but no search indexes", ours.log())
         search_indexes.create(ours)
@@ -46,8 +46,7 @@ class Older:
 
         older.call("SAVE")
         older.stop()
-        older.program = eirtest.eir_server()
-        older.start()
+        older = self.start_server(folder=older.folder, replicaof=("127.0.0.1", ours.port))
         wait_until(lambda: len(search_indexes.names(older, 1)) == 3, 20)
         wait_replicated(ours)
         for db in 0, 1:

@@ -17,7 +17,7 @@
 struct indexes {
     struct buffer list; /* the records that the last snapshot has borrowed for its header */
     bool owes_repeat;
-    bool has_warned; /* of the replicas that were there when the first index came */
+    bool has_warned; /* the log names the present replicas that take no index */
 };
 
 static struct indexes *indexes_of(const struct node *node)
@@ -55,6 +55,7 @@ static void warn_once(struct node *node)
 
 void indexes_note_replica(struct node *node, const struct follower *follower)
 {
+    indexes_of(node)->has_warned &= indexes_exist(node);
     if (!indexes_exist(node)) return;
     struct follower_view view;
     follower_look(follower, node->clock.now_ms, &view);

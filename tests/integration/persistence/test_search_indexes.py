@@ -199,13 +199,13 @@ class Replicas(Case):
         skipped = [("FT.CREATE", "j", *TAG), ("FT.CREATE", "j", "SCHEMA", "g", "GEO"),
                    ("FT._CREATEIFNX", "j", *TAG), ("FT.ALIASUPDATE", "a", "i"),
                    ("FT.DROPINDEX", "i"), ("FT.INTERNAL_UPDATE", "j", "", "")]
-        primary.send(b"".join(encode(words) for words in (*skipped, ("HSET", "h", "t", "x"))))
+        primary.send(b"".join(encode(*words) for words in (*skipped, ("HSET", "h", "t", "x"))))
         wait_until(lambda: node.call("EXISTS", "h"))
         self.assertEqual(names(node), [b"i"])
         self.assertEqual(info(node)["eir_unsupported_writes_skipped"], str(len(skipped)))
         self.assertEqual(info(node)["eir_replica_diverged"], "0")
         # Their DD deletes by their index, which may hold other keys than one of that name here.
-        primary.send(encode(("FT.DROPINDEX", "i", "DD")))
+        primary.send(encode("FT.DROPINDEX", "i", "DD"))
         wait_until(lambda: info(node)["eir_replica_diverged"] == "1")
         self.assertEqual(node.call("EXISTS", "h"), 1)
 
