@@ -21,7 +21,7 @@ struct request_block {
 
 /* ---- Errors ---- */
 
-void *parser_fail(struct parser *parser, size_t offset, const char *format, ...)
+void *parser_fail(struct query_parser *parser, size_t offset, const char *format, ...)
 {
     if (parser->has_failed) return NULL;
     parser->has_failed = true;
@@ -34,7 +34,7 @@ void *parser_fail(struct parser *parser, size_t offset, const char *format, ...)
     return NULL;
 }
 
-void *parser_fail_syntax(struct parser *parser)
+void *parser_fail_syntax(struct query_parser *parser)
 {
     if (parser->has_failed) return NULL;
     parser->has_failed = true;
@@ -48,12 +48,12 @@ void *parser_fail_syntax(struct parser *parser)
     return NULL;
 }
 
-void *parser_refuse(struct parser *parser, size_t offset, const char *feature)
+void *parser_refuse(struct query_parser *parser, size_t offset, const char *feature)
 {
     return parser_fail(parser, offset, "Unsupported query: Eir does not have %s,", feature);
 }
 
-bool parser_expect(struct parser *parser, const char *literal)
+bool parser_expect(struct query_parser *parser, const char *literal)
 {
     lexer_skip_space(&parser->lexer);
     if (!parser->has_failed && !lexer_accept(&parser->lexer, literal)) parser_fail_syntax(parser);
@@ -62,7 +62,7 @@ bool parser_expect(struct parser *parser, const char *literal)
 
 /* ---- Memory ---- */
 
-static void *allocate(struct parser *parser, size_t size)
+static void *allocate(struct query_parser *parser, size_t size)
 {
     size = (size + 7) & ~(size_t)7;
     struct request_block *block = parser->request->blocks;
@@ -78,12 +78,12 @@ static void *allocate(struct parser *parser, size_t size)
     return block->data + block->used - size;
 }
 
-void *parser_alloc_zero(struct parser *parser, size_t size)
+void *parser_alloc_zero(struct query_parser *parser, size_t size)
 {
     return memset(allocate(parser, size), 0, size);
 }
 
-struct bytes parser_keep(struct parser *parser, struct bytes text)
+struct bytes parser_keep(struct query_parser *parser, struct bytes text)
 {
     if (text.size == 0) return BYTES_EMPTY;
     return bytes_of(memcpy(allocate(parser, text.size), text.data, text.size), text.size);
@@ -100,7 +100,7 @@ void parser_free_blocks(struct request_block *blocks)
 
 /* ---- Nodes ---- */
 
-struct query_node *parser_node(struct parser *parser, enum query_kind kind)
+struct query_node *parser_node(struct query_parser *parser, enum query_kind kind)
 {
     if (parser->has_failed) return NULL;
     if (parser->node_count == SEARCH_NODES_MAX) {
@@ -123,7 +123,8 @@ void node_list_add(struct node_list *list, struct query_node *node)
     list->last = node;
 }
 
-struct query_node *parser_join(struct parser *parser, enum query_kind kind, struct node_list list)
+struct query_node *parser_join(struct query_parser *parser, enum query_kind kind,
+                               struct node_list list)
 {
     if (parser->has_failed) return NULL;
     if (list.first == list.last) return list.first;
@@ -132,7 +133,7 @@ struct query_node *parser_join(struct parser *parser, enum query_kind kind, stru
     return node;
 }
 
-struct query_node *parser_negate(struct parser *parser, struct query_node *node)
+struct query_node *parser_negate(struct query_parser *parser, struct query_node *node)
 {
     struct query_node *negation = node != NULL ? parser_node(parser, QUERY_NOT) : NULL;
     if (negation != NULL) negation->first_child = node;
@@ -147,7 +148,7 @@ static int compare_parameters(const void *a, const void *b)
     return bytes_compare(left->name, right->name);
 }
 
-bool parser_sort_parameters(struct parser *parser, struct bytes *duplicate)
+bool parser_sort_parameters(struct query_parser *parser, struct bytes *duplicate)
 {
     struct query_parameter *parameters = parser->parameters;
     qsort(parameters, parser->parameter_count, sizeof(*parameters), compare_parameters);
@@ -158,7 +159,7 @@ bool parser_sort_parameters(struct parser *parser, struct bytes *duplicate)
     return true;
 }
 
-bool parser_parameter(struct parser *parser, struct bytes *value)
+bool parser_parameter(struct query_parser *parser, struct bytes *value)
 {
     *value = BYTES_EMPTY;
     if (!parser_expect(parser, "$")) return false;
@@ -183,7 +184,7 @@ bool parser_parameter(struct parser *parser, struct bytes *value)
     return true;
 }
 
-struct bytes parser_name(struct parser *parser)
+struct bytes parser_name(struct query_parser *parser)
 {
     buffer_clear(&parser->unescaped);
     lexer_unescape(lexer_name(&parser->lexer), false, &parser->unescaped);
@@ -191,8 +192,9 @@ struct bytes parser_name(struct parser *parser)
     return buffer_bytes(&parser->unescaped);
 }
 
-const struct search_field *parser_field(struct parser *parser, struct bytes name, size_t offset,
-                                        enum search_field_type type, bool is_required)
+const struct search_field *parser_field(struct query_parser *parser, struct bytes name,
+                                        size_t offset, enum search_field_type type,
+                                        bool is_required)
 {
     ptrdiff_t index = search_definition_find_field(parser->definition, name);
     const struct search_field *field = index >= 0 ? &parser->definition->fields[index] : NULL;

@@ -25,7 +25,7 @@ struct text_scope {
 
 /* A function that returns a node returns NULL after a failure, which sets `has_failed`. It also
  * returns NULL for a clause that is dropped together with its operator, as a stop word is. */
-struct parser {
+struct query_parser {
     const struct search_definition *definition;
     struct search_request *request;
     struct search_error *error;
@@ -48,37 +48,39 @@ struct parser {
 /* ---- parser.c ---- */
 
 /* All return NULL, and keep the first error. They name an offset, or the next byte. */
-void *parser_fail(struct parser *parser, size_t offset, const char *format, ...)
+void *parser_fail(struct query_parser *parser, size_t offset, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-void *parser_fail_syntax(struct parser *parser);
-void *parser_refuse(struct parser *parser, size_t offset, const char *feature);
+void *parser_fail_syntax(struct query_parser *parser);
+void *parser_refuse(struct query_parser *parser, size_t offset, const char *feature);
 /* Skips white space, and takes the literal or fails. */
-bool parser_expect(struct parser *parser, const char *literal);
+bool parser_expect(struct query_parser *parser, const char *literal);
 
 /* Memory that the request owns. */
-void *parser_alloc_zero(struct parser *parser, size_t size);
-struct bytes parser_keep(struct parser *parser, struct bytes text);
+void *parser_alloc_zero(struct query_parser *parser, size_t size);
+struct bytes parser_keep(struct query_parser *parser, struct bytes text);
 void parser_free_blocks(struct request_block *blocks);
 
-struct query_node *parser_node(struct parser *parser, enum query_kind kind);
+struct query_node *parser_node(struct query_parser *parser, enum query_kind kind);
 struct node_list {
     struct query_node *first, *last;
 };
 void node_list_add(struct node_list *list, struct query_node *node); /* NULL is left out */
 /* Returns a node of this kind with the list as its children. A single node stays as it is. */
-struct query_node *parser_join(struct parser *parser, enum query_kind kind, struct node_list list);
-struct query_node *parser_negate(struct parser *parser, struct query_node *node);
+struct query_node *parser_join(struct query_parser *parser, enum query_kind kind,
+                               struct node_list list);
+struct query_node *parser_negate(struct query_parser *parser, struct query_node *node);
 
 /* False: the parameters have this name twice. */
-bool parser_sort_parameters(struct parser *parser, struct bytes *duplicate);
+bool parser_sort_parameters(struct query_parser *parser, struct bytes *duplicate);
 /* Takes the `$name` that stands next, and gives its value. */
-bool parser_parameter(struct parser *parser, struct bytes *value);
+bool parser_parameter(struct query_parser *parser, struct bytes *value);
 /* Returns the field with this name if it has this type, and otherwise NULL. That is a failure if
  * `is_required`, and in dialect 2. */
-const struct search_field *parser_field(struct parser *parser, struct bytes name, size_t offset,
-                                        enum search_field_type type, bool is_required);
+const struct search_field *parser_field(struct query_parser *parser, struct bytes name,
+                                        size_t offset, enum search_field_type type,
+                                        bool is_required);
 /* Takes a name, and returns it unescaped until the next term is read. */
-struct bytes parser_name(struct parser *parser);
+struct bytes parser_name(struct query_parser *parser);
 
 static inline void text_fields_add(struct text_fields *fields, unsigned text_index)
 {
@@ -94,12 +96,13 @@ bool text_fields_are_empty(struct text_fields fields);
  */
 
 /* Whether a word, an affix, a quoted string or a parameter stands next. */
-bool query_term_follows(const struct parser *parser);
-struct query_node *query_parse_term(struct parser *parser);
+bool query_term_follows(const struct query_parser *parser);
+struct query_node *query_parse_term(struct query_parser *parser);
 /* These begin after the opening bracket, and at the operator. */
-struct query_node *query_parse_tags(struct parser *parser, const struct search_field *field);
-struct query_node *query_parse_range(struct parser *parser, const struct search_field *field);
-struct query_node *query_parse_comparison(struct parser *parser, const struct search_field *field);
+struct query_node *query_parse_tags(struct query_parser *parser, const struct search_field *field);
+struct query_node *query_parse_range(struct query_parser *parser, const struct search_field *field);
+struct query_node *query_parse_comparison(struct query_parser *parser,
+                                          const struct search_field *field);
 
 struct query_bound {
     double value;
@@ -107,20 +110,20 @@ struct query_bound {
 };
 /* Reads a number that may begin with `(`. */
 bool query_bound_parse(struct bytes text, struct query_bound *bound);
-struct query_node *query_range(struct parser *parser, const struct search_field *field,
+struct query_node *query_range(struct query_parser *parser, const struct search_field *field,
                                struct query_bound min, struct query_bound max);
 
 /* ---- query_vector.c ---- */
 
 /* These begin after `=>[`, after VECTOR_RANGE, and after `=>{`. `vector` may be NULL. */
-void query_parse_knn(struct parser *parser);
-struct query_node *query_parse_vector_range(struct parser *parser,
+void query_parse_knn(struct query_parser *parser);
+struct query_node *query_parse_vector_range(struct query_parser *parser,
                                             const struct search_field *field);
-void query_parse_attributes(struct parser *parser, struct query_vector *vector);
+void query_parse_attributes(struct query_parser *parser, struct query_vector *vector);
 
 /* ---- query.c ---- */
 
 /* Parses all of the lexer's text, and returns NULL only after a failure. */
-struct query_node *query_parse(struct parser *parser);
+struct query_node *query_parse(struct query_parser *parser);
 
 #endif

@@ -15,18 +15,18 @@
 #define ENDS_SIGN  "-~"
 #define ENDS_FIELD "-~@("
 
-static struct query_node *parse_operand(struct parser *parser, const char *ends);
+static struct query_node *parse_operand(struct query_parser *parser, const char *ends);
 
 /* ---- Lists of operands ---- */
 
-static bool accept(struct parser *parser, const char *literal)
+static bool accept(struct query_parser *parser, const char *literal)
 {
     if (parser->has_failed) return false;
     lexer_skip(&parser->lexer);
     return lexer_accept(&parser->lexer, literal);
 }
 
-static bool operand_follows(struct parser *parser, const char *ends)
+static bool operand_follows(struct query_parser *parser, const char *ends)
 {
     if (parser->has_failed) return false;
     int next = lexer_skip(&parser->lexer);
@@ -34,7 +34,7 @@ static bool operand_follows(struct parser *parser, const char *ends)
     return lexer_is_word(&parser->lexer, 0) || strchr(ends, next) == NULL;
 }
 
-static struct query_node *parse_sequence(struct parser *parser, const char *ends)
+static struct query_node *parse_sequence(struct query_parser *parser, const char *ends)
 {
     struct node_list operands = { 0 };
     do {
@@ -47,7 +47,7 @@ static struct query_node *parse_sequence(struct parser *parser, const char *ends
     return parser_join(parser, QUERY_AND, operands);
 }
 
-static struct query_node *parse_expression(struct parser *parser)
+static struct query_node *parse_expression(struct query_parser *parser)
 {
     struct node_list alternatives = { 0 };
     do {
@@ -57,7 +57,7 @@ static struct query_node *parse_expression(struct parser *parser)
 }
 
 /* Parses what a `-`, `~` or `@field:` applies to. */
-static struct query_node *parse_reach(struct parser *parser, const char *ends)
+static struct query_node *parse_reach(struct query_parser *parser, const char *ends)
 {
     if (parser->rules == RULES_DIALECT_1) return parse_sequence(parser, ends);
     return parse_operand(parser, ends);
@@ -67,7 +67,7 @@ static struct query_node *parse_reach(struct parser *parser, const char *ends)
 
 /* Dialect 1 skips single quotes, so that `@f:'a b'` seeks both words in f. Redis OM sends this form
  * and names no dialect, so the quotes act as brackets then. */
-static struct query_node *parse_in_scope(struct parser *parser)
+static struct query_node *parse_in_scope(struct query_parser *parser)
 {
     struct lexer *lexer = &parser->lexer;
     struct bytes content, whole = lexer->text;
@@ -85,7 +85,7 @@ static struct query_node *parse_in_scope(struct parser *parser)
     return node;
 }
 
-static struct query_node *parse_text_clause(struct parser *parser, struct text_fields fields)
+static struct query_node *parse_text_clause(struct query_parser *parser, struct text_fields fields)
 {
     struct text_scope outer = parser->scope;
     parser->scope.fields = text_fields_select(outer.fields, fields, true);
@@ -96,7 +96,8 @@ static struct query_node *parse_text_clause(struct parser *parser, struct text_f
 }
 
 /* Begins after the first name of `@a|b|c:`. */
-static struct query_node *parse_text_fields(struct parser *parser, struct bytes name, size_t offset)
+static struct query_node *parse_text_fields(struct query_parser *parser, struct bytes name,
+                                            size_t offset)
 {
     struct lexer *lexer = &parser->lexer;
     struct text_fields fields = { 0 };
@@ -114,7 +115,8 @@ static struct query_node *parse_text_fields(struct parser *parser, struct bytes 
     return parse_text_clause(parser, fields);
 }
 
-static struct query_node *parse_brackets(struct parser *parser, struct bytes name, size_t offset)
+static struct query_node *parse_brackets(struct query_parser *parser, struct bytes name,
+                                         size_t offset)
 {
     struct lexer *lexer = &parser->lexer;
     lexer_skip_space(lexer);
@@ -128,7 +130,7 @@ static struct query_node *parse_brackets(struct parser *parser, struct bytes nam
 }
 
 /* What follows a field's name says which type the field must have. */
-static struct query_node *parse_field_clause(struct parser *parser)
+static struct query_node *parse_field_clause(struct query_parser *parser)
 {
     struct lexer *lexer = &parser->lexer;
     if (parser->scope.is_named && parser->rules == RULES_DIALECT_2)
@@ -156,14 +158,14 @@ static struct query_node *parse_field_clause(struct parser *parser)
 
 /* ---- Operands ---- */
 
-static bool plain_word_follows(struct parser *parser)
+static bool plain_word_follows(struct query_parser *parser)
 {
     lexer_skip(&parser->lexer);
     struct lexer ahead = parser->lexer;
     return !parser->has_failed && lexer_word(&ahead).size > 0 && lexer_peek(&ahead, 0) != '*';
 }
 
-static struct query_node *parse_words(struct parser *parser)
+static struct query_node *parse_words(struct query_parser *parser)
 {
     bool is_run = parser->rules == RULES_DIALECT_1 && plain_word_follows(parser);
     struct node_list words = { 0 };
@@ -177,7 +179,7 @@ static struct query_node *parse_words(struct parser *parser)
     return parser_join(parser, QUERY_AND, words);
 }
 
-static struct query_node *parse_star(struct parser *parser)
+static struct query_node *parse_star(struct query_parser *parser)
 {
     if (parser->scope.is_named) return parser_fail_syntax(parser);
     parser->lexer.at++;
@@ -187,7 +189,7 @@ static struct query_node *parse_star(struct parser *parser)
 
 /* An optional clause adds only to the score, so it matches all documents. It is still evaluated if
  * it yields a distance. */
-static struct query_node *parse_optional(struct parser *parser, const char *ends)
+static struct query_node *parse_optional(struct query_parser *parser, const char *ends)
 {
     size_t distance_count = parser->request->distance_count;
     struct query_node *node = parse_reach(parser, ends);
@@ -198,7 +200,7 @@ static struct query_node *parse_optional(struct parser *parser, const char *ends
     return parser_join(parser, QUERY_OR, both);
 }
 
-static struct query_node *parse_clause(struct parser *parser, const char *ends)
+static struct query_node *parse_clause(struct query_parser *parser, const char *ends)
 {
     struct lexer *lexer = &parser->lexer;
     int next = lexer_skip(lexer);
@@ -218,7 +220,7 @@ static struct query_node *parse_clause(struct parser *parser, const char *ends)
 
 /* Takes `=>{`. Any other arrow is left for KNN, and is remembered so that not every level of the
  * query skips the white space after it again. */
-static bool accept_attributes(struct parser *parser)
+static bool accept_attributes(struct query_parser *parser)
 {
     if (parser->has_met_knn || !accept(parser, "=>")) return false;
     size_t arrow = parser->lexer.at - 2;
@@ -229,7 +231,7 @@ static bool accept_attributes(struct parser *parser)
     return false;
 }
 
-static struct query_node *parse_operand(struct parser *parser, const char *ends)
+static struct query_node *parse_operand(struct query_parser *parser, const char *ends)
 {
     if (parser->depth > SEARCH_DEPTH_MAX) {
         return parser_fail(parser, parser->lexer.at, "Query is nested more than %d deep",
@@ -245,7 +247,7 @@ static struct query_node *parse_operand(struct parser *parser, const char *ends)
     return parser->has_failed ? NULL : node;
 }
 
-struct query_node *query_parse(struct parser *parser)
+struct query_node *query_parse(struct query_parser *parser)
 {
     struct query_node *node = NULL;
     if (lexer_skip(&parser->lexer) != LEXER_END) node = parse_expression(parser);

@@ -25,12 +25,12 @@ static bool text_follows(const struct lexer *lexer, size_t ahead)
            lexer_is_word(lexer, ahead);
 }
 
-bool query_term_follows(const struct parser *parser)
+bool query_term_follows(const struct query_parser *parser)
 {
     return text_follows(&parser->lexer, lexer_peek(&parser->lexer, 0) == '*' ? 1 : 0);
 }
 
-static bool read_term(struct parser *parser, struct term *term)
+static bool read_term(struct query_parser *parser, struct term *term)
 {
     struct lexer *lexer = &parser->lexer;
     *term = (struct term){ .offset = lexer->at };
@@ -57,23 +57,22 @@ static bool read_term(struct parser *parser, struct term *term)
 }
 
 /* Returns the unescaped term in lower case, borrowed until the next term. */
-static struct bytes lowered(struct parser *parser)
+static struct bytes lowered(struct query_parser *parser)
 {
     buffer_clear(&parser->lowered);
     words_append_lower(buffer_bytes(&parser->unescaped), &parser->lowered);
     return buffer_bytes(&parser->lowered);
 }
 
-static struct query_node *fail_empty(struct parser *parser, size_t offset)
+static struct query_node *fail_empty(struct query_parser *parser, size_t offset)
 {
     return parser_fail(parser, offset,
-                       "Use `INDEXEMPTY` in field creation in order to index and query for empty "
-                       "strings, as");
+                       "Use `INDEXEMPTY` in field creation to query for the empty string");
 }
 
 /* ---- Words ---- */
 
-static struct query_node *word_node(struct parser *parser, struct bytes word,
+static struct query_node *word_node(struct query_parser *parser, struct bytes word,
                                     struct text_fields fields)
 {
     if (text_fields_are_empty(fields)) return parser_node(parser, QUERY_NONE);
@@ -84,7 +83,7 @@ static struct query_node *word_node(struct parser *parser, struct bytes word,
     return node;
 }
 
-static struct query_node *empty_word(struct parser *parser, size_t offset)
+static struct query_node *empty_word(struct query_parser *parser, size_t offset)
 {
     struct text_fields all = parser->scope.fields;
     struct text_fields fields = text_fields_select(all, parser->empty_fields, true);
@@ -94,7 +93,7 @@ static struct query_node *empty_word(struct parser *parser, size_t offset)
 }
 
 /* A NOSTEM field is spared the stem only if the query names it. */
-static struct query_node *stemmed_word(struct parser *parser, struct bytes word)
+static struct query_node *stemmed_word(struct query_parser *parser, struct bytes word)
 {
     struct text_fields stemmed = parser->scope.fields, exact = { 0 };
     if (parser->scope.is_named) {
@@ -115,7 +114,7 @@ static struct query_node *stemmed_word(struct parser *parser, struct bytes word)
 }
 
 /* A phrase is cut as a stored text is, so it finds the text from which it was copied. */
-static struct query_node *phrase(struct parser *parser, struct bytes text)
+static struct query_node *phrase(struct query_parser *parser, struct bytes text)
 {
     struct text_fields fields = parser->scope.fields;
     struct node_list words = { 0 };
@@ -129,7 +128,7 @@ static struct query_node *phrase(struct parser *parser, struct bytes text)
     return node;
 }
 
-struct query_node *query_parse_term(struct parser *parser)
+struct query_node *query_parse_term(struct query_parser *parser)
 {
     struct term term;
     if (!read_term(parser, &term)) return NULL;
@@ -158,7 +157,7 @@ struct query_node *query_parse_term(struct parser *parser)
 
 /* Reads the terms of one tag into `unescaped`, joined by single spaces. Terms that touch, as in
  * `user-1`, stay together. A star may stand only at the ends of the tag. */
-static enum term_match read_tag(struct parser *parser)
+static enum term_match read_tag(struct query_parser *parser)
 {
     struct lexer *lexer = &parser->lexer;
     bool is_suffix = false, is_prefix = false;
@@ -180,7 +179,7 @@ static enum term_match read_tag(struct parser *parser)
     return is_suffix ? MATCH_SUFFIX : MATCH_EXACT;
 }
 
-static struct query_node *parse_tag(struct parser *parser, const struct search_field *field)
+static struct query_node *parse_tag(struct query_parser *parser, const struct search_field *field)
 {
     lexer_skip(&parser->lexer);
     size_t offset = parser->lexer.at;
@@ -200,7 +199,7 @@ static struct query_node *parse_tag(struct parser *parser, const struct search_f
 }
 
 /* In dialect 1, the words after `{...} |` are further tags. */
-static bool accept_bar_before_tag(struct parser *parser)
+static bool accept_bar_before_tag(struct query_parser *parser)
 {
     size_t before = parser->lexer.at;
     if (lexer_skip(&parser->lexer) == '|') {
@@ -212,7 +211,7 @@ static bool accept_bar_before_tag(struct parser *parser)
     return false;
 }
 
-struct query_node *query_parse_tags(struct parser *parser, const struct search_field *field)
+struct query_node *query_parse_tags(struct query_parser *parser, const struct search_field *field)
 {
     /* The punctuation of an index applies to its words, and not to its tags. */
     parser->lexer.language = NULL;
@@ -236,7 +235,7 @@ bool query_bound_parse(struct bytes text, struct query_bound *bound)
     return number_parse_double(bound->is_excluded ? bytes_from(text, 1) : text, &bound->value);
 }
 
-struct query_node *query_range(struct parser *parser, const struct search_field *field,
+struct query_node *query_range(struct query_parser *parser, const struct search_field *field,
                                struct query_bound min, struct query_bound max)
 {
     double low = min.is_excluded ? nextafter(min.value, INFINITY) : min.value;
@@ -252,7 +251,7 @@ struct query_node *query_range(struct parser *parser, const struct search_field 
     return node;
 }
 
-static bool read_number(struct parser *parser, struct query_bound *bound)
+static bool read_number(struct query_parser *parser, struct query_bound *bound)
 {
     struct lexer *lexer = &parser->lexer;
     lexer_skip_space(lexer);
@@ -275,7 +274,7 @@ static bool read_number(struct parser *parser, struct query_bound *bound)
     return true;
 }
 
-static bool read_bound(struct parser *parser, struct query_bound *bound)
+static bool read_bound(struct query_parser *parser, struct query_bound *bound)
 {
     lexer_skip_space(&parser->lexer);
     bool is_excluded = lexer_accept(&parser->lexer, "(");
@@ -284,7 +283,7 @@ static bool read_bound(struct parser *parser, struct query_bound *bound)
     return true;
 }
 
-struct query_node *query_parse_range(struct parser *parser, const struct search_field *field)
+struct query_node *query_parse_range(struct query_parser *parser, const struct search_field *field)
 {
     struct query_bound min;
     if (!read_bound(parser, &min)) return NULL;
@@ -294,7 +293,8 @@ struct query_node *query_parse_range(struct parser *parser, const struct search_
     return parser_expect(parser, "]") ? query_range(parser, field, min, max) : NULL;
 }
 
-struct query_node *query_parse_comparison(struct parser *parser, const struct search_field *field)
+struct query_node *query_parse_comparison(struct query_parser *parser,
+                                          const struct search_field *field)
 {
     struct lexer *lexer = &parser->lexer;
     int first = lexer_peek(lexer, 0);

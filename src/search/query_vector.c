@@ -8,7 +8,7 @@ struct value {
     size_t offset;
 };
 
-static bool read_value(struct parser *parser, struct value *value)
+static bool read_value(struct query_parser *parser, struct value *value)
 {
     struct lexer *lexer = &parser->lexer;
     int first = lexer_skip_space(lexer);
@@ -23,13 +23,13 @@ static bool read_value(struct parser *parser, struct value *value)
     return !parser->has_failed;
 }
 
-static void fail_value(struct parser *parser, struct value value, const char *expected)
+static void fail_value(struct query_parser *parser, struct value value, const char *expected)
 {
     parser_fail(parser, value.offset, "Syntax error: expected %s instead of `%s`", expected,
                 search_shown(value.text).text);
 }
 
-static double amount_of(struct parser *parser, struct value value)
+static double amount_of(struct query_parser *parser, struct value value)
 {
     double amount;
     if (number_parse_double(value.text, &amount) && amount >= 0) return amount;
@@ -37,7 +37,7 @@ static double amount_of(struct parser *parser, struct value value)
     return 0;
 }
 
-static uint64_t count_of(struct parser *parser, struct value value)
+static uint64_t count_of(struct query_parser *parser, struct value value)
 {
     uint64_t count;
     if (number_parse_unsigned(value.text, &count)) return count;
@@ -55,8 +55,8 @@ static bool is_distance_name(const struct search_request *request, struct bytes 
     return false;
 }
 
-static void name_distance(struct parser *parser, struct query_vector *vector, struct bytes name,
-                          size_t offset)
+static void name_distance(struct query_parser *parser, struct query_vector *vector,
+                          struct bytes name, size_t offset)
 {
     struct search_request *request = parser->request;
     if (vector->distance_name.size > 0) {
@@ -84,7 +84,8 @@ static void name_distance(struct parser *parser, struct query_vector *vector, st
     vector->distance_name = parser_keep(parser, name);
 }
 
-static void name_distance_as(struct parser *parser, struct query_vector *vector, struct value value)
+static void name_distance_as(struct query_parser *parser, struct query_vector *vector,
+                             struct value value)
 {
     if (value.text.size == 0 || value.text.size > SEARCH_DISTANCE_NAME_SIZE_MAX) {
         parser_fail(parser, value.offset, "Name of a distance must have 1 to %d bytes,",
@@ -96,7 +97,7 @@ static void name_distance_as(struct parser *parser, struct query_vector *vector,
     name_distance(parser, vector, buffer_bytes(&parser->unescaped), value.offset);
 }
 
-static void name_distance_by_default(struct parser *parser, struct query_vector *vector)
+static void name_distance_by_default(struct query_parser *parser, struct query_vector *vector)
 {
     struct buffer *name = &parser->unescaped;
     buffer_clear(name);
@@ -109,7 +110,7 @@ static void name_distance_by_default(struct parser *parser, struct query_vector 
 /* ---- Attributes ---- */
 
 /* These options tune an approximate search, so the exact scan only checks them. */
-static bool check_tuning(struct parser *parser, struct bytes name, struct value value)
+static bool check_tuning(struct query_parser *parser, struct bytes name, struct value value)
 {
     if (bytes_is_word(name, "EF_RUNTIME") || bytes_is_word(name, "BATCH_SIZE")) {
         count_of(parser, value);
@@ -125,8 +126,8 @@ static bool check_tuning(struct parser *parser, struct bytes name, struct value 
 }
 
 /* False: no clause of this kind has such an attribute. */
-static bool set_attribute(struct parser *parser, struct query_vector *vector, struct bytes name,
-                          struct value value)
+static bool set_attribute(struct query_parser *parser, struct query_vector *vector,
+                          struct bytes name, struct value value)
 {
     bool is_off = bytes_is_word(value.text, "false");
     if (bytes_is_word(name, "weight")) {
@@ -145,7 +146,7 @@ static bool set_attribute(struct parser *parser, struct query_vector *vector, st
     return true;
 }
 
-void query_parse_attributes(struct parser *parser, struct query_vector *vector)
+void query_parse_attributes(struct query_parser *parser, struct query_vector *vector)
 {
     struct lexer *lexer = &parser->lexer;
     while (lexer_skip_space(lexer) != '}') {
@@ -164,7 +165,7 @@ void query_parse_attributes(struct parser *parser, struct query_vector *vector)
 
 /* ---- Clauses ---- */
 
-static bool read_vector(struct parser *parser, const struct search_field *field,
+static bool read_vector(struct query_parser *parser, const struct search_field *field,
                         struct query_vector *vector)
 {
     lexer_skip_space(&parser->lexer);
@@ -189,7 +190,8 @@ static bool read_vector(struct parser *parser, const struct search_field *field,
     return true;
 }
 
-struct query_node *query_parse_vector_range(struct parser *parser, const struct search_field *field)
+struct query_node *query_parse_vector_range(struct query_parser *parser,
+                                            const struct search_field *field)
 {
     struct value value;
     if (!read_value(parser, &value)) return NULL;
@@ -200,7 +202,7 @@ struct query_node *query_parse_vector_range(struct parser *parser, const struct 
     return parser_expect(parser, "]") ? node : NULL;
 }
 
-static bool read_knn_options(struct parser *parser, struct query_vector *vector)
+static bool read_knn_options(struct query_parser *parser, struct query_vector *vector)
 {
     struct lexer *lexer = &parser->lexer;
     while (!parser->has_failed && lexer_skip_space(lexer) != ']') {
@@ -217,7 +219,7 @@ static bool read_knn_options(struct parser *parser, struct query_vector *vector)
     return parser_expect(parser, "]");
 }
 
-static bool read_k(struct parser *parser)
+static bool read_k(struct query_parser *parser)
 {
     struct value value;
     if (!read_value(parser, &value)) return false;
@@ -227,7 +229,7 @@ static bool read_k(struct parser *parser)
     return !parser->has_failed;
 }
 
-void query_parse_knn(struct parser *parser)
+void query_parse_knn(struct query_parser *parser)
 {
     struct lexer *lexer = &parser->lexer;
     struct query_vector *vector = &parser->request->knn;

@@ -7,9 +7,9 @@
 
 #define DEFAULT_LIMIT 10
 
-struct options {
+struct request_reader {
     struct arguments arguments;
-    struct parser parser;
+    struct query_parser parser;
     const char *language; /* NULL: that of the index */
     bool is_verbatim;
     bool has_no_content;
@@ -28,12 +28,12 @@ static const char *const idle_options[] = {
     "WITHCOUNT", "WITHOUTCOUNT", "ALLSHARDS", "SOMESHARDS", "CONSISTENT", "INCONSISTENT", NULL,
 };
 
-static bool read_list(struct options *options, const char *keyword, size_t max,
+static bool read_list(struct request_reader *reader, const char *keyword, size_t max,
                       const struct bytes **list, size_t *count)
 {
-    if (!arguments_list(&options->arguments, keyword, max, list, count)) return false;
+    if (!arguments_list(&reader->arguments, keyword, max, list, count)) return false;
     if (arguments_total_size(*list, *count) <= SEARCH_LIST_BYTES_MAX) return true;
-    return arguments_fail(&options->arguments, "Bad arguments for %s: they exceed %zu bytes",
+    return arguments_fail(&reader->arguments, "Bad arguments for %s: they exceed %zu bytes",
                           keyword, (size_t)SEARCH_LIST_BYTES_MAX);
 }
 
@@ -67,14 +67,14 @@ static void drop_repeated_names(struct search_request *request)
     }
 }
 
-static bool read_return(struct options *options)
+static bool read_return(struct request_reader *reader)
 {
-    struct parser *parser = &options->parser;
+    struct query_parser *parser = &reader->parser;
     struct search_request *request = parser->request;
     const struct bytes *list;
     size_t count;
-    if (!read_list(options, "RETURN", SEARCH_RETURNED_MAX, &list, &count)) return false;
-    if (count == 0) options->has_no_content = true;
+    if (!read_list(reader, "RETURN", SEARCH_RETURNED_MAX, &list, &count)) return false;
+    if (count == 0) reader->has_no_content = true;
 
     request->returned = parser_alloc_zero(parser, count * sizeof(*request->returned));
     for (size_t i = 0; i < count; i++) {
@@ -83,7 +83,7 @@ static bool read_return(struct options *options)
         if (i + 1 == count || !bytes_is_word(list[i + 1], "AS")) continue;
         i += 2;
         if (i == count)
-            return arguments_fail(&options->arguments, "Bad arguments for RETURN: AS needs a name");
+            return arguments_fail(&reader->arguments, "Bad arguments for RETURN: AS needs a name");
         field->name = parser_keep(parser, list[i]);
     }
     drop_repeated_names(request);
@@ -92,13 +92,13 @@ static bool read_return(struct options *options)
 
 /* ---- The other options ---- */
 
-static bool read_parameters(struct options *options)
+static bool read_parameters(struct request_reader *reader)
 {
-    struct arguments *arguments = &options->arguments;
-    struct parser *parser = &options->parser;
+    struct arguments *arguments = &reader->arguments;
+    struct query_parser *parser = &reader->parser;
     const struct bytes *list;
     size_t count;
-    if (!read_list(options, "PARAMS", 2 * SEARCH_PARAMETERS_MAX, &list, &count)) return false;
+    if (!read_list(reader, "PARAMS", 2 * SEARCH_PARAMETERS_MAX, &list, &count)) return false;
     if (count == 0 || count % 2 != 0)
         return arguments_fail(arguments, "Parameters must be specified in PARAM VALUE pairs");
 
@@ -111,37 +111,37 @@ static bool read_parameters(struct options *options)
     return arguments_fail(arguments, "Duplicate parameter `%s`", search_shown(duplicate).text);
 }
 
-static bool read_keys(struct options *options)
+static bool read_keys(struct request_reader *reader)
 {
-    struct search_request *request = options->parser.request;
+    struct search_request *request = reader->parser.request;
     const struct bytes *list;
-    if (!read_list(options, "INKEYS", SEARCH_KEYS_MAX, &list, &request->key_count)) return false;
+    if (!read_list(reader, "INKEYS", SEARCH_KEYS_MAX, &list, &request->key_count)) return false;
     request->has_keys = true;
-    request->keys = parser_alloc_zero(&options->parser, request->key_count * sizeof(*list));
+    request->keys = parser_alloc_zero(&reader->parser, request->key_count * sizeof(*list));
     for (size_t i = 0; i < request->key_count; i++)
-        request->keys[i] = parser_keep(&options->parser, list[i]);
+        request->keys[i] = parser_keep(&reader->parser, list[i]);
     return true;
 }
 
-static const struct search_field *find_field(struct options *options, const char *keyword,
+static const struct search_field *find_field(struct request_reader *reader, const char *keyword,
                                              struct bytes name, enum search_field_type type)
 {
-    const struct search_definition *definition = options->parser.definition;
+    const struct search_definition *definition = reader->parser.definition;
     ptrdiff_t index = search_definition_find_field(definition, name);
     if (index >= 0 && definition->fields[index].type == type) return &definition->fields[index];
-    arguments_fail(&options->arguments, "Bad arguments for %s: `%s` is no %s field", keyword,
+    arguments_fail(&reader->arguments, "Bad arguments for %s: `%s` is no %s field", keyword,
                    search_shown(name).text, search_field_type_name(type));
     return NULL;
 }
 
-static bool read_fields(struct options *options)
+static bool read_fields(struct request_reader *reader)
 {
     const struct bytes *list;
     size_t count;
-    if (!read_list(options, "INFIELDS", SEARCH_FIELDS_MAX, &list, &count)) return false;
-    struct text_fields named = { 0 }, *scope = &options->parser.scope.fields;
+    if (!read_list(reader, "INFIELDS", SEARCH_FIELDS_MAX, &list, &count)) return false;
+    struct text_fields named = { 0 }, *scope = &reader->parser.scope.fields;
     for (size_t i = 0; i < count; i++) {
-        const struct search_field *field = find_field(options, "INFIELDS", list[i], FIELD_TEXT);
+        const struct search_field *field = find_field(reader, "INFIELDS", list[i], FIELD_TEXT);
         if (field == NULL) return false;
         text_fields_add(&named, field->text_index);
     }
@@ -158,34 +158,34 @@ static bool read_filter_bound(struct arguments *arguments, struct query_bound *b
                           search_shown(text).text);
 }
 
-static bool read_filter(struct options *options)
+static bool read_filter(struct request_reader *reader)
 {
-    struct arguments *arguments = &options->arguments;
+    struct arguments *arguments = &reader->arguments;
     struct bytes name;
     struct query_bound min, max;
     if (!arguments_text(arguments, "FILTER", &name)) return false;
-    const struct search_field *field = find_field(options, "FILTER", name, FIELD_NUMERIC);
+    const struct search_field *field = find_field(reader, "FILTER", name, FIELD_NUMERIC);
     if (field == NULL || !read_filter_bound(arguments, &min) || !read_filter_bound(arguments, &max))
         return false;
     if (field->flags & FIELD_NOINDEX) field = NULL;
-    node_list_add(&options->filters, query_range(&options->parser, field, min, max));
-    return !options->parser.has_failed;
+    node_list_add(&reader->filters, query_range(&reader->parser, field, min, max));
+    return !reader->parser.has_failed;
 }
 
-static bool read_sort(struct options *options)
+static bool read_sort(struct request_reader *reader)
 {
     struct bytes name;
-    options->sort_at = options->arguments.at;
-    if (!arguments_text(&options->arguments, "SORTBY", &name)) return false;
-    if (!arguments_accept(&options->arguments, "ASC"))
-        options->parser.request->is_descending = arguments_accept(&options->arguments, "DESC");
+    reader->sort_at = reader->arguments.at;
+    if (!arguments_text(&reader->arguments, "SORTBY", &name)) return false;
+    if (!arguments_accept(&reader->arguments, "ASC"))
+        reader->parser.request->is_descending = arguments_accept(&reader->arguments, "DESC");
     return true;
 }
 
-static bool read_limit(struct options *options)
+static bool read_limit(struct request_reader *reader)
 {
-    struct arguments *arguments = &options->arguments;
-    struct search_request *request = options->parser.request;
+    struct arguments *arguments = &reader->arguments;
+    struct search_request *request = reader->parser.request;
     if (!arguments_integer(arguments, "LIMIT", 0, SEARCH_ROWS_MAX, &request->offset) ||
         !arguments_integer(arguments, "LIMIT", 0, SEARCH_ROWS_MAX, &request->limit))
         return false;
@@ -193,33 +193,32 @@ static bool read_limit(struct options *options)
     return arguments_fail(arguments, "LIMIT exceeds maximum of %d", SEARCH_ROWS_MAX);
 }
 
-static bool read_dialect(struct options *options)
+static bool read_dialect(struct request_reader *reader)
 {
     uint64_t dialect;
-    if (!arguments_integer(&options->arguments, "DIALECT", 1, 4, &dialect)) return false;
-    options->parser.request->dialect = (unsigned)dialect;
-    options->parser.rules = dialect == 1 ? RULES_DIALECT_1 : RULES_DIALECT_2;
+    if (!arguments_integer(&reader->arguments, "DIALECT", 1, 4, &dialect)) return false;
+    reader->parser.request->dialect = (unsigned)dialect;
+    reader->parser.rules = dialect == 1 ? RULES_DIALECT_1 : RULES_DIALECT_2;
     return true;
 }
 
-static bool read_timeout(struct options *options)
+static bool read_timeout(struct request_reader *reader)
 {
     uint64_t timeout_ms;
-    if (!arguments_integer(&options->arguments, "TIMEOUT", 0, INT64_MAX, &timeout_ms)) return false;
+    if (!arguments_integer(&reader->arguments, "TIMEOUT", 0, INT64_MAX, &timeout_ms)) return false;
     /* 49 days are as good as for ever, and can be added to any time. */
-    options->parser.request->timeout_ms =
-        timeout_ms < UINT32_MAX ? (time_ms)timeout_ms : UINT32_MAX;
+    reader->parser.request->timeout_ms = timeout_ms < UINT32_MAX ? (time_ms)timeout_ms : UINT32_MAX;
     return true;
 }
 
-static bool read_language(struct options *options)
+static bool read_language(struct request_reader *reader)
 {
-    return arguments_language(&options->arguments, &options->language);
+    return arguments_language(&reader->arguments, &reader->language);
 }
 
-static const struct option {
+static const struct request_option {
     const char *keyword;
-    bool (*read)(struct options *options);
+    bool (*read)(struct request_reader *reader);
     bool may_repeat;
 } valued_options[] = {
     { "LIMIT", read_limit, true },        { "DIALECT", read_dialect, true },
@@ -229,23 +228,23 @@ static const struct option {
     { "INFIELDS", read_fields, false },   { "LANGUAGE", read_language, true },
 };
 
-static bool read_option(struct options *options)
+static bool read_option(struct request_reader *reader)
 {
-    struct arguments *arguments = &options->arguments;
+    struct arguments *arguments = &reader->arguments;
     for (size_t i = 0; i < sizeof(valued_options) / sizeof(valued_options[0]); i++) {
-        const struct option *row = &valued_options[i];
+        const struct request_option *row = &valued_options[i];
         if (!arguments_accept(arguments, row->keyword)) continue;
-        if ((options->seen & 1u << i) && !row->may_repeat)
+        if ((reader->seen & 1u << i) && !row->may_repeat)
             return arguments_fail(arguments, "Multiple %s are not allowed", row->keyword);
-        options->seen |= 1u << i;
-        return row->read(options);
+        reader->seen |= 1u << i;
+        return row->read(reader);
     }
     if (arguments_accept(arguments, "NOCONTENT")) {
-        options->has_no_content = true;
+        reader->has_no_content = true;
     } else if (arguments_accept(arguments, "VERBATIM")) {
-        options->is_verbatim = true;
+        reader->is_verbatim = true;
     } else if (arguments_accept(arguments, "WITHSORTKEYS")) {
-        options->parser.request->has_sort_keys = true;
+        reader->parser.request->has_sort_keys = true;
     } else if (arguments_accept_any(arguments, idle_options) < 0) {
         int refused = arguments_accept_any(arguments, refused_options);
         if (refused >= 0) return arguments_refuse(arguments, refused_options[refused]);
@@ -273,22 +272,22 @@ static bool find_order(struct search_request *request, const struct search_defin
 }
 
 /* SORTBY is resolved last, since it may name a distance of the query. */
-static bool resolve_sort(struct options *options)
+static bool resolve_sort(struct request_reader *reader)
 {
-    if (options->sort_at == 0) return true;
-    struct parser *parser = &options->parser;
-    struct bytes name = options->arguments.argv[options->sort_at];
+    if (reader->sort_at == 0) return true;
+    struct query_parser *parser = &reader->parser;
+    struct bytes name = reader->arguments.argv[reader->sort_at];
     if (find_order(parser->request, parser->definition, name)) return true;
     if (bytes_starts_with(name, BYTES("@")) &&
         find_order(parser->request, parser->definition, bytes_from(name, 1)))
         return true;
-    options->arguments.at = options->sort_at + 1;
-    return arguments_fail(&options->arguments,
+    reader->arguments.at = reader->sort_at + 1;
+    return arguments_fail(&reader->arguments,
                           "Property `%s` not loaded nor in schema as TEXT, TAG or NUMERIC",
                           search_shown(name).text);
 }
 
-static void collect_text_fields(struct parser *parser)
+static void collect_text_fields(struct query_parser *parser)
 {
     for (size_t i = 0; i < parser->definition->field_count; i++) {
         const struct search_field *field = &parser->definition->fields[i];
@@ -300,27 +299,27 @@ static void collect_text_fields(struct parser *parser)
     }
 }
 
-static bool read_query(struct options *options, struct bytes text)
+static bool read_query(struct request_reader *reader, struct bytes text)
 {
-    struct parser *parser = &options->parser;
+    struct query_parser *parser = &reader->parser;
     struct search_language *other = NULL;
-    if (options->language != NULL && strcmp(options->language, parser->definition->words.name) != 0)
-        other = words_language_create(&(struct language_options){ .name = options->language });
-    if (!options->is_verbatim)
+    if (reader->language != NULL && strcmp(reader->language, parser->definition->words.name) != 0)
+        other = words_language_create(&(struct language_options){ .name = reader->language });
+    if (!reader->is_verbatim)
         parser->stemmer = other != NULL ? other : parser->definition->language;
     parser->lexer = (struct lexer){ .text = text.size > 0 ? text : BYTES_EMPTY,
                                     .language = parser->definition->language,
                                     .has_single_quotes = parser->rules == RULES_DIALECT_2 };
 
-    node_list_add(&options->filters, query_parse(parser));
-    parser->request->query = parser_join(parser, QUERY_AND, options->filters);
+    node_list_add(&reader->filters, query_parse(parser));
+    parser->request->query = parser_join(parser, QUERY_AND, reader->filters);
     words_language_destroy(other);
     return !parser->has_failed;
 }
 
-static bool read_request(struct options *options)
+static bool read_request(struct request_reader *reader)
 {
-    struct arguments *arguments = &options->arguments;
+    struct arguments *arguments = &reader->arguments;
     struct bytes query;
     if (!arguments_text(arguments, "FT.SEARCH", &query)) return false;
     if (query.size > SEARCH_QUERY_SIZE_MAX)
@@ -328,12 +327,12 @@ static bool read_request(struct options *options)
     if (arguments->count > SEARCH_ARGUMENTS_MAX)
         return search_fail(arguments->error, "Query exceeds %d arguments", SEARCH_ARGUMENTS_MAX);
 
-    collect_text_fields(&options->parser);
+    collect_text_fields(&reader->parser);
     while (arguments_left(arguments) > 0) {
-        if (!read_option(options)) return false;
+        if (!read_option(reader)) return false;
     }
-    options->parser.request->has_content = !options->has_no_content;
-    return read_query(options, query) && resolve_sort(options);
+    reader->parser.request->has_content = !reader->has_no_content;
+    return read_query(reader, query) && resolve_sort(reader);
 }
 
 struct search_request *search_request_create(const struct search_definition *definition,
@@ -343,17 +342,17 @@ struct search_request *search_request_create(const struct search_definition *def
     struct search_request *request = memory_alloc_zero(sizeof(*request));
     request->limit = DEFAULT_LIMIT;
     request->timeout_ms = -1;
-    struct options options = {
+    struct request_reader reader = {
         .arguments = { .argv = argv, .count = argc, .first_number = 2, .error = error },
         .parser = { .definition = definition,
                     .request = request,
                     .error = error,
                     .rules = is_dialect_1 ? RULES_DIALECT_1 : RULES_BOTH },
     };
-    bool is_read = read_request(&options);
-    memory_free(options.parser.parameters);
-    buffer_fini(&options.parser.unescaped);
-    buffer_fini(&options.parser.lowered);
+    bool is_read = read_request(&reader);
+    memory_free(reader.parser.parameters);
+    buffer_fini(&reader.parser.unescaped);
+    buffer_fini(&reader.parser.lowered);
     if (is_read) return request;
     search_request_destroy(request);
     return NULL;
