@@ -53,9 +53,9 @@ class Case(eirtest.TestCase):
 
     def wait_level(self, replica, primary):
         def is_level():
-            ours = info(replica, "replication")
+            ours, theirs = info(replica, "replication"), info(primary, "replication")
             return (ours["master_link_status"] == "up" and
-                    ours["master_repl_offset"] == info(primary, "replication")["master_repl_offset"])
+                    ours["master_repl_offset"] == theirs["master_repl_offset"])
         wait_until(is_level, 20)
 
 
