@@ -64,17 +64,22 @@ static void gather_prefixes(struct search_catalog *catalog)
     prefixes_sort(&catalog->prefixes);
 }
 
-/* A document dies at once, because eviction measures the memory after each key. */
-static void forget_key(struct catalog_entry *entry, const struct key *key)
+/* A document dies at once, because eviction measures the memory after each key. But while a query
+ * runs, any other deletion only makes the key stale. A transaction may be about to write the key
+ * again, and that query would then miss both the old document and the new one. */
+static void forget_key(struct catalog_entry *entry, const struct key *key, enum change_kind kind)
 {
     struct stale_key *stale = stale_find(&entry->derived->stale, key);
+    if (kind != CHANGE_EVICTED && !list_is_empty(&entry->runs)) {
+        if (stale != NULL || search_index_has(entry->derived->index, key->bytes))
+            upkeep_mark(entry, key);
+        return;
+    }
     if (stale != NULL) stale_put_off(&entry->derived->stale, stale, TIME_NEVER);
     bool was_indexed = search_index_remove(entry->derived->index, key->bytes);
     if (was_indexed || stale != NULL) upkeep_account(entry);
 }
 
-/* While a query waits for stale keys, a deleted key only becomes stale too. A transaction may be
- * about to write it again, and that query would then miss both the old document and the new one. */
 static void on_changed(void *context, const struct key *key, const struct entry *stored,
                        enum change_kind kind)
 {
@@ -82,11 +87,10 @@ static void on_changed(void *context, const struct key *key, const struct entry 
     if (!catalog->prefixes.is_sorted) gather_prefixes(catalog);
     const struct prefix *prefix = prefixes_find(&catalog->prefixes, key->db, key->bytes);
     for (; prefix != NULL; prefix = prefix->parent) {
-        bool is_awaited = prefix->entry->catching_up_count > 0 && kind != CHANGE_EVICTED;
-        if (is_awaited || (stored != NULL && upkeep_takes_type(prefix->entry, stored)))
+        if (stored != NULL && upkeep_takes_type(prefix->entry, stored))
             upkeep_mark(prefix->entry, key);
         else
-            forget_key(prefix->entry, key);
+            forget_key(prefix->entry, key, kind);
     }
 }
 

@@ -34,7 +34,6 @@ struct catalog_entry {
     struct derived *derived; /* owned */
     struct backfill backfill;
     struct list runs; /* of struct search_run */
-    size_t catching_up_count; /* of those, the ones that wait for stale keys */
 
     struct list_link busy_link; /* in the catalog's list, while the index may have work */
     struct heap_node timer;     /* in the catalog's heap, for its earliest field that expires */

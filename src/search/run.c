@@ -11,8 +11,6 @@
 #include "search/catalog_internal.h"
 #include <stdio.h>
 
-enum run_wait { AWAITS_NOTHING, AWAITS_BACKFILL, AWAITS_STALE_KEYS };
-
 struct search_run {
     struct catalog_entry *entry; /* borrowed; NULL once the run is abandoned */
     struct list_link link;       /* in the entry's list */
@@ -20,7 +18,7 @@ struct search_run {
     struct search_request *request; /* owned */
     const uint8_t *slots;           /* borrowed */
     uint8_t *shown_slots;           /* owned; `slots` without the hidden ones, if there are any */
-    enum run_wait wait;
+    bool awaits_backfill;
     /* The run waits for the stale keys before this ticket, and for the fields that had expired at
      * this time. Both are fixed at its first step after the backfill. */
     bool has_begun;
@@ -41,19 +39,16 @@ struct search_run *search_run_create(struct search_catalog *catalog, struct cata
     return run;
 }
 
-static void set_wait(struct search_run *run, enum run_wait wait)
+static void set_awaiting(struct search_run *run, bool awaits_backfill)
 {
-    struct catalog_entry *entry = run->entry;
-    entry->catalog->lag.awaiting_count -= run->wait == AWAITS_BACKFILL;
-    entry->catching_up_count -= run->wait == AWAITS_STALE_KEYS;
-    run->wait = wait;
-    entry->catalog->lag.awaiting_count += run->wait == AWAITS_BACKFILL;
-    entry->catching_up_count += run->wait == AWAITS_STALE_KEYS;
+    struct catalog_lag *lag = &run->entry->catalog->lag;
+    lag->awaiting_count = lag->awaiting_count - run->awaits_backfill + awaits_backfill;
+    run->awaits_backfill = awaits_backfill;
 }
 
 static void leave_entry(struct search_run *run)
 {
-    set_wait(run, AWAITS_NOTHING);
+    set_awaiting(run, false);
     search_scan_destroy(run->scan);
     run->scan = NULL;
     upkeep_account(run->entry); /* the scan may have kept the index from being tidied */
@@ -90,11 +85,13 @@ static const uint8_t *shown_slots(struct search_run *run)
     return run->shown_slots;
 }
 
-static void begin_scan(struct search_run *run, time_ms wall_ms)
+/* The scan judges expiry by the time at which the run began. A key whose expiry has been extended
+ * since then is stale, and its document may have the old one. */
+static void begin_scan(struct search_run *run)
 {
     struct search_scope scope = { .keyspace = run->entry->catalog->keyspace,
                                   .db = run->entry->db,
-                                  .wall_ms = wall_ms,
+                                  .wall_ms = run->began_ms,
                                   .slots = shown_slots(run) };
     run->scan = search_scan_create(run->entry->derived->index, run->request, &scope);
 }
@@ -128,17 +125,16 @@ enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t 
     }
     if (run->scan != NULL) return step_scan(run, wall_ms, work, error);
 
-    set_wait(run, entry->backfill.is_running ? AWAITS_BACKFILL : AWAITS_STALE_KEYS);
-    if (run->wait == AWAITS_BACKFILL) return RUN_AWAITS_BACKFILL;
+    set_awaiting(run, entry->backfill.is_running);
+    if (run->awaits_backfill) return RUN_AWAITS_BACKFILL;
     if (!run->has_begun) {
         run->has_begun = true;
         run->ticket = entry->derived->stale.next_ticket;
         run->began_ms = wall_ms;
     }
     if (!upkeep_catch_up(entry, run->ticket, run->began_ms, wall_ms, work)) return RUN_MORE;
-    set_wait(run, AWAITS_NOTHING);
     if (run->request == NULL) return RUN_DONE;
-    begin_scan(run, wall_ms);
+    begin_scan(run);
     return step_scan(run, wall_ms, work, error);
 }
 

@@ -57,12 +57,13 @@ static struct stale_key *insert(struct stale_keys *keys, const struct key *key)
 void stale_add(struct stale_keys *keys, const struct key *key, bool is_first)
 {
     struct stale_key *stale = stale_find(keys, key);
-    if (stale == NULL)
+    if (stale == NULL) {
         stale = insert(keys, key);
-    else if (list_link_is_in(&stale->link))
-        return;
-    else
+    } else {
+        if (list_link_is_in(&stale->link)) return;
+        is_first |= stale->timer.due_ms <= keys->awaited_ms;
         heap_remove(&keys->timers, &stale->timer);
+    }
     stale->ticket = is_first ? TICKET_FIRST : keys->next_ticket++;
     (is_first ? list_prepend : list_append)(&keys->queue, &stale->link);
     keys->queued_count++;

@@ -29,6 +29,9 @@ struct stale_keys {
     struct heap timers;
     uint64_t queued_count;
     uint64_t next_ticket;
+    /* A query may be waiting for the keys that were due by then. If one of those changes, it goes
+     * to the front of the queue, since that query does not wait for new tickets. */
+    time_ms awaited_ms;
     size_t bytes; /* of the entries */
 };
 

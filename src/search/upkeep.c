@@ -125,7 +125,8 @@ static void read_key(struct catalog_entry *entry, struct stale_key *stale, time_
 bool upkeep_catch_up(struct catalog_entry *entry, uint64_t ticket, time_ms due_ms, time_ms wall_ms,
                      int64_t *work)
 {
-    const struct stale_keys *keys = &entry->derived->stale;
+    struct stale_keys *keys = &entry->derived->stale;
+    keys->awaited_ms = MAX(keys->awaited_ms, due_ms);
     struct stale_key *stale;
     for (bool has_read = false;; has_read = true) {
         stale = stale_peek_before(keys, ticket);
