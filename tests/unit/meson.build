@@ -51,6 +51,11 @@ foreach directory, links : unit_directories
         name in of_slabs ? 'unsanitized' : []],
       env: ['CK_DEFAULT_TIMEOUT=60', 'CK_FORK=' + (shares ? 'no' : 'yes')], timeout: 120)
   endforeach
+  if directory == 'node'
+    test('unit/node/search/model/seeds', program,
+      args: [files('node/search/test_model.c'), '300', '100'], suite: ['unit', 'long'],
+      env: ['CK_DEFAULT_TIMEOUT=600'], timeout: 600)
+  endif
 endforeach
 
 # For tools/builds, which tries the distances on another processor without compiling all of search.

@@ -1,0 +1,318 @@
+/* The service of search in one node: backfills, readiness, the wait of writers, memory, slots and
+ * metrics. test_model.c checks the results of queries. */
+#include "admin/info.h"
+#include "keyspace/hidden.h"
+#include "lib/c/shell.h"
+#include "node/search/search.h"
+#include "search/run.h"
+
+#define CREATE "FT.CREATE i SCHEMA t TAG n NUMERIC w TEXT\r\n"
+#define COUNT  "FT.SEARCH i * LIMIT 0 0\r\n"
+
+static struct memory_disk *disk;
+static struct shell shell;
+
+static void start(const char *lines)
+{
+    log_set_level(LOG_LEVEL_NOTHING);
+    disk = memory_disk_create();
+    shell_start(&shell, disk, lines);
+}
+
+static void stop(void)
+{
+    shell_kill(&shell);
+    memory_disk_destroy(disk);
+    ck_assert_uint_eq(memory_waiting(MEMORY_INDEXES), 0);
+}
+
+TEST_FIXTURE(NULL, stop);
+
+static const char *ask(const char *lines)
+{
+    return shell_ask(&shell, 0, lines);
+}
+
+static struct search_catalog *catalog(void)
+{
+    return search_catalog_of(shell.node);
+}
+
+static struct catalog_stats stats_of(size_t index)
+{
+    struct catalog_stats stats;
+    catalog_stats_read(catalog_at(catalog(), index), &stats);
+    return stats;
+}
+
+/* One script writes the hashes k1 and so on. Each has words of its own. */
+static void fill(int count)
+{
+    char line[256];
+    (void)snprintf(line, sizeof(line),
+                   "EVAL \"for i = 1, %d do local w = '' for j = 1, 8 do w = w .. ' w' .. i .. 'x' "
+                   ".. j end redis.call('hset', 'k' .. i, 't', 'x', 'n', i, 'w', w) end\" 0\r\n",
+                   count);
+    ck_assert_str_eq(ask(line), "$-1\r\n");
+}
+
+static void finish_work(void)
+{
+    search_fix_work(shell.node, -1);
+    for (int i = 0; catalog_has_work(catalog(), shell.node->clock.wall_ms); i++) {
+        ck_assert_int_lt(i, 10000);
+        shell_pass(&shell, 1);
+    }
+}
+
+TEST(a_backfill_shows_its_progress_and_a_query_waits_for_it)
+{
+    start("");
+    fill(2000);
+    search_fix_work(shell.node, 0);
+    ask(CREATE);
+    ck_assert_str_eq(ask(COUNT), "");
+    ck_assert_ptr_null(node_why_not_ready(shell.node));
+    ck_assert_ptr_nonnull(strstr(shell_ask(&shell, 1, "INFO search\r\n"), "_backfills:1\r\n"));
+    search_fix_work(shell.node, 20000);
+    int rises = 0;
+    for (double share = 0; stats_of(0).is_backfilling; share = stats_of(0).backfill_share) {
+        shell_turn(&shell, NULL);
+        ck_assert(stats_of(0).backfill_share >= share);
+        rises += stats_of(0).backfill_share > share;
+    }
+    ck_assert_int_gt(rises, 3);
+    shell_pass(&shell, 20);
+    ck_assert_str_eq(shell_heard(&shell, 0), "*1\r\n:2000\r\n");
+}
+
+TEST(a_long_backfill_does_not_hold_up_another_index)
+{
+    start("");
+    fill(2000);
+    search_fix_work(shell.node, 0);
+    ask(CREATE "FT.CREATE j PREFIX 1 other SKIPINITIALSCAN SCHEMA t TAG\r\nHSET other t x\r\n");
+    int64_t work = 5000;
+    catalog_work(catalog(), shell.node->clock.wall_ms, &work);
+    ck_assert(stats_of(0).is_backfilling);
+    ck_assert_uint_eq(stats_of(1).index.document_count, 1);
+}
+
+TEST(skipping_the_initial_scan_holds_until_a_restart)
+{
+    start("enable-debug-command yes\nappendonly no");
+    fill(3);
+    ask("FT.CREATE i SKIPINITIALSCAN SCHEMA t TAG\r\nHSET k2 t y\r\nHSET new t y\r\n");
+    ck_assert_str_eq(ask(COUNT), "*1\r\n:2\r\n");
+    ck_assert_str_eq(ask("DEBUG RELOAD\r\n"), "+OK\r\n");
+    ck_assert_str_eq(ask(COUNT), "*1\r\n:4\r\n");
+}
+
+static void restart_without_indexing(void)
+{
+    shell_kill(&shell);
+    shell_init(&shell, disk, shell_options("save \"\""));
+    search_fix_work(shell.node, 0);
+    while (!shell.node->has_begun) shell_pass(&shell, 1);
+    shell.clients[0] = shell_connect(&shell);
+}
+
+TEST_LOOP(a_restarted_node_is_ready_when_it_has_indexed_or_after_ten_minutes, 0, 2)
+{
+    start("appendonly no");
+    fill(1000);
+    ck_assert_str_eq(ask(CREATE "SAVE\r\n"), "+OK\r\n+OK\r\n");
+    restart_without_indexing();
+    ck_assert_str_eq(node_why_not_ready(shell.node), "the search indexes are being built");
+    ck_assert_str_eq(ask("HGET k7 n\r\n"), "$1\r\n7\r\n");
+    if (_i == 0)
+        finish_work();
+    else
+        shell_pass(&shell, 601000);
+    ck_assert_ptr_null(node_why_not_ready(shell.node));
+}
+
+TEST(a_promoted_replica_is_ready_before_it_has_indexed)
+{
+    start("appendonly no");
+    fill(1000);
+    ask(CREATE "SAVE\r\n");
+    restart_without_indexing();
+    ask("REPLICAOF 127.0.0.1 1\r\n");
+    ck_assert(search_is_warming(shell.node));
+    ask("REPLICAOF NO ONE\r\n");
+    ck_assert(stats_of(0).is_backfilling);
+    ck_assert_ptr_null(node_why_not_ready(shell.node));
+}
+
+TEST(writers_wait_for_too_many_stale_keys_but_not_for_ever)
+{
+    start("");
+    ask(CREATE);
+    search_fix_work(shell.node, 0);
+    fill(SEARCH_STALE_MAX + 1);
+    for (int round = 0; round < 2; round++) {
+        ck_assert_str_eq(ask("SET s 1\r\n"), "");
+        ck_assert_str_eq(shell_ask(&shell, 1, "HGET k7 n\r\n"), "$1\r\n7\r\n");
+        ck_assert_ptr_nonnull(strstr(shell_ask(&shell, 1, "CLIENT LIST\r\n"), "indexing"));
+        shell_pass(&shell, SEARCH_WAIT_MAX_MS - 10);
+        ck_assert_str_eq(shell_heard(&shell, 0), "+OK\r\n");
+    }
+    ck_assert_str_eq(ask("SET s 1\r\n"), "");
+    search_fix_work(shell.node, SEARCH_ANY_WORK);
+    shell_pass(&shell, 3);
+    ck_assert_str_eq(shell_heard(&shell, 0), "+OK\r\n");
+    ck_assert(!wait_is_set(shell.node->engine, WAIT_INDEXING));
+}
+
+TEST(a_shutdown_does_not_wait_for_indexing)
+{
+    start("");
+    search_fix_work(shell.node, 0);
+    ask(CREATE);
+    fill(SEARCH_STALE_MAX + 1);
+    ask("SHUTDOWN NOSAVE\r\n");
+    shell_pass(&shell, 10);
+    ck_assert(shell.has_exited);
+}
+
+TEST(writers_wait_for_dead_entries_and_their_memory_comes_back)
+{
+    start("appendonly no");
+    ask(CREATE);
+    fill(20000);
+    finish_work();
+    size_t full = stats_of(0).index.bytes;
+    search_fix_work(shell.node, 0);
+    ask("EVAL \"for i = 1, 20000 do redis.call('del', 'k' .. i) end\" 0\r\n");
+    ck_assert_uint_eq(stats_of(0).index.document_count, 0);
+    ck_assert_uint_gt(memory_waiting(MEMORY_INDEXES), full / 2);
+    ck_assert(wait_is_set(shell.node->engine, WAIT_INDEXING));
+    finish_work();
+    ck_assert(!wait_is_set(shell.node->engine, WAIT_INDEXING));
+    ck_assert_uint_lt(stats_of(0).index.bytes, full / 20);
+}
+
+/* The index is several times as large as its keys, and is not tidied at all. */
+TEST(eviction_does_not_empty_a_database_whose_index_is_yet_to_shrink)
+{
+    start("appendonly no\nmaxmemory-policy allkeys-random\nmaxmemory-eviction-tenacity 100");
+    ask(CREATE);
+    size_t empty = memory_lasting();
+    fill(5000);
+    finish_work();
+    search_fix_work(shell.node, 0);
+    char line[64];
+    (void)snprintf(line, sizeof(line), "CONFIG SET maxmemory %zu\r\nSET s 1\r\n",
+                   (empty + memory_lasting()) / 2);
+    ask(line);
+    ck_assert_uint_gt(keyspace_count(shell.node->keyspace, 0), 1750);
+    ck_assert_uint_lt(keyspace_count(shell.node->keyspace, 0), 3250);
+}
+
+TEST(a_dropped_index_stops_counting_at_once)
+{
+    start("appendonly no");
+    fill(2000);
+    size_t before = memory_lasting();
+    ask(CREATE);
+    finish_work();
+    size_t size = memory_lasting() - before;
+    ck_assert_ptr_nonnull(strstr(ask("MEMORY STATS\r\n"), "search.indexes"));
+    catalog_drop(catalog(), catalog_at(catalog(), 0));
+    ck_assert_uint_lt(memory_lasting(), before + size / 4);
+    ck_assert_ptr_null(strstr(ask("MEMORY STATS\r\n"), "search.indexes"));
+    ck_assert_uint_eq(memory_waiting(MEMORY_INDEXES), 0);
+}
+
+TEST(a_transaction_sees_its_own_writes)
+{
+    start("");
+    search_fix_work(shell.node, 0);
+    ask(CREATE "MULTI\r\nHSET a t x\r\n" COUNT "DEL a\r\n" COUNT);
+    ck_assert_str_eq(ask("EXEC\r\n"), "*4\r\n:1\r\n*1\r\n:1\r\n:1\r\n*1\r\n:0\r\n");
+}
+
+/* The query reads one stale key, and has more to wait for. */
+static struct search_run *begin_query(const char *query)
+{
+    struct catalog_entry *entry = catalog_at(catalog(), 0);
+    struct search_error error;
+    struct bytes text = bytes_text(query);
+    struct search_request *request =
+        search_request_create(catalog_definition(entry), &text, 1, false, &error);
+    struct search_run *run = search_run_create(catalog(), entry, request, NULL);
+    int64_t work = 1;
+    ck_assert_int_eq(search_run_step(run, shell.node->clock.wall_ms, &work, &error), RUN_MORE);
+    return run;
+}
+
+static const struct search_scan *finish_query(struct search_run *run)
+{
+    struct search_error error;
+    int64_t work = SEARCH_ANY_WORK;
+    ck_assert_int_eq(search_run_step(run, shell.node->clock.wall_ms, &work, &error), RUN_DONE);
+    return search_run_scan(run);
+}
+
+TEST(a_waiting_query_finds_a_key_that_a_transaction_replaces)
+{
+    start("");
+    search_fix_work(shell.node, 0);
+    ask(CREATE "HSET a t x\r\nHSET b t x\r\nHSET c t x\r\n");
+    struct search_run *run = begin_query("*");
+    ask("MULTI\r\nDEL a c\r\nHSET a t y\r\nHSET c t y\r\nEXEC\r\n");
+    ck_assert_uint_eq(search_scan_row_count(finish_query(run)), 3);
+    search_run_destroy(run);
+}
+
+TEST(a_waiting_query_ignores_an_expired_field_of_a_key_that_is_written_again)
+{
+    start("enable-debug-command yes");
+    ask(CREATE "DEBUG SET-ACTIVE-EXPIRE 0\r\nHSET a t x n 1\r\nHPEXPIRE a 50 FIELDS 1 t\r\n");
+    search_fix_work(shell.node, 0);
+    shell_pass(&shell, 100);
+    ask("HSET b t y\r\n");
+    struct search_run *run = begin_query("@t:{x}");
+    ask("HSET a n 2\r\n");
+    ck_assert_uint_eq(search_scan_total(finish_query(run)), 0);
+    search_run_destroy(run);
+}
+
+TEST(hidden_slots_are_indexed_but_not_found_and_dropped_slots_are_gone)
+{
+    start("cluster-enabled yes\nappendonly no");
+    ask("CLUSTER ADDSLOTSRANGE 0 16383\r\n");
+    shell_pass(&shell, 10000);
+    ask("HSET {a}1 t x\r\nHSET {a}2 t x\r\nHSET b t x\r\n");
+    unsigned slot = keyspace_slot_of(shell.node->keyspace, 0, BYTES("a"));
+    keyspace_hide_slot(shell.node->keyspace, slot, true);
+    ck_assert_str_eq(ask(CREATE COUNT), "+OK\r\n*1\r\n:1\r\n");
+    keyspace_hide_slot(shell.node->keyspace, slot, false);
+    ck_assert_str_eq(ask(COUNT), "*1\r\n:3\r\n");
+
+    search_fix_work(shell.node, 0);
+    char line[64];
+    (void)snprintf(line, sizeof(line), "HSET {a}3 t x\r\nCLUSTER FLUSHSLOT %u\r\n", slot);
+    ck_assert_str_eq(ask(line), ":1\r\n+OK\r\n");
+    ck_assert_str_eq(ask(COUNT), "*1\r\n:1\r\n");
+    ck_assert_str_eq(ask("HSET {a}1 t x\r\n" COUNT), ":1\r\n*1\r\n:2\r\n");
+}
+
+TEST(a_name_stays_text_in_the_metrics)
+{
+    start("");
+    ask("FT.CREATE \"a\\\"} 1\\nb\\xff\" SCHEMA n NUMERIC\r\nHSET a n 1\r\nHSET b n bad\r\n");
+    struct info_sink sink = { .page = metric_page_create() };
+    info_search(shell.node, &sink);
+    struct buffer text = { 0 };
+    metric_page_print(sink.page, &text);
+    buffer_append_byte(&text, '\0');
+    ck_assert_ptr_nonnull(strstr(
+        text.data, "\neir_search_index_documents{db=\"db0\",index=\"a\\\"} 1\\nb\\\\xff\"} 1\n"));
+    ck_assert_ptr_nonnull(strstr(text.data, "\neir_search_failures_total 1\n"));
+    buffer_fini(&text);
+    metric_page_destroy(sink.page);
+    ask("CONFIG RESETSTAT\r\n");
+    ck_assert_ptr_nonnull(strstr(ask("INFO search\r\n"), "eir_search_failures:0\r\n"));
+}
