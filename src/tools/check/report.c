@@ -169,7 +169,6 @@ static void print_counts(const struct check_report *report)
            "[info] %" PRIu64 " already expired\n"
            "[info] %" PRIu64 " functions\n",
            report->keys, report->expiring, report->expired, report->libraries);
-    if (report->indexes > 0) printf("[info] %" PRIu64 " search indexes\n", report->indexes);
     /* If the snapshot is part of an AOF, the data that Eir does not support are reported later,
      * after the AOF's commands. */
     if (!report->support->is_aof) check_support_print(report->support);

@@ -71,7 +71,16 @@ class Files(Case):
         node.kill()
         self.check(node.start())
         path = os.path.join(node.folder, "dump.rdb")
-        self.assertIn(b"6 search indexes", cli.run(eirtest.eir_check(), path, status=0).out)
+        report = json.loads(cli.run(eirtest.eir_check(), path, "--json", status=0).out)
+        self.assertEqual(report["indexes"], 6)
+
+    def test_names_may_hold_any_byte(self):
+        node, name = self.start_server(appendonly="yes"), bytes(range(1, 256)) + b"\0"
+        node.call("FT.CREATE", name, "PREFIX", 1, name, *TAG)
+        node.call("FT.ALIASADD", name[::-1], name)
+        node.call("HSET", name, "t", "x")
+        node.restart().call("DEBUG", "RELOAD")
+        self.assertEqual(node.call("FT.SEARCH", name[::-1], "@t:{x}", "NOCONTENT"), [1, name])
 
     def test_an_aof_has_them_in_its_increment_and_in_either_base(self):
         node = self.start_filled(appendonly="yes")

@@ -4,7 +4,7 @@ import struct
 from eirtest import ReplyError
 
 ORIGIN = struct.pack("<2f", 0, 0)
-ODD_NAME = b"a b\r\n\0,3:\xc3\xa9"
+ODD_NAME = b"a b,3:"
 
 
 def record(verb, db, aliases, *arguments):
