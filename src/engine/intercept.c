@@ -17,7 +17,8 @@ void session_note_remote_watch(struct engine *engine, struct session *session)
 uint32_t session_blocked_request(const struct session *session, const struct bytes **argv)
 {
     const struct waiter *waiter = session->blocked.waiter;
-    if (waiter == NULL) return 0;
+    /* A call that has yielded is repeated as it was sent, like any that has not run. */
+    if (waiter == NULL || waiter->state != NULL) return 0;
     *argv = waiter->argv;
     return waiter->argc;
 }

@@ -19,7 +19,7 @@ struct waiting {
     struct list withheld;  /* keys that have something for a waiter who may be gone */
     struct list waiters;   /* all, oldest first */
     struct list yielded;   /* those that wait for no key, but for their next slice: yield.h */
-    struct list delayed;   /* those of that kind whose slice had to wait, until `delayed_ms` */
+    struct list delayed;   /* those of that kind that cannot go on now, until `delayed_ms` */
     time_ms delayed_ms;
     struct waiter *served; /* whose row runs again now */
     time_ms retry_ms;      /* what is ready had to wait: until then */

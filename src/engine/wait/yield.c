@@ -9,8 +9,8 @@
  * whose clock stands still, as in the simulators. */
 #define TURN_NS         100000
 #define TURN_SLICES_MAX 8
-/* A slice that may not run, as during CLIENT PAUSE or without a lease, is tried this often. */
-#define RETRY_MS 5
+/* A call that is idle, or may not run, as during CLIENT PAUSE, is tried this often. */
+#define RETRY_MS 2
 
 bool call_may_yield(const struct call *call)
 {
@@ -36,17 +36,22 @@ static void timed_out(struct engine *engine, struct session *session)
     if (!session->blocked.is_muted) engine_error(engine, &session->writer, error_query_timeout);
 }
 
-void call_yield(struct call *call, const struct yield *yield)
+static void move_to(struct list *list, struct waiter *waiter)
 {
-    ensure(yield->state != NULL);
+    list_remove(&waiter->link);
+    list_append(list, &waiter->link);
+}
+
+static void delay(struct engine *engine, struct waiter *waiter)
+{
+    struct waiting *waiting = &engine->waiting;
+    if (list_is_empty(&waiting->delayed)) waiting->delayed_ms = engine->clock.now_ms + RETRY_MS;
+    move_to(&waiting->delayed, waiter);
+}
+
+static void block(struct call *call, const struct yield *yield)
+{
     struct engine *engine = call->engine;
-    struct blocked *blocked = &call->session->blocked;
-    if (blocked->waiter != NULL) {
-        ensure(blocked->waiter == engine->waiting.served);
-        ensure(blocked->waiter->state == yield->state);
-        blocked->waiter->is_waiting = true;
-        return;
-    }
     /* CLIENT UNBLOCK ends only calls that can time out, and so no write that is half done. */
     bool can_end = !(call->entry->flags & CMD_WRITE);
     ensure(can_end || yield->deadline_ms == TIME_NEVER);
@@ -55,11 +60,22 @@ void call_yield(struct call *call, const struct yield *yield)
     struct waiter *waiter = waiter_create(&engine->waiting, call, &(struct block_wish){ 0 });
     waiter->state = yield->state;
     waiter->destroy = yield->destroy;
-    list_remove(&waiter->link);
-    list_append(&engine->waiting.yielded, &waiter->link);
-    blocked->waiter = waiter;
-    blocked->is_muted = call->writer == &engine->nowhere_writer;
+    call->session->blocked.waiter = waiter;
+    call->session->blocked.is_muted = call->writer == &engine->nowhere_writer;
     call->session->held_bytes += waiter->memory;
+}
+
+void call_yield(struct call *call, const struct yield *yield)
+{
+    ensure(yield->state != NULL);
+    if (call->session->blocked.waiter == NULL) block(call, yield);
+    struct waiter *waiter = call->session->blocked.waiter;
+    ensure(waiter->state == yield->state);
+    waiter->is_waiting = true;
+    if (yield->is_idle)
+        delay(call->engine, waiter);
+    else
+        move_to(&call->engine->waiting.yielded, waiter);
 }
 
 void yield_count_slice(struct session *session, uint64_t taken_ns)
@@ -68,16 +84,9 @@ void yield_count_slice(struct session *session, uint64_t taken_ns)
     if (waiter->state != NULL) waiter->spent_ns += taken_ns;
 }
 
-static void move_to(struct list *list, struct waiter *waiter)
-{
-    list_remove(&waiter->link);
-    list_append(list, &waiter->link);
-}
-
 static void run_slice(struct engine *engine, struct waiter *waiter)
 {
     struct waiting *waiting = &engine->waiting;
-    move_to(&waiting->yielded, waiter);
     if (waiter->session->close != SESSION_STAYS) {
         session_unblock(engine, waiter->session);
         return;
@@ -86,8 +95,7 @@ static void run_slice(struct engine *engine, struct waiter *waiter)
     time_ms retry_ms = waiting->retry_ms;
     if (blocking_run_again(engine, waiter)) return;
     waiting->retry_ms = retry_ms;
-    if (list_is_empty(&waiting->delayed)) waiting->delayed_ms = engine->clock.now_ms + RETRY_MS;
-    move_to(&waiting->delayed, waiter);
+    delay(engine, waiter);
 }
 
 void yield_turn(struct engine *engine)

@@ -16,6 +16,8 @@ struct yield {
     void (*destroy)(void *state);
     /* When the call ends with an error; TIME_NEVER: it does not. Only the first yield sets it. */
     time_ms deadline_ms;
+    /* The call can only wait for work of others, so its next slice comes after a pause. */
+    bool is_idle;
 };
 
 /* False in a transaction, a script or a stream, where the row must finish at once. */

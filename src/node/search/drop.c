@@ -1,7 +1,7 @@
 /* Dropping an index, alone or with its keys.
  *
- * The keys are deleted in slices, and the index goes last. So a drop that is cut short, as by its
- * client's disconnect or a failover, leaves an index that is right, and can be repeated. */
+ * The keys are deleted in slices, and the index goes last. So a drop that is cut short, as by
+ * CLIENT KILL or a failover, leaves an index that is right, and can be repeated. */
 #include "engine/wait/yield.h"
 #include "node/core/indexes.h"
 #include "node/core/state.h"
@@ -85,7 +85,9 @@ static void go_on(struct call *call, struct deletion *deletion)
 {
     while (!step(call, deletion)) {
         if (!call_may_yield(call)) continue;
-        call_yield(call, &(struct yield){ deletion, deletion_destroy, TIME_NEVER });
+        call_yield(call, &(struct yield){ .state = deletion,
+                                          .destroy = deletion_destroy,
+                                          .deadline_ms = TIME_NEVER });
         return;
     }
     if (call_yielded_state(call) == NULL) deletion_destroy(deletion);

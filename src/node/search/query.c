@@ -84,7 +84,10 @@ static void go_on(struct call *call, struct query *query)
     } else if (state == RUN_FAILED) {
         reply_error(call, error.text);
     } else if (call_may_yield(call)) {
-        call_yield(call, &(struct yield){ query, query_destroy, query->deadline_ms });
+        call_yield(call, &(struct yield){ .state = query,
+                                          .destroy = query_destroy,
+                                          .deadline_ms = query->deadline_ms,
+                                          .is_idle = state == RUN_AWAITS_BACKFILL });
         return;
     } else {
         reply_error(call, error_index_not_built);

@@ -14,7 +14,7 @@
 
 /* clang-format off */
 const struct command node_search_rows[] = {
-    { .name = "ft.create", .run = ft_create, .arity = -2, .flags = DEFINES, OF_SEARCH,
+    { .name = "ft.create", .run = ft_create, .arity = -5, .flags = DEFINES, OF_SEARCH,
       .args = "index [ON=key-type(HASH|JSON)] [PREFIX=prefixes{count:integer prefix...}] "
               "[option...] SCHEMA=fields{field [AS=name] type(TEXT|TAG|NUMERIC|VECTOR) "
               "[field-option...]}...",
