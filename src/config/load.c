@@ -277,7 +277,8 @@ static bool module_read(struct parser *parser, const struct bytes *words, size_t
     const char *unused = config_redis_module_unused(words[0]);
     if (unused == NULL)
         return refuse(parser, "loadmodule is not supported: this server has no modules");
-    if (config_is_redisearch(words[0])) search_arguments_read(&parser->config->search, words, count);
+    if (config_is_redisearch(words[0]))
+        search_arguments_read(&parser->config->search, words, count);
     enum config_bloom_module bloom = config_bloom_module_of(words[0]);
     if (bloom == CONFIG_BLOOM_VALKEY) parser->config->bloom.module = bloom;
     if (bloom == CONFIG_BLOOM_VALKEY && count == 1) return true;

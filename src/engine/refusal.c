@@ -353,8 +353,8 @@ static void await_handover(const struct call *call, struct refusal *refusal)
 }
 
 /* Returns the slot that stands for the index that a client's request names, or -1. It sends the
- * client from a replica to the primary, and makes the request need a lease and a cluster that is up.
- * It is no key's slot, so a transaction or script may use an index beside the keys of any slot. */
+ * client from a replica to the primary, and makes the request need a lease and a cluster that is
+ * up. It is no key's slot, so a transaction may use an index beside the keys of any slot. */
 static int32_t slot_of_index(const struct call *call)
 {
     const struct session *session = call->session;

@@ -24,7 +24,7 @@ class Files(eirtest.TestCase):
 
 class Options(Files):
     def test_what_is_ignored_is_logged_unknown_to_clients_and_kept_by_a_rewrite(self):
-        lines = ["lookahead 16", "repl-rdb-channel no", "search-timeout 4711", "ts-num-threads 2",
+        lines = ["lookahead 16", "repl-rdb-channel no", "search-workers 4711", "ts-num-threads 2",
                  'backupdirname "backupdir"', "hash-min-template-entries 0", 'preload-file ""',
                  "cluster-bus-port-protected-mode no", "repl-compression-max-latency 100",
                  "loadmodule /usr/local/lib/redis/modules//rejson.so", "loadmodule redisbloom.so A"]
@@ -97,7 +97,7 @@ class Options(Files):
 
 class Rules(Files):
     WRITTEN = ("user a on nopass ~* +@all -@cuckoo -get -XNACK -cluster|migration -ft.config|set\n"
-               "user b on nopass -@all +@search +cf.info +ping (~k* +@array +vadd +get)\n")
+               "user b on nopass -@all +@topk +cf.info +ping (~k* +@array +vadd +get)\n")
     LISTED = ["user a on nopass ~* resetchannels +@all -get",
               "user b on nopass resetchannels -@all +ping (~k* resetchannels -@all +get)"]
 
@@ -110,7 +110,7 @@ class Rules(Files):
         for server, save, name in ((self.with_file(self.WRITTEN), "CONFIG REWRITE", "redis.conf"),
                                    (self.with_users(self.WRITTEN), "ACL SAVE", "users.acl")):
             server.start()
-            self.assertIn("saved: -@cuckoo -XNACK -cluster|migration -ft.config|set +@search "
+            self.assertIn("saved: -@cuckoo -XNACK -cluster|migration -ft.config|set +@topk "
                           "+cf.info +@array +vadd\n", server.log())
             self.assertEqual([line.decode() for line in server.call("ACL", "LIST")[:2]],
                              self.LISTED)

@@ -13,11 +13,12 @@ import re
 
 from resp_client import Client, Push
 
-# The modules in HELLO are JSON and Bloom filters for Eir, and Lua for the Valkey of the tests.
+# The modules in HELLO are JSON, Bloom filters and search for Eir, and Lua for the tests' Valkey.
 BUILT_IN_MODULES = re.compile(
-    rb"modules\r\n\*2\r\n((?:\*8|%4)\r\n\$4\r\nname\r\n)\$4\r\njson\r\n\$3\r\nver\r\n:\d+\r\n"
+    rb"modules\r\n\*3\r\n((?:\*8|%4)\r\n\$4\r\nname\r\n)\$4\r\njson\r\n\$3\r\nver\r\n:\d+\r\n"
     rb"\$4\r\npath\r\n\$4\r\njson\r\n\$4\r\nargs\r\n\*0\r\n"
-    rb"\1\$2\r\nbf\r\n\$3\r\nver\r\n:\d+\r\n\$4\r\npath\r\n\$2\r\nbf\r\n")
+    rb"\1\$2\r\nbf\r\n\$3\r\nver\r\n:\d+\r\n\$4\r\npath\r\n\$2\r\nbf\r\n\$4\r\nargs\r\n\*0\r\n"
+    rb"\1\$6\r\nsearch\r\n\$3\r\nver\r\n:\d+\r\n\$4\r\npath\r\n\$6\r\nsearch\r\n")
 LUA_MODULE = rb"modules\r\n*1\r\n\1$3\r\nlua\r\n$3\r\nver\r\n:1\r\n$4\r\npath\r\n$3\r\nlua\r\n"
 
 END = "end-of-the-script"

@@ -8,7 +8,6 @@
 #include "base/number_map.h"
 #include "engine/internal.h"
 #include "engine/multi.h"
-#include "engine/wait/yield.h"
 
 #define MAP_CELLS_KEPT 4096
 
@@ -157,7 +156,7 @@ void uncommitted_note_call(struct engine *engine, const struct call *call, struc
     uint32_t flags = call->entry->flags | (multi_has_conditions(call) ? CMD_READ : 0);
     if (!(flags & (CMD_READ | CMD_WRITE)) || flags & CMD_RUNS) return;
     /* A slice of a write has no reply, but the replies of readers depend on it. */
-    if (session_waits(call->session) && call_yielded_state(call) == NULL) return;
+    if (session_waits(call->session) && call->session->blocked.waiter->state == NULL) return;
     bool writes = flags & CMD_WRITE && !call->is_failed;
     uint64_t write = writes ? note_write(engine, call) : last_write_seen(engine, call);
     caller->uncommitted_write = MAX(caller->uncommitted_write, write);

@@ -12,7 +12,7 @@
 #define KEY_WORK  100
 #define STEP_WORK 10
 
-struct deletion {
+struct index_deletion {
     /* Owned. It waits until the index has all keys, and fails once the index is gone. */
     struct search_run *run;
     uint64_t cursor;
@@ -23,7 +23,7 @@ struct deletion {
 
 static void deletion_destroy(void *state)
 {
-    struct deletion *deletion = state;
+    struct index_deletion *deletion = state;
     search_run_destroy(deletion->run);
     memory_free(deletion);
 }
@@ -38,7 +38,7 @@ static void drop(struct call *call, struct catalog_entry *entry)
 /* Each key gets a DEL of its own, since a replica in a cluster expects one slot in a command. */
 static void delete_key(void *context, struct bytes name)
 {
-    struct deletion *deletion = context;
+    struct index_deletion *deletion = context;
     struct call *call = deletion->call;
     struct key key = keyspace_key(call->keyspace, (uint32_t)call->session->db, name);
     deletion->work -= KEY_WORK;
@@ -48,7 +48,7 @@ static void delete_key(void *context, struct bytes name)
 }
 
 /* True: no key is left. */
-static bool delete_some(struct deletion *deletion, struct catalog_entry *entry)
+static bool delete_some(struct index_deletion *deletion, struct catalog_entry *entry)
 {
     struct call *call = deletion->call;
     do {
@@ -60,7 +60,7 @@ static bool delete_some(struct deletion *deletion, struct catalog_entry *entry)
 }
 
 /* Runs one slice. True: the call is answered. */
-static bool step(struct call *call, struct deletion *deletion)
+static bool step(struct call *call, struct index_deletion *deletion)
 {
     struct search_error error;
     call_propagate_nothing(call);
@@ -81,7 +81,7 @@ static bool step(struct call *call, struct deletion *deletion)
     return true;
 }
 
-static void go_on(struct call *call, struct deletion *deletion)
+static void go_on(struct call *call, struct index_deletion *deletion)
 {
     while (!step(call, deletion)) {
         if (!call_may_yield(call)) continue;
@@ -99,7 +99,7 @@ static void begin(struct call *call, bool deletes_keys)
     if (entry == NULL) {
         reply_error(call, "Unknown index name");
     } else if (deletes_keys) {
-        struct deletion *deletion = memory_alloc_zero(sizeof(*deletion));
+        struct index_deletion *deletion = memory_alloc_zero(sizeof(*deletion));
         deletion->run = search_run_create(index_catalog(call), entry, NULL, NULL);
         go_on(call, deletion);
     } else if (index_permit(call, catalog_definition(entry), ACL_WRITES)) {
@@ -110,7 +110,7 @@ static void begin(struct call *call, bool deletes_keys)
 /* The keyword turns the command's default around. redis-py sends an empty word for its absence. */
 static void run_drop(struct call *call, const char *keyword, bool deletes_by_default)
 {
-    struct deletion *deletion = call_yielded_state(call);
+    struct index_deletion *deletion = call_yielded_state(call);
     bool has_keyword = call_arg_is(call, 2, keyword);
     if (deletion != NULL)
         go_on(call, deletion);

@@ -17,7 +17,7 @@
 enum column_kind { COLUMN_ABSENT, COLUMN_KEY, COLUMN_DISTANCE, COLUMN_FIELD, COLUMN_PATH };
 
 /* A value that each row has, unless its key lacks it. */
-struct column {
+struct result_column {
     enum column_kind kind;
     struct bytes name;
     struct bytes field;           /* of the hash */
@@ -26,15 +26,15 @@ struct column {
     struct json_path own_path;
 };
 
-struct page {
+struct result_page {
     struct call *call;
     const struct search_request *request;
     const struct search_definition *definition;
     uint32_t db;
     bool is_flat;
-    bool has_all_matches;   /* of a JSON path, as an array: from dialect 3 on */
-    bool has_all_fields;    /* of a hash, after the columns */
-    struct column *columns; /* owned */
+    bool has_all_matches;          /* of a JSON path, as an array: from dialect 3 on */
+    bool has_all_fields;           /* of a hash, after the columns */
+    struct result_column *columns; /* owned */
     size_t column_count;
 
     size_t output_max; /* the size of the output at which the reply is too large */
@@ -47,14 +47,14 @@ struct page {
 
 /* ---- Columns ---- */
 
-static void set_field(struct column *column, const struct search_field *field)
+static void set_field(struct result_column *column, const struct search_field *field)
 {
     column->kind = field->path != NULL ? COLUMN_PATH : COLUMN_FIELD;
     column->field = field->identifier;
     column->path = field->path;
 }
 
-static bool set_distance(const struct search_request *request, struct column *column,
+static bool set_distance(const struct search_request *request, struct result_column *column,
                          struct bytes name)
 {
     for (size_t i = 0; i < request->distance_count; i++) {
@@ -67,11 +67,11 @@ static bool set_distance(const struct search_request *request, struct column *co
 }
 
 /* What names nothing, such as a malformed path, is left out of each row, as by both modules. */
-static void add_column(struct page *page, struct bytes identifier, struct bytes name)
+static void add_column(struct result_page *page, struct bytes identifier, struct bytes name)
 {
     const struct search_definition *definition = page->definition;
-    struct column *column = &page->columns[page->column_count++];
-    *column = (struct column){ .name = name, .field = identifier };
+    struct result_column *column = &page->columns[page->column_count++];
+    *column = (struct result_column){ .name = name, .field = identifier };
     if (set_distance(page->request, column, identifier)) return;
     ptrdiff_t field = search_definition_find_field(definition, identifier);
     if (field >= 0) {
@@ -88,7 +88,7 @@ static void add_column(struct page *page, struct bytes identifier, struct bytes 
 }
 
 /* Without RETURN, the distances and the field of SORTBY stand before the whole key. */
-static void add_default_columns(struct page *page)
+static void add_default_columns(struct result_page *page)
 {
     const struct search_request *request = page->request;
     for (size_t i = 0; i < request->distance_count; i++) {
@@ -103,7 +103,7 @@ static void add_default_columns(struct page *page)
     page->has_all_fields = !page->definition->is_json;
 }
 
-static void plan_columns(struct page *page)
+static void plan_columns(struct result_page *page)
 {
     const struct search_request *request = page->request;
     size_t count_max = MAX(request->returned_count, request->distance_count + 2);
@@ -115,7 +115,7 @@ static void plan_columns(struct page *page)
 
 /* ---- Values. Each function returns the number of pairs that it has written ---- */
 
-static bool goes_on(struct page *page)
+static bool goes_on(struct result_page *page)
 {
     if (page->call->writer->output->size > page->output_max) page->error = error_reply_too_large;
     return page->error == NULL;
@@ -140,7 +140,7 @@ static size_t write_item(struct call *call, struct bytes name, const struct hash
 }
 
 /* RediSearch gives a string without its quotes, and a boolean as 1 or 0. */
-static void write_json_value(struct page *page, const struct json_value *value)
+static void write_json_value(struct result_page *page, const struct json_value *value)
 {
     enum json_type type = json_value_type(value);
     if (type == JSON_NULL) {
@@ -156,7 +156,7 @@ static void write_json_value(struct page *page, const struct json_value *value)
     reply_bytes(page->call, buffer_bytes(&page->text));
 }
 
-static void write_json_values(struct page *page, const struct json_values *values)
+static void write_json_values(struct result_page *page, const struct json_values *values)
 {
     for (size_t i = 0; i < values->count; i++) {
         buffer_append_byte(&page->text, i == 0 ? '[' : ',');
@@ -166,7 +166,7 @@ static void write_json_values(struct page *page, const struct json_values *value
     reply_bytes(page->call, buffer_bytes(&page->text));
 }
 
-static size_t write_path(struct page *page, const struct column *column,
+static size_t write_path(struct result_page *page, const struct result_column *column,
                          const struct json_document *document)
 {
     struct json_selection *selection = &page->selection;
@@ -190,7 +190,7 @@ static size_t write_path(struct page *page, const struct column *column,
     return 1;
 }
 
-static size_t write_column(struct page *page, const struct column *column,
+static size_t write_column(struct result_page *page, const struct result_column *column,
                            const struct search_row *row, const struct entry *entry)
 {
     struct call *call = page->call;
@@ -214,7 +214,7 @@ static size_t write_column(struct page *page, const struct column *column,
     ensure_unreachable();
 }
 
-static bool is_column(const struct page *page, struct bytes name)
+static bool is_column(const struct result_page *page, struct bytes name)
 {
     for (size_t i = 0; i < page->column_count; i++)
         if (bytes_equal(page->columns[i].name, name)) return true;
@@ -222,7 +222,7 @@ static bool is_column(const struct page *page, struct bytes name)
 }
 
 /* A name may stand only once in a map, so a column hides the hash's field of the same name. */
-static size_t write_all_fields(struct page *page, const struct hash *hash)
+static size_t write_all_fields(struct result_page *page, const struct hash *hash)
 {
     struct hash_walk walk = { 0 };
     struct hash_item item;
@@ -232,7 +232,7 @@ static size_t write_all_fields(struct page *page, const struct hash *hash)
     return count;
 }
 
-static void write_content(struct page *page, const struct search_row *row,
+static void write_content(struct result_page *page, const struct search_row *row,
                           const struct entry *entry)
 {
     struct resp_writer *writer = page->call->writer;
@@ -252,7 +252,7 @@ static void write_content(struct page *page, const struct search_row *row,
 
 /* ---- Sort keys: a number after "#", or a text after "$" ---- */
 
-static void write_field_sort_key(struct page *page, const struct entry *entry)
+static void write_field_sort_key(struct result_page *page, const struct entry *entry)
 {
     struct call *call = page->call;
     uint32_t index = page->request->order_index;
@@ -275,7 +275,7 @@ static void write_field_sort_key(struct page *page, const struct entry *entry)
     }
 }
 
-static void write_sort_key(struct page *page, const struct search_row *row,
+static void write_sort_key(struct result_page *page, const struct search_row *row,
                            const struct entry *entry)
 {
     const struct search_request *request = page->request;
@@ -290,7 +290,7 @@ static void write_sort_key(struct page *page, const struct search_row *row,
 /* ---- Rows ---- */
 
 /* A key whose content is sent counts as read, so eviction sees that it is in use. */
-static const struct entry *find_entry(const struct page *page, struct bytes name)
+static const struct entry *find_entry(const struct result_page *page, struct bytes name)
 {
     struct call *call = page->call;
     struct key key = keyspace_key(call->keyspace, page->db, name);
@@ -302,12 +302,12 @@ static const struct entry *find_entry(const struct page *page, struct bytes name
     return entry;
 }
 
-static void write_label(struct page *page, const char *name)
+static void write_label(struct result_page *page, const char *name)
 {
     if (!page->is_flat) reply_simple(page->call, name);
 }
 
-static void write_row(struct page *page, const struct search_row *row)
+static void write_row(struct result_page *page, const struct search_row *row)
 {
     struct call *call = page->call;
     const struct search_request *request = page->request;
@@ -329,7 +329,7 @@ static void write_row(struct page *page, const struct search_row *row)
     reply_array(call, 0);
 }
 
-static void write_page(struct page *page, const struct search_scan *scan)
+static void write_page(struct result_page *page, const struct search_scan *scan)
 {
     struct call *call = page->call;
     size_t count = search_scan_row_count(scan);
@@ -365,7 +365,7 @@ static size_t reply_size_max(const struct call *call)
     return MAX(memory_max != 0 ? MIN(size, memory_max) : size, REPLY_SIZE_MIN);
 }
 
-static void page_fini(struct page *page)
+static void page_fini(struct result_page *page)
 {
     for (size_t i = 0; i < page->column_count; i++) json_path_fini(&page->columns[i].own_path);
     memory_free(page->columns);
@@ -378,7 +378,7 @@ void reply_search_rows(struct call *call, const struct search_run *run, unsigned
 {
     struct output *output = call->writer->output;
     const struct catalog_entry *entry = search_run_entry(run);
-    struct page page = {
+    struct result_page page = {
         .call = call,
         .request = search_run_request(run),
         .definition = catalog_definition(entry),

@@ -6,7 +6,7 @@
 
 #include "node/search/commands.h"
 
-#define OF_SEARCH .acl = ACL_SEARCH, .group = GROUP_MODULE, .since = "9.1.0", .is_ours = true
+#define OF_SEARCH .acl = ACL_SEARCH, .group = GROUP_MODULE, .since = "9.1.0"
 #define READS     (CMD_READ | CMD_NAMES_INDEX)
 #define DEFINES   (CMD_WRITE | CMD_DENY_OOM | CMD_NAMES_INDEX)
 /* The keys that a drop deletes are in many slots, so they are propagated in no transaction. */
@@ -19,40 +19,51 @@ const struct command node_search_rows[] = {
               "[option...] SCHEMA=fields{field [AS=name] type(TEXT|TAG|NUMERIC|VECTOR) "
               "[field-option...]}...",
       .complexity = "O(1). The keys that exist are indexed in the background.",
+      .is_ours = true, .more = "[The search reference](search.md#definitions) has the options.",
       .summary = "Creates a search index on hashes or JSON documents." },
     { .name = "ft.alter", .run = ft_alter, .arity = -2, .flags = DEFINES, OF_SEARCH,
       .args = "index SCHEMA ADD=fields{field [AS=name] type(TEXT|TAG|NUMERIC|VECTOR) "
               "[field-option...]}...",
       .complexity = "O(1). The keys are indexed again in the background.",
+      .is_ours = true,
       .summary = "Adds fields to a search index." },
     { .name = "ft.dropindex", .run = ft_dropindex, .arity = -2, .flags = DROPS, OF_SEARCH,
       .args = "index [DD]", .complexity = "O(1); with DD, O(N) for N documents.",
+      .is_ours = true,
       .summary = "Drops a search index, and with DD deletes its keys too." },
     { .name = "ft.drop", .run = ft_drop, .arity = -2, .flags = DROPS, OF_SEARCH,
       .args = "index [KEEPDOCS]", .complexity = "O(N) for N documents; with KEEPDOCS, O(1).",
+      .is_ours = true,
       .summary = "Drops a search index, and without KEEPDOCS deletes its keys too.",
       .doc_flags = DOC_DEPRECATED, .deprecated_since = "9.1.0", .replaced_by = "`FT.DROPINDEX`" },
     { .name = "ft.aliasadd", .run = ft_aliasadd, .arity = 3, .flags = DEFINES, OF_SEARCH,
       .args = "alias index", .complexity = "O(1)",
+      .is_ours = true,
       .summary = "Gives a search index another name." },
     { .name = "ft.aliasupdate", .run = ft_aliasupdate, .arity = 3, .flags = DEFINES, OF_SEARCH,
       .args = "alias index", .complexity = "O(1)",
+      .is_ours = true,
       .summary = "Gives an alias to a search index, and takes it from the index that had it." },
     { .name = "ft.aliasdel", .run = ft_aliasdel, .arity = 2, .flags = CMD_WRITE | CMD_NAMES_INDEX,
       OF_SEARCH, .args = "alias", .complexity = "O(1)",
+      .is_ours = true,
       .summary = "Removes an alias of a search index." },
     { .name = "ft.search", .run = ft_search, .arity = -3, .flags = READS, OF_SEARCH,
       .args = "index query [NOCONTENT] [RETURN=return{count:integer field...}] "
-              "[SORTBY=sortby{field [order(ASC|DESC)]}] [LIMIT=limit{offset:integer count:integer}] "
+              "[SORTBY=sortby{field [order(ASC|DESC)]}] "
+              "[LIMIT=limit{offset:integer count:integer}] "
               "[INKEYS=inkeys{count:integer name...}] [PARAMS=params{count:integer word...}] "
               "[DIALECT=dialect:integer] [TIMEOUT=milliseconds:integer] [option...]",
       .complexity = "O(N) for N documents that are evaluated.",
+      .is_ours = true,
       .summary = "Returns the documents of a search index that match a query." },
     { .name = "ft.info", .run = ft_info, .arity = -2, .flags = READS, OF_SEARCH,
       .args = "index", .complexity = "O(N) for N fields.",
+      .is_ours = true,
       .summary = "Returns the definition, size and state of a search index." },
     { .name = "ft._list", .run = ft_list, .arity = 1, .flags = CMD_READ, OF_SEARCH,
       .complexity = "O(N) for N indexes.",
+      .is_ours = true,
       .summary = "Returns the names of the database's search indexes." },
 };
 /* clang-format on */

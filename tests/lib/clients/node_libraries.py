@@ -15,9 +15,9 @@ SCRIPTS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "node")
 LIBRARIES = ("ioredis@5", "redis@5")
 
 
-def modules(libraries=LIBRARIES):
+def modules(libraries=LIBRARIES, options=(), seconds=120):
     """Returns the directory with the Node.js client libraries, which are installed once per user.
-    Returns None if the installation fails."""
+    `options` are npm's. Returns None if the installation fails."""
     if not shutil.which("npm") or not shutil.which("node"):
         return None
     cache = os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache")
@@ -31,8 +31,9 @@ def modules(libraries=LIBRARIES):
         # An interrupted installation leaves truncated files, which npm would keep.
         shutil.rmtree(os.path.join(folder, "node_modules"), ignore_errors=True)
         try:
-            result = subprocess.run(["npm", "install", "--no-audit", "--no-fund", *libraries],
-                                    cwd=folder, capture_output=True, timeout=120, check=False)
+            result = subprocess.run(
+                ["npm", "install", "--no-audit", "--no-fund", *options, *libraries],
+                cwd=folder, capture_output=True, timeout=seconds, check=False)
         except subprocess.TimeoutExpired:
             return None
         if result.returncode != 0:

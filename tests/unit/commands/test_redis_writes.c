@@ -137,12 +137,14 @@ TEST(the_new_commands_notify)
     }
 }
 
-TEST(the_only_module_is_json)
+TEST(the_only_modules_are_the_built_in_ones)
 {
-    expect("MODULE LIST", "*2\r\n*8\r\n$4\r\nname\r\n$4\r\njson\r\n$3\r\nver\r\n:10002\r\n"
+    expect("MODULE LIST", "*3\r\n*8\r\n$4\r\nname\r\n$4\r\njson\r\n$3\r\nver\r\n:10002\r\n"
                           "$4\r\npath\r\n$4\r\njson\r\n$4\r\nargs\r\n*0\r\n"
                           "*8\r\n$4\r\nname\r\n$2\r\nbf\r\n$3\r\nver\r\n:80800\r\n"
-                          "$4\r\npath\r\n$2\r\nbf\r\n$4\r\nargs\r\n*0\r\n");
+                          "$4\r\npath\r\n$2\r\nbf\r\n$4\r\nargs\r\n*0\r\n"
+                          "*8\r\n$4\r\nname\r\n$6\r\nsearch\r\n$3\r\nver\r\n:21032\r\n"
+                          "$4\r\npath\r\n$6\r\nsearch\r\n$4\r\nargs\r\n*0\r\n");
     expect("MODULE LOAD x",
            "-ERR MODULE command not allowed. This server does not support modules\r\n");
 }

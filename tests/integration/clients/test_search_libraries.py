@@ -1,0 +1,63 @@
+"""LangChain, LangGraph, mem0, Redis OM and GLIDE at their default settings. No model is called: the
+program has a stand-in for embeddings."""
+import os
+import subprocess
+import tempfile
+
+import eirtest
+import proxies
+from clients.node_libraries import SCRIPTS, modules
+
+PACKAGES = ("@langchain/core@1.5.7", "@langchain/langgraph@1.8.2",
+            "@langchain/langgraph-checkpoint@1.2.3", "@langchain/langgraph-checkpoint-redis@1.0.11",
+            "@langchain/redis@1.1.2", "@valkey/valkey-glide@2.5.3", "better-sqlite3@12.6.2",
+            "iovalkey@0.3.3", "mem0ai@3.3.1", "pg@8.11.3", "redis@4.7.1", "redis-om@0.4.7",
+            "zod@4.6.6")
+# mem0 names the clients of all its stores as peers. It loads that of SQLite, but does not use it.
+NPM_OPTIONS = ("--ignore-scripts", "--legacy-peer-deps")
+
+
+@eirtest.long
+class Applications(eirtest.TestCase):
+    def check(self, application, port=None):
+        if (folder := modules(PACKAGES, NPM_OPTIONS, seconds=600)) is None:
+            self.skipTest("skipped: npm, or its registry, is missing")
+        port = port or self.start_server().port
+        with tempfile.TemporaryDirectory() as home:
+            done = subprocess.run(
+                ["node", os.path.join(SCRIPTS, "search_apps.js"), application, str(port)],
+                env=dict(os.environ, NODE_PATH=os.path.join(folder, "node_modules"), HOME=home,
+                         MEM0_TELEMETRY="false", LANGSMITH_TRACING="false"),
+                cwd=home, capture_output=True, text=True, timeout=120 * eirtest.PATIENCE,
+                check=False)
+        self.assertTrue(done.stdout.endswith("done\n"), done.stdout + done.stderr)
+
+    def test_langchain(self):
+        self.check("langchain")
+
+    def test_the_checkpoints_of_langgraph(self):
+        self.check("langgraph-checkpoints")
+
+    def test_the_store_of_langgraph(self):
+        self.check("langgraph-store")
+
+    def test_mem0_with_its_store_for_redis(self):
+        self.check("mem0-redis")
+
+    def test_mem0_with_its_store_for_valkey(self):
+        self.check("mem0-valkey")
+
+    def test_redis_om(self):
+        self.check("redis-om")
+
+    def test_glide(self):
+        self.check("glide")
+
+    def test_glide_on_the_proxy_port(self):
+        cluster = proxies.start_cluster(1, 3)
+        self.addCleanup(cluster.cleanup)
+        self.check("glide", proxies.proxy_port(cluster.nodes[0]))
+
+
+if __name__ == "__main__":
+    eirtest.main()

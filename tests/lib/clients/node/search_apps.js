@@ -1,0 +1,186 @@
+// Does the main job of one library that needs search, at its default settings, and checks what it
+// gets. Usage: search_apps.js APPLICATION PORT. It prints "done" if all is right.
+"use strict";
+const assert = require("node:assert/strict");
+
+const [application, port] = process.argv.slice(2);
+const url = `redis://127.0.0.1:${port}`;
+
+// Several of these libraries log an error of the server, and go on.
+const logged = [];
+console.error = console.warn = (...parts) => logged.push(parts.join(" "));
+
+// In place of a model, each of these words is an axis. The last axis keeps a vector from being zero.
+const AXES = ["tea", "coffee", "milk", "sugar", "ice", "lemon", "honey"];
+const embed = (text) => [...AXES.map((axis) => text.split(axis).length - 1), 0.25];
+const embeddings = {
+  embedQuery: async (text) => embed(text),
+  embedDocuments: async (texts) => texts.map(embed),
+};
+const DRINKS = ["tea", "tea, milk", "tea, milk, sugar", "coffee, ice", "coffee", "lemon, honey"];
+
+async function connect() {
+  return require("redis").createClient({ url }).connect();
+}
+
+async function langchain() {
+  const { RedisVectorStore } = require("@langchain/redis");
+  const client = await connect();
+  const store = new RedisVectorStore(embeddings, { redisClient: client, indexName: "drinks" });
+  const documents = DRINKS.map((text) => ({
+    pageContent: text,
+    metadata: { note: text.includes("milk") ? "with dairy inside" : "none" },
+  }));
+  const find = async (...args) => (await store.similaritySearch(...args)).map((d) => d.pageContent);
+
+  // The second call numbers its keys by FT.INFO, and would overwrite the first if that were wrong.
+  await store.addDocuments(documents.slice(0, 2));
+  await store.addDocuments(documents.slice(2));
+  assert.equal(await client.dbSize(), DRINKS.length);
+  assert.deepEqual(await find("tea", 3), DRINKS.slice(0, 3));
+  assert.deepEqual(await find("sugar", 5, ["dairy"]), ["tea, milk, sugar", "tea, milk"]);
+  const [[nearest, distance]] = await store.similaritySearchWithScore("coffee", 1);
+  assert.deepEqual([nearest.pageContent, nearest.metadata], ["coffee", { note: "none" }]);
+  assert.ok(Math.abs(distance) < 1e-5);
+  await store.delete({ deleteAll: true });
+  assert.deepEqual([await store.checkIndexExists(), await client.dbSize()], [false, 0]);
+}
+
+async function langgraphCheckpoints() {
+  const { Annotation, END, START, StateGraph } = require("@langchain/langgraph");
+  const { RedisSaver } = require("@langchain/langgraph-checkpoint-redis");
+  const state = Annotation.Root({ cups: Annotation({ reducer: (a, b) => a + b, default: () => 0 }) });
+  const build = async () =>
+    new StateGraph(state)
+      .addNode("pour", () => ({ cups: 1 }))
+      .addEdge(START, "pour")
+      .addEdge("pour", END)
+      .compile({ checkpointer: await RedisSaver.fromUrl(url) });
+  const thread = (name) => ({ configurable: { thread_id: name } });
+  const graph = await build();
+  async function steps(name, options) {
+    const found = [];
+    for await (const each of graph.getStateHistory(thread(name), options))
+      found.push(each.metadata.step);
+    return found.sort((a, b) => a - b);
+  }
+
+  await graph.invoke({ cups: 10 }, thread("table-1"));
+  await graph.invoke({ cups: 20 }, thread("eve@example.org"));
+  assert.equal((await (await build()).invoke({ cups: 100 }, thread("table-1"))).cups, 112);
+  assert.deepEqual(await steps("table-1"), [-1, 0, 1, 2, 3, 4]);
+  assert.deepEqual(await steps("table-1", { filter: { source: "input" } }), [-1, 2]);
+  await graph.checkpointer.deleteThread("table-1");
+  assert.deepEqual([await steps("table-1"), await steps("eve@example.org")], [[], [-1, 0, 1]]);
+}
+
+async function langgraphStore() {
+  const { RedisStore } = require("@langchain/langgraph-checkpoint-redis/store");
+  const store = await RedisStore.fromConnString(url, {
+    index: { dims: AXES.length + 1, embed: embeddings },
+  });
+  const menu = ["cafe", "menu"];
+  const keys = async (...args) => (await store.search(...args)).map((item) => item.key).sort();
+
+  for (const [n, text] of DRINKS.entries()) await store.put(menu, `drink-${n}`, { text });
+  await store.put(["home"], "drink-0", { text: "coffee" });
+  await store.put(menu, "drink-5", { text: "honey" });
+  assert.deepEqual((await store.get(menu, "drink-5")).value, { text: "honey" });
+  assert.equal((await keys(menu)).length, DRINKS.length);
+  assert.deepEqual(await keys(menu, { query: "coffee", limit: 2 }), ["drink-3", "drink-4"]);
+  await store.delete(menu, "drink-0");
+  assert.equal(await store.get(menu, "drink-0"), null);
+  assert.deepEqual(await keys(["home"]), ["drink-0"]);
+}
+
+async function mem0(provider, address) {
+  const { Memory } = require("mem0ai/oss");
+  const noModel = { invoke: async () => assert.fail("no fact is to be inferred") };
+  const open = () =>
+    new Memory({
+      embedder: { provider: "langchain", config: { model: embeddings } },
+      llm: { provider: "langchain", config: { model: noModel } },
+      disableHistory: true,
+      vectorStore: {
+        provider,
+        config: { collectionName: "likes", embeddingModelDims: AXES.length + 1, [address]: url },
+      },
+    });
+  const texts = ({ results }) => results.map((each) => each.memory);
+  const of = (user_id) => ({ filters: { user_id }, topK: 2 });
+
+  let memory = open();
+  for (const [n, text] of DRINKS.entries())
+    await memory.add(text, { userId: n < 3 ? "eve@example.org" : "guest-2", infer: false });
+  assert.deepEqual(texts(await memory.search("tea", of("eve@example.org"))), DRINKS.slice(0, 2));
+  // The store for Redis makes its index anew at each start, and queries it at once.
+  memory = open();
+  assert.deepEqual(texts(await memory.search("coffee", of("guest-2"))), ["coffee", "coffee, ice"]);
+  await memory.deleteAll({ userId: "guest-2" });
+  assert.deepEqual(texts(await memory.getAll(of("guest-2"))), []);
+  assert.equal(texts(await memory.getAll(of("eve@example.org"))).length, 2);
+}
+
+async function redisOm() {
+  const { EntityId, Repository, Schema } = require("redis-om");
+  const client = await connect();
+  for (const dataStructure of [undefined, "HASH"]) {
+    const fields = {
+      name: { type: "text" },
+      parts: { type: "string[]" },
+      price: { type: "number", sortable: true },
+      isHot: { type: "boolean" },
+    };
+    const schema = new Schema(`drink-${dataStructure}`, fields, dataStructure && { dataStructure });
+    const drinks = new Repository(schema, client);
+    const ids = async (search) => (await search.return.all()).map((each) => +each[EntityId]);
+    const where = (field) => drinks.search().where(field);
+
+    for (const [n, name] of DRINKS.entries())
+      await drinks.save(String(n), { name, parts: name.split(", "), price: 9 - n, isHot: n !== 3 });
+    await drinks.createIndex();
+    assert.deepEqual(await ids(where("name").matches("coffees")), [3, 4]);
+    assert.deepEqual(await ids(where("name").matchesExactly("milk sugar")), [2]);
+    assert.deepEqual(await ids(where("parts").contains("tea").and("price").lt(9)), [1, 2]);
+    assert.deepEqual(await ids(where("isHot").is.false().or("parts").contains("honey")), [3, 5]);
+    assert.deepEqual(await ids(where("parts").not.contains("tea").sortAscending("price")), [5, 4, 3]);
+    await drinks.remove("0");
+    assert.equal(await drinks.search().return.count(), DRINKS.length - 1);
+    await drinks.dropIndex();
+    await drinks.dropIndex();
+  }
+}
+
+async function glide() {
+  const { GlideClient, GlideFt } = require("@valkey/valkey-glide");
+  const client = await GlideClient.createClient({
+    addresses: [{ host: "127.0.0.1", port: +port }],
+    requestTimeout: 20000,
+  });
+  await GlideFt.create(client, "drinks", [{ type: "TAG", name: "parts" }]);
+  for (const [n, parts] of DRINKS.entries()) await client.hset(`drink:${n}`, { parts });
+  assert.deepEqual(await GlideFt.search(client, "drinks", "@parts:{ice}"), [
+    1,
+    [{ key: "drink:3", value: [{ key: "parts", value: "coffee, ice" }] }],
+  ]);
+  assert.equal((await GlideFt.info(client, "drinks")).num_docs, DRINKS.length);
+  assert.deepEqual(await GlideFt.list(client), ["drinks"]);
+}
+
+const APPLICATIONS = {
+  langchain,
+  "langgraph-checkpoints": langgraphCheckpoints,
+  "langgraph-store": langgraphStore,
+  "mem0-redis": () => mem0("redis", "redisUrl"),
+  "mem0-valkey": () => mem0("valkey", "valkeyUrl"),
+  "redis-om": redisOm,
+  glide,
+};
+
+APPLICATIONS[application]()
+  .then(() => assert.deepEqual(logged, []))
+  .then(
+    () => console.log("done"),
+    (error) => console.log("failed:", error, logged),
+  )
+  .finally(() => process.exit());
