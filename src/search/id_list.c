@@ -1,7 +1,6 @@
 /* Sorting and reading a list of ids. */
 #include "search/id_list.h"
 
-#include "base/ensure.h"
 #include <string.h>
 
 /* The counters of a digit stay in the first cache. A short list has fewer, since each pass has to
@@ -9,6 +8,10 @@
 #define DIGIT_BITS_MAX 11
 #define DIGIT_BITS_MIN 4
 #define IDS_IN_A_STEP  256
+/* Clearing and reading this many words of a bitmap costs as much as sorting one id. */
+#define WORDS_PER_ID_MAX 16
+#define WORDS_IN_A_STEP  1024
+#define WORDS_IN_A_SEEK  16
 
 static unsigned bit_count(uint64_t value)
 {
@@ -20,33 +23,57 @@ static unsigned widest_digit(size_t count)
     return MIN(MAX(bit_count(count), DIGIT_BITS_MIN), DIGIT_BITS_MAX);
 }
 
-size_t id_list_room_size(size_t capacity)
+static uint64_t span_of(struct id_bounds bounds)
 {
-    return 2 * capacity * sizeof(uint64_t) + (sizeof(size_t) << widest_digit(capacity));
+    return bounds.first > bounds.last ? 0 : bounds.last - bounds.first + 1;
 }
 
-void id_list_init(struct id_list *list, size_t capacity, void *room)
+static size_t word_count(struct id_bounds bounds)
 {
-    uint64_t *ids = room;
-    *list = (struct id_list){ .ids = ids,
-                              .spare = ids + capacity,
-                              .starts = (size_t *)(ids + 2 * capacity),
-                              .capacity = capacity,
-                              .min = ID_END };
+    return span_of(bounds) / 64 + 1;
 }
 
-void id_list_add(struct id_list *list, uint64_t id)
+bool id_list_is_dense(struct id_bounds bounds)
 {
-    ensure(list->count < list->capacity);
-    list->ids[list->count++] = id;
-    list->min = MIN(list->min, id);
-    list->max = MAX(list->max, id);
+    return span_of(bounds) / 64 <= bounds.count * WORDS_PER_ID_MAX;
+}
+
+size_t id_list_room_size(struct id_bounds bounds)
+{
+    if (id_list_is_dense(bounds)) return word_count(bounds) * sizeof(uint64_t);
+    return 2 * bounds.count * sizeof(uint64_t) + (sizeof(size_t) << widest_digit(bounds.count));
+}
+
+void id_list_init(struct id_list *list, struct id_bounds bounds, void *room)
+{
+    *list = (struct id_list){ .bounds = bounds };
+    if (id_list_is_dense(bounds)) {
+        list->bitmap = (struct id_bitmap){ room, bounds.first, span_of(bounds) };
+        return;
+    }
+    list->ids = room;
+    list->spare = list->ids + bounds.count;
+    list->starts = (size_t *)(list->spare + bounds.count);
+}
+
+bool id_list_prepare(struct id_list *list, int64_t *work)
+{
+    size_t end = list->bitmap.words == NULL ? 0 : word_count(list->bounds);
+    while (list->at < end) {
+        size_t count = MIN(end - list->at, WORDS_IN_A_STEP);
+        memset(list->bitmap.words + list->at, 0, count * sizeof(uint64_t));
+        list->at += count;
+        *work -= 1 + (int64_t)count / 32;
+        if (*work <= 0) break;
+    }
+    return list->at >= end;
 }
 
 /* Counts the digits of some ids, or moves them to their places. */
 static void pass_over(struct id_list *list, size_t end)
 {
-    const uint64_t *ids = list->ids, min = list->min, mask = ((uint64_t)1 << list->digit_bits) - 1;
+    const uint64_t *ids = list->ids, min = list->bounds.first,
+                   mask = ((uint64_t)1 << list->digit_bits) - 1;
     uint64_t *spare = list->spare;
     size_t *starts = list->starts;
     unsigned shift = list->shift;
@@ -78,8 +105,8 @@ static void finish_pass(struct id_list *list)
 
 bool id_list_sort(struct id_list *list, int64_t *work)
 {
-    if (list->count == 0 || list->min == list->max) return true;
-    unsigned bits = bit_count(list->max - list->min);
+    if (list->count <= 1) return true;
+    unsigned bits = bit_count(span_of(list->bounds));
     if (list->digit_bits == 0) {
         unsigned widest = widest_digit(list->count), pass_count = (bits + widest - 1) / widest;
         list->digit_bits = (bits + pass_count - 1) / pass_count;
@@ -95,8 +122,20 @@ bool id_list_sort(struct id_list *list, int64_t *work)
     return list->shift >= bits;
 }
 
+static uint64_t seek_bit(const struct id_bitmap *bitmap, uint64_t id)
+{
+    uint64_t offset = id < bitmap->first ? 0 : id - bitmap->first;
+    for (unsigned i = 0; i < WORDS_IN_A_SEEK; i++, offset = (offset | 63) + 1) {
+        if (offset >= bitmap->count) return ID_END;
+        uint64_t bits = bitmap->words[offset / 64] >> offset % 64;
+        if (bits != 0) return bitmap->first + offset + (unsigned)__builtin_ctzll(bits);
+    }
+    return bitmap->first + offset;
+}
+
 uint64_t id_list_seek(struct id_list *list, uint64_t id)
 {
+    if (list->bitmap.words != NULL) return seek_bit(&list->bitmap, id);
     /* The sought id is usually near, so the steps double until they pass it, and then halve. */
     size_t at = list->at, step = 1;
     for (; at + step <= list->count && list->ids[at + step - 1] < id; step *= 2) at += step;

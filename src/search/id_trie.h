@@ -11,6 +11,12 @@
 /* It is above every id. */
 #define ID_END UINT64_MAX
 
+/* A bit for each of `count` ids, from `first` on. */
+struct id_bitmap {
+    uint64_t *words;
+    uint64_t first, count;
+};
+
 struct id_trie_node {
     uint64_t bits;
     union { /* owned; one for each bit that is set */

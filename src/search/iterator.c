@@ -7,6 +7,8 @@
 
 /* Chunks double from the size that a usual query needs, so that few have to be freed. */
 #define CHUNK_SIZE_MIN (2 * KIB)
+/* With so many of a term's postings between two ids of a list, skipping begins to pay. */
+#define DENSITY_RATIO_MAX 64
 
 struct arena_chunk {
     struct arena_chunk *next;
@@ -94,19 +96,36 @@ static enum iterator_answer ask_phrase(struct iterator_context *context,
 
 /* ---- AND, OR and NOT ---- */
 
-static enum iterator_answer ask_and(struct iterator_context *context, struct search_iterator *and,
+/* A term and a bitmap that are about equally dense would take turns at every step. It is much
+ * faster to read the term's postings straight through, and to test the bit of each. */
+static void skip_by_bitmap(struct iterator_context *context, struct search_iterator *all)
+{
+    if (all->group.count < 2) return;
+    struct search_iterator **children = all->group.children;
+    bool is_term_first = children[0]->kind == ITERATOR_TERM;
+    struct search_iterator *term = children[!is_term_first], *list = children[is_term_first];
+    if (term->kind != ITERATOR_TERM || list->kind != ITERATOR_LIST) return;
+    if (list->ids.list->bitmap.words == NULL || all->next == ID_END) return;
+    if (term->estimate / DENSITY_RATIO_MAX > list->estimate) return;
+    seek(context, term, all->next, 0);
+    postings_skip_to_bit(&term->term.cursor, &list->ids.list->bitmap, context->work);
+    all->next = term->term.cursor.posting.id;
+}
+
+static enum iterator_answer ask_and(struct iterator_context *context, struct search_iterator *all,
                                     uint64_t id, uint64_t demand)
 {
-    struct search_iterator **children = and->group.children;
+    struct search_iterator **children = all->group.children;
     for (;;) {
-        struct search_iterator *child = children[ and->group.at];
-        uint64_t its_demand = and->group.at == 0 ? demand : MIN(demand, children[0]->estimate);
+        struct search_iterator *child = children[all->group.at];
+        uint64_t its_demand = all->group.at == 0 ? demand : MIN(demand, children[0]->estimate);
         enum iterator_answer answer = iterator_ask(context, child, id, its_demand);
         if (answer == ANSWER_OPEN) return answer;
-        and->group.bound = MAX(and->group.bound, child->next);
-        if (answer == ANSWER_NO || ++and->group.at == and->group.count) {
-            and->group.at = 0;
-            and->next = and->group.bound;
+        all->group.bound = MAX(all->group.bound, child->next);
+        if (answer == ANSWER_NO || ++all->group.at == all->group.count) {
+            all->group.at = 0;
+            all->next = all->group.bound;
+            skip_by_bitmap(context, all);
             return answer;
         }
         if (*context->work <= 0) return ANSWER_OPEN;
@@ -154,11 +173,17 @@ static enum iterator_answer ask_not(struct iterator_context *context,
 
 /* ---- Lists and ranges ---- */
 
+static struct id_bounds bounds_of(const struct iterator_context *context, uint64_t count)
+{
+    return (struct id_bounds){ count, context->first_id, context->snapshot->last_id };
+}
+
 struct id_list *iterator_create_list(struct iterator_context *context, size_t capacity)
 {
+    struct id_bounds bounds = bounds_of(context, capacity);
     struct id_list *list =
-        iterator_arena_alloc(&context->arena, sizeof(*list) + id_list_room_size(capacity));
-    id_list_init(list, capacity, list + 1);
+        iterator_arena_alloc(&context->arena, sizeof(*list) + id_list_room_size(bounds));
+    id_list_init(list, bounds, list + 1);
     return list;
 }
 
@@ -169,11 +194,13 @@ static enum iterator_answer ask_list(struct search_iterator *iterator, uint64_t 
     return found == id ? ANSWER_YES : ANSWER_NO;
 }
 
-/* Collecting and sorting an id costs about half as much as reading a document. */
+/* Reading a document costs as much as setting the bits of 16 ids, or as sorting two. */
 bool iterator_should_collect(const struct iterator_context *context,
                              const struct search_iterator *range, uint64_t demand)
 {
-    return range->estimate <= context->list_room && range->estimate / 2 <= demand;
+    struct id_bounds bounds = bounds_of(context, range->estimate);
+    return id_list_room_size(bounds) <= context->list_bytes_left &&
+           range->estimate / (id_list_is_dense(bounds) ? 16 : 2) <= demand;
 }
 
 /* True when all ids are there. The list has room for them: they were counted after the snapshot
@@ -181,15 +208,19 @@ bool iterator_should_collect(const struct iterator_context *context,
 static bool collect_range(struct iterator_context *context, struct search_iterator *range)
 {
     const struct pair_tree *numbers = &context->index->fields[range->node->field].numbers;
-    uint64_t last_key = index_number_key(range->node->max), last_id = context->snapshot->last_id;
+    uint64_t last_key = index_number_key(range->node->max);
+    if (!id_list_prepare(range->ids.list, context->work)) return false;
     do {
         struct pair_run run = pair_tree_after(numbers, NULL, range->ids.last);
         if (run.count == 0) return true;
         *context->work -= 15 + (int64_t)run.count / 4;
-        for (size_t i = 0; i < run.count; i++) {
-            if (run.pairs[i].key > last_key) return true;
-            if (run.pairs[i].number <= last_id) id_list_add(range->ids.list, run.pairs[i].number);
-        }
+        /* The compiler can keep a copy in registers, whatever is written to the list's room. */
+        struct id_list list = *range->ids.list;
+        size_t i = 0;
+        for (; i < run.count && run.pairs[i].key <= last_key; i++)
+            id_list_add(&list, run.pairs[i].number);
+        range->ids.list->count = list.count;
+        if (i < run.count) return true;
         range->ids.last = run.pairs[run.count - 1];
     } while (*context->work > 0);
     return false;
@@ -200,7 +231,7 @@ static enum iterator_answer ask_range(struct iterator_context *context,
 {
     const struct query_node *node = range->node;
     if (!range->ids.has_chosen && iterator_should_collect(context, range, demand)) {
-        context->list_room -= range->estimate;
+        context->list_bytes_left -= id_list_room_size(bounds_of(context, range->estimate));
         range->ids.list = iterator_create_list(context, range->estimate);
         range->ids.last = (struct tree_pair){ .key = index_number_key(node->min) };
     }

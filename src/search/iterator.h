@@ -68,7 +68,8 @@ struct iterator_context {
     const struct search_index *index;    /* borrowed */
     const struct doc_snapshot *snapshot; /* borrowed */
     struct iterator_arena arena;         /* it owns the iterators */
-    uint64_t list_room;                  /* how many more ids ranges may collect */
+    uint64_t first_id;                   /* no document has a lower one */
+    size_t list_bytes_left;              /* for the lists of ranges */
     int64_t *work;                       /* borrowed for one step */
 };
 

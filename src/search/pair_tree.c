@@ -127,14 +127,18 @@ static inline int compare_pairs(pair_tie_break tie_break, const struct tree_pair
     return a->number < b.number ? -1 : 1;
 }
 
+static inline void prefetch(const struct pair_node *node, size_t items_size)
+{
+    for (size_t at = 0; at < sizeof(*node) + items_size; at += 64)
+        __builtin_prefetch((const char *)node + at);
+}
+
 /* Returns how many items of the node are below the pair, or also equal to it. */
 static inline uint32_t count_before(const struct pair_node *node, pair_tie_break tie_break,
                                     struct tree_pair pair, bool counts_equal)
 {
     /* The search would wait for one cache line after the other. */
-    for (const char *at = (const char *)node->items; at < (const char *)item_at(node, node->count);
-         at += 64)
-        __builtin_prefetch(at);
+    prefetch(node, node->count * item_size(node->height));
     uint32_t low = 0, high = node->count;
     while (low < high) {
         uint32_t middle = (low + high) / 2;
@@ -164,14 +168,21 @@ static struct pair_run find_run(const struct pair_node *node, pair_tie_break tie
 {
     if (node == NULL) return (struct pair_run){ 0 };
     const struct pair_node *following = NULL;
+    const struct pair_branch *beyond = NULL; /* the leaf after that, if it has the same parent */
     while (node->height > 0) {
         uint32_t index = branch_towards(node, tie_break, pair);
         if (index + 1 < node->count) following = branch_at(node, index + 1)->child;
+        beyond = index + 2 < node->count ? branch_at(node, index + 2) : NULL;
         node = branch_at(node, index)->child;
     }
-    uint32_t index = count_before(node, tie_break, pair, skips_equal);
-    if (index == node->count) return first_run(following);
-    return (struct pair_run){ node->items + index, node->count - index };
+    /* A walk comes back with the last pair of a leaf, which needs no search. */
+    const struct tree_pair *last = &node->items[node->count - 1];
+    bool is_behind = skips_equal && last->key == pair.key && last->number == pair.number;
+    uint32_t index = is_behind ? node->count : count_before(node, tie_break, pair, skips_equal);
+    if (index < node->count) return (struct pair_run){ node->items + index, node->count - index };
+    /* Who has passed the end of one leaf is likely to pass that of the next. */
+    if (skips_equal && beyond != NULL) prefetch(beyond->child, beyond->pair_count * item_size(0));
+    return first_run(following);
 }
 
 struct pair_run pair_tree_first(const struct pair_tree *tree)

@@ -6,10 +6,10 @@
 
 /* An AND keeps this many of its rarest operands in order. The rest are seldom reached. */
 #define SORTED_OPERANDS_MAX 8
-/* The lists of all ranges may hold an eighth of the documents, or this many in a small index. They
- * take 16 bytes for each id. For a wider range, reading every document is hardly slower. */
-#define LIST_ROOM_SHARE 8
-#define LIST_ROOM_MIN   4096
+/* The lists of all ranges may take two bytes for each document, which is 16 bitmaps while the ids
+ * are dense. Further ranges read documents. */
+#define LIST_BYTES_PER_DOC 2
+#define LIST_BYTES_MIN     (64 * KIB)
 
 static uint64_t doc_count(const struct search_plan *plan)
 {
@@ -259,6 +259,7 @@ static bool list_keys(struct search_plan *plan)
         plan->keys->ids.list = iterator_create_list(context, plan->request->key_count);
     }
     struct id_list *list = plan->keys->ids.list;
+    if (!id_list_prepare(list, context->work)) return false;
     while (plan->key_index < plan->request->key_count) {
         struct bytes key = plan->request->keys[plan->key_index++];
         const struct search_doc *doc =
@@ -266,7 +267,7 @@ static bool list_keys(struct search_plan *plan)
         if (doc != NULL) id_list_add(list, doc->id);
         if (*context->work <= 0) return false;
     }
-    plan->keys->estimate = list->count;
+    plan->keys->estimate = plan->request->key_count;
     return id_list_sort(list, context->work);
 }
 
@@ -301,7 +302,8 @@ void plan_init(struct search_plan *plan, const struct search_index *index,
                                   .request = request,
                                   .vector_scans = vector_scans,
                                   .has_keys = request->has_keys };
-    plan->context.list_room = MAX(doc_count(plan) / LIST_ROOM_SHARE, LIST_ROOM_MIN);
+    plan->context.first_id = id_trie_next(&index->docs.ids, 0);
+    plan->context.list_bytes_left = MAX(doc_count(plan) * LIST_BYTES_PER_DOC, LIST_BYTES_MIN);
 }
 
 void plan_fini(struct search_plan *plan)

@@ -93,7 +93,8 @@ static void remove_block(struct postings *postings, struct tree_pair pair, size_
 static size_t tail_capacity(size_t size)
 {
     if (size <= sizeof(((struct postings *)NULL)->short_tail)) return 0;
-    return size <= 32 ? 32 : size <= 64 ? 64 : size <= 128 ? 128 : BLOCK_DATA_MAX;
+    size_t step = size <= 64 ? 16 : size <= 128 ? 32 : 64;
+    return MIN((size + step - 1) & ~(step - 1), BLOCK_DATA_MAX);
 }
 
 static uint8_t *tail_of(const struct postings *postings)
@@ -117,9 +118,8 @@ static uint8_t *resize_tail(struct postings *postings, size_t size, size_t *byte
     return tail_of(postings);
 }
 
-void postings_append(struct postings *postings, struct posting posting, size_t *bytes)
+static void append_with_growth(struct postings *postings, struct posting posting, size_t *bytes)
 {
-    ensure(posting.id >= postings->last_id);
     size_t used = postings->tail_size;
     uint8_t code[POSTING_SIZE_MAX];
     size_t size = encode(code, posting, used == 0 ? 0 : postings->last_id, postings->has_places);
@@ -132,6 +132,19 @@ void postings_append(struct postings *postings, struct posting posting, size_t *
     }
     uint8_t *end = resize_tail(postings, used + size, bytes) + used;
     for (size_t i = 0; i < size; i++) end[i] = code[i];
+}
+
+void postings_append(struct postings *postings, struct posting posting, size_t *bytes)
+{
+    ensure(posting.id >= postings->last_id);
+    /* Most postings have two varints of at most two bytes each, and fit where the tail is. */
+    size_t used = postings->tail_size;
+    bool is_short = ((posting.id - postings->last_id) | posting.place) >> 14 == 0;
+    if (is_short && used + 4 <= tail_capacity(used))
+        postings->tail_size =
+            used + encode(postings->tail + used, posting, postings->last_id, postings->has_places);
+    else
+        append_with_growth(postings, posting, bytes);
     postings->last_id = posting.id;
     postings->count++;
 }
@@ -234,7 +247,11 @@ static void enter_block(struct postings_cursor *cursor, struct posting from)
 void postings_seek(struct postings_cursor *cursor, struct posting target, uint64_t version,
                    int64_t *work)
 {
-    if (!is_below(cursor->posting, target)) return;
+    if (!is_below(cursor->posting, target)) {
+        /* postings_skip_to_bit must not read a block that may have moved. */
+        if (cursor->version != version) cursor->at = cursor->end = NULL;
+        return;
+    }
     if (cursor->version != version || is_below(cursor->bound, target)) {
         cursor->version = version;
         enter_block(cursor, target);
@@ -254,4 +271,20 @@ void postings_seek(struct postings_cursor *cursor, struct posting target, uint64
         *work -= 15;
     }
     cursor->posting = (struct posting){ ID_END, 0 };
+}
+
+void postings_skip_to_bit(struct postings_cursor *cursor, const struct id_bitmap *bitmap,
+                          int64_t *work)
+{
+    const uint8_t *at = cursor->at, *end = cursor->end;
+    struct posting posting = cursor->posting;
+    bool has_places = cursor->postings->has_places;
+    while (at < end) {
+        uint64_t offset = posting.id - bitmap->first;
+        if (offset >= bitmap->count || bitmap->words[offset / 64] >> offset % 64 & 1) break;
+        decode(&at, &posting, has_places);
+    }
+    *work -= (at - cursor->at) / 8;
+    cursor->at = at;
+    cursor->posting = posting;
 }

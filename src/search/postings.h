@@ -55,5 +55,9 @@ struct postings_cursor {
  * from that of the call before if the postings may have changed since. */
 void postings_seek(struct postings_cursor *cursor, struct posting target, uint64_t version,
                    int64_t *work);
+/* Follows a seek, and moves on to the first occurrence whose id is in the bitmap. It stops early at
+ * the last one of its block. */
+void postings_skip_to_bit(struct postings_cursor *cursor, const struct id_bitmap *bitmap,
+                          int64_t *work);
 
 #endif
