@@ -9,18 +9,20 @@ static const struct config_word resp3_words[] = {
     { NULL, 0 },
 };
 
+#define OF_QUERIES .flags = CONFIG_OURS, .area = CONFIG_AREA_CLIENTS
+
 static const struct config_row rows[] = {
     { .name = "search-default-dialect", .kind = &config_int, CONFIG_FIELD(search.default_dialect),
-      .preset = "0", .max = 4, .flags = CONFIG_OURS,
+      .preset = "0", .max = 4, OF_QUERIES,
       .text = "Dialect of a query that names none. With 0, it has the precedence of dialect 2, and "
               "may use the forms of dialect 1 too.",
       .more = "A loadmodule line for RediSearch turns 0 into 1, which is that module's default." },
     { .name = "search-timeout", .kind = &config_int, CONFIG_FIELD(search.timeout_ms),
-      .preset = "30000", .max = INT32_MAX, .flags = CONFIG_OURS,
+      .preset = "30000", .max = INT32_MAX, OF_QUERIES,
       .text = "Milliseconds after which a query without TIMEOUT fails; 0: never.",
       .more = "The time includes its wait for an index that is being built." },
     { .name = "search-resp3-replies", .kind = &config_enum, CONFIG_FIELD(search.resp3_replies),
-      .preset = "auto", .words = resp3_words, .flags = CONFIG_OURS,
+      .preset = "auto", .words = resp3_words, OF_QUERIES,
       .text = "Whether search commands answer in RESP3 with the maps of RediSearch, or with the "
               "flat arrays of valkey-search.",
       .more = "With auto, a client gets arrays if the name of its library begins with Glide." },

@@ -18,7 +18,7 @@ class OwnCommands(eirtest.TestCase):
     def test_the_reference_lists_what_valkey_lacks(self):
         path = os.path.join(eirtest.ROOT, "docs", "reference", "commands.md")
         with open(path, encoding="utf-8") as page:
-            listed = set(re.findall(r"(?m)^## ([A-Z. -]+)$", page.read()))
+            listed = set(re.findall(r"(?m)^## ([A-Z._ -]+)$", page.read()))
         self.assertEqual(listed, commands_of(self.start_server()) - commands_of(self.start_peer()))
 
 
