@@ -3,6 +3,7 @@
 #include "admin/info.h"
 #include "keyspace/hidden.h"
 #include "lib/c/shell.h"
+#include "node/core/data.h"
 #include "node/search/search.h"
 #include "search/run.h"
 
@@ -106,6 +107,17 @@ TEST(skipping_the_initial_scan_holds_until_a_restart)
     ck_assert_str_eq(ask(COUNT), "*1\r\n:2\r\n");
     ck_assert_str_eq(ask("DEBUG RELOAD\r\n"), "+OK\r\n");
     ck_assert_str_eq(ask(COUNT), "*1\r\n:4\r\n");
+}
+
+/* A full sync also replaces the definitions, which would hide a fault here. */
+TEST(an_index_follows_the_adoption_of_other_keys)
+{
+    start("appendonly no");
+    ask(CREATE);
+    fill(3);
+    ck_assert_str_eq(ask(COUNT), "*1\r\n:3\r\n");
+    data_adopt(shell.node, data_create_keyspace(shell.node));
+    ck_assert_str_eq(ask(COUNT), "*1\r\n:0\r\n");
 }
 
 static void restart_without_indexing(void)
