@@ -85,7 +85,7 @@ static void on_changed(void *context, const struct key *key, const struct entry 
 {
     struct search_catalog *catalog = context;
     if (!catalog->prefixes.is_sorted) gather_prefixes(catalog);
-    const struct prefix *prefix = prefixes_find(&catalog->prefixes, key->db, key->bytes);
+    const struct index_prefix *prefix = prefixes_find(&catalog->prefixes, key->db, key->bytes);
     for (; prefix != NULL; prefix = prefix->parent) {
         if (stored != NULL && upkeep_takes_type(prefix->entry, stored))
             upkeep_mark(prefix->entry, key);

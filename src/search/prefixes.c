@@ -22,11 +22,12 @@ void prefixes_add(struct prefixes *prefixes, uint32_t db, struct bytes text,
         prefixes->items =
             memory_realloc(prefixes->items, prefixes->capacity * sizeof(*prefixes->items));
     }
-    prefixes->items[prefixes->count++] = (struct prefix){ .db = db, .text = text, .entry = entry };
+    prefixes->items[prefixes->count++] =
+        (struct index_prefix){ .db = db, .text = text, .entry = entry };
     prefixes->is_sorted = false;
 }
 
-static int compare_with(const struct prefix *prefix, uint32_t db, struct bytes text)
+static int compare_with(const struct index_prefix *prefix, uint32_t db, struct bytes text)
 {
     if (prefix->db != db) return prefix->db < db ? -1 : 1;
     return bytes_compare(prefix->text, text);
@@ -34,11 +35,12 @@ static int compare_with(const struct prefix *prefix, uint32_t db, struct bytes t
 
 static int compare(const void *first, const void *second)
 {
-    const struct prefix *other = second;
+    const struct index_prefix *other = second;
     return compare_with(first, other->db, other->text);
 }
 
-static const struct prefix *climb(const struct prefix *prefix, uint32_t db, struct bytes text)
+static const struct index_prefix *climb(const struct index_prefix *prefix, uint32_t db,
+                                        struct bytes text)
 {
     while (prefix != NULL && (prefix->db != db || !bytes_starts_with(text, prefix->text)))
         prefix = prefix->parent;
@@ -47,14 +49,15 @@ static const struct prefix *climb(const struct prefix *prefix, uint32_t db, stru
 
 void prefixes_sort(struct prefixes *prefixes)
 {
-    struct prefix *items = prefixes->items;
+    struct index_prefix *items = prefixes->items;
     if (prefixes->count > 1) qsort(items, prefixes->count, sizeof(*items), compare);
     for (size_t i = 0; i < prefixes->count; i++)
         items[i].parent = i == 0 ? NULL : climb(&items[i - 1], items[i].db, items[i].text);
     prefixes->is_sorted = true;
 }
 
-const struct prefix *prefixes_find(const struct prefixes *prefixes, uint32_t db, struct bytes key)
+const struct index_prefix *prefixes_find(const struct prefixes *prefixes, uint32_t db,
+                                         struct bytes key)
 {
     ensure(prefixes->is_sorted);
     size_t low = 0, high = prefixes->count;

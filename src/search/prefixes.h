@@ -7,17 +7,17 @@
 
 struct catalog_entry;
 
-struct prefix {
+struct index_prefix {
     uint32_t db;
     struct bytes text;           /* borrowed */
     struct catalog_entry *entry; /* borrowed */
     /* The nearest earlier prefix that this one begins with, or NULL. */
-    const struct prefix *parent;
+    const struct index_prefix *parent;
 };
 
 /* All zero is empty. */
 struct prefixes {
-    struct prefix *items; /* owned */
+    struct index_prefix *items; /* owned */
     size_t count, capacity;
     bool is_sorted;
 };
@@ -28,6 +28,7 @@ void prefixes_add(struct prefixes *prefixes, uint32_t db, struct bytes text,
 /* Must follow the last prefixes_add. */
 void prefixes_sort(struct prefixes *prefixes);
 /* Returns the longest prefix of the key, or NULL. Its parents are all the others. */
-const struct prefix *prefixes_find(const struct prefixes *prefixes, uint32_t db, struct bytes key);
+const struct index_prefix *prefixes_find(const struct prefixes *prefixes, uint32_t db,
+                                         struct bytes key);
 
 #endif

@@ -18,7 +18,7 @@
 /* A node is ready after so long, even if it has not indexed what it has loaded. */
 #define WARMING_MAX_MS 600000
 
-struct search {
+struct search_work {
     struct job_budget budget;
     bool has_budget;   /* the last turn had work too */
     uint64_t commands; /* the engine's count at the last turn */
@@ -28,7 +28,7 @@ struct search {
     time_ms warming_until_ms; /* 0: the node is not warming */
 };
 
-static struct search *search_of(const struct node *node)
+static struct search_work *search_of(const struct node *node)
 {
     return node->search;
 }
@@ -75,7 +75,7 @@ static void search_read_aux(struct node *node, const struct snapshot_result *res
 
 static void search_role_changed(struct node *node)
 {
-    struct search *search = search_of(node);
+    struct search_work *search = search_of(node);
     if (search->was_replica && !node_is_replica(node)) search->warming_until_ms = 0;
     search->was_replica = node_is_replica(node);
 }
@@ -110,7 +110,7 @@ static struct snapshot_job_shares shares_of(const struct node *node)
 
 static int64_t credit_now(struct node *node, uint64_t now_ns)
 {
-    struct search *search = search_of(node);
+    struct search_work *search = search_of(node);
     uint64_t commands = engine_counters(node->engine)->commands;
     bool has_commands = commands != search->commands;
     search->commands = commands;
@@ -136,7 +136,7 @@ static void work_in_budget(struct node *node)
  * again here. So no request waits longer, and all writers together bring one more batch. */
 static void hold_writers(struct node *node)
 {
-    struct search *search = search_of(node);
+    struct search_work *search = search_of(node);
     struct catalog_lag lag = catalog_lag(node->catalog);
     uint64_t stale_max = search->is_overloaded ? SEARCH_STALE_MAX / 2 : SEARCH_STALE_MAX;
     search->is_overloaded = lag.stale_count > stale_max || lag.bloated_count > 0;
@@ -150,7 +150,7 @@ static void hold_writers(struct node *node)
 
 static void search_turn(struct node *node)
 {
-    struct search *search = search_of(node);
+    struct search_work *search = search_of(node);
     node_free_later(node, catalog_garbage_take(node->catalog), catalog_garbage_destroy);
     bool is_due = has_work(node);
     if (is_due) {
