@@ -50,7 +50,7 @@ enum command_flag {
                                     done and what they wrote is in the stream (engine_run_last) */
     CMD_RUNS = 1 << 28,          /* runs commands that it is told: scripts and functions */
     CMD_IMPORTS = 1 << 29,       /* the source of a slot move says it: SESSION_MEMBER */
-    CMD_NAMES_INDEX = 1 << 30,   /* a cluster admits it as if its first argument were a key */
+    CMD_NAMES_INDEX = 1 << 30,   /* it is routed and admitted as if its first argument were a key */
 };
 #define CMD_SHOWN_LAST CMD_ASKING
 

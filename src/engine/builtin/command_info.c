@@ -128,10 +128,14 @@ static void reply_find_keys(struct call *call, const struct key_spec *spec)
     }
 }
 
+/* The name of an index is shown as a shard channel is: routed like a key, but none. Without that,
+ * the cluster client of redis-py does not send the command. */
+static const struct key_spec index_specs[] = { SPEC_AT(1, .flags = KEY_IS_CHANNEL), { 0 } };
+
 static void reply_specs(struct call *call, const struct command *command)
 {
     size_t count = 0;
-    const struct key_spec *spec = command->keys;
+    const struct key_spec *spec = command->flags & CMD_NAMES_INDEX ? index_specs : command->keys;
     while (spec != NULL && spec[count].begin != KEY_SPEC_END) count++;
     reply_set(call, count);
     for (size_t i = 0; i < count; i++, spec++) {
@@ -158,9 +162,10 @@ static void reply_info(struct call *call, const struct command_entry *entry)
     reply_integer(call, command->arity);
     reply_bits(call, entry->flags & ((CMD_SHOWN_LAST << 1) - 1), flag_names, COUNT_OF(flag_names),
                "");
-    reply_integer(call, entry->key_first);
-    reply_integer(call, entry->key_last);
-    reply_integer(call, entry->key_step);
+    bool names_index = entry->flags & CMD_NAMES_INDEX;
+    reply_integer(call, names_index ? 1 : entry->key_first);
+    reply_integer(call, names_index ? 1 : entry->key_last);
+    reply_integer(call, names_index ? 1 : entry->key_step);
     reply_bits(call, entry->acl, command_categories, COUNT_OF(command_categories), "@");
     reply_tips(call, command->tips);
     reply_specs(call, command);

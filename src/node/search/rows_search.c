@@ -1,7 +1,7 @@
 /* The rows of the search commands.
  *
- * They show no keys, as in valkey-search: an index's name is no key to ACL, and cluster clients may
- * send these commands to any node. */
+ * They have no keys: the name of an index is none to ACL, to transactions or to the proxy. Cluster
+ * clients route by it all the same (CMD_NAMES_INDEX). */
 #include "node/search/rows_search.h"
 
 #include "node/search/commands.h"

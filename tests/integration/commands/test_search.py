@@ -114,13 +114,15 @@ class Replies(eirtest.TestCase):
             "EVAL", "return redis.call('FT.SEARCH', 'i', '*', 'RETURN', #ARGV, unpack(ARGV))", 0,
             *(word for i in range(40) for word in ("large", "AS", i)))))
 
-    def test_the_commands_are_listed_without_keys(self):
+    def test_cluster_clients_can_route_by_the_name_of_the_index(self):
         client = self.start_server().client(protocol=3)
         self.assertIn(b"search", [plain(each)[b"name"] for each in client.call("MODULE", "LIST")])
         names = client.call("ACL", "CAT", "search")
         self.assertIn(b"ft._list", names)
         for row in client.call("COMMAND", "INFO", *names):
-            self.assertEqual(row[3:6], [0, 0, 0])
+            is_routed = row[0] != b"ft._list"
+            self.assertEqual(row[3:6], [is_routed] * 3)
+            self.assertEqual([plain(spec)[b"flags"] for spec in row[8]], [[b"not_key"]] * is_routed)
 
 
 class Options(eirtest.TestCase):
