@@ -29,7 +29,8 @@
 /* The options of Redis modules accept any text, because modules define their own value formats.
  * They are marked as secret, because some modules have taken passwords in them. */
 #define OF_MODULE .kind = &config_text, .flags = CONFIG_SECRET, .unused = NO_MODULE
-#define OF_SEARCH .kind = &config_text, .flags = CONFIG_SECRET, \
+#define OF_SEARCH                                                                                  \
+    .kind = &config_text, .flags = CONFIG_SECRET,                                                  \
     .unused = "search is built in, and has only the options that CONFIG GET search-* shows"
 
 /* clang-format off */
