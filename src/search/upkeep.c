@@ -233,8 +233,10 @@ void catalog_work(struct search_catalog *catalog, time_ms wall_ms, int64_t *work
         struct heap_node *timer;
         while ((timer = heap_take_due(&catalog->timers, wall_ms)) != NULL)
             set_busy(CONTAINER_OF(timer, struct catalog_entry, timer), true);
+        struct catalog_entry *entry = LIST_FIRST(&catalog->busy, struct catalog_entry, busy_link);
+        ensure(entry != NULL);
         int64_t granted = MIN(*work, TURN_WORK), left = granted;
-        take_turn(LIST_FIRST(&catalog->busy, struct catalog_entry, busy_link), wall_ms, &left);
+        take_turn(entry, wall_ms, &left);
         *work -= MAX(granted - left, KEY_WORK);
     }
 }
