@@ -79,8 +79,8 @@ static const struct resp_value *await_reply(int side)
     size_t size;
     for (int i = 0; turn(side), resp_skip(buffer_bytes(heard), &size) != RESP_READY; i++) {
         EXPECT(i < 100000);
-        /* A query that waits for a backfill must not see the time pass; DEBUG RELOAD has to. */
-        if (i > 20000) pass(1, 1);
+        /* A query must not see the time pass, but DEBUG RELOAD may have to. */
+        if (i > 1000) pass(1, 1);
     }
     struct resp_reader *reader = resp_reader_create(&RESP_LIMITS_DEFAULT);
     resp_reader_feed(reader, buffer_bytes(heard));
@@ -498,13 +498,22 @@ static bool draw_index(int side, uint32_t *db, int *number)
     return state_on(side, *db, *number) != INDEX_ABSENT && !node_is_loading(node_at(side));
 }
 
+/* A client's query would wait for a backfill, and time would pass. Slow queries cover that. */
+static bool is_backfilling(int side, uint32_t db, int number)
+{
+    struct bytes name = bytes_text(model_indexes[number].name);
+    struct catalog_stats stats;
+    catalog_stats_read(catalog_find(search_catalog_of(node_at(side)), db, name), &stats);
+    return stats.is_backfilling;
+}
+
 /* Neither a write nor time passes during this query, so its reply must be exactly the model's. */
 static void ask_query(void)
 {
     int side = draw(2), number;
     uint32_t db;
     for (int i = 0; i < 3; i++) turn(side); /* takes in what has arrived, and runs the cycle */
-    if (!draw_index(side, &db, &number)) return;
+    if (!draw_index(side, &db, &number) || is_backfilling(side, db, number)) return;
     const struct model_index *index = &model_indexes[number];
     bool is_wide = state_on(side, db, number) == INDEX_WIDE;
     struct model_query query;
@@ -514,7 +523,6 @@ static void ask_query(void)
     struct buffer text = { 0 };
     model_query_print(&query, 0, &text);
     if (order == BY_DISTANCE) buffer_printf(&text, "=>[KNN %zu @v $p]", k);
-    seen.backfills += catalog_lag(search_catalog_of(node_at(side))).backfill_count > 0;
 
     ORDER(side, "SELECT %u", db);
     const struct resp_value *reply =
@@ -596,6 +604,7 @@ static void step_slow_query(int side)
     int64_t work = draw(4) == 0 ? 200 : 1 + draw(20);
     struct search_error error;
     enum run_state state = search_run_step(slow->run, node_at(side)->clock.wall_ms, &work, &error);
+    seen.backfills += state == RUN_AWAITS_BACKFILL;
     if (state == RUN_DONE) check_slow_query(side);
     if (state == RUN_FAILED) EXPECT(search_run_entry(slow->run) == NULL);
     if (state != RUN_DONE && state != RUN_FAILED) return;
