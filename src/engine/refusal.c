@@ -255,8 +255,10 @@ static void decide_slot(struct engine *engine, const struct call *call, uint32_t
     const struct permit *permit = &engine->permit;
     const struct session *session = call->session;
     bool is_asking = session->flags & SESSION_ASKING || flags & CMD_ASKING;
+    /* The messages of a shard channel reach the whole shard. But a proxy's subscriber hears only
+     * the node that publishes, and waits for no link to a replica. */
     bool reads_replica = (accepts_stale_reads(session) && !(flags & CMD_WRITE)) ||
-                         is_shard_pubsub(call); /* its messages reach the whole shard */
+                         (is_shard_pubsub(call) && session->intercept.origin != ORIGIN_HOP);
 
     switch ((enum slot_verdict)permit->verdicts[keys->slot]) {
     case SLOT_UNASSIGNED: refuse(refusal, error_slot_unserved); return;

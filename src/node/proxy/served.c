@@ -9,6 +9,7 @@
 
 #include "base/memory.h"
 #include "base/number.h"
+#include "base/test_hooks.h"
 #include "cluster/consensus/shared.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
@@ -344,6 +345,7 @@ static const char *why_not_run(const struct call *call, const struct served *ser
     uint32_t flags = call->entry != NULL ? call->entry->flags : 0;
     if (flags & CMD_IS_EXEC) flags = call->session->queue_flags_any;
     if (flags & CMD_MAY_REPLICATE && flags & (CMD_PUBSUB | CMD_RUNS)) {
+        COVERAGE_MARK("hop-publishes-at-replica", permit->is_replica && flags & CMD_PUBSUB);
         if (!permit_has_lease(permit, node_of(call)->clock.now_ms))
             return "the primary has no lease";
         if (flags & CMD_RUNS && permit->is_cluster_down) return "the cluster is down";

@@ -107,6 +107,8 @@ pinned_seeds = [
   ['maintenance just after an outage', ['--proxy'], '1799085323454', 'new-primary-after-outage'],
   ['a new node has a hop to a primary that loses power', ['--proxy'], '1799085322777',
     'hop-to-confirmed-process'],
+  ['SPUBLISH reaches a primary that has just stepped down', ['--proxy'], '1799093897517',
+    'hop-publishes-at-replica'],
 ]
 foreach pinned : pinned_seeds
   deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}
