@@ -81,12 +81,20 @@ static void probe_ended(struct node *node, struct proxy_hop *probe, enum hop_end
 
 static const struct hop_user probe_hops = { probe_opened, probe_take, NULL, probe_ended };
 
+/* Whether the member's probe can tell nothing more. A probe asks only one question, by opening. An
+ * open one must therefore go even if the member owes a new answer, or nothing would ask for it. */
+static bool is_probe_spent(const struct proxy_peer *peer, bool is_next_due)
+{
+    bool has_answer = peer->probe->phase == HOP_OPEN;
+    COVERAGE_MARK("question-after-answered-probe", has_answer && peer->silent_ms != 0);
+    return has_answer || peer->silent_ms == 0 || (is_next_due && !peer->probe->link->is_up);
+}
+
 static void probe_if_due(struct node *node, struct proxy_peer *peer)
 {
     bool is_due = peer->silent_ms != 0 && node_waited_ms(node, peer->silent_ms) >= PROBE_AFTER_MS &&
                   node_waited_ms(node, peer->probed_ms) >= PROBE_PERIOD_MS;
-    if (peer->probe != NULL && (peer->silent_ms == 0 || (is_due && !peer->probe->link->is_up)))
-        proxy_hop_drop(node, peer->probe, "");
+    if (peer->probe != NULL && is_probe_spent(peer, is_due)) proxy_hop_drop(node, peer->probe, "");
     if (!is_due || peer->probe != NULL || node->clock.now_ms < peer->retry_ms) return;
     const char *why;
     peer->probed_ms = node->clock.now_ms;
