@@ -7,6 +7,7 @@
 #include "look.h"
 #include "node/core/state.h"
 #include "operator.h"
+#include "scans.h"
 
 /* The rdb-key-save-delay that makes a full sync slow. A shard has about thirty keys, so the sync
  * takes about six seconds. */
@@ -15,9 +16,12 @@
 
 static void set_sync_speed(struct deep *deep, node_set nodes, bool is_slow)
 {
+    /* A snapshot keeps the delay with which it has begun, and must end while an audit waits for it.
+     * So the extra keys of the SCAN check must not make it longer. */
+    int key_us = deep->options.has_proxy ? SLOW_KEY_US * KEY_COUNT / SCANNED_KEYS : SLOW_KEY_US;
     for (unsigned who = 0; who < deep->node_count; who++)
         if (nodes & NODE_BIT(who))
-            operator_ask(deep, who, "CONFIG SET rdb-key-save-delay %d", is_slow ? SLOW_KEY_US : 0);
+            operator_ask(deep, who, "CONFIG SET rdb-key-save-delay %d", is_slow ? key_us : 0);
 }
 
 /* Overflows the primary's replication backlog with writes to a filler key, then deletes that
