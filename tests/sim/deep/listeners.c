@@ -1,7 +1,9 @@
 /* Subscribers, their publisher, and clients with a cache (listeners.h). */
 #include "listeners.h"
 
+#include "base/test_hooks.h"
 #include "client.h"
+#include "cluster/view.h"
 #include "commits.h"
 #include "faults.h"
 #include "ledger.h"
@@ -10,6 +12,7 @@
 #include "node/publish/idle_lease.h"
 #include "operator.h"
 #include "resp/read.h"
+#include "sim/exemptions.h"
 #include "trace.h"
 
 /* A caching client sends no more reads while this many requests are unanswered. */
@@ -35,6 +38,11 @@ struct message {
      * then. */
     uint64_t wire;
     bool is_accepted, has_arrived;
+    /* The process that got the PUBLISH has been cut off from all nodes ever since, and the process
+     * of the subscriber's node had never heard it. */
+    bool is_from_unheard;
+    unsigned publisher;
+    uint32_t incarnation; /* identifies the process of node `publisher` */
 };
 
 struct listener {
@@ -114,13 +122,55 @@ static void connect_anywhere(struct deep *deep, struct listener *listener)
     listener->incarnation = deep->nodes[listener->target].incarnation;
 }
 
+/* ---- publishers that nobody hears ---- */
+
+static bool is_cut_off(const struct deep *deep, unsigned who)
+{
+    for (unsigned other = 0; other < deep->node_count; other++) {
+        if (other == who || !deep_is_up(deep, other)) continue;
+        bool is_cut =
+            deep->cut[who][other] & (CUT_BUS | CUT_DIALS) || deep->cut[other][who] & CUT_BUS;
+        if (!is_cut) return false;
+    }
+    return true;
+}
+
+static bool has_never_heard(struct deep *deep, const struct listener *subscriber, unsigned who)
+{
+    if (subscriber->target == who || !is_connected(deep, subscriber)) return false;
+    const struct cluster *cluster = deep->nodes[subscriber->target].node->cluster;
+    ptrdiff_t index = cluster_peer_find(cluster, &deep->nodes[who].id);
+    return index > 0 && cluster_peer_answered_ms(cluster, (size_t)index) == 0;
+}
+
+static bool has_publisher_ended(const struct deep *deep, const struct message *message)
+{
+    return !deep_is_up(deep, message->publisher) ||
+           deep->nodes[message->publisher].incarnation != message->incarnation;
+}
+
+/* A publisher that outlives its cut can tell of the messages that were lost, and so it must. */
+static void follow_unheard(struct deep *deep)
+{
+    size_t count;
+    struct message *messages = messages_of(deep, &count);
+    for (size_t i = deep->listeners->audited_count; i < count; i++)
+        if (messages[i].is_from_unheard && !has_publisher_ended(deep, &messages[i]))
+            messages[i].is_from_unheard = is_cut_off(deep, messages[i].publisher);
+}
+
 /* ---- requests ---- */
 
-/* Returns the number of a new message for this subscriber. */
-static size_t add_message(struct deep *deep, enum role role)
+/* Returns the number of a new message for this subscriber, which node `publisher` is to get. */
+static size_t add_message(struct deep *deep, enum role role, unsigned publisher)
 {
     const struct listener *subscriber = &deep->listeners->all[role];
-    struct message message = { role, subscriber->is_ready ? subscriber->wire : 0 };
+    struct message message = { .subscriber = role,
+                               .wire = subscriber->is_ready ? subscriber->wire : 0,
+                               .publisher = publisher,
+                               .incarnation = deep->nodes[publisher].incarnation };
+    message.is_from_unheard = role == SUBSCRIBER && is_cut_off(deep, publisher) &&
+                              has_never_heard(deep, subscriber, publisher);
     /* Do not expect an SPUBLISH message to arrive while two primaries may serve one slot. Writes
      * have no guarantee then either. */
     if (role == SHARD_SUBSCRIBER && deep->ledger->has_void_leases) message.wire = 0;
@@ -134,7 +184,7 @@ static void publish(struct deep *deep, struct listener *publisher, struct buffer
 {
     if (publisher->count > 0 || deep->listeners->idle_nodes & NODE_BIT(publisher->target)) return;
     enum role role = prng_chance(&deep->prng, 1, 2) ? SUBSCRIBER : SHARD_SUBSCRIBER;
-    size_t number = add_message(deep, role);
+    size_t number = add_message(deep, role, publisher->target);
     publisher->awaited[publisher->count++] = (unsigned)number;
     buffer_printf(text, "%s news %zu\r\n", role == SUBSCRIBER ? "PUBLISH" : "SPUBLISH", number);
 }
@@ -165,6 +215,7 @@ void listener_turn(struct deep *deep, unsigned who)
 {
     struct listener *listener = &deep->listeners->all[who - FIRST_LISTENER];
     deep_schedule(deep, 2 * clients_draw_pause(deep), DEEP_CLIENT_TURN)->who = who;
+    if (listener->role == PUBLISHER) follow_unheard(deep);
     bool moves_on = listener->role == PUBLISHER && prng_chance(&deep->prng, 1, 20);
     if (listener->wire != 0 && (moves_on || !is_connected(deep, listener)))
         disconnect(deep, listener);
@@ -308,7 +359,7 @@ void fault_first_message(struct deep *deep, struct episode *episode)
     for (unsigned who = 0; who < deep->node_count; who++)
         if (closed & NODE_BIT(who))
             (void)operator_ask(deep, victim, "DEBUG CLUSTERLINK KILL TO %.40s", ID_OF(deep, who));
-    size_t number = add_message(deep, SUBSCRIBER), count;
+    size_t number = add_message(deep, SUBSCRIBER, victim), count;
     bool is_accepted = operator_call(deep, victim, "PUBLISH news %zu", number);
     messages_of(deep, &count)[number].is_accepted = is_accepted;
     deep_run(deep, prng_between(&deep->prng, 1, 300));
@@ -327,9 +378,12 @@ static bool find_gap(struct deep *deep, size_t *number)
     for (*number = deep->listeners->audited_count; *number < count; ++*number) {
         const struct message *message = &messages[*number];
         const struct listener *subscriber = &deep->listeners->all[message->subscriber];
-        if (message->is_accepted && !message->has_arrived && message->wire != 0 &&
-            message->wire == subscriber->wire && is_connected(deep, subscriber))
-            return true;
+        if (!message->is_accepted || message->has_arrived || message->wire == 0 ||
+            message->wire != subscriber->wire || !is_connected(deep, subscriber))
+            continue;
+        bool has_left_no_trace = message->is_from_unheard && has_publisher_ended(deep, message);
+        COVERAGE_MARK("unheard-publisher-ends", has_left_no_trace);
+        if (!exempt_if(EXEMPT_UNHEARD_PUBLISHER, has_left_no_trace)) return true;
     }
     return false;
 }

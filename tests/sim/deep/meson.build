@@ -109,6 +109,10 @@ pinned_seeds = [
     'hop-to-confirmed-process'],
   ['SPUBLISH reaches a primary that has just stepped down', ['--proxy'], '1799093897517',
     'hop-publishes-at-replica'],
+  ['a member answers a probe while its bus is cut', ['--proxy'], '1799095100992',
+    'question-after-answered-probe'],
+  ['a publisher ends behind a cut that is older than the subscriber', ['--proxy'], '1799095101384',
+    'unheard-publisher-ends'],
 ]
 foreach pinned : pinned_seeds
   deep_runs += {pinned[0]: pinned[1] + ['--seed', pinned[2], '--reach', pinned[3]]}
