@@ -158,8 +158,9 @@ class Beside(Files):
         samples = glob.glob(os.path.join(SAMPLES, "**", "*.rdb"), recursive=True)
         for codec in "lz4", "zstd":  # skip the compressed RDB formats of Valkey 9.2
             samples.remove(os.path.join(SAMPLES, "released", codec, "dump.rdb"))
-        # Valkey 9.1 cannot read these.
-        foreign = (os.path.join(SAMPLES, "redis"), os.path.join(SAMPLES, "released", "pinned"),
+        # Valkey 9.1 does not load these at its defaults. Redis has written the first two.
+        foreign = (os.path.join(SAMPLES, "redis"), os.path.join(SAMPLES, "bloom"),
+                   os.path.join(SAMPLES, "released", "pinned"),
                    os.path.join(SAMPLES, "released", "back-length", "older"))
         samples = [path for path in samples if not path.startswith(foreign)]
         self.assertGreater(len(samples), 10)
