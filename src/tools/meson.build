@@ -126,6 +126,7 @@ if edit_dep.found()
       'cluster/left_out.c',
       'cluster/json.c',
       'cluster/membership.c',
+      'cluster/module_keys.c',
       'cluster/move.c',
       'cluster/progress.c',
       'cluster/reach.c',

@@ -1,11 +1,13 @@
 """Tests that no Bloom filter is silently lost when it meets a server that cannot hold it: Valkey
 without the module, or Eir 0.5. test_json_older.py has more cases of the same rules."""
 import os
+import re
 import shutil
 
 import cli
 import eirtest
 import slot_moves
+from cluster_cli import Tool, eir
 from eirtest import key_in_slot, wait_until
 from formats import bloom_filters
 
@@ -100,6 +102,56 @@ class Older:
             older.call("CLUSTER", "SETSLOT", slot, "STABLE")
             self.assertEqual(source.call("BF.EXISTS", key, "a"), 1)
 
+    def reshard(self, source, target, *words, status):
+        return eir("reshard", source.address, "--cluster-from", source.id, "--cluster-to",
+                   target.id, "--cluster-slots", 1, "--cluster-yes", *words, status=status)
+
+    def fill_first_slot(self, source):
+        key = key_in_slot(0)
+        for number in range(40):
+            source.call("SET", key + str(number), number)
+        source.call("BF.ADD", key, "a")
+        return key
+
+    def test_the_tool_opens_no_slot_with_a_filter(self):
+        source, older = self.form([None, self.program()], shards=2, replicas=0).nodes
+        key = self.fill_first_slot(source)
+        source.call("BF.ADD", key_in_slot(1), "a")
+        for module, name in ("valkey-bloom", "bloomfltr"), ("redisbloom", "MBbloom--"):
+            source.call("CONFIG", "SET", "bf.module", module)
+            source.call("DEL", key)
+            source.call("BF.ADD", key, "a")
+            self.assertIn(f"'{key}' of type {name}", self.reshard(source, older, status=1))
+        self.assertIn("Nothing was changed", eir("rebalance", source.address, "--cluster-weight",
+                                                 source.id + "=0", status=1))
+        older.call("CLUSTER", "SETSLOT", 0, "IMPORTING", source.id)
+        source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", older.id)
+        self.assertIn("Closing slot 0", eir("fix", source.address, "--cluster-yes"))
+        self.assertEqual(older.call("DBSIZE"), 0)
+        source.call("DEL", key)
+        self.reshard(source, older, status=0)
+        self.assertEqual(older.call("DBSIZE"), 40)
+
+    def test_fix_names_the_filter_of_a_half_moved_slot(self):
+        source, older = self.form([None, self.program()], shards=2, replicas=0).nodes
+        key = self.fill_first_slot(source)
+        older.call("CLUSTER", "SETSLOT", 0, "IMPORTING", source.id)
+        source.call("CLUSTER", "SETSLOT", 0, "MIGRATING", older.id)
+        source.call("MIGRATE", "127.0.0.1", older.port, key + "0", 0, 5000)
+        self.assertRegex(eir("fix", source.address, "--cluster-yes", status=1),
+                         f"'{re.escape(key)}' of type MBbloom--.*lacks that type.*delete")
+        source.call("DEL", key)
+        eir("fix", source.address, "--cluster-yes")
+        self.assertEqual(older.call("DBSIZE"), 40)
+
+    def test_the_tool_moves_no_filter_to_its_primary(self):
+        nodes = self.form([None, None, self.program(), self.program()], shards=2, replicas=1).nodes
+        source, target = nodes[:2]
+        nodes[2].call("CLUSTER", "REPLICATE", target.id)
+        nodes[3].call("CLUSTER", "REPLICATE", target.id)
+        wait_until(lambda: ask(source, "BF.ADD", key_in_slot(0), 1) == 1, 20)
+        self.assertIn("has a replica that lacks", self.reshard(source, target, status=1))
+
     def check_no_restore(self, programs, reason):
         primary = self.form(programs, shards=1, replicas=1).nodes[0]
         wait_until(lambda: primary.call("SET", "precious", 1))
@@ -118,6 +170,11 @@ class Older:
 class Valkey(Older, eirtest.TestCase):
     def program(self):
         return eirtest.peer("valkey-server")
+
+    def test_the_tool_opens_no_slot_with_a_document(self):
+        source, older = self.form([None, self.program()], shards=2, replicas=0).nodes
+        source.call("JSON.SET", key_in_slot(0), "$", 1)
+        self.assertRegex(self.reshard(source, older, status=1), "ReJSON-RL.*Nothing was changed")
 
     def test_the_operator_can_say_which_module_it_has(self):
         ours, older = self.start_pair()
@@ -147,6 +204,35 @@ class FifthRelease(Older, eirtest.TestCase):
 
     def test_a_backup_is_not_restored_to_it(self):
         self.check_no_restore([self.program(), None], "Bloom filters, which node")
+
+    def test_an_import_brings_what_every_primary_can_hold(self):
+        lone = self.start_server()
+        lone.call("JSON.SET", "document", "$", 1)
+        for module in bloom_filters.MODULES:
+            lone.call("CONFIG", "SET", "bf.module", module)
+            lone.call("BF.ADD", module, "a")
+        for program, count in (None, 3), (self.program(), 1):
+            node = self.form([program], shards=1, replicas=0).nodes[0]
+            words = "import", node.address, "--cluster-from", lone.address, "--cluster-copy"
+            if program:
+                self.assertIn("lacks that type", eir(*words, status=1))
+                self.assertEqual(node.call("DBSIZE"), 0)
+                node.call("CONFIG", "SET", "skip-unsupported-keys", "yes")
+            self.assertEqual("Left out" in eir(*words), count < 3)
+            self.assertEqual(node.call("DBSIZE"), count)
+
+    def test_scale_says_why_slots_do_not_move_to_it(self):
+        nodes = self.start_cluster(shards=3, replicas=0).nodes
+        for source in nodes:
+            for slot in sorted(eirtest.owned_slots(source.client()))[::500]:
+                source.call("BF.ADD", key_in_slot(slot), "a")
+        source = nodes[0]
+        self.start_server(program=self.program(), cluster_enabled="yes",
+                          cluster_seeds=source.address)
+        tool = Tool(eirtest.eir_cli(), "scale", source.address, 4)
+        tool.read(until="slot migration of")
+        tool.process.kill()
+        self.assertRegex(tool.end().out, "The last slot migration of .* has failed: .*BF")
 
 
 if __name__ == "__main__":

@@ -65,6 +65,21 @@ void atomic_remove_moving_slots(struct remote_node *server, struct slot_bitmap *
     resp_value_destroy(jobs);
 }
 
+bool atomic_print_last_failure(struct remote_node *server, struct console *console)
+{
+    struct resp_value *jobs = list_jobs(server);
+    const struct resp_value *job =
+        jobs != NULL && jobs->type == RESP_ARRAY && jobs->count > 0 ? &jobs->items[0] : NULL;
+    bool has_failed =
+        job != NULL && job_has(job, "operation", "EXPORT") && job_has(job, "state", "failed");
+    if (has_failed)
+        console_print(console, CONSOLE_WARNING,
+                      "*** The last slot migration of %s, to node %s, has failed: %s\n",
+                      server->address, field_text(job, "target_node"), field_text(job, "message"));
+    resp_value_destroy(jobs);
+    return has_failed;
+}
+
 static bool has_running_job(const struct resp_value *jobs, const struct move_ends *ends)
 {
     for (size_t i = 0; i < jobs->count; ++i) {

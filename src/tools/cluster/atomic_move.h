@@ -19,5 +19,7 @@ enum atomic_result atomic_move(struct remote_node *from, struct remote_node *to,
                                const struct slot_bitmap *slots, time_ms timeout_ms);
 /* Removes from `slots` those that a running slot migration is moving to or from `server`. */
 void atomic_remove_moving_slots(struct remote_node *server, struct slot_bitmap *slots);
+/* If the node's newest slot migration is an export that has failed, prints why and returns true. */
+bool atomic_print_last_failure(struct remote_node *server, struct console *console);
 
 #endif

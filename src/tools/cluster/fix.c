@@ -1,6 +1,7 @@
 /* eir-cli --cluster fix: runs the cluster checks in order, and repairs what each check finds. */
 #include "tools/cluster/adopt.h"
 #include "tools/cluster/check.h"
+#include "tools/cluster/module_keys.h"
 #include "tools/cluster/run.h"
 
 #include "base/memory.h"
@@ -67,9 +68,21 @@ static void read_migration(struct view *view, const int64_t *keys, struct open_m
     }
 }
 
+static bool can_finish(const struct open_migration *migration)
+{
+    struct remote_node *owner = migration->owner;
+    if (!server_supports(owner, "MIGRATE")) return false;
+    struct slot_bitmap one = { 0 };
+    struct buffer why = { 0 };
+    slot_set_add(&one, migration->slot);
+    bool is_unfit = module_keys_find_unfit(owner, migration->target, &one, &why);
+    if (is_unfit) console_print(owner->console, CONSOLE_WARNING, "*** %s\n", why.data);
+    buffer_fini(&why);
+    return !is_unfit;
+}
+
 /* Completes the migration of a slot that is MIGRATING on its owner and IMPORTING on another node.
- * If the owner does not support MIGRATE and no key has moved yet, the owner keeps the slot
- * instead. */
+ * If that is impossible and no key has moved yet, the owner keeps the slot instead. */
 static struct remote_node *finish_migration(struct mover *mover,
                                             const struct open_migration *migration,
                                             const int64_t *keys)
@@ -79,7 +92,7 @@ static struct remote_node *finish_migration(struct mover *mover,
     bool has_left = false;
     for (size_t i = 0; i < view->count; ++i)
         has_left |= view->servers[i] != migration->owner && keys[i] > 0;
-    if (!has_left && !server_supports(migration->owner, "MIGRATE")) {
+    if (!has_left && !can_finish(migration)) {
         console_print(view->console, CONSOLE_TITLE,
                       ">>> Closing slot %zu on %s: no key has migrated yet\n", slot,
                       migration->owner->address);

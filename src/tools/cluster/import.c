@@ -1,6 +1,7 @@
 /* The subcommand import: migrates the keys of a standalone server to the owners of their slots. */
 #include "tools/cluster/check.h"
 #include "tools/cluster/left_out.h"
+#include "tools/cluster/module_keys.h"
 #include "tools/cluster/move.h"
 #include "tools/cluster/run.h"
 
@@ -8,6 +9,7 @@
 #include "base/number.h"
 #include "os/socket.h"
 #include "os/terminal.h"
+#include "persist/dump.h"
 #include "tools/cluster/standby_report.h"
 #include "tools/common/info_reply.h"
 #include <stdio.h>
@@ -28,6 +30,9 @@ struct import {
     size_t moved_count;
     /* Keys of unsupported types, which are not imported and stay on the source server. */
     struct unsupported_keys unsupported;
+    /* The module types that the source was found to have, and those of them that the cluster cannot
+     * take. Both sets are made of MODULE_BIT. */
+    unsigned seen_modules, unfit_modules;
 };
 
 static void ask_password(struct import *import)
@@ -209,16 +214,58 @@ static bool scan(struct import *import, bool (*visit)(struct import *, const str
 
 /* --- what cannot be imported --- */
 
-/* Returns the type in a reply to TYPE if Eir lacks it, and otherwise NULL. An error reply gives
- * NULL too: MIGRATE will then show whether the key can be imported. */
-static const char *unsupported_type(const struct resp_value *reply)
+/* Whether Eir lacks the encoding in which the source dumps this key. The documents of Redis 8.8
+ * have such an encoding, under the same type name as those that Eir reads. */
+static bool has_unknown_encoding(struct import *import, struct bytes name)
 {
-    static const char *const known[] = {
-        "none", "string", "list", "set", "zset", "hash", "stream"
-    };
-    if (reply->type != RESP_SIMPLE) return NULL;
-    for (size_t i = 0; i < COUNT_OF(known); ++i)
-        if (bytes_is_word(reply->text, known[i])) return NULL;
+    struct bytes argv[] = { BYTES("DUMP"), name };
+    struct resp_value *payload =
+        server_try_long(import->source, COUNT_OF(argv), argv, import->run->options->timeout_ms);
+    enum err err = ERR_NONE;
+    if (payload != NULL && payload->type == RESP_BULK &&
+        !dump_verify(payload->text, true, DUMP_CHECKSUM_IGNORED)) {
+        struct keyspace *scratch = keyspace_create(
+            &(struct keyspace_options){ .database_count = 1, .values = value_rules_preset });
+        struct access access = { .ignores_expiry = true };
+        struct key key = keyspace_key(scratch, 0, name);
+        struct dump_outcome outcome;
+        err = dump_restore(scratch, &access, &key, payload->text, PUT_PLAIN, &outcome);
+        keyspace_destroy(scratch);
+    }
+    resp_value_destroy(payload);
+    return err == ERR_UNSUPPORTED;
+}
+
+/* Decides at the first key of a module type whether the cluster can take that type. */
+static void judge_module(struct import *import, struct bytes name, struct bytes key)
+{
+    enum module_type type = module_keys_type(name);
+    if (type == MODULE_NONE || import->seen_modules & MODULE_BIT(type)) return;
+    import->seen_modules |= MODULE_BIT(type);
+    if (has_unknown_encoding(import, key)) import->unfit_modules |= MODULE_BIT(type);
+    struct view *view = &import->run->view;
+    for (size_t i = 0; i < view->count && !(import->unfit_modules & MODULE_BIT(type)); ++i) {
+        struct remote_node *server = view->servers[i];
+        const char *obstacle =
+            server->self.slots.count > 0 ? module_keys_obstacle(server, type) : NULL;
+        if (obstacle == NULL) continue;
+        console_print(view->console, CONSOLE_WARNING,
+                      "*** The source has keys of type %.*s, and node %s %s\n", (int)name.size,
+                      name.data, server->address, obstacle);
+        import->unfit_modules |= MODULE_BIT(type);
+    }
+}
+
+/* Returns the type in a reply to TYPE if the cluster lacks it, and otherwise NULL. An error reply
+ * gives NULL too: MIGRATE will then show whether the key can be imported. */
+static const char *unsupported_type(struct import *import, const struct resp_value *reply,
+                                    struct bytes key)
+{
+    enum value_type type;
+    if (reply->type != RESP_SIMPLE || bytes_is_word(reply->text, "none")) return NULL;
+    judge_module(import, reply->text, key);
+    bool is_unfit = import->unfit_modules & MODULE_BIT(module_keys_type(reply->text));
+    if (!is_unfit && value_type_parse(reply->text, &type)) return NULL;
     bool is_plain = reply->text.size < UNSUPPORTED_TYPE_SIZE;
     for (size_t i = 0; i < reply->text.size; ++i)
         is_plain &= reply->text.data[i] > ' ' && reply->text.data[i] <= '~';
@@ -231,13 +278,16 @@ static bool count_unsupported(struct import *import, const struct resp_value *ke
     enum err err = ERR_NONE;
     for (size_t i = 0; !err && i < keys->count; ++i)
         err = cli_link_send(link, 2, (struct bytes[]){ BYTES("TYPE"), keys->items[i].text });
-    for (size_t i = 0; !err && i < keys->count; ++i) {
-        struct resp_value *reply = NULL;
-        err = cli_link_read_reply(link, &reply);
-        const char *type = err ? NULL : unsupported_type(reply);
+    /* All replies are read first, because judging a type may send the source another request. */
+    struct resp_value **replies =
+        memory_alloc_zero((keys->count + 1) * sizeof(struct resp_value *));
+    for (size_t i = 0; !err && i < keys->count; ++i) err = cli_link_read_reply(link, &replies[i]);
+    for (size_t i = 0; i < keys->count; ++i) {
+        const char *type = err ? NULL : unsupported_type(import, replies[i], keys->items[i].text);
         if (type != NULL) unsupported_keys_add(&import->unsupported, type, keys->items[i].text);
-        resp_value_destroy(reply);
+        resp_value_destroy(replies[i]);
     }
+    memory_free(replies);
     if (err)
         console_print(import->run->view.console, CONSOLE_BAD, "[ERR] Source %s: %s\n",
                       import->source->address, cli_link_reason(link, err));
@@ -306,7 +356,7 @@ static bool import_keys(struct import *import, const struct resp_value *keys)
         if (import->unsupported.count > 0) {
             struct resp_value *reply = server_try(import->source, COUNT_OF(argv), argv);
             if (reply == NULL) return false;
-            is_left = unsupported_type(reply) != NULL;
+            is_left = unsupported_type(import, reply, keys->items[i].text) != NULL;
             resp_value_destroy(reply);
         }
         if (!is_left && !import_key(import, keys->items[i].text)) return false;

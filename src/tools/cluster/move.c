@@ -12,6 +12,7 @@
 #include "os/clock.h"
 #include "os/terminal.h"
 #include "tools/cluster/atomic_move.h"
+#include "tools/cluster/module_keys.h"
 #include <stdio.h>
 
 #define WORDS_BEFORE_KEYS 12
@@ -58,6 +59,17 @@ bool mover_can(struct mover *mover, struct remote_node *from, const struct slot_
         "hold keys. Nothing was changed.\n",
         from->address, full_count, slots->count);
     return false;
+}
+
+bool mover_target_can(struct remote_node *from, struct remote_node *to,
+                      const struct slot_bitmap *slots)
+{
+    struct buffer why = { 0 };
+    bool is_unfit = module_keys_find_unfit(from, to, slots, &why);
+    if (is_unfit)
+        console_print(from->console, CONSOLE_BAD, "[ERR] %s Nothing was changed.\n", why.data);
+    buffer_fini(&why);
+    return !is_unfit;
 }
 
 /* --- Keys --- */
@@ -151,8 +163,11 @@ static void print_conflict(struct mover *mover, const struct key_batch *batch, s
     buffer_fini(&name);
 }
 
-/* Migrates a batch key by key, after BUSYKEY. Keys that already moved no longer exist on the
- * source. */
+/* MIGRATE's error for a key that the target has refused. It does not name the key. */
+#define TARGET_REFUSES "Target instance replied with error"
+
+/* Migrates a batch key by key, to find the key that the target has refused. Keys that already moved
+ * no longer exist on the source. */
 static bool migrate_each(struct mover *mover, const struct key_batch *all)
 {
     bool is_good = true;
@@ -173,6 +188,8 @@ static bool migrate_each(struct mover *mover, const struct key_batch *all)
             print_conflict(mover, &batch, key);
         else if (value != NULL && !is_good)
             server_print_error(batch.from, value);
+        if (value != NULL && has_failed(value, TARGET_REFUSES) && !has_failed(value, "BUSYKEY"))
+            module_keys_print_failure(batch.from, batch.to, key);
         resp_value_destroy(value);
     }
     return is_good;
@@ -183,7 +200,7 @@ static bool migrate_all(struct mover *mover, const struct key_batch *batch)
     struct resp_value *value = migrate(mover, batch);
     if (value == NULL) return false;
     bool is_good = value->type != RESP_ERROR;
-    if (has_failed(value, "BUSYKEY"))
+    if (has_failed(value, "BUSYKEY") || has_failed(value, TARGET_REFUSES))
         is_good = migrate_each(mover, batch);
     else if (!is_good)
         server_print_error(batch->from, value);

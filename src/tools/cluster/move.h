@@ -18,6 +18,10 @@ struct mover {
 /* Checks that the source can move these slots: any server can move an empty slot, but one with keys
  * needs MIGRATE. Prints an error if not. Changes nothing. */
 bool mover_can(struct mover *mover, struct remote_node *from, const struct slot_bitmap *slots);
+/* Checks that `to` can hold the types of the keys in these slots. Prints an error if not. Changes
+ * nothing. */
+bool mover_target_can(struct remote_node *from, struct remote_node *to,
+                      const struct slot_bitmap *slots);
 /* Migrates the slot's keys in all databases, without changing its owner. The slot must be open on
  * both nodes. */
 bool mover_move_keys(struct mover *mover, struct remote_node *from, struct remote_node *to,

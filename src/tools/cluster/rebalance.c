@@ -169,10 +169,13 @@ static bool rebalance(struct mover *mover, struct balance *balance)
     }
     console_print(console, CONSOLE_TITLE, ">>> Rebalancing across %zu nodes. Total weight = %.2f\n",
                   balance->count, balance->total_weight);
-    for (size_t i = 0; i < balance->transfers.count && !mover->options->simulates; ++i)
-        if (!mover_can(mover, balance->servers[balance->transfers.items[i].from],
-                       &balance->slots[i]))
+    for (size_t i = 0; i < balance->transfers.count && !mover->options->simulates; ++i) {
+        struct remote_node *from = balance->servers[balance->transfers.items[i].from];
+        struct remote_node *to = balance->servers[balance->transfers.items[i].to];
+        if (!mover_can(mover, from, &balance->slots[i]) ||
+            !mover_target_can(from, to, &balance->slots[i]))
             return false;
+    }
     for (size_t i = 0; i < balance->transfers.count; ++i)
         if (!run_transfer(mover, balance, i)) return false;
     return mover->options->simulates || view_settle(mover->view);

@@ -213,7 +213,9 @@ static bool confirm(struct cluster_run *run)
 static bool move(struct mover *mover, const struct reshard_plan *plan)
 {
     for (size_t i = 0; i < plan->source_count; ++i)
-        if (!mover_can(mover, plan->sources[i], &plan->slots[i])) return false;
+        if (!mover_can(mover, plan->sources[i], &plan->slots[i]) ||
+            !mover_target_can(plan->sources[i], plan->target, &plan->slots[i]))
+            return false;
     for (size_t i = 0; i < plan->source_count; ++i)
         if (!mover_move_slots(mover, plan->sources[i], plan->target, &plan->slots[i])) return false;
     return true;

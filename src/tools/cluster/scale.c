@@ -1,5 +1,6 @@
 /* The subcommands scale and drain. Each gives one order, and then only watches CLUSTER PLAN: the
  * cluster does the work, and goes on with it if this tool ends. */
+#include "tools/cluster/atomic_move.h"
 #include "tools/cluster/contact.h"
 #include "tools/cluster/run.h"
 #include "tools/cluster/shape.h"
@@ -33,6 +34,8 @@ struct scale_watch {
     struct resp_value *plan; /* owned: the last reply to CLUSTER PLAN; NULL before the first */
     struct buffer status;    /* owned: the last line of progress, or why there is none */
     enum progress progress;  /* of the last poll */
+    int64_t slots_to_move;   /* as the last plan had it */
+    time_ms explain_ms;      /* when to look for failed slot migrations, unless slots move before */
 };
 
 static void show(struct scale_watch *watch, struct bytes line)
@@ -130,6 +133,25 @@ static enum progress look(struct scale_watch *watch)
     return progress;
 }
 
+/* Prints why slots do not move. The plan does not say so: only the source of a migration knows. */
+static void explain_stall(struct scale_watch *watch, time_ms now_ms)
+{
+    if (watch->plan == NULL || watch->contact.server == NULL) return;
+    int64_t slots = field_integer(watch->plan, "slots-to-move");
+    if (slots == 0 || slots != watch->slots_to_move) watch->explain_ms = now_ms + STAY_MS;
+    watch->slots_to_move = slots;
+    if (now_ms < watch->explain_ms) return;
+    const struct cli_link *link = &watch->contact.server->link;
+    struct view view;
+    view_init(&view, &watch->run->view.options, &watch->contact.muted);
+    view.is_urgent = true;
+    bool is_loaded = view_load(&view, link->host, link->port), is_explained = false;
+    for (size_t i = 0; is_loaded && i < view.count; ++i)
+        is_explained |= atomic_print_last_failure(view.servers[i], watch->run->view.console);
+    view_fini(&view);
+    watch->explain_ms = is_explained ? TIME_NEVER : clock_now_ms() + STAY_MS;
+}
+
 /* Waits until the cluster has finished scaling. Moving slots may take arbitrarily long, so the
  * timeout restarts whenever the cluster makes progress. */
 static bool await_goal(struct scale_watch *watch)
@@ -139,6 +161,7 @@ static bool await_goal(struct scale_watch *watch)
         watch->progress = look(watch);
         time_ms now_ms = clock_now_ms();
         if (watch->progress == PROGRESS_DONE) return true;
+        explain_stall(watch, now_ms);
         if (watch->progress == PROGRESS_MADE) progress_ms = switch_ms = now_ms;
         if (now_ms - progress_ms > watch->run->options->timeout_ms) return false;
         if (now_ms - switch_ms < STAY_MS) continue;
