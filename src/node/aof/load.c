@@ -88,14 +88,14 @@ static enum err check_unlisted(const struct aof_load *load, const struct node *n
     if (unlisted.text[0] == 0) return ERR_NONE;
     if (load->manifest.count == 0) {
         log_warning(
-            "Found %s, but not the manifest %s. Nothing was changed. Put the manifest back; "
+            "Found %s, but not the manifest %s. No data was changed. Put the manifest back; "
             "or, to start without the data of the AOF, run in %s: mv '%s' '%s.unused'",
             unlisted.text, aof_manifest_path(&location).text, node->config->dir, location.directory,
             location.directory);
         snprintf(why, AOF_REASON_SIZE, "Fatal error: the AOF has lost its manifest. Exiting.");
         return ERR_INVALID;
     }
-    log_warning("The file %s holds data, but the manifest %s does not list it. Nothing was "
+    log_warning("The file %s holds data, but the manifest %s does not list it. No data was "
                 "changed. Put the right manifest back, or add the line 'file NAME seq NUMBER "
                 "type i' ('type b' for a base) in the order of the numbers.",
                 unlisted.text, aof_manifest_path(&location).text);
@@ -116,11 +116,13 @@ enum err aof_load_open(struct aof_load *load, struct node *node, char *why)
         log_warning("*** FATAL AOF MANIFEST FILE ERROR *** %s", aof_manifest_path(&location).text);
         return err;
     }
+    /* This is a warning, because the file stays at its new place even if it is then refused. */
+    if (is_upgraded)
+        log_warning(
+            "Successfully migrated an old-style AOF into the AOF directory (%s). It is now %s",
+            location.directory, aof_path(&location, location.stem).text);
     err = check_unlisted(load, node, why);
     if (err) return err;
-    if (is_upgraded)
-        log_notice("Successfully migrated an old-style AOF into the AOF directory (%s).",
-                   location.directory);
     err = aof_redo_apply(&location, &load->manifest);
     if (err) {
         snprintf(why, AOF_REASON_SIZE, "Can't append the last writes from %.128s to the AOF: %s",
@@ -309,7 +311,7 @@ enum err aof_load_choose(struct aof_load *load, struct node *node)
     if (load->is_preferred || load->age == AOF_FITS_SHARD) return load_aof_again(load, node);
     if (load->age == AOF_SNAPSHOT_FITS_SHARD) return ERR_NONE;
     log_warning("The snapshot %s and the AOF %s hold different data, and nothing shows that one "
-                "continues the other. Nothing was changed.",
+                "continues the other. No data was changed.",
                 snapshot, aof_manifest_path(&load->replay.location).text);
     log_warning("To start from the AOF, as Valkey would, run in %s: mv '%s' '%s.unused'",
                 node->config->dir, snapshot, snapshot);

@@ -111,7 +111,7 @@ static enum err judge_unsupported(struct aof_replay *replay, struct node *node)
     if (keys->tally.count > 0 && !node->config->skip_unsupported_keys) {
         char summary[SUMMARY_SIZE];
         unsupported_keys_summarize(&keys->tally, summary, sizeof(summary));
-        log_warning("Error reading the commands of the AOF %s: %s. Nothing was changed.",
+        log_warning("Error reading the commands of the AOF %s: %s. No data was changed.",
                     aof_manifest_path(&replay->location).text, summary);
         return ERR_UNSUPPORTED;
     }
@@ -239,7 +239,7 @@ static enum err read_preamble(struct aof_replay *replay, struct node *node)
     replay->loaded = replay->size_before + rdb_load->offset;
     if (err) log_conversion(replay);
     if (err && !rdb_load_may_be_damaged(rdb_load, err))
-        log_warning("Error reading the RDB base file %s, AOF loading aborted: %s. Nothing was "
+        log_warning("Error reading the RDB base file %s, AOF loading aborted: %s. No data was "
                     "changed.",
                     replay->part->name, rdb_load->reason);
     else if (err)
@@ -317,7 +317,7 @@ static enum err refuse_damage(const struct aof_replay *replay, const struct aof_
                 is_short ? "Unexpected end of file" : "Bad file format", replay->part->name, what,
                 is_last ? "" : "; it is not the last file");
     if (damage->conversion != NULL) {
-        log_warning("Nothing was changed. Convert the file back, or restore it from a backup.");
+        log_warning("No data was changed. Convert the file back, or restore it from a backup.");
         return ERR_MALFORMED;
     }
     const char *other = "";
@@ -325,7 +325,7 @@ static enum err refuse_damage(const struct aof_replay *replay, const struct aof_
         other = " With 'aof-load-truncated yes' the server does that itself.";
     else if (damage->fault == AOF_FAULT_CHECKSUM)
         other = " If the file was edited on purpose, use --accept-edits in the place of --fix.";
-    log_warning("Nothing was changed. Restore the AOF from a backup or a replica, or run "
+    log_warning("No data was changed. Restore the AOF from a backup or a replica, or run "
                 "'eir-check --fix %s' (also named valkey-check-aof), which cuts it off at offset "
                 "%llu and keeps the rest beside it.%s",
                 aof_manifest_path(&replay->location).text, (unsigned long long)damage->valid_size,

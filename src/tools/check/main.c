@@ -39,7 +39,8 @@ static int print_usage(FILE *stream, int code)
         "\n"
         "The file name - reads a snapshot from standard input. The exit code is 0 if the file\n"
         "is valid or was repaired. For files of Redis 7.4 and later it is 1 if eir-server\n"
-        "would refuse them at its default options.\n");
+        "would refuse their types or version at its default options. Commands and functions\n"
+        "are not checked: eir-server may refuse a valid file for an unknown or failing one.\n");
     return code;
 }
 

@@ -115,6 +115,8 @@ static struct check_outcome check(struct rdb_source *source, const char *name,
     support->is_unreadable = support->is_intact || support->has_unknown_type;
     if (!err && report->duplicates != NULL)
         report->duplicate_count = count_duplicates(report->duplicates);
+    if (report->duplicate_count > 0 && result->has_checksum)
+        support->is_intact = support->is_unreadable = true;
     if (name != NULL) check_report_end(report, name, reader, err);
     struct check_outcome outcome = { .err = err,
                                      .error = *snapshot_reader_error(reader),
@@ -159,8 +161,8 @@ static bool fix(struct disk *disk, const struct check_options *options,
            (unsigned long long)report->valid_size, options->file,
            outcome->err == ERR_CHECKSUM ? "The old checksum is wrong: any of them may be corrupt."
                                         : "No checksum confirms that they are intact.");
-    return repair_is_wanted(options) &&
-           repair_snapshot(disk, options->file, report->valid_size, outcome->version);
+    return repair_is_wanted(options) && repair_snapshot(disk, options->file, report->valid_size,
+                                                        outcome->version, report->libraries > 0);
 }
 
 static bool print_stats(struct disk *disk, const struct check_options *options,

@@ -76,6 +76,7 @@ struct file_copy {
     struct file *to;
     uint64_t valid_size; /* the length of a snapshot's undamaged start */
     int version;
+    bool has_libraries; /* the snapshot has functions, whose code may still be damaged */
 };
 typedef enum err (*copy_filter)(struct file_copy *copy);
 
@@ -185,13 +186,21 @@ static bool replace(struct disk *disk, const char *path, struct file_copy copy, 
         printf("Failed to repair %s: %s\n", path, err_text(err));
         return false;
     }
-    printf("Successfully repaired %s; the original is kept as %s\n", path, original);
+    printf("%s %s; the original is kept as %s\n",
+           copy.has_libraries ? "Rewrote" : "Successfully repaired", path, original);
+    if (copy.has_libraries)
+        printf("It has function libraries, which eir-check does not compile. If the damage is in "
+               "one, the server still refuses the file: restore it from a backup or a replica.\n");
     return true;
 }
 
-bool repair_snapshot(struct disk *disk, const char *path, uint64_t valid_size, int version)
+bool repair_snapshot(struct disk *disk, const char *path, uint64_t valid_size, int version,
+                     bool has_libraries)
 {
-    return replace(disk, path, (struct file_copy){ .valid_size = valid_size, .version = version },
+    return replace(disk, path,
+                   (struct file_copy){ .valid_size = valid_size,
+                                       .version = version,
+                                       .has_libraries = has_libraries },
                    copy_snapshot);
 }
 

@@ -14,8 +14,9 @@ bool repair_is_wanted(const struct check_options *options);
 
 bool repair_cut(struct disk *disk, const char *path, uint64_t size);
 /* Rewrites a snapshot as its first `valid_size` (uncompressed) bytes, an end marker and a
- * checksum. */
-bool repair_snapshot(struct disk *disk, const char *path, uint64_t valid_size, int version);
+ * checksum. A file that `has_libraries` is not called repaired, since their code is not checked. */
+bool repair_snapshot(struct disk *disk, const char *path, uint64_t valid_size, int version,
+                     bool has_libraries);
 /* Removes from an AOF file the annotations that record disk syncs, replication ids and replication
  * offsets. */
 bool repair_drop_annotations(struct disk *disk, const char *path);

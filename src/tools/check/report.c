@@ -179,7 +179,7 @@ static void print_json(const struct check_report *report, const char *name,
     struct json json = { 0 };
     json_open(&json, NULL, '{');
     json_text(&json, "file", name);
-    bool is_broken = (err && !report->support->is_unreadable) || report->duplicate_count > 0;
+    bool is_broken = (err || report->duplicate_count > 0) && !report->support->is_unreadable;
     bool is_refused = check_support_is_refused(report->support);
     json_text(&json, "verdict", is_broken ? "broken" : is_refused ? "refused" : "good");
     if (err) {

@@ -32,7 +32,7 @@ BAD = {
     "with an unknown type": snapshot(b"\x6a" + text(b"key")),
 }
 # These cannot be parsed, but their checksum is right, so they are not damaged.
-INTACT = {"with a member twice", "with a bad listpack", "with an unknown type"}
+INTACT = {"with a key twice", "with a member twice", "with a bad listpack", "with an unknown type"}
 
 
 class OneReader(eirtest.TestCase):

@@ -3,7 +3,9 @@ samples are made by hand, because no Redis 8.10 is at hand."""
 import json
 import os
 import pathlib
+import socket
 import subprocess
+import threading
 
 import eirtest
 import restores
@@ -199,6 +201,38 @@ class Unreadable(Files):
         self.assertNotIn(INTACT, said + eir("verify", self.path, status=1))
         self.assertEqual(self.check("--json", status=1)["verdict"], "broken")
         self.assertIn("keep the 1 key", self.check("--fix", "--yes", status=0))
+
+    def test_a_repair_does_not_vouch_for_a_library(self):
+        data = snapshot(b"\xf5" + text(b"#!lua name=a\nf()"), string(b"k"))
+        self.on_snapshot(data.replace(b"f()", b"f(("))
+        said = self.check("--fix", "--yes", status=0)
+        self.assertNotIn("repaired", said)
+        self.assertIn("does not compile", said)
+
+    def test_the_log_says_where_a_refused_single_file_has_gone(self):
+        server = self.new_server(appendonly="yes", loglevel="warning")
+        pathlib.Path(server.folder, "appendonly.aof").write_bytes(self.CASES[0][1])
+        said = self.refuse_to_start(server)
+        self.assertIn("It is now appendonlydir/appendonly.aof", said)
+        self.assertNotIn("Nothing was changed", said)
+
+    def test_an_import_still_refuses_documents_of_an_unknown_encoding(self):
+        dumped = payload(b"\x07\x81" + bytes.fromhex("45e25238df912c04") + b"\x05\x011\x00", 12)
+        replies = {b"DBSIZE": b":1\r\n", b"TYPE": b"+ReJSON-RL\r\n", b"INFO": b"$0\r\n\r\n",
+                   b"SCAN": b"*2\r\n$1\r\n0\r\n" + encode("d"), b"DUMP": encode(dumped)[4:]}
+
+        def serve(listener):
+            with listener.accept()[0] as link, link.makefile("rb") as lines:
+                for line in lines:
+                    words = [next(lines).strip() for _ in range(2 * int(line[1:]))]
+                    link.sendall(replies.get(words[1], b"-ERR unknown command\r\n"))
+
+        node = self.start_cluster(shards=1, replicas=0).nodes[0]
+        with socket.create_server(("127.0.0.1", 0)) as listener:
+            threading.Thread(target=serve, args=(listener,), daemon=True).start()
+            self.assertIn('1 ReJSON-RL ("d")',
+                          eir("import", node.address, "--cluster-from",
+                              "127.0.0.1:%d" % listener.getsockname()[1], status=1))
 
     def test_no_repair_is_offered_for_a_later_version_or_a_bad_library(self):
         for data, why in ((snapshot(string(b"k"), magic=b"REDIS0017"), "rdb-version-check relaxed"),
