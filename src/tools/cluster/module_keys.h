@@ -2,8 +2,8 @@
 #ifndef EIR_TOOLS_CLUSTER_MODULE_KEYS_H
 #define EIR_TOOLS_CLUSTER_MODULE_KEYS_H
 
+#include "persist/dump.h"
 #include "tools/cluster/server.h"
-#include "types/module_type.h"
 
 /* Returns the module type that a reply to TYPE names, or MODULE_NONE. */
 enum module_type module_keys_type(struct bytes name);
