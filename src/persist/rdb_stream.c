@@ -9,6 +9,11 @@
  *   |   name | count, (idempotency id, entry id) ... | then: added, duplicates             |
  *
  * Forms 4 and 5 are Redis's, and only read.
+ *
+ * A stream also travels as commands (entry_commands.c), so it must have no figure that XSETID or
+ * XGROUP would refuse. A client's payload with one is refused. Other data were accepted before, by
+ * Valkey or an earlier release, so there the figure gets the nearest possible value.
+ *
  * A step takes a node, a group's head, a pending entry, a consumer's head or one of its ids. */
 #include "base/ensure.h"
 #include "persist/internal.h"
@@ -101,6 +106,16 @@ static enum rdb_token take_node(struct rdb_decoder *decoder, struct rdb_cursor *
     return RDB_OK;
 }
 
+/* Returns whether a figure had to be changed. */
+static bool clamp_figures(struct stream_figures *figures, uint64_t length)
+{
+    uint64_t added = figures->entries_added;
+    figures->entries_added = MIN(MAX(added, length), (uint64_t)INT64_MAX);
+    bool is_beyond = stream_id_compare(figures->max_deleted_id, figures->last_id) > 0;
+    if (is_beyond) figures->max_deleted_id = figures->last_id;
+    return is_beyond || figures->entries_added != added;
+}
+
 static enum rdb_token take_figures(struct rdb_decoder *decoder, struct rdb_cursor *cursor,
                                    unsigned form)
 {
@@ -123,6 +138,8 @@ static enum rdb_token take_figures(struct rdb_decoder *decoder, struct rdb_curso
         return bad(cursor, "a stream whose length does not match its entries");
     if (stream_id_compare(figures.last_id, last_entry) < 0)
         return bad(cursor, "a stream with an entry beyond its last id");
+    if (clamp_figures(&figures, length) && decoder->is_limited)
+        return bad(cursor, "a stream with an impossible count or deleted id");
     stream_figures_set(stream, &figures);
     decoder->phase = PHASE_GROUP;
     return RDB_OK;
@@ -198,8 +215,10 @@ static enum rdb_token take_group(struct rdb_decoder *decoder, struct rdb_cursor 
         entries_read = (uint64_t)stream_count_until(decoder->value.object, last_id);
     if (token == RDB_OK) token = rdb_take_length(cursor, &decoder->left);
     if (token != RDB_OK) return token;
-    decoder->parts[0] =
-        stream_group_create(decoder->value.object, name, last_id, (int64_t)entries_read);
+    int64_t read = MAX((int64_t)entries_read, STREAM_READ_UNKNOWN);
+    if (read != (int64_t)entries_read && decoder->is_limited)
+        return bad(cursor, "a group with a negative count of read entries");
+    decoder->parts[0] = stream_group_create(decoder->value.object, name, last_id, read);
     if (decoder->parts[0] == NULL) return bad(cursor, "a stream with two groups of one name");
     decoder->outer_left--;
     decoder->phase = PHASE_PENDING;

@@ -192,7 +192,8 @@ bool stream_append(struct stream *stream, const struct value_rules *rules, struc
     stream_node_append(&item->node, item->id, id, fields, pair_count);
     if (stream->length++ == 0) stream->figures.first_id = id;
     stream->figures.last_id = id;
-    stream->figures.entries_added++;
+    /* XSETID can set the count to its maximum, and could not restore one that has overflowed. */
+    stream->figures.entries_added += stream->figures.entries_added < INT64_MAX;
     return true;
 }
 

@@ -321,7 +321,7 @@ void stream_group_advance(const struct stream *stream, struct stream_group *grou
     if (group->entries_read != STREAM_READ_UNKNOWN &&
         stream_id_compare(group->last_id, stream->figures.first_id) >= 0 &&
         !stream_has_deleted_from(stream, group->last_id))
-        group->entries_read++;
+        group->entries_read += group->entries_read < INT64_MAX;
     else if (stream->figures.entries_added > 0)
         group->entries_read = stream_count_until(stream, id);
     group->last_id = id;

@@ -278,7 +278,8 @@ static bool check_entry(struct reading *reading, size_t name_count, struct strea
         if (!take_count(reading, reading->left / 2, &count)) return false;
         count *= 2;
     }
-    if (!skip(reading, count)) return false;
+    /* No program writes an entry without fields, and XADD could not replicate it. */
+    if (count == 0 || !skip(reading, count)) return false;
     size_t elements = before - reading->left;
     if (!take_count(reading, elements, &told) || told != elements) return false;
     id->ms += (uint64_t)ms;

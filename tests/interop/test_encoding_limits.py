@@ -14,7 +14,7 @@ import restores
 import sites
 import slot_moves
 from eirtest import wait_until
-from formats import limits
+from formats import limits, rdb_files
 from resp_client import encode
 
 
@@ -333,6 +333,89 @@ class TwoForms(Case):
             wait_until(lambda: replica.client().ask("CLUSTER", "REPLICATE", primary.id) == "OK", 20)
             self.catch_up(primary, replica)
             self.expect_at(replica)
+
+
+class ImpossibleStreams(Case):
+    """Streams that a payload can describe, and that no commands can build."""
+    FIGURES = {"few added": {"added": 1}, "negative added": {"added": 2 ** 63},
+               "deleted beyond the last id": {"deleted": 9}, "negative read": {"read": 2 ** 64 - 5}}
+
+    def setUp(self):
+        super().setUp()
+        self.primary = self.start(appendonly="yes", aof_use_rdb_preamble="no")
+        self.replica = self.follow(self.primary)
+        self.catch_up(self.primary, self.replica)
+
+    def payload(self, body):
+        body += b"\x0b\0"
+        return body + rdb_files.crc64(body).to_bytes(8, "little")
+
+    def stream(self, added=2, deleted=0, read=1):
+        """The type and the value of a stream with two entries and a group."""
+        self.primary.call("XADD", "model", "1-1", "f", b"x" * limits.TWO_FORMS[0])
+        self.primary.call("XADD", "model", "2-1", "f", "v")
+        nodes = self.primary.call("DUMP", "model")[:-19]
+        self.primary.call("DEL", "model")
+
+        def lengths(*numbers):
+            return b"".join(b"\x81" + number.to_bytes(8, "big") for number in numbers)
+        return (nodes + lengths(2, 2, 1, 1, 1, deleted, 0, added, 1) + rdb_files.text(b"g")
+                + lengths(1, 1, read, 0, 0))
+
+    def expect_copies(self, *keys):
+        """The replica has equal streams, and so has the AOF, before and after a rewrite."""
+        def streams(server):
+            return [server.call("XINFO", "STREAM", key, "FULL") for key in keys]
+        self.catch_up(self.primary, self.replica)
+        expected = streams(self.primary)
+        self.assertEqual(streams(self.replica), expected)
+        self.assertEqual(sites.counter(self.primary, "sync_full"), 1)
+        self.primary.restart()
+        self.assertEqual(streams(self.primary), expected)
+        self.primary.call("BGREWRITEAOF")
+        wait_until(lambda: self.primary.client().info("persistence")["aof_rewrites"] != "0"
+                   and self.primary.client().info("persistence")["aof_rewrite_in_progress"] == "0")
+        self.primary.restart()
+        self.assertEqual(streams(self.primary), expected)
+
+    def test_restore_refuses_them(self):
+        for name, figures in self.FIGURES.items():
+            reply = self.primary.client().ask("RESTORE", name, 0,
+                                              self.payload(self.stream(**figures)))
+            self.assertIn("Bad data format", str(reply), name)
+        self.primary.call("RESTORE", "k", 0, self.payload(self.stream(deleted=2, read=9)))
+        self.expect_copies("k")
+
+    def test_restore_refuses_an_entry_without_fields(self):
+        def stream(*names):
+            numbers = [1, 0, len(names), *names, 0, 2, 0, 0, *names, 3 + len(names)]
+            body = b"".join(bytes([number, 1]) for number in numbers) + b"\xff"
+            node = (len(body) + 6).to_bytes(4, "little") + bytes([len(numbers), 0]) + body
+            return self.payload(b"\x15\1" + rdb_files.text((1).to_bytes(16, "big"))
+                                + rdb_files.text(node) + bytes([1, 0, 1, 0, 1, 0, 0, 1, 0]))
+        self.primary.call("RESTORE", "one", 0, stream(7))
+        self.assertIn("Bad data format",
+                      str(self.primary.client().ask("RESTORE", "none", 0, stream())))
+
+    def test_a_file_with_them_is_still_read(self):
+        streams = {name.encode(): self.stream(**figures) for name, figures in self.FIGURES.items()}
+        path = os.path.join(self.primary.folder, "impossible.rdb")
+        with open(path, "wb") as file:
+            file.write(rdb_files.snapshot(*(stream[:1] + rdb_files.text(name) + stream[1:]
+                                            for name, stream in streams.items())))
+        self.primary.call("FLUSHALL")
+        cluster_cli.eir("restore", self.primary.address, path)
+        self.expect_copies(*streams)
+
+    def test_counters_do_not_overflow_into_them(self):
+        self.primary.call("XADD", "k", "1-1", "f", "v")
+        self.primary.call("XSETID", "k", "1-1", "ENTRIESADDED", 2 ** 63 - 1)
+        self.primary.call("XGROUP", "CREATE", "k", "g", "1-1", "ENTRIESREAD", 2 ** 63 - 1)
+        self.primary.call("XADD", "k", "2-1", "f", "v")
+        self.primary.call("XREADGROUP", "GROUP", "g", "c", "NOACK", "STREAMS", "k", ">")
+        self.primary.call("XGROUP", "DELCONSUMER", "k", "g", "c")
+        self.primary.call("RESTORE", "copy", 0, self.primary.call("DUMP", "k"))
+        self.expect_copies("k", "copy")
 
 
 @eirtest.needs_release(5)
