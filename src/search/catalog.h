@@ -5,7 +5,7 @@
 #ifndef EIR_SEARCH_CATALOG_H
 #define EIR_SEARCH_CATALOG_H
 
-#include "search/scan.h"
+#include "search/index/scan.h"
 
 struct search_catalog;
 /* One index with its definition, its aliases and its stale keys. Pointers to it are borrowed until

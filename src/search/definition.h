@@ -4,8 +4,8 @@
 #define EIR_SEARCH_DEFINITION_H
 
 #include "base/buffer.h"
-#include "search/distance.h"
 #include "search/limits.h"
+#include "search/vector/distance.h"
 #include "search/words.h"
 
 struct json_path;

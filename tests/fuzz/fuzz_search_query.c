@@ -1,6 +1,6 @@
 /* Fuzzes the queries and options of FT.SEARCH: a request is refused with a reason, or it has a tree
  * on which a scan can rely. */
-#include "search/request.h"
+#include "search/query/request.h"
 #include "search_lines.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -53,7 +53,7 @@ struct snapshot_survey {
     struct buffer indexes;
     struct buffer index_names; /* a list of the same form, with index_record_describe of each */
     size_t index_count;
-    char why[320];         /* the error message; empty before an error */
+    char why[320]; /* the error message; empty before an error */
     /* An optional callback, called for each item of a snapshot that the survey counts. */
     void (*observe)(void *context, size_t part_index, const struct snapshot_sighting *sighting);
     void *observer;

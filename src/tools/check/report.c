@@ -5,8 +5,8 @@
  * may hold something that this build refuses to load, which [info] lines at the end report. */
 #include "tools/check/report.h"
 
-#include "base/index_record.h"
 #include "base/ensure.h"
+#include "base/index_record.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,7 +1,7 @@
 /* Distances between vectors: each instruction set against the scalar code, and that against known
  * values. tools/builds runs this file for NEON too. */
 #include "base/prng.h"
-#include "search/distance_sums.h"
+#include "search/vector/distance_sums.h"
 
 #include <float.h>
 #include <math.h>

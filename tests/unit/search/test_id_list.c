@@ -1,7 +1,7 @@
 /* Lists of ids, as bitmaps and as sorted arrays, in the smallest slices. */
 #include "base/memory.h"
 #include "base/prng.h"
-#include "search/id_list.h"
+#include "search/index/id_list.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* What an index promises of its ids, its memory and the length of a step. test_scan.c has the
  * results of queries. */
 #include "base/memory.h"
-#include "search/scan.h"
+#include "search/index/scan.h"
 #include <stdio.h>
 
 static struct search_definition *definition;

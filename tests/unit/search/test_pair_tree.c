@@ -1,6 +1,6 @@
 /* The tree of pairs against an array of flags. */
 #include "base/prng.h"
-#include "search/pair_tree.h"
+#include "search/index/pair_tree.h"
 
 #define PAIR_COUNT 20000
 #define TIES       7

@@ -1,6 +1,6 @@
 /* Parsing the queries and options of FT.SEARCH. */
 #include "base/memory.h"
-#include "search/request.h"
+#include "search/query/request.h"
 #include "spoken.h"
 
 #define SCHEMA                                                                                     \

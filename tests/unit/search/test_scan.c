@@ -2,7 +2,7 @@
  * written, deleted and expire, slots are dropped, and the index is tidied. */
 #include "base/digest.h"
 #include "base/memory.h"
-#include "search/scan.h"
+#include "search/index/scan.h"
 #include "types/hash.h"
 #include <math.h>
 #include <stdio.h>

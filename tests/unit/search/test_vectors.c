@@ -1,7 +1,7 @@
 /* The store of vectors, against a model that remembers every document. */
 #include "base/memory.h"
 #include "base/prng.h"
-#include "search/vectors_internal.h"
+#include "search/vector/vectors_internal.h"
 
 #include <math.h>
 

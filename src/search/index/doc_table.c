@@ -1,0 +1,302 @@
+/* The life of a document: added, killed alone or with its slot, kept for snapshots, and freed. */
+#include "search/index/doc_table.h"
+
+#include "base/digest.h"
+#include "base/ensure.h"
+#include "search/index/counted.h"
+#include "search/index/varint.h"
+#include <math.h>
+
+#define NUMBER_SIZE (sizeof(uint16_t) + sizeof(double))
+/* The death of a live document is after every snapshot. */
+#define DEATH_NONE UINT64_MAX
+
+_Static_assert(SEARCH_FIELDS_MAX <= UINT16_MAX, "a number's field takes two bytes");
+_Static_assert(SLOT_COUNT == 1 << 14, "a document's slot takes 14 bits");
+
+/* ---- One document ---- */
+
+struct doc_trailer {
+    uint64_t record_count;
+    const uint8_t *numbers, *end;
+};
+
+static inline struct doc_trailer trailer_of(const struct search_doc *doc)
+{
+    const uint8_t *at = (const uint8_t *)doc->key + doc->key_size;
+    uint64_t record_count = varint_read(&at);
+    uint64_t number_count = varint_read(&at);
+    return (struct doc_trailer){ record_count, at, at + number_count * NUMBER_SIZE };
+}
+
+/* Returns NaN if the number at this place is another field's. */
+static inline double number_at(const uint8_t *at, uint32_t field)
+{
+    uint16_t its_field;
+    double number;
+    memcpy(&its_field, at, sizeof(its_field));
+    memcpy(&number, at + sizeof(its_field), sizeof(number));
+    return its_field == field ? number : NAN;
+}
+
+double doc_first_number(const struct search_doc *doc, uint32_t field)
+{
+    struct doc_trailer trailer = trailer_of(doc);
+    for (const uint8_t *at = trailer.numbers; at < trailer.end; at += NUMBER_SIZE)
+        if (!isnan(number_at(at, field))) return number_at(at, field);
+    return NAN;
+}
+
+bool doc_has_number_between(const struct search_doc *doc, uint32_t field, double min, double max,
+                            int64_t *work)
+{
+    struct doc_trailer trailer = trailer_of(doc);
+    *work -= (trailer.end - trailer.numbers) / 64;
+    for (const uint8_t *at = trailer.numbers; at < trailer.end; at += NUMBER_SIZE) {
+        double number = number_at(at, field);
+        if ((number >= min) & (number <= max)) return true;
+    }
+    return false;
+}
+
+static struct search_doc *doc_create(const struct doc_facts *facts,
+                                     const struct search_document *values,
+                                     const struct search_field *fields, size_t *bytes)
+{
+    ensure(facts->key.size <= UINT32_MAX);
+    size_t number_count = 0;
+    for (size_t i = 0; i < values->value_count; i++)
+        number_count += fields[values->values[i].field].type == FIELD_NUMERIC;
+    uint8_t counts[2 * VARINT_SIZE_MAX];
+    size_t counts_size =
+        (size_t)(varint_write(varint_write(counts, facts->record_count), number_count) - counts);
+
+    size_t size = offsetof(struct search_doc, key) + facts->key.size + counts_size +
+                  number_count * NUMBER_SIZE;
+    struct search_doc *doc = counted_alloc(bytes, MAX(size, sizeof(*doc)));
+    *doc = (struct search_doc){ .slot = facts->slot,
+                                .digest = facts->digest,
+                                .expiry_ms = facts->expiry_ms,
+                                .key_size = (uint32_t)facts->key.size };
+    if (facts->key.size > 0) memcpy(doc->key, facts->key.data, facts->key.size);
+    char *at = doc->key + facts->key.size;
+    memcpy(at, counts, counts_size);
+    at += counts_size;
+    for (size_t i = 0; i < values->value_count; i++) {
+        uint16_t field = (uint16_t)values->values[i].field;
+        if (fields[field].type != FIELD_NUMERIC) continue;
+        memcpy(at, &field, sizeof(field));
+        memcpy(at + sizeof(field), &values->values[i].number, sizeof(double));
+        at += NUMBER_SIZE;
+    }
+    return doc;
+}
+
+static void doc_destroy(void *doc, size_t *bytes)
+{
+    size_t size = (size_t)(trailer_of(doc).end - (const uint8_t *)doc);
+    counted_free(bytes, doc, MAX(size, sizeof(struct search_doc)));
+}
+
+/* ---- The table ---- */
+
+static struct bytes key_of_entry(const void *entry)
+{
+    return doc_key(entry);
+}
+
+void doc_table_init(struct doc_table *table, const struct hash_key *hash_key)
+{
+    *table = (struct doc_table){ .rules = { .key_of = key_of_entry, .hash_key = *hash_key } };
+    list_init(&table->snapshots);
+}
+
+static void resize_slot_counts(struct doc_table *table, size_t capacity)
+{
+    size_t before = table->slot_capacity * sizeof(uint32_t), after = capacity * sizeof(uint32_t);
+    table->slot_counts = counted_resize(&table->bytes, table->slot_counts, before, after);
+    if (after > before) memset((char *)table->slot_counts + before, 0, after - before);
+    table->slot_capacity = capacity;
+}
+
+void doc_table_fini(struct doc_table *table)
+{
+    ensure(list_is_empty(&table->snapshots));
+    table_destroy(table->by_key, NULL, NULL);
+    pair_tree_clear(&table->tombstones, NULL, &table->tombstone_tree_bytes);
+    pair_tree_clear(&table->tombstones_by_key, NULL, &table->tombstone_tree_bytes);
+    pair_tree_clear(&table->drops, NULL, &table->bytes);
+    id_trie_clear(&table->ids, doc_destroy, &table->bytes);
+    resize_slot_counts(table, 0);
+    ensure(table->bytes == 0);
+    ensure(table->tombstone_tree_bytes == 0);
+}
+
+struct search_doc *doc_table_find(const struct doc_table *table, uint64_t hash, struct bytes key)
+{
+    struct table_cell *cell = table_find(table->by_key, &table->rules, hash, key);
+    return cell == NULL ? NULL : table_cell_entry(cell);
+}
+
+static uint64_t drop_key(uint64_t slot, uint64_t id)
+{
+    return slot << DOC_ID_BITS | id;
+}
+
+static inline uint64_t death_of(const struct doc_table *table, const struct search_doc *doc)
+{
+    if (doc->is_tombstone) return doc->death;
+    if (table->dropped_count == 0) return DEATH_NONE;
+    /* The first drop of its slot since it was added has killed the document. */
+    struct pair_run run = pair_tree_from(&table->drops, NULL,
+                                         (struct tree_pair){ .key = drop_key(doc->slot, doc->id) });
+    bool is_dropped = run.count > 0 && run.pairs[0].key >> DOC_ID_BITS == doc->slot;
+    return is_dropped ? run.pairs[0].number : DEATH_NONE;
+}
+
+bool doc_table_is_live(const struct doc_table *table, const struct search_doc *doc)
+{
+    return death_of(table, doc) == DEATH_NONE;
+}
+
+static void free_doc(struct doc_table *table, struct search_doc *doc)
+{
+    table->dead_record_count += trailer_of(doc).record_count;
+    id_trie_remove(&table->ids, doc->id, &table->bytes);
+    doc_destroy(doc, &table->bytes);
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+    const struct search_doc *left = a, *right = b;
+    return (left->id > right->id) - (left->id < right->id);
+}
+
+/* The document has left `by_key`. */
+static void retire(struct doc_table *table, uint64_t hash, struct search_doc *doc)
+{
+    uint64_t death = death_of(table, doc);
+    if (death == DEATH_NONE) {
+        death = table->last_snapshot;
+        table->slot_counts[doc->slot]--;
+    } else if (--table->dropped_count == 0) {
+        pair_tree_clear(&table->drops, NULL, &table->bytes);
+    }
+    if (!doc_table_has_snapshot_before(table, death) ||
+        doc->id >
+            CONTAINER_OF(table->snapshots.head.previous, struct doc_snapshot, link)->last_id) {
+        free_doc(table, doc);
+        return;
+    }
+    doc->is_tombstone = true;
+    doc->death = death;
+    table->tombstone_count++;
+    pair_tree_insert(&table->tombstones, compare_ids,
+                     (struct tree_pair){ .key = death, .pointer = doc },
+                     &table->tombstone_tree_bytes);
+    pair_tree_insert(&table->tombstones_by_key, compare_ids,
+                     (struct tree_pair){ .key = hash, .pointer = doc },
+                     &table->tombstone_tree_bytes);
+}
+
+void doc_table_add(struct doc_table *table, const struct doc_facts *facts, struct search_doc *old,
+                   const struct search_document *values, const struct search_field *fields)
+{
+    ensure(facts->slot < SLOT_COUNT);
+    ensure((table->last_id + 1) >> DOC_ID_BITS == 0);
+    struct search_doc *doc = doc_create(facts, values, fields, &table->bytes);
+    doc->id = ++table->last_id;
+    id_trie_append(&table->ids, doc->id, doc, &table->bytes);
+    /* Without a cluster, every key is in slot 0. */
+    if (facts->slot >= table->slot_capacity)
+        resize_slot_counts(table, facts->slot == 0 ? 1 : SLOT_COUNT);
+    table->slot_counts[facts->slot]++;
+    if (old == NULL) {
+        table_insert(&table->by_key, &table->rules, facts->hash, doc);
+        return;
+    }
+    table_cell_set_entry(table_find(table->by_key, &table->rules, facts->hash, facts->key), doc);
+    retire(table, facts->hash, old);
+}
+
+void doc_table_kill(struct doc_table *table, uint64_t hash, struct search_doc *doc)
+{
+    struct table_cell *cell = table_find(table->by_key, &table->rules, hash, doc_key(doc));
+    ensure(cell != NULL && table_cell_entry(cell) == doc);
+    table_remove(&table->by_key, &table->rules, hash, cell);
+    retire(table, hash, doc);
+    if (table_count(table->by_key) == 0) resize_slot_counts(table, 0);
+}
+
+void doc_table_drop_slot(struct doc_table *table, uint32_t slot)
+{
+    if (slot >= table->slot_capacity || table->slot_counts[slot] == 0) return;
+    table->dropped_count += table->slot_counts[slot];
+    table->slot_counts[slot] = 0;
+    struct tree_pair drop = { .key = drop_key(slot, table->last_id),
+                              .number = table->last_snapshot };
+    pair_tree_insert(&table->drops, NULL, drop, &table->bytes);
+}
+
+/* ---- Snapshots ---- */
+
+void doc_table_begin_snapshot(struct doc_table *table, struct doc_snapshot *snapshot)
+{
+    snapshot->number = ++table->last_snapshot;
+    snapshot->last_id = table->last_id;
+    list_append(&table->snapshots, &snapshot->link);
+}
+
+void doc_table_end_snapshot(struct doc_snapshot *snapshot)
+{
+    list_remove(&snapshot->link);
+}
+
+bool doc_table_has_snapshot_before(const struct doc_table *table, uint64_t death)
+{
+    const struct doc_snapshot *oldest = LIST_FIRST(&table->snapshots, struct doc_snapshot, link);
+    return oldest != NULL && oldest->number <= death;
+}
+
+bool doc_table_sees(const struct doc_table *table, const struct doc_snapshot *snapshot,
+                    const struct search_doc *doc)
+{
+    return doc->id <= snapshot->last_id && snapshot->number <= death_of(table, doc);
+}
+
+const struct search_doc *doc_table_find_seen(const struct doc_table *table,
+                                             const struct doc_snapshot *snapshot, struct bytes key,
+                                             int64_t *work)
+{
+    *work -= 15 + (int64_t)key.size / 16;
+    uint64_t hash = doc_table_hash(table, key);
+    const struct search_doc *doc = doc_table_find(table, hash, key);
+    if (doc != NULL && doc_table_sees(table, snapshot, doc)) return doc;
+
+    struct search_doc before_all = { .id = 0 };
+    for (struct tree_pair last = { .key = hash, .pointer = &before_all };;) {
+        struct pair_run run = pair_tree_after(&table->tombstones_by_key, compare_ids, last);
+        if (run.count == 0 || run.pairs[0].key != hash) return NULL;
+        last = run.pairs[0];
+        doc = last.pointer;
+        *work -= 10;
+        if (doc->id > snapshot->last_id) return NULL;
+        if (doc_table_sees(table, snapshot, doc) && bytes_equal(doc_key(doc), key)) return doc;
+    }
+}
+
+bool doc_table_can_free_tombstone(const struct doc_table *table)
+{
+    struct pair_run run = pair_tree_first(&table->tombstones);
+    return run.count > 0 && !doc_table_has_snapshot_before(table, run.pairs[0].key);
+}
+
+void doc_table_free_tombstone(struct doc_table *table)
+{
+    struct tree_pair pair = pair_tree_first(&table->tombstones).pairs[0];
+    pair_tree_remove(&table->tombstones, compare_ids, pair, &table->tombstone_tree_bytes);
+    pair.key = doc_table_hash(table, doc_key(pair.pointer));
+    pair_tree_remove(&table->tombstones_by_key, compare_ids, pair, &table->tombstone_tree_bytes);
+    table->tombstone_count--;
+    free_doc(table, pair.pointer);
+}

@@ -1,0 +1,115 @@
+/* The documents of an index, by key and by id, and the snapshots through which scans see them.
+ *
+ * A document that dies while a snapshot may see it is kept as a tombstone, with the number of the
+ * newest snapshot at its death. It is freed once all snapshots up to that one have ended. Only then
+ * does its id leave `ids`, which allows its records to be swept. */
+#ifndef EIR_SEARCH_INDEX_DOC_TABLE_H
+#define EIR_SEARCH_INDEX_DOC_TABLE_H
+
+#include "base/list.h"
+#include "base/table.h"
+#include "search/document.h"
+#include "search/index/id_trie.h"
+#include "search/index/pair_tree.h"
+
+/* At one new id in every 3 microseconds, these last for 53 years. */
+#define DOC_ID_BITS 49
+
+/* Behind the key stand two varints, the counts of its records and of its numbers, and then the
+ * numbers, each after two bytes that name its field. */
+struct search_doc {
+    uint64_t id : DOC_ID_BITS, slot : 14, is_tombstone : 1;
+    union {
+        uint64_t digest; /* of the indexed values */
+        uint64_t death;  /* of a tombstone */
+    };
+    time_ms expiry_ms; /* or TIME_NEVER */
+    uint32_t key_size;
+    char key[];
+};
+
+static inline struct bytes doc_key(const struct search_doc *doc)
+{
+    return bytes_of(doc->key, doc->key_size);
+}
+
+/* The field's first number, or NaN if it has none. */
+double doc_first_number(const struct search_doc *doc, uint32_t field);
+bool doc_has_number_between(const struct search_doc *doc, uint32_t field, double min, double max,
+                            int64_t *work);
+
+struct doc_snapshot {
+    struct list_link link;
+    uint64_t number;  /* they rise from 1 */
+    uint64_t last_id; /* later documents are not seen */
+};
+
+/* Other files only read these fields, except where it says so. */
+struct doc_table {
+    struct table *by_key; /* owned; the live documents, and those of dropped slots */
+    struct table_rules rules;
+    struct id_trie ids; /* owns those, and the tombstones */
+    uint64_t last_id;
+
+    struct list snapshots; /* the oldest first */
+    uint64_t last_snapshot;
+    /* Both have all tombstones: by their deaths, and by the hashes of their keys. */
+    struct pair_tree tombstones, tombstones_by_key;
+    uint64_t tombstone_count;
+
+    /* The key of a pair is a slot and the last id at its drop, and the number is that death. */
+    struct pair_tree drops;
+    uint64_t dropped_count; /* of the documents in `by_key` */
+    uint32_t *slot_counts;  /* owned; of live documents */
+    size_t slot_capacity;
+
+    /* The records of freed documents. Whoever removes those subtracts them. */
+    uint64_t dead_record_count;
+    size_t bytes, tombstone_tree_bytes; /* neither counts `by_key` */
+};
+
+void doc_table_init(struct doc_table *table, const struct hash_key *hash_key);
+void doc_table_fini(struct doc_table *table);
+
+static inline uint64_t doc_table_hash(const struct doc_table *table, struct bytes key)
+{
+    return hash_bytes(&table->rules.hash_key, key);
+}
+
+/* Finds the key's document, even if its slot was dropped. NULL if there is none. */
+struct search_doc *doc_table_find(const struct doc_table *table, uint64_t hash, struct bytes key);
+bool doc_table_is_live(const struct doc_table *table, const struct search_doc *doc);
+
+struct doc_facts {
+    struct bytes key;
+    uint64_t hash, digest, record_count;
+    uint32_t slot;
+    time_ms expiry_ms;
+};
+
+/* Adds a document with the next id and with the numbers among its values. It takes the place of
+ * `old`, which doc_table_find has returned for its key. */
+void doc_table_add(struct doc_table *table, const struct doc_facts *facts, struct search_doc *old,
+                   const struct search_document *values, const struct search_field *fields);
+/* Takes a document that is no tombstone. */
+void doc_table_kill(struct doc_table *table, uint64_t hash, struct search_doc *doc);
+void doc_table_drop_slot(struct doc_table *table, uint32_t slot);
+
+/* ---- Snapshots ---- */
+
+void doc_table_begin_snapshot(struct doc_table *table, struct doc_snapshot *snapshot);
+void doc_table_end_snapshot(struct doc_snapshot *snapshot);
+/* Whether a snapshot is open that began before a death, which is `last_snapshot` at that time. */
+bool doc_table_has_snapshot_before(const struct doc_table *table, uint64_t death);
+/* Whether the document was alive when the snapshot began. Its expiry is not looked at. */
+bool doc_table_sees(const struct doc_table *table, const struct doc_snapshot *snapshot,
+                    const struct search_doc *doc);
+/* Finds the document that the key had when the snapshot began, or NULL. */
+const struct search_doc *doc_table_find_seen(const struct doc_table *table,
+                                             const struct doc_snapshot *snapshot, struct bytes key,
+                                             int64_t *work);
+
+bool doc_table_can_free_tombstone(const struct doc_table *table);
+void doc_table_free_tombstone(struct doc_table *table);
+
+#endif

@@ -1,0 +1,360 @@
+/* Adding and removing documents, and the figures of an index. index_tidy.c removes what is dead. */
+#include "search/index/index_inside.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include "base/table_inline.h"
+#include "search/words.h"
+
+/* Words are looked up in batches, stage by stage, so that their cache misses overlap. */
+#define WORD_BATCH_MAX 32
+/* Positions run on from one field into the next, but leave this gap between the values of one JSON
+ * field, so that no phrase spans two elements of an array. */
+#define VALUE_GAP   100
+#define SCRATCH_MAX KIB
+
+struct word_batch {
+    struct {
+        uint64_t hash, place;
+        size_t start, size; /* in `texts` */
+    } words[WORD_BATCH_MAX];
+    size_t count, texts_size;
+    char texts[WORD_BATCH_MAX * 16];
+};
+
+struct search_index *search_index_create(const struct search_definition *definition,
+                                         const struct hash_key *hash_key)
+{
+    struct search_index *index = memory_alloc_zero(sizeof(*index));
+    index->definition = definition;
+    index->field_count = definition->field_count;
+    index->fields = memory_alloc_zero(index->field_count * sizeof(*index->fields));
+    doc_table_init(&index->docs, hash_key);
+    dictionary_init(&index->words, hash_key, true);
+    for (size_t i = 0; i < index->field_count; i++) {
+        const struct search_field *field = &definition->fields[i];
+        dictionary_init(&index->fields[i].tags, hash_key, false);
+        if (field->type == FIELD_VECTOR) {
+            index->fields[i].vectors = vector_store_create(&field->vector);
+            index->has_vectors = true;
+        }
+        if (field->type != FIELD_TEXT) continue;
+        unsigned text = field->text_index;
+        while (text >> index->field_bits != 0) index->field_bits++;
+        if (!(field->flags & FIELD_NOSTEM))
+            index->stemmed_fields.bits[text / 64] |= (uint64_t)1 << text % 64;
+    }
+    return index;
+}
+
+void search_index_destroy(struct search_index *index)
+{
+    doc_table_fini(&index->docs);
+    dictionary_fini(&index->words, &index->record_bytes);
+    pair_tree_clear(&index->stems, NULL, &index->record_bytes);
+    pair_tree_clear(&index->retired_terms, term_destroy, &index->record_bytes);
+    for (size_t i = 0; i < index->field_count; i++) {
+        struct field_index *field = &index->fields[i];
+        dictionary_fini(&field->tags, &index->record_bytes);
+        pair_tree_clear(&field->numbers, NULL, &index->record_bytes);
+        if (field->vectors != NULL) vector_store_destroy(field->vectors);
+    }
+    ensure(index->record_bytes == 0);
+    buffer_fini(&index->scratch);
+    memory_free(index->fields);
+    memory_free(index);
+}
+
+/* ---- Records. They are written before their document is added, under the next id ---- */
+
+bool index_stem_pair(const struct search_index *index, struct search_term *word,
+                     struct tree_pair *pair)
+{
+    struct bytes stem = words_indexed_stem(index->definition->language, term_text(word));
+    if (stem.size == 0) return false;
+    *pair = (struct tree_pair){ .key = dictionary_hash(&index->words, stem), .pointer = word };
+    return true;
+}
+
+static struct search_term *find_or_add_term(struct search_index *index,
+                                            struct search_dictionary *dictionary, uint64_t hash,
+                                            struct bytes text, int64_t *work)
+{
+    *work -= 8 + (int64_t)text.size / 4;
+    struct search_term *term = dictionary_find(dictionary, hash, text);
+    if (term != NULL) return term;
+
+    *work -= 80;
+    term = dictionary_add(dictionary, hash, text, &index->record_bytes);
+    index->term_count++;
+    struct tree_pair stem;
+    if (dictionary == &index->words && index_stem_pair(index, term, &stem))
+        pair_tree_insert(&index->stems, term_compare, stem, &index->record_bytes);
+    return term;
+}
+
+static void add_posting(struct search_index *index, struct search_term *term, uint64_t place)
+{
+    struct posting posting = { index->docs.last_id + 1, place };
+    postings_append(&term->postings, posting, &index->record_bytes);
+    index->record_count++;
+}
+
+static void flush_words(struct search_index *index, struct word_batch *batch, int64_t *work)
+{
+    for (size_t i = 0; i < batch->count && index->words.table != NULL; i++) {
+        const struct table_cell *cell = table_propose(index->words.table, batch->words[i].hash);
+        if (cell == NULL) cell = table_propose_chained(index->words.table, batch->words[i].hash);
+        if (cell == NULL) continue;
+        const struct search_term *likely = table_cell_entry(cell);
+        __builtin_prefetch(likely);
+        __builtin_prefetch(likely->text + 4);
+    }
+    struct search_term *terms[WORD_BATCH_MAX];
+    for (size_t i = 0; i < batch->count; i++) {
+        struct bytes text = bytes_of(batch->texts + batch->words[i].start, batch->words[i].size);
+        terms[i] = find_or_add_term(index, &index->words, batch->words[i].hash, text, work);
+        postings_prefetch_end(&terms[i]->postings);
+    }
+    for (size_t i = 0; i < batch->count; i++) add_posting(index, terms[i], batch->words[i].place);
+    batch->count = batch->texts_size = 0;
+}
+
+static void add_words(struct search_index *index, const struct search_field *field,
+                      struct bytes rest, uint64_t *position, int64_t *work)
+{
+    if (rest.size == 0 && (field->flags & FIELD_INDEXEMPTY)) {
+        /* An empty value is the empty word, which takes no position. */
+        uint64_t hash = dictionary_hash(&index->words, BYTES_EMPTY);
+        add_posting(index, find_or_add_term(index, &index->words, hash, BYTES_EMPTY, work),
+                    *position << index->field_bits | field->text_index);
+        return;
+    }
+    struct word_batch batch;
+    batch.count = batch.texts_size = 0;
+    while (words_next(index->definition->language, &rest, &index->scratch)) {
+        struct bytes text = buffer_bytes(&index->scratch);
+        uint64_t hash = dictionary_hash(&index->words, text);
+        uint64_t place = (*position)++ << index->field_bits | field->text_index;
+        if (batch.count == WORD_BATCH_MAX || text.size > sizeof(batch.texts) - batch.texts_size)
+            flush_words(index, &batch, work);
+        if (text.size > sizeof(batch.texts)) {
+            add_posting(index, find_or_add_term(index, &index->words, hash, text, work), place);
+            continue;
+        }
+        if (index->words.table != NULL) table_prefetch_bucket(index->words.table, hash);
+        batch.words[batch.count].hash = hash;
+        batch.words[batch.count].place = place;
+        batch.words[batch.count].start = batch.texts_size;
+        batch.words[batch.count++].size = text.size;
+        memcpy(batch.texts + batch.texts_size, text.data, text.size);
+        batch.texts_size += text.size;
+    }
+    flush_words(index, &batch, work);
+}
+
+static void add_tags(struct search_index *index, const struct search_value *value, int64_t *work)
+{
+    const struct search_field *field = &index->definition->fields[value->field];
+    struct search_dictionary *tags = &index->fields[value->field].tags;
+    struct bytes rest = value->text;
+    bool keeps_case = field->flags & FIELD_CASESENSITIVE;
+    while (words_next_tag(field->separator, keeps_case, &rest, &index->scratch)) {
+        struct bytes text = buffer_bytes(&index->scratch);
+        if (text.size == 0 && !(field->flags & FIELD_INDEXEMPTY)) continue;
+        struct search_term *term =
+            find_or_add_term(index, tags, dictionary_hash(tags, text), text, work);
+        if (term->postings.last_id <= index->docs.last_id) add_posting(index, term, 0);
+    }
+}
+
+static void add_number(struct search_index *index, const struct search_value *value, int64_t *work)
+{
+    struct tree_pair pair = { .key = index_number_key(value->number),
+                              .number = index->docs.last_id + 1 };
+    index->record_count +=
+        pair_tree_insert(&index->fields[value->field].numbers, NULL, pair, &index->record_bytes);
+    *work -= 40;
+}
+
+static void add_records(struct search_index *index, const struct search_document *document,
+                        int64_t *work)
+{
+    uint64_t position = 0;
+    for (size_t i = 0; i < document->value_count; i++) {
+        const struct search_value *value = &document->values[i];
+        const struct search_field *field = &index->definition->fields[value->field];
+        if (field->flags & FIELD_NOINDEX) continue;
+        if (field->type == FIELD_TAG) add_tags(index, value, work);
+        if (field->type == FIELD_NUMERIC) add_number(index, value, work);
+        if (field->type != FIELD_TEXT) continue;
+        if (i > 0 && value[-1].field == value->field) position += VALUE_GAP;
+        add_words(index, field, value->text, &position, work);
+    }
+    buffer_trim(&index->scratch, SCRATCH_MAX);
+    index->version++;
+}
+
+static void put_vectors(struct search_index *index, const struct search_document *document,
+                        uint64_t old_id, int64_t *work)
+{
+    size_t end = 0;
+    for (size_t field = 0; field < index->field_count; field++) {
+        size_t start = end;
+        while (end < document->value_count && document->values[end].field == field) end++;
+        if (index->fields[field].vectors == NULL) continue;
+        vector_store_put(index->fields[field].vectors, old_id, index->docs.last_id + 1,
+                         start == end ? NULL : &document->values[start], end - start, work);
+    }
+}
+
+/* ---- Documents ---- */
+
+/* Each value is hashed with the digest of those before it in the key. The rest of that key is
+ * secret, so a client cannot make a change that goes unnoticed, and chance does once in 2^64. */
+static uint64_t digest_values(const struct search_index *index,
+                              const struct search_document *document, int64_t *work)
+{
+    uint64_t digest = 0;
+    for (size_t i = 0; i < document->value_count; i++) {
+        const struct search_value *value = &document->values[i];
+        bool is_number = index->definition->fields[value->field].type == FIELD_NUMERIC;
+        struct bytes bytes = is_number ? bytes_of(&value->number, sizeof(double)) : value->text;
+        struct hash_key key = index->docs.rules.hash_key;
+        key.words[0] ^= digest;
+        key.words[1] ^= value->field;
+        digest = hash_bytes(&key, bytes);
+        *work -= 2 + (int64_t)bytes.size / 32;
+    }
+    return digest;
+}
+
+static bool can_keep_id(const struct search_index *index, const struct search_doc *doc,
+                        const struct doc_facts *facts)
+{
+    if (doc->digest != facts->digest || doc->slot != facts->slot) return false;
+    if (!doc_table_is_live(&index->docs, doc)) return false;
+    /* An open scan must go on seeing the document as expired, or as not expired. */
+    return doc->expiry_ms == facts->expiry_ms || list_is_empty(&index->docs.snapshots) ||
+           MIN(doc->expiry_ms, facts->expiry_ms) >= index->last_scan_ms;
+}
+
+void search_index_put(struct search_index *index, struct bytes key, uint32_t slot,
+                      const struct search_document *document, int64_t *work)
+{
+    struct doc_facts facts = {
+        .key = key,
+        .hash = doc_table_hash(&index->docs, key),
+        .slot = slot,
+        .expiry_ms = document->expiry_ms == EXPIRY_NONE ? TIME_NEVER : document->expiry_ms,
+    };
+    if (index->docs.by_key != NULL) table_prefetch_bucket(index->docs.by_key, facts.hash);
+    facts.digest = digest_values(index, document, work);
+    *work -= 30 + (int64_t)key.size / 16;
+    struct search_doc *old = doc_table_find(&index->docs, facts.hash, key);
+    if (old != NULL && can_keep_id(index, old, &facts)) {
+        old->expiry_ms = facts.expiry_ms;
+        return;
+    }
+    uint64_t records_before = index->record_count;
+    add_records(index, document, work);
+    facts.record_count = index->record_count - records_before;
+    if (index->has_vectors) put_vectors(index, document, old == NULL ? 0 : old->id, work);
+    doc_table_add(&index->docs, &facts, old, document, index->definition->fields);
+}
+
+void index_kill(struct search_index *index, uint64_t hash, struct search_doc *doc)
+{
+    for (size_t i = 0; index->has_vectors && i < index->field_count; i++)
+        if (index->fields[i].vectors != NULL) vector_store_kill(index->fields[i].vectors, doc->id);
+    doc_table_kill(&index->docs, hash, doc);
+}
+
+bool search_index_remove(struct search_index *index, struct bytes key)
+{
+    uint64_t hash = doc_table_hash(&index->docs, key);
+    struct search_doc *doc = doc_table_find(&index->docs, hash, key);
+    if (doc == NULL) return false;
+    bool was_live = doc_table_is_live(&index->docs, doc);
+    index_kill(index, hash, doc);
+    return was_live;
+}
+
+void search_index_drop_slot(struct search_index *index, uint32_t slot)
+{
+    doc_table_drop_slot(&index->docs, slot);
+}
+
+bool search_index_has(const struct search_index *index, struct bytes key)
+{
+    const struct doc_table *docs = &index->docs;
+    const struct search_doc *doc = doc_table_find(docs, doc_table_hash(docs, key), key);
+    return doc != NULL && doc_table_is_live(docs, doc);
+}
+
+struct index_key_walk {
+    const struct doc_table *docs;
+    search_visit visit;
+    void *context;
+    size_t count;
+};
+
+static void visit_cell(void *context, const struct table_cell *cell)
+{
+    struct index_key_walk *walk = context;
+    const struct search_doc *doc = table_cell_entry(cell);
+    walk->count++;
+    if (doc_table_is_live(walk->docs, doc)) walk->visit(walk->context, doc_key(doc));
+}
+
+uint64_t search_index_scan_keys(const struct search_index *index, uint64_t cursor, size_t count,
+                                search_visit visit, void *context)
+{
+    if (index->docs.by_key == NULL) return 0;
+    struct index_key_walk walk = { &index->docs, visit, context, 0 };
+    do cursor = table_scan(index->docs.by_key, cursor, visit_cell, &walk);
+    while (cursor != 0 && walk.count < count);
+    return cursor;
+}
+
+/* ---- Figures ---- */
+
+static size_t share_of(size_t bytes, uint64_t part, uint64_t whole)
+{
+    return part >= whole ? bytes : (size_t)((double)bytes * (double)part / (double)whole);
+}
+
+/* What is dead is estimated by shares: a record or a document counts as an average one. So each
+ * deletion shows at once, although nobody knows yet which terms and blocks it will free. */
+void search_index_stats_read(const struct search_index *index, struct search_index_stats *stats)
+{
+    const struct doc_table *docs = &index->docs;
+    size_t vector_bytes = 0, dead_vector_bytes = 0;
+    for (size_t i = 0; index->has_vectors && i < index->field_count; i++) {
+        if (index->fields[i].vectors == NULL) continue;
+        vector_bytes += vector_store_bytes(index->fields[i].vectors);
+        dead_vector_bytes += vector_store_dead_bytes(index->fields[i].vectors);
+    }
+    uint64_t keyed_count = table_count(docs->by_key);
+    uint64_t live_count = keyed_count - docs->dropped_count;
+    if (docs->dropped_count > 0)
+        dead_vector_bytes +=
+            share_of(vector_bytes - dead_vector_bytes, docs->dropped_count, keyed_count);
+
+    size_t doc_bytes = docs->bytes + table_memory(docs->by_key);
+    size_t dead = share_of(index->record_bytes, docs->dead_record_count, index->record_count);
+    dead +=
+        share_of(doc_bytes + index->record_bytes - dead,
+                 docs->dropped_count + docs->tombstone_count, keyed_count + docs->tombstone_count);
+    size_t fixed = sizeof(*index) + index->field_count * sizeof(*index->fields);
+    *stats = (struct search_index_stats){
+        .document_count = live_count,
+        .max_id = docs->last_id,
+        .term_count = index->term_count,
+        .record_count = index->record_count - docs->dead_record_count,
+        .bytes =
+            fixed + doc_bytes + docs->tombstone_tree_bytes + index->record_bytes + vector_bytes,
+        .dead_bytes = dead + docs->tombstone_tree_bytes + dead_vector_bytes,
+        .vector_bytes = vector_bytes,
+    };
+}

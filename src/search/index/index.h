@@ -1,0 +1,46 @@
+/* The contents of one index: its documents, and what finds them. It is derived from the keys, and
+ * knows nothing of when they change (catalog.h).
+ *
+ * A document has a rising id. If its indexed values change, it gets a new one, and the old one is
+ * dead. Dead entries are removed in slices. */
+#ifndef EIR_SEARCH_INDEX_INDEX_H
+#define EIR_SEARCH_INDEX_INDEX_H
+
+#include "base/hash.h"
+#include "search/document.h"
+
+struct search_index;
+
+/* Borrows the definition for as long as the index lives. */
+struct search_index *search_index_create(const struct search_definition *definition,
+                                         const struct hash_key *hash_key);
+/* It may run on any thread, and needs the definition no more. No scan may be open. */
+void search_index_destroy(struct search_index *index);
+
+/* Adds the key's document, or replaces it. If only its expiry has changed, it keeps its id. */
+void search_index_put(struct search_index *index, struct bytes key, uint32_t slot,
+                      const struct search_document *document, int64_t *work);
+/* Kills the key's document in constant time, so the gate can call it. False: there was none. */
+bool search_index_remove(struct search_index *index, struct bytes key);
+/* Kills all documents of a slot, without visiting them. */
+void search_index_drop_slot(struct search_index *index, uint32_t slot);
+bool search_index_has(const struct search_index *index, struct bytes key);
+/* Visits about `count` keys of live documents from `cursor` on, beginning at 0, as SCAN does.
+ * Returns the next cursor, or 0 at the end. */
+typedef void (*search_visit)(void *context, struct bytes key);
+uint64_t search_index_scan_keys(const struct search_index *index, uint64_t cursor, size_t count,
+                                search_visit visit, void *context);
+
+/* Whether search_index_tidy has work: removing dead entries, or merging. */
+bool search_index_is_untidy(const struct search_index *index);
+void search_index_tidy(struct search_index *index, int64_t *work);
+
+struct search_index_stats {
+    uint64_t document_count, max_id, term_count, record_count;
+    size_t bytes;        /* all of the index; cheap enough to ask after each eviction */
+    size_t dead_bytes;   /* of those: what tidying will give back, and the copies of a merge */
+    size_t vector_bytes; /* of those */
+};
+void search_index_stats_read(const struct search_index *index, struct search_index_stats *stats);
+
+#endif

@@ -1,0 +1,69 @@
+/* The inside of an index, for the files that write, tidy and read it. */
+#ifndef EIR_SEARCH_INDEX_INDEX_INSIDE_H
+#define EIR_SEARCH_INDEX_INDEX_INSIDE_H
+
+#include "search/index/dictionary.h"
+#include "search/index/doc_table.h"
+#include "search/index/index.h"
+#include "search/query/request.h"
+#include "search/vector/vectors.h"
+
+/* What finds documents by one field. The TEXT fields share one dictionary instead. */
+struct field_index {
+    struct search_dictionary tags;
+    struct pair_tree numbers;     /* pairs of index_number_key and a document's id */
+    struct vector_store *vectors; /* owned; NULL for another type */
+};
+
+/* A sweep removes the records of freed documents: those of each field, and then the words'. */
+struct index_sweep {
+    bool is_running;
+    size_t field; /* the count of fields stands for the words */
+    struct search_term *term;
+    struct posting from;
+    struct tree_pair last_number;
+};
+
+struct search_index {
+    const struct search_definition *definition; /* borrowed */
+    struct doc_table docs;
+
+    struct search_dictionary words;
+    /* Pairs of a stem's hash and a word with that stem. A stem has no postings of its own: a query
+     * reads those of its words, in the fields that are stemmed. */
+    struct pair_tree stems;
+    struct text_fields stemmed_fields;
+    unsigned field_bits;        /* of a place */
+    struct field_index *fields; /* owned */
+    size_t field_count;
+    bool has_vectors;
+
+    /* A record is an occurrence of a word, a tag or a number. */
+    uint64_t record_count, term_count;
+    size_t record_bytes;   /* of those, with their terms and trees */
+    uint64_t version;      /* rises whenever postings may move */
+    time_ms last_scan_ms;  /* the latest wall time of any scan */
+    struct buffer scratch; /* for one word or tag */
+
+    struct index_sweep sweep;
+    uint64_t next_dropped_id; /* of the walk that kills the documents of dropped slots, or 0 */
+    /* Terms that have left their dictionary, by their deaths. Open scans may point at them. */
+    struct pair_tree retired_terms;
+};
+
+/* These keys are in the order of the numbers, and both zeros have the same. */
+static inline uint64_t index_number_key(double number)
+{
+    uint64_t bits;
+    if (number == 0) number = 0;
+    memcpy(&bits, &number, sizeof(bits));
+    return bits >> 63 ? ~bits : bits | (uint64_t)1 << 63;
+}
+
+/* Makes the word's pair in `stems`. False: it has none, being short or its own stem. */
+bool index_stem_pair(const struct search_index *index, struct search_term *word,
+                     struct tree_pair *pair);
+/* Kills a document that is no tombstone, with its vectors. `hash` is that of its key. */
+void index_kill(struct search_index *index, uint64_t hash, struct search_doc *doc);
+
+#endif

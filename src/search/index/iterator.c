@@ -1,0 +1,281 @@
+/* How each kind of iterator answers. Each looks at the work only after it has got on, so that a
+ * query ends however small its slices are. */
+#include "search/index/iterator.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+
+/* Chunks double from the size that a usual query needs, so that few have to be freed. */
+#define CHUNK_SIZE_MIN (2 * KIB)
+/* With so many of a term's postings between two ids of a list, skipping begins to pay. */
+#define DENSITY_RATIO_MAX 64
+
+struct arena_chunk {
+    struct arena_chunk *next;
+};
+
+void *iterator_arena_alloc(struct iterator_arena *arena, size_t size)
+{
+    size = (size + 7) & ~(size_t)7;
+    if (size > arena->left) {
+        size_t usual = MIN(MAX(arena->total, CHUNK_SIZE_MIN), MIB);
+        size_t chunk_size = MAX(sizeof(struct arena_chunk) + size, usual);
+        struct arena_chunk *chunk = memory_alloc(chunk_size);
+        chunk->next = arena->chunks;
+        *arena = (struct iterator_arena){ chunk, (char *)(chunk + 1), chunk_size - sizeof(*chunk),
+                                          arena->total + usual };
+    }
+    arena->at += size;
+    arena->left -= size;
+    return arena->at - size;
+}
+
+void iterator_arena_fini(struct iterator_arena *arena)
+{
+    for (struct arena_chunk *chunk = arena->chunks, *next; chunk != NULL; chunk = next) {
+        next = chunk->next;
+        memory_free(chunk);
+    }
+    *arena = (struct iterator_arena){ 0 };
+}
+
+/* ---- Words and tags ---- */
+
+static struct posting seek(struct iterator_context *context, struct search_iterator *term,
+                           uint64_t id, uint64_t place)
+{
+    postings_seek(&term->term.cursor, (struct posting){ id, place }, context->index->version,
+                  context->work);
+    return term->term.cursor.posting;
+}
+
+static bool is_in_fields(const struct iterator_context *context, const struct text_fields *fields,
+                         uint64_t place)
+{
+    uint64_t field = place & (((uint64_t)1 << context->index->field_bits) - 1);
+    return fields == NULL || fields->bits[field / 64] >> field % 64 & 1;
+}
+
+static enum iterator_answer ask_term(struct iterator_context *context, struct search_iterator *term,
+                                     uint64_t id)
+{
+    struct posting found = seek(context, term, id, 0);
+    while (found.id == id && !is_in_fields(context, term->term.fields, found.place)) {
+        found = seek(context, term, id, found.place + 1);
+        if (--*context->work <= 0) return ANSWER_OPEN;
+    }
+    bool matches = found.id == id;
+    term->next = matches ? seek(context, term, id + 1, 0).id : found.id;
+    return matches ? ANSWER_YES : ANSWER_NO;
+}
+
+/* Each word in turn seeks the position that it would have. One that is found further on moves the
+ * phrase's first position, and the words begin again. */
+static enum iterator_answer ask_phrase(struct iterator_context *context,
+                                       struct search_iterator *phrase, uint64_t id)
+{
+    unsigned field_bits = context->index->field_bits;
+    for (;;) {
+        uint32_t at = phrase->group.at;
+        uint64_t wanted = phrase->group.bound + at;
+        struct posting found = seek(context, phrase->group.children[at], id, wanted << field_bits);
+        uint64_t position = found.place >> field_bits;
+        position += !is_in_fields(context, &phrase->node->text_fields, found.place);
+        bool fits = found.id == id && position == wanted;
+        if (found.id != id || (fits && at + 1 == phrase->group.count)) {
+            phrase->next = fits ? id + 1 : found.id;
+            phrase->group.at = 0;
+            phrase->group.bound = 0;
+            return fits ? ANSWER_YES : ANSWER_NO;
+        }
+        phrase->group.at = fits ? at + 1 : 0;
+        phrase->group.bound = position - at;
+        if (--*context->work <= 0) return ANSWER_OPEN;
+    }
+}
+
+/* ---- AND, OR and NOT ---- */
+
+/* A term and a bitmap that are about equally dense would take turns at every step. It is much
+ * faster to read the term's postings straight through, and to test the bit of each. */
+static void skip_by_bitmap(struct iterator_context *context, struct search_iterator *all)
+{
+    if (all->group.count < 2) return;
+    struct search_iterator **children = all->group.children;
+    bool is_term_first = children[0]->kind == ITERATOR_TERM;
+    struct search_iterator *term = children[!is_term_first], *list = children[is_term_first];
+    if (term->kind != ITERATOR_TERM || list->kind != ITERATOR_LIST) return;
+    if (list->ids.list->bitmap.words == NULL || all->next == ID_END) return;
+    if (term->estimate / DENSITY_RATIO_MAX > list->estimate) return;
+    seek(context, term, all->next, 0);
+    postings_skip_to_bit(&term->term.cursor, &list->ids.list->bitmap, context->work);
+    all->next = term->term.cursor.posting.id;
+}
+
+static enum iterator_answer ask_and(struct iterator_context *context, struct search_iterator *all,
+                                    uint64_t id, uint64_t demand)
+{
+    struct search_iterator **children = all->group.children;
+    for (;;) {
+        struct search_iterator *child = children[all->group.at];
+        uint64_t its_demand = all->group.at == 0 ? demand : MIN(demand, children[0]->estimate);
+        enum iterator_answer answer = iterator_ask(context, child, id, its_demand);
+        if (answer == ANSWER_OPEN) return answer;
+        all->group.bound = MAX(all->group.bound, child->next);
+        if (answer == ANSWER_NO || ++all->group.at == all->group.count) {
+            all->group.at = 0;
+            all->next = all->group.bound;
+            skip_by_bitmap(context, all);
+            return answer;
+        }
+        if (*context->work <= 0) return ANSWER_OPEN;
+    }
+}
+
+/* Puts the first child in its place in the heap. Returns how many levels it has sunk. */
+static unsigned sink_first(struct search_iterator **heap, size_t count)
+{
+    struct search_iterator *sinking = heap[0];
+    size_t at = 0;
+    unsigned levels = 0;
+    for (size_t child; (child = 2 * at + 1) < count; at = child, levels++) {
+        child += child + 1 < count && heap[child + 1]->next < heap[child]->next;
+        if (heap[child]->next >= sinking->next) break;
+        heap[at] = heap[child];
+    }
+    heap[at] = sinking;
+    return levels;
+}
+
+static enum iterator_answer ask_or(struct iterator_context *context, struct search_iterator *any,
+                                   uint64_t id, uint64_t demand)
+{
+    struct search_iterator **heap = any->group.children;
+    enum iterator_answer answer = ANSWER_NO;
+    while (answer == ANSWER_NO && heap[0]->next <= id) {
+        answer = iterator_ask(context, heap[0], id, demand);
+        if (answer == ANSWER_OPEN) return answer;
+        *context->work -= sink_first(heap, any->group.count);
+        if (answer == ANSWER_NO && *context->work <= 0 && heap[0]->next <= id) return ANSWER_OPEN;
+    }
+    any->next = MAX(id + 1, heap[0]->next);
+    return answer;
+}
+
+static enum iterator_answer ask_not(struct iterator_context *context,
+                                    struct search_iterator *negation, uint64_t id, uint64_t demand)
+{
+    enum iterator_answer answer = iterator_ask(context, negation->group.children[0], id, demand);
+    if (answer == ANSWER_OPEN) return answer;
+    negation->next = id + 1;
+    return answer == ANSWER_YES ? ANSWER_NO : ANSWER_YES;
+}
+
+/* ---- Lists and ranges ---- */
+
+static struct id_bounds bounds_of(const struct iterator_context *context, uint64_t count)
+{
+    return (struct id_bounds){ count, context->first_id, context->snapshot->last_id };
+}
+
+struct id_list *iterator_create_list(struct iterator_context *context, size_t capacity)
+{
+    struct id_bounds bounds = bounds_of(context, capacity);
+    struct id_list *list =
+        iterator_arena_alloc(&context->arena, sizeof(*list) + id_list_room_size(bounds));
+    id_list_init(list, bounds, list + 1);
+    return list;
+}
+
+static enum iterator_answer ask_list(struct search_iterator *iterator, uint64_t id)
+{
+    uint64_t found = id_list_seek(iterator->ids.list, id);
+    iterator->next = found == id ? id_list_seek(iterator->ids.list, id + 1) : found;
+    return found == id ? ANSWER_YES : ANSWER_NO;
+}
+
+/* Reading a document costs as much as setting the bits of 16 ids, or as sorting two. */
+bool iterator_should_collect(const struct iterator_context *context,
+                             const struct search_iterator *range, uint64_t demand)
+{
+    struct id_bounds bounds = bounds_of(context, range->estimate);
+    return id_list_room_size(bounds) <= context->list_bytes_left &&
+           range->estimate / (id_list_is_dense(bounds) ? 16 : 2) <= demand;
+}
+
+/* True when all ids are there. The list has room for them: they were counted after the snapshot
+ * had begun, and later documents are left out. */
+static bool collect_range(struct iterator_context *context, struct search_iterator *range)
+{
+    const struct pair_tree *numbers = &context->index->fields[range->node->field].numbers;
+    uint64_t last_key = index_number_key(range->node->max);
+    if (!id_list_prepare(range->ids.list, context->work)) return false;
+    do {
+        struct pair_run run = pair_tree_after(numbers, NULL, range->ids.last);
+        if (run.count == 0) return true;
+        *context->work -= 15 + (int64_t)run.count / 4;
+        /* The compiler can keep a copy in registers, whatever is written to the list's room. */
+        struct id_list list = *range->ids.list;
+        size_t i = 0;
+        for (; i < run.count && run.pairs[i].key <= last_key; i++)
+            id_list_add(&list, run.pairs[i].number);
+        range->ids.list->count = list.count;
+        if (i < run.count) return true;
+        range->ids.last = run.pairs[run.count - 1];
+    } while (*context->work > 0);
+    return false;
+}
+
+static enum iterator_answer ask_range(struct iterator_context *context,
+                                      struct search_iterator *range, uint64_t id, uint64_t demand)
+{
+    const struct query_node *node = range->node;
+    if (!range->ids.has_chosen && iterator_should_collect(context, range, demand)) {
+        context->list_bytes_left -= id_list_room_size(bounds_of(context, range->estimate));
+        range->ids.list = iterator_create_list(context, range->estimate);
+        range->ids.last = (struct tree_pair){ .key = index_number_key(node->min) };
+    }
+    range->ids.has_chosen = true;
+    if (range->ids.list != NULL) {
+        if (!range->ids.has_collected && !collect_range(context, range)) return ANSWER_OPEN;
+        range->ids.has_collected = true;
+        if (!id_list_sort(range->ids.list, context->work)) return ANSWER_OPEN;
+        range->kind = ITERATOR_LIST;
+        return ask_list(range, id);
+    }
+    void *const *doc = id_trie_find(&context->index->docs.ids, id);
+    range->next = id + 1;
+    *context->work -= 3;
+    if (doc == NULL) return ANSWER_NO;
+    bool matches = doc_has_number_between(*doc, node->field, node->min, node->max, context->work);
+    return matches ? ANSWER_YES : ANSWER_NO;
+}
+
+static enum iterator_answer ask_vector_range(struct iterator_context *context,
+                                             struct search_iterator *range, uint64_t id)
+{
+    double distance;
+    range->next = id + 1;
+    if (!vector_scan_distance(range->vectors, id, &distance, context->work)) return ANSWER_NO;
+    return distance <= range->node->max ? ANSWER_YES : ANSWER_NO;
+}
+
+enum iterator_answer iterator_ask(struct iterator_context *context,
+                                  struct search_iterator *iterator, uint64_t id, uint64_t demand)
+{
+    *context->work -= 1;
+    if (iterator->next > id) return ANSWER_NO;
+    switch (iterator->kind) {
+    case ITERATOR_NONE: iterator->next = ID_END; return ANSWER_NO;
+    case ITERATOR_ALL: iterator->next = id + 1; return ANSWER_YES;
+    case ITERATOR_TERM: return ask_term(context, iterator, id);
+    case ITERATOR_PHRASE: return ask_phrase(context, iterator, id);
+    case ITERATOR_AND: return ask_and(context, iterator, id, demand);
+    case ITERATOR_OR: return ask_or(context, iterator, id, demand);
+    case ITERATOR_NOT: return ask_not(context, iterator, id, demand);
+    case ITERATOR_LIST: return ask_list(iterator, id);
+    case ITERATOR_RANGE: return ask_range(context, iterator, id, demand);
+    case ITERATOR_VECTOR_RANGE: return ask_vector_range(context, iterator, id);
+    }
+    ensure_unreachable();
+}

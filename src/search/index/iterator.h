@@ -1,0 +1,88 @@
+/* Iterators: a query as a tree that is asked for one document after the other, by rising ids.
+ *
+ * There is one operation: whether an id matches. Each answer also leaves a lower bound of the next
+ * match, by which parents skip. Any question may be left open when the work is used up, and is then
+ * asked again with the same id. plan.h builds the tree. */
+#ifndef EIR_SEARCH_INDEX_ITERATOR_H
+#define EIR_SEARCH_INDEX_ITERATOR_H
+
+#include "search/index/id_list.h"
+#include "search/index/index_inside.h"
+
+enum iterator_kind {
+    ITERATOR_NONE,
+    ITERATOR_ALL,
+    ITERATOR_TERM,
+    ITERATOR_PHRASE,
+    ITERATOR_AND,
+    ITERATOR_OR,
+    ITERATOR_NOT,
+    ITERATOR_LIST,  /* sorted ids: those of INKEYS, or of a narrow range */
+    ITERATOR_RANGE, /* it reads each document's numbers, unless it turns into a list */
+    ITERATOR_VECTOR_RANGE,
+};
+
+struct search_iterator {
+    enum iterator_kind kind;
+    bool is_planned;               /* it has all its children */
+    uint64_t next;                 /* no id below this matches, of those not yet asked for */
+    uint64_t estimate;             /* at least the number of its matches */
+    const struct query_node *node; /* borrowed */
+    union {
+        struct {
+            struct postings_cursor cursor;
+            const struct text_fields *fields; /* borrowed; NULL for a tag */
+        } term;
+        struct {
+            /* Those of an AND begin with the rarest, and those of an OR are a heap by `next`. */
+            struct search_iterator **children;
+            uint32_t count, capacity;
+            uint32_t at;    /* the child that an open question has reached */
+            uint64_t bound; /* AND: the highest `next` so far. A phrase: its first position */
+            /* While it is planned: what comes next, and the child that is not complete yet. */
+            const struct query_node *next_node;
+            const struct search_term *last_term;
+            struct search_iterator *open_child;
+        } group;
+        struct {
+            struct id_list *list;  /* NULL: a range reads documents */
+            struct tree_pair last; /* that a range has collected */
+            bool has_chosen, has_collected;
+        } ids;
+        struct vector_scan *vectors; /* borrowed */
+    };
+};
+
+/* Memory that is freed all at once. All zero is empty. */
+struct iterator_arena {
+    struct arena_chunk *chunks; /* owned; the newest first */
+    char *at;
+    size_t left, total;
+};
+
+void *iterator_arena_alloc(struct iterator_arena *arena, size_t size);
+void iterator_arena_fini(struct iterator_arena *arena);
+
+/* What the iterators of one query share. */
+struct iterator_context {
+    const struct search_index *index;    /* borrowed */
+    const struct doc_snapshot *snapshot; /* borrowed */
+    struct iterator_arena arena;         /* it owns the iterators */
+    uint64_t first_id;                   /* no document has a lower one */
+    size_t list_bytes_left;              /* for the lists of ranges */
+    int64_t *work;                       /* borrowed for one step */
+};
+
+struct id_list *iterator_create_list(struct iterator_context *context, size_t capacity);
+/* Whether a range would collect its ids if it were asked for `demand` documents. */
+bool iterator_should_collect(const struct iterator_context *context,
+                             const struct search_iterator *range, uint64_t demand);
+
+enum iterator_answer { ANSWER_NO, ANSWER_YES, ANSWER_OPEN };
+
+/* `demand` estimates how many ids will be asked for. The answer for an id that the snapshot does
+ * not see means nothing. */
+enum iterator_answer iterator_ask(struct iterator_context *context,
+                                  struct search_iterator *iterator, uint64_t id, uint64_t demand);
+
+#endif

@@ -1,0 +1,193 @@
+/* Driving the iterators, or the scan of all vectors, and passing on what the snapshot sees. */
+#include "search/index/matches.h"
+
+#include "base/memory.h"
+#include <math.h>
+#include <stdio.h>
+
+static struct vector_scan *scan_vectors(const struct search_matches *matches,
+                                        const struct query_vector *vector)
+{
+    return vector_scan_create(matches->index->fields[vector->field].vectors, vector->bytes);
+}
+
+static void add_vector_scan(struct search_matches *matches, const struct query_vector *vector)
+{
+    size_t count = matches->vector_scan_count++;
+    if ((count & (count + 1)) == 0)
+        matches->vector_scans =
+            memory_realloc(matches->vector_scans, (2 * count + 1) * sizeof(struct vector_scan *));
+    matches->vector_scans[count] = scan_vectors(matches, vector);
+}
+
+static void add_range_scans(struct search_matches *matches, const struct query_node *node)
+{
+    if (node->kind == QUERY_VECTOR_RANGE) add_vector_scan(matches, &node->vector);
+    for (const struct query_node *child = node->first_child; child != NULL; child = child->next)
+        add_range_scans(matches, child);
+}
+
+static void begin(struct search_matches *matches)
+{
+    struct vector_scan **scans = matches->vector_scans;
+    plan_init(&matches->plan, matches->index, &matches->snapshot, matches->request,
+              scans == NULL ? NULL : scans + matches->request->distance_count);
+    matches->distance_max = INFINITY;
+    matches->id = 1;
+    matches->batch_at = matches->batch_count = 0;
+}
+
+void matches_init(struct search_matches *matches, struct search_index *index,
+                  const struct search_request *request, const struct search_scope *scope)
+{
+    memset(matches, 0, offsetof(struct search_matches, batch));
+    matches->index = index;
+    matches->request = request;
+    matches->scope = *scope;
+    doc_table_begin_snapshot(&index->docs, &matches->snapshot);
+    index->last_scan_ms = MAX(index->last_scan_ms, scope->wall_ms);
+    /* A scan of vectors is a snapshot too, so all of them begin now. */
+    if (index->has_vectors) {
+        if (request->has_knn) matches->knn = scan_vectors(matches, &request->knn);
+        for (size_t i = 0; i < request->distance_count; i++)
+            add_vector_scan(matches, request->distances[i]);
+        add_range_scans(matches, request->query);
+    }
+    begin(matches);
+}
+
+void matches_fini(struct search_matches *matches)
+{
+    plan_fini(&matches->plan);
+    for (size_t i = 0; i < matches->vector_scan_count; i++)
+        vector_scan_destroy(matches->vector_scans[i]);
+    memory_free(matches->vector_scans);
+    vector_scan_destroy(matches->knn);
+    doc_table_end_snapshot(&matches->snapshot);
+}
+
+void matches_rewind(struct search_matches *matches)
+{
+    plan_fini(&matches->plan);
+    if (matches->knn != NULL) vector_scan_rewind(matches->knn);
+    begin(matches);
+}
+
+/* Without a filter, KNN reads the vectors in the order in which they are stored. */
+static bool reads_all_vectors(const struct search_matches *matches)
+{
+    const struct search_plan *plan = &matches->plan;
+    return matches->knn != NULL && plan->root->kind == ITERATOR_ALL && plan->filter == NULL;
+}
+
+static size_t fetch_by_vectors(struct search_matches *matches, int64_t *work)
+{
+    size_t count = vector_scan_next(matches->knn, matches->batch, MATCH_BATCH_MAX, work), kept = 0;
+    for (size_t i = 0; i < count; i++)
+        if (matches->batch[i].distance <= matches->distance_max)
+            matches->batch[kept++] = matches->batch[i];
+    if (vector_scan_is_done(matches->knn)) matches->id = ID_END;
+    return kept;
+}
+
+static size_t fetch_by_iterators(struct search_matches *matches, int64_t *work)
+{
+    struct search_iterator *root = matches->plan.root;
+    const struct doc_table *docs = &matches->index->docs;
+    uint64_t id = matches->id, demand = table_count(docs->by_key) + docs->tombstone_count;
+    size_t count = 0;
+    do {
+        enum iterator_answer answer = iterator_ask(&matches->plan.context, root, id, demand);
+        if (answer == ANSWER_OPEN) break;
+        if (answer == ANSWER_YES) matches->batch[count++].id = id;
+        /* An iterator that cannot skip must not walk through the ids of long dead documents. */
+        bool is_gap = root->next == id + 1 && id_trie_find(&docs->ids, id + 1) == NULL;
+        id = is_gap ? id_trie_next(&docs->ids, id + 1) : root->next;
+    } while (id <= matches->snapshot.last_id && count<MATCH_BATCH_MAX && * work> 0);
+    matches->id = id;
+    return count;
+}
+
+/* Only documents that the snapshot sees are kept, since any other may be freed before its turn. */
+static void fetch_batch(struct search_matches *matches, int64_t *work)
+{
+    const struct doc_table *docs = &matches->index->docs;
+    size_t count = reads_all_vectors(matches) ? fetch_by_vectors(matches, work)
+                                              : fetch_by_iterators(matches, work);
+    void *const *cells[MATCH_BATCH_MAX];
+    for (size_t i = 0; i < count; i++) {
+        cells[i] = id_trie_find(&docs->ids, matches->batch[i].id);
+        __builtin_prefetch(cells[i]);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (cells[i] == NULL) continue;
+        __builtin_prefetch(*cells[i]);
+        __builtin_prefetch((const char *)*cells[i] + 48);
+    }
+    matches->batch_at = matches->batch_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct search_doc *doc = cells[i] == NULL ? NULL : *cells[i];
+        if (doc == NULL || !doc_table_sees(docs, &matches->snapshot, doc)) continue;
+        if (!scope_has(&matches->scope, doc)) continue;
+        matches->batch[matches->batch_count].distance =
+            reads_all_vectors(matches) ? matches->batch[i].distance : 0;
+        matches->batch_docs[matches->batch_count++] = doc;
+    }
+    *work -= 1 + 2 * (int64_t)count;
+}
+
+static enum iterator_answer check_next(struct search_matches *matches, struct search_match *match,
+                                       int64_t *work)
+{
+    struct search_plan *plan = &matches->plan;
+    *match = (struct search_match){ matches->batch_docs[matches->batch_at],
+                                    matches->batch[matches->batch_at].distance };
+    enum iterator_answer answer =
+        plan->filter == NULL ? ANSWER_YES
+                             : iterator_ask(&plan->context, plan->filter, match->doc->id, 0);
+    if (answer == ANSWER_OPEN) return answer;
+    matches->batch_at++;
+    if (answer == ANSWER_NO || matches->knn == NULL || reads_all_vectors(matches)) return answer;
+    bool has_vector = vector_scan_distance(matches->knn, match->doc->id, &match->distance, work);
+    return has_vector ? ANSWER_YES : ANSWER_NO;
+}
+
+enum match_result matches_next(struct search_matches *matches, struct search_match *match,
+                               int64_t *work, struct search_error *error)
+{
+    if (matches->plan.root == NULL) {
+        enum plan_state state = plan_step(&matches->plan, work);
+        if (state == PLAN_MORE) return MATCH_PAUSED;
+        if (state == PLAN_TOO_MANY_EXPANSIONS) {
+            snprintf(error->text, sizeof(error->text),
+                     "The query's prefixes, suffixes and stems expand to more than %d words or "
+                     "tags",
+                     SEARCH_EXPANSIONS_MAX);
+            return MATCH_FAILED;
+        }
+    }
+    matches->plan.context.work = work;
+    do {
+        if (matches->batch_at < matches->batch_count) {
+            if (check_next(matches, match, work) == ANSWER_YES) return MATCH_FOUND;
+        } else if (matches->id > matches->snapshot.last_id) {
+            return MATCH_END;
+        } else {
+            fetch_batch(matches, work);
+        }
+    } while (*work > 0);
+    return MATCH_PAUSED;
+}
+
+double matches_distance(struct search_matches *matches, const struct search_doc *doc, size_t index,
+                        int64_t *work)
+{
+    const struct query_vector *vector = matches->request->distances[index];
+    double distance;
+    if (!vector_scan_distance(matches->vector_scans[index], doc->id, &distance, work)) return NAN;
+    if (vector == &matches->request->knn) return distance;
+    /* A document that another branch of an OR has found may be outside the radius. */
+    const struct query_node *range =
+        (const void *)((const char *)vector - offsetof(struct query_node, vector));
+    return distance <= range->max ? distance : NAN;
+}

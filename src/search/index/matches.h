@@ -1,0 +1,58 @@
+/* The documents that match a request, one after the other, as they were at one moment. */
+#ifndef EIR_SEARCH_INDEX_MATCHES_H
+#define EIR_SEARCH_INDEX_MATCHES_H
+
+#include "search/index/plan.h"
+#include "search/index/scan.h"
+
+/* Documents are fetched in batches, so that their cache misses overlap. */
+#define MATCH_BATCH_MAX 32
+
+struct search_match {
+    const struct search_doc *doc; /* borrowed until matches_fini */
+    double distance;              /* from the vector of KNN, if there is one */
+};
+
+struct search_matches {
+    struct search_plan plan;
+    /* With KNN, the caller may lower this, and then need not get what is farther away. */
+    double distance_max;
+
+    /* The rest is private. */
+    struct search_index *index;
+    const struct search_request *request;
+    struct search_scope scope;
+    struct doc_snapshot snapshot;
+    /* Owned: one for each of the request's distances, and then one for each VECTOR_RANGE. */
+    struct vector_scan **vector_scans;
+    size_t vector_scan_count;
+    struct vector_scan *knn; /* owned, or NULL */
+    uint64_t id;             /* the next to ask for */
+    size_t batch_at, batch_count;
+    struct vector_hit batch[MATCH_BATCH_MAX];
+    const struct search_doc *batch_docs[MATCH_BATCH_MAX];
+};
+
+/* Takes the snapshot. Borrows the index and the request. */
+void matches_init(struct search_matches *matches, struct search_index *index,
+                  const struct search_request *request, const struct search_scope *scope);
+void matches_fini(struct search_matches *matches);
+/* Begins again, with the same snapshot. */
+void matches_rewind(struct search_matches *matches);
+
+enum match_result { MATCH_FOUND, MATCH_PAUSED, MATCH_END, MATCH_FAILED };
+/* MATCH_FAILED: `error` names the limit that was passed. */
+enum match_result matches_next(struct search_matches *matches, struct search_match *match,
+                               int64_t *work, struct search_error *error);
+/* One of the request's `distances` for a match, or NaN if it lacks that. */
+double matches_distance(struct search_matches *matches, const struct search_doc *doc, size_t index,
+                        int64_t *work);
+
+/* Whether the document has not expired, and is in a slot that counts. */
+static inline bool scope_has(const struct search_scope *scope, const struct search_doc *doc)
+{
+    return doc->expiry_ms >= scope->wall_ms &&
+           (scope->slots == NULL || scope->slots[doc->slot / 8] >> doc->slot % 8 & 1);
+}
+
+#endif

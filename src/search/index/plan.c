@@ -1,0 +1,331 @@
+/* Building iterators. A group remembers how far it has got, so a step descends to where the last
+ * one has stopped. Terms that it has seen stay allocated while the snapshot is open. */
+#include "search/index/plan.h"
+
+#include "base/ensure.h"
+
+/* An AND keeps this many of its rarest operands in order. The rest are seldom reached. */
+#define SORTED_OPERANDS_MAX 8
+/* The lists of all ranges may take two bytes for each document, which is 16 bitmaps while the ids
+ * are dense. Further ranges read documents. */
+#define LIST_BYTES_PER_DOC 2
+#define LIST_BYTES_MIN     (64 * KIB)
+
+static uint64_t doc_count(const struct search_plan *plan)
+{
+    const struct doc_table *docs = &plan->context.index->docs;
+    return table_count(docs->by_key) + docs->tombstone_count;
+}
+
+static struct search_iterator *create(struct search_plan *plan, enum iterator_kind kind,
+                                      const struct query_node *node)
+{
+    struct search_iterator *iterator =
+        iterator_arena_alloc(&plan->context.arena, sizeof(*iterator));
+    memset(iterator, 0, sizeof(*iterator));
+    iterator->kind = kind;
+    iterator->node = node;
+    *plan->context.work -= 3;
+    return iterator;
+}
+
+static void add_child(struct search_plan *plan, struct search_iterator *group,
+                      struct search_iterator *child)
+{
+    uint32_t at = group->group.count++;
+    if (at == group->group.capacity) {
+        group->group.capacity = MAX(4, 2 * at);
+        size_t size = sizeof(struct search_iterator *);
+        void *grown = iterator_arena_alloc(&plan->context.arena, group->group.capacity * size);
+        if (at > 0) memcpy(grown, group->group.children, at * size);
+        group->group.children = grown;
+    }
+    struct search_iterator **children = group->group.children;
+    if (group->kind == ITERATOR_OR)
+        group->estimate += child->estimate;
+    else
+        group->estimate = at == 0 ? child->estimate : MIN(group->estimate, child->estimate);
+    while (group->kind == ITERATOR_AND && at > 0) {
+        uint32_t before = MIN(at, SORTED_OPERANDS_MAX) - 1;
+        if (children[before]->estimate <= child->estimate) break;
+        children[at] = children[before];
+        at = before;
+    }
+    children[at] = child;
+}
+
+/* ---- Words and tags: each is an OR of the terms that it stands for ---- */
+
+static const struct search_dictionary *dictionary_of(const struct search_plan *plan,
+                                                     const struct query_node *node)
+{
+    const struct search_index *index = plan->context.index;
+    return node->kind == QUERY_TAG ? &index->fields[node->field].tags : &index->words;
+}
+
+static void add_term(struct search_plan *plan, struct search_iterator *group,
+                     const struct search_term *term, const struct text_fields *fields)
+{
+    struct search_iterator *child = create(plan, ITERATOR_TERM, group->node);
+    child->estimate = term->postings.count;
+    child->term.cursor.postings = &term->postings;
+    child->term.fields = group->node->kind == QUERY_TAG ? NULL : fields;
+    add_child(plan, group, child);
+}
+
+/* False if the index lacks the text. */
+static bool add_exact(struct search_plan *plan, struct search_iterator *group, struct bytes text)
+{
+    const struct search_dictionary *dictionary = dictionary_of(plan, group->node);
+    const struct search_term *term =
+        dictionary_find(dictionary, dictionary_hash(dictionary, text), text);
+    *plan->context.work -= 15 + (int64_t)text.size / 16;
+    if (term != NULL) add_term(plan, group, term, &group->node->text_fields);
+    return term != NULL;
+}
+
+/* The words of a stem are found by its hash alone, which is keyed and has 64 bits. */
+static enum plan_state add_words_of_stem(struct search_plan *plan, struct search_iterator *group)
+{
+    const struct search_index *index = plan->context.index;
+    const struct query_node *node = group->node;
+    struct text_fields *fields = iterator_arena_alloc(&plan->context.arena, sizeof(*fields));
+    for (size_t i = 0; i < COUNT_OF(fields->bits); i++)
+        fields->bits[i] = node->text_fields.bits[i] & index->stemmed_fields.bits[i];
+
+    struct search_term before_all = { .size = 0 };
+    struct tree_pair last = { .key = dictionary_hash(&index->words, node->stem) };
+    for (;;) {
+        const struct search_term *term = group->group.last_term;
+        last.pointer = term == NULL ? &before_all : (void *)(uintptr_t)term;
+        struct pair_run run = pair_tree_after(&index->stems, term_compare, last);
+        *plan->context.work -= 20;
+        if (run.count == 0 || run.pairs[0].key != last.key) return PLAN_DONE;
+        term = group->group.last_term = run.pairs[0].pointer;
+        if (bytes_equal(term_text(term), node->text)) continue;
+        if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX) return PLAN_TOO_MANY_EXPANSIONS;
+        add_term(plan, group, term, fields);
+        if (*plan->context.work <= 0) return PLAN_MORE;
+    }
+}
+
+static bool has_affix(struct bytes text, struct bytes affix, enum term_match match)
+{
+    if (text.size < affix.size) return false;
+    if (match == MATCH_PREFIX) return bytes_starts_with(text, affix);
+    if (match == MATCH_SUFFIX) return bytes_equal(bytes_from(text, text.size - affix.size), affix);
+    return affix.size == 0 || memmem(text.data, text.size, affix.data, affix.size) != NULL;
+}
+
+/* The terms with a prefix follow each other. For a suffix or an infix, all terms are read. */
+static enum plan_state add_expansions(struct search_plan *plan, struct search_iterator *group)
+{
+    const struct query_node *node = group->node;
+    const struct search_dictionary *dictionary = dictionary_of(plan, node);
+    bool is_prefix = node->match == MATCH_PREFIX;
+    for (;;) {
+        const struct search_term *term = group->group.last_term;
+        struct pair_run run = term != NULL ? dictionary_after(dictionary, term)
+                              : is_prefix  ? dictionary_from(dictionary, node->text)
+                                           : pair_tree_first(&dictionary->order);
+        *plan->context.work -= 15;
+        if (run.count == 0) return PLAN_DONE;
+        for (size_t i = 0; i < run.count; i++) {
+            if (i + 4 < run.count) __builtin_prefetch(run.pairs[i + 4].pointer);
+            term = group->group.last_term = run.pairs[i].pointer;
+            *plan->context.work -= 4 + term->size / 32;
+            if (has_affix(term_text(term), node->text, node->match)) {
+                if (++plan->expansion_count > SEARCH_EXPANSIONS_MAX)
+                    return PLAN_TOO_MANY_EXPANSIONS;
+                add_term(plan, group, term, &node->text_fields);
+            } else if (is_prefix) {
+                return PLAN_DONE;
+            }
+            if (*plan->context.work <= 0) return PLAN_MORE;
+        }
+    }
+}
+
+static enum plan_state add_terms(struct search_plan *plan, struct search_iterator *group)
+{
+    const struct query_node *node = group->node;
+    if (node->match != MATCH_EXACT) return add_expansions(plan, group);
+    if (node->kind == QUERY_WORD && node->stem.size > 0) {
+        enum plan_state state = add_words_of_stem(plan, group);
+        if (state != PLAN_DONE) return state;
+        if (!bytes_equal(node->stem, node->text)) add_exact(plan, group, node->stem);
+    }
+    add_exact(plan, group, node->text);
+    return PLAN_DONE;
+}
+
+static enum plan_state add_phrase_words(struct search_plan *plan, struct search_iterator *phrase)
+{
+    for (const struct query_node *word; (word = phrase->group.next_node) != NULL;) {
+        phrase->group.next_node = word->next;
+        if (word->kind != QUERY_WORD || !add_exact(plan, phrase, word->text)) {
+            phrase->group.count = 0;
+            break;
+        }
+        if (*plan->context.work <= 0) return PLAN_MORE;
+    }
+    return PLAN_DONE;
+}
+
+/* ---- The tree ---- */
+
+static uint64_t count_range(struct search_plan *plan, const struct query_node *node)
+{
+    if (!(node->min <= node->max)) return 0;
+    const struct pair_tree *numbers = &plan->context.index->fields[node->field].numbers;
+    *plan->context.work -= 60;
+    return pair_tree_rank(numbers, index_number_key(node->max) + 1) -
+           pair_tree_rank(numbers, index_number_key(node->min));
+}
+
+static struct search_iterator *begin_node(struct search_plan *plan, const struct query_node *node)
+{
+    static const enum iterator_kind kinds[] = {
+        [QUERY_ALL] = ITERATOR_ALL,     [QUERY_NONE] = ITERATOR_NONE,
+        [QUERY_AND] = ITERATOR_AND,     [QUERY_OR] = ITERATOR_OR,
+        [QUERY_NOT] = ITERATOR_NOT,     [QUERY_PHRASE] = ITERATOR_PHRASE,
+        [QUERY_WORD] = ITERATOR_OR,     [QUERY_TAG] = ITERATOR_OR,
+        [QUERY_RANGE] = ITERATOR_RANGE, [QUERY_VECTOR_RANGE] = ITERATOR_VECTOR_RANGE,
+    };
+    struct search_iterator *iterator = create(plan, kinds[node->kind], node);
+    iterator->is_planned = true;
+    if (node->kind == QUERY_ALL) {
+        iterator->estimate = doc_count(plan);
+    } else if (node->kind == QUERY_RANGE) {
+        iterator->estimate = count_range(plan, node);
+        if (iterator->estimate == 0) iterator->kind = ITERATOR_NONE;
+    } else if (node->kind == QUERY_VECTOR_RANGE) {
+        /* A distance costs the most, so an AND should ask for it last. */
+        iterator->estimate = doc_count(plan) + 1;
+        iterator->vectors = *plan->vector_scans++;
+    } else if (node->kind != QUERY_NONE) {
+        iterator->is_planned = false;
+        iterator->group.next_node = node->first_child;
+    }
+    return iterator;
+}
+
+static enum plan_state complete(struct search_plan *plan, struct search_iterator **iterator);
+
+static enum plan_state add_operands(struct search_plan *plan, struct search_iterator *group)
+{
+    for (const struct query_node *node; (node = group->group.next_node) != NULL;) {
+        if (group->group.open_child == NULL) group->group.open_child = begin_node(plan, node);
+        enum plan_state state = complete(plan, &group->group.open_child);
+        if (state != PLAN_DONE) return state;
+        add_child(plan, group, group->group.open_child);
+        group->group.open_child = NULL;
+        group->group.next_node = node->next;
+        if (*plan->context.work <= 0) return PLAN_MORE;
+    }
+    return PLAN_DONE;
+}
+
+/* Gives a group its children. One with a single child is replaced by that. */
+static enum plan_state complete(struct search_plan *plan, struct search_iterator **iterator)
+{
+    struct search_iterator *group = *iterator;
+    if (group->is_planned) return PLAN_DONE;
+    enum query_kind kind = group->node->kind;
+    enum plan_state state = kind == QUERY_WORD || kind == QUERY_TAG ? add_terms(plan, group)
+                            : kind == QUERY_PHRASE                  ? add_phrase_words(plan, group)
+                                                                    : add_operands(plan, group);
+    if (state != PLAN_DONE) return state;
+
+    if (kind == QUERY_NOT) {
+        ensure(group->group.count == 1);
+        group->estimate = doc_count(plan);
+    } else if (group->group.count == 0) {
+        group->kind = ITERATOR_NONE;
+        group->estimate = 0;
+    } else if (group->group.count == 1) {
+        *iterator = group->group.children[0];
+    }
+    (*iterator)->is_planned = true;
+    return PLAN_DONE;
+}
+
+/* True when `plan->keys` has the documents of INKEYS. */
+static bool list_keys(struct search_plan *plan)
+{
+    struct iterator_context *context = &plan->context;
+    if (plan->keys == NULL) {
+        plan->keys = create(plan, ITERATOR_LIST, NULL);
+        plan->keys->ids.list = iterator_create_list(context, plan->request->key_count);
+    }
+    struct id_list *list = plan->keys->ids.list;
+    if (!id_list_prepare(list, context->work)) return false;
+    while (plan->key_index < plan->request->key_count) {
+        struct bytes key = plan->request->keys[plan->key_index++];
+        const struct search_doc *doc =
+            doc_table_find_seen(&context->index->docs, context->snapshot, key, context->work);
+        if (doc != NULL) id_list_add(list, doc->id);
+        if (*context->work <= 0) return false;
+    }
+    plan->keys->estimate = plan->request->key_count;
+    return id_list_sort(list, context->work);
+}
+
+/* Moves the last operands of the root to the filter, as far as they are ranges that read documents.
+ */
+static void split_off_filter(struct search_plan *plan)
+{
+    struct search_iterator *root = plan->root;
+    if (root->kind != ITERATOR_AND || root->group.count > SORTED_OPERANDS_MAX) return;
+    struct search_iterator **children = root->group.children;
+    uint32_t kept = root->group.count;
+    while (kept > 1 && children[kept - 1]->kind == ITERATOR_RANGE &&
+           !iterator_should_collect(&plan->context, children[kept - 1], root->estimate))
+        children[--kept]->ids.has_chosen = true;
+    if (kept == root->group.count) return;
+
+    plan->filter = children[kept];
+    if (root->group.count - kept > 1) {
+        plan->filter = create(plan, ITERATOR_AND, NULL);
+        plan->filter->group.children = children + kept;
+        plan->filter->group.count = root->group.count - kept;
+    }
+    root->group.count = kept;
+    if (kept == 1) plan->root = children[0];
+}
+
+void plan_init(struct search_plan *plan, const struct search_index *index,
+               const struct doc_snapshot *snapshot, const struct search_request *request,
+               struct vector_scan **vector_scans)
+{
+    *plan = (struct search_plan){ .context = { .index = index, .snapshot = snapshot },
+                                  .request = request,
+                                  .vector_scans = vector_scans,
+                                  .has_keys = request->has_keys };
+    plan->context.first_id = id_trie_next(&index->docs.ids, 0);
+    plan->context.list_bytes_left = MAX(doc_count(plan) * LIST_BYTES_PER_DOC, LIST_BYTES_MIN);
+}
+
+void plan_fini(struct search_plan *plan)
+{
+    iterator_arena_fini(&plan->context.arena);
+}
+
+enum plan_state plan_step(struct search_plan *plan, int64_t *work)
+{
+    ensure(plan->root == NULL);
+    plan->context.work = work;
+    if (plan->query == NULL) plan->query = begin_node(plan, plan->request->query);
+    enum plan_state state = complete(plan, &plan->query);
+    if (state != PLAN_DONE) return state;
+    if (plan->has_keys && !list_keys(plan)) return PLAN_MORE;
+
+    plan->root = plan->query;
+    if (plan->has_keys) {
+        plan->root = create(plan, ITERATOR_AND, NULL);
+        add_child(plan, plan->root, plan->keys);
+        add_child(plan, plan->root, plan->query);
+    }
+    split_off_filter(plan);
+    return PLAN_DONE;
+}

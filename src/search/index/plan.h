@@ -1,0 +1,31 @@
+/* Turns a request into iterators, in slices: it looks up terms, expands affixes and stems, counts
+ * ranges, and puts the rarest operands first. */
+#ifndef EIR_SEARCH_INDEX_PLAN_H
+#define EIR_SEARCH_INDEX_PLAN_H
+
+#include "search/index/iterator.h"
+
+struct search_plan {
+    struct iterator_context context;
+    /* A document matches if both say so. `filter` may be NULL. It cannot skip and reads documents,
+     * so it is asked after those have been prefetched. */
+    struct search_iterator *root, *filter;
+    bool has_keys; /* INKEYS counts; the caller may clear this before the first step */
+
+    /* The rest is private. */
+    const struct search_request *request;
+    struct vector_scan **vector_scans; /* borrowed; for each VECTOR_RANGE that is still to come */
+    struct search_iterator *query, *keys;
+    size_t key_index, expansion_count;
+};
+
+/* Borrows all arguments. `vector_scans` has one for each VECTOR_RANGE, in the order of the text. */
+void plan_init(struct search_plan *plan, const struct search_index *index,
+               const struct doc_snapshot *snapshot, const struct search_request *request,
+               struct vector_scan **vector_scans);
+void plan_fini(struct search_plan *plan);
+
+enum plan_state { PLAN_MORE, PLAN_DONE, PLAN_TOO_MANY_EXPANSIONS };
+enum plan_state plan_step(struct search_plan *plan, int64_t *work);
+
+#endif

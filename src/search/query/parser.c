@@ -1,0 +1,228 @@
+/* What the parts of the query parser share: errors, the request's memory, nodes and parameters.
+ *
+ * A request is cut from a few blocks that are freed together, so a parser that fails has nothing to
+ * undo, and no tree is freed by recursion. */
+#include "search/query/parser.h"
+
+#include "base/memory.h"
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Most requests fit the first block. Each further one is twice as large, up to the last size. */
+#define BLOCK_SIZE_FIRST 960
+#define BLOCK_SIZE_LAST  (64 * KIB)
+
+struct request_block {
+    struct request_block *next; /* owned */
+    size_t size, used;
+    char data[];
+};
+
+/* ---- Errors ---- */
+
+void *parser_fail(struct query_parser *parser, size_t offset, const char *format, ...)
+{
+    if (parser->has_failed) return NULL;
+    parser->has_failed = true;
+    char reason[200];
+    va_list values;
+    va_start(values, format);
+    vsnprintf(reason, sizeof(reason), format, values);
+    va_end(values);
+    search_fail(parser->error, "%s at offset %zu", reason, offset);
+    return NULL;
+}
+
+void *parser_fail_syntax(struct query_parser *parser)
+{
+    if (parser->has_failed) return NULL;
+    parser->has_failed = true;
+    size_t at = parser->lexer.at;
+    if (lexer_peek(&parser->lexer, 0) == LEXER_END) {
+        search_fail(parser->error, "Syntax error at offset %zu: the query ends too early", at);
+    } else {
+        search_fail(parser->error, "Syntax error at offset %zu near %s", at,
+                    search_shown(bytes_from(parser->lexer.text, at)).text);
+    }
+    return NULL;
+}
+
+void *parser_refuse(struct query_parser *parser, size_t offset, const char *feature)
+{
+    return parser_fail(parser, offset, "Unsupported query: Eir does not have %s,", feature);
+}
+
+bool parser_expect(struct query_parser *parser, const char *literal)
+{
+    lexer_skip_space(&parser->lexer);
+    if (!parser->has_failed && !lexer_accept(&parser->lexer, literal)) parser_fail_syntax(parser);
+    return !parser->has_failed;
+}
+
+/* ---- Memory ---- */
+
+static void *allocate(struct query_parser *parser, size_t size)
+{
+    size = (size + 7) & ~(size_t)7;
+    struct request_block *block = parser->request->blocks;
+    if (block == NULL || block->size - block->used < size) {
+        size_t room = block == NULL ? BLOCK_SIZE_FIRST : 2 * block->size;
+        if (room > BLOCK_SIZE_LAST) room = BLOCK_SIZE_LAST;
+        if (room < size) room = size;
+        block = memory_alloc(sizeof(*block) + room);
+        *block = (struct request_block){ .next = parser->request->blocks, .size = room };
+        parser->request->blocks = block;
+    }
+    block->used += size;
+    return block->data + block->used - size;
+}
+
+void *parser_alloc_zero(struct query_parser *parser, size_t size)
+{
+    return memset(allocate(parser, size), 0, size);
+}
+
+struct bytes parser_keep(struct query_parser *parser, struct bytes text)
+{
+    if (text.size == 0) return BYTES_EMPTY;
+    return bytes_of(memcpy(allocate(parser, text.size), text.data, text.size), text.size);
+}
+
+void parser_free_blocks(struct request_block *blocks)
+{
+    while (blocks != NULL) {
+        struct request_block *next = blocks->next;
+        memory_free(blocks);
+        blocks = next;
+    }
+}
+
+/* ---- Nodes ---- */
+
+struct query_node *parser_node(struct query_parser *parser, enum query_kind kind)
+{
+    if (parser->has_failed) return NULL;
+    if (parser->node_count == SEARCH_NODES_MAX) {
+        return parser_fail(parser, parser->lexer.at, "Query exceeds %d terms and operators",
+                           SEARCH_NODES_MAX);
+    }
+    parser->node_count++;
+    struct query_node *node = parser_alloc_zero(parser, sizeof(*node));
+    node->kind = kind;
+    return node;
+}
+
+void node_list_add(struct node_list *list, struct query_node *node)
+{
+    if (node == NULL) return;
+    if (list->last != NULL)
+        list->last->next = node;
+    else
+        list->first = node;
+    list->last = node;
+}
+
+struct query_node *parser_join(struct query_parser *parser, enum query_kind kind,
+                               struct node_list list)
+{
+    if (parser->has_failed) return NULL;
+    if (list.first == list.last) return list.first;
+    struct query_node *node = parser_node(parser, kind);
+    if (node != NULL) node->first_child = list.first;
+    return node;
+}
+
+struct query_node *parser_negate(struct query_parser *parser, struct query_node *node)
+{
+    struct query_node *negation = node != NULL ? parser_node(parser, QUERY_NOT) : NULL;
+    if (negation != NULL) negation->first_child = node;
+    return negation;
+}
+
+/* ---- Parameters and fields ---- */
+
+static int compare_parameters(const void *a, const void *b)
+{
+    const struct query_parameter *left = a, *right = b;
+    return bytes_compare(left->name, right->name);
+}
+
+bool parser_sort_parameters(struct query_parser *parser, struct bytes *duplicate)
+{
+    struct query_parameter *parameters = parser->parameters;
+    qsort(parameters, parser->parameter_count, sizeof(*parameters), compare_parameters);
+    for (size_t i = 1; i < parser->parameter_count; i++) {
+        *duplicate = parameters[i].name;
+        if (bytes_equal(parameters[i - 1].name, *duplicate)) return false;
+    }
+    return true;
+}
+
+bool parser_parameter(struct query_parser *parser, struct bytes *value)
+{
+    *value = BYTES_EMPTY;
+    if (!parser_expect(parser, "$")) return false;
+    size_t offset = parser->lexer.at - 1;
+    struct query_parameter wanted = { .name = lexer_name(&parser->lexer) };
+    const struct query_parameter *found = NULL;
+    if (parser->parameter_count > 0) {
+        found = bsearch(&wanted, parser->parameters, parser->parameter_count, sizeof(wanted),
+                        compare_parameters);
+    }
+    if (found == NULL) {
+        parser_fail(parser, offset, "No such parameter `%s`", search_shown(wanted.name).text);
+        return false;
+    }
+    parser->parameter_bytes += found->value.size;
+    if (parser->parameter_bytes > SEARCH_PARAMETER_BYTES_MAX) {
+        parser_fail(parser, offset, "Parameters stand for more than %zu bytes",
+                    (size_t)SEARCH_PARAMETER_BYTES_MAX);
+        return false;
+    }
+    *value = found->value;
+    return true;
+}
+
+struct bytes parser_name(struct query_parser *parser)
+{
+    buffer_clear(&parser->unescaped);
+    lexer_unescape(lexer_name(&parser->lexer), false, &parser->unescaped);
+    if (parser->unescaped.size == 0) parser_fail_syntax(parser);
+    return buffer_bytes(&parser->unescaped);
+}
+
+const struct search_field *parser_field(struct query_parser *parser, struct bytes name,
+                                        size_t offset, enum search_field_type type,
+                                        bool is_required)
+{
+    ptrdiff_t index = search_definition_find_field(parser->definition, name);
+    const struct search_field *field = index >= 0 ? &parser->definition->fields[index] : NULL;
+    if (field != NULL && field->type == type) {
+        if (!(field->flags & FIELD_NOINDEX)) return field;
+        if (!is_required) return NULL;
+        return parser_fail(parser, offset, "Field `%s` has NOINDEX", search_shown(name).text);
+    }
+    /* Libraries that name no dialect filter by fields that the schema lacks, and expect no rows. */
+    if (!is_required && parser->rules != RULES_DIALECT_2) return NULL;
+    if (field == NULL)
+        return parser_fail(parser, offset, "Unknown field `%s`", search_shown(name).text);
+    return parser_fail(parser, offset, "Expected a %s field, but `%s` is a %s field,",
+                       search_field_type_name(type), search_shown(name).text,
+                       search_field_type_name(field->type));
+}
+
+struct text_fields text_fields_select(struct text_fields fields, struct text_fields other,
+                                      bool is_in_other)
+{
+    for (size_t i = 0; i < SEARCH_TEXT_FIELDS_MAX / 64; i++)
+        fields.bits[i] &= is_in_other ? other.bits[i] : ~other.bits[i];
+    return fields;
+}
+
+bool text_fields_are_empty(struct text_fields fields)
+{
+    uint64_t any = 0;
+    for (size_t i = 0; i < SEARCH_TEXT_FIELDS_MAX / 64; i++) any |= fields.bits[i];
+    return any == 0;
+}

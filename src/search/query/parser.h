@@ -1,0 +1,129 @@
+/* What the files that parse an FT.SEARCH share: request.c reads the options, query.c the operators,
+ * and query_terms.c and query_vector.c the clauses. */
+#ifndef EIR_SEARCH_QUERY_PARSER_H
+#define EIR_SEARCH_QUERY_PARSER_H
+
+#include "search/arguments.h"
+#include "search/query/lexer.h"
+#include "search/query/request.h"
+
+enum dialect_rules {
+    RULES_DIALECT_1,
+    RULES_DIALECT_2,
+    RULES_BOTH, /* the precedence of dialect 2, and the forms of both */
+};
+
+struct query_parameter {
+    struct bytes name, value;
+};
+
+/* The TEXT fields in which a word is sought. */
+struct text_scope {
+    struct text_fields fields;
+    bool is_named; /* by `@field:` */
+};
+
+/* A function that returns a node returns NULL after a failure, which sets `has_failed`. It also
+ * returns NULL for a clause that is dropped together with its operator, as a stop word is. */
+struct query_parser {
+    const struct search_definition *definition;
+    struct search_request *request;
+    struct search_error *error;
+    bool has_failed;
+
+    struct lexer lexer;
+    enum dialect_rules rules;
+    bool has_met_knn;
+    struct search_language *stemmer;    /* NULL with VERBATIM */
+    struct query_parameter *parameters; /* owned, and sorted; their texts are borrowed */
+    size_t parameter_count;
+    struct text_scope scope;
+    struct text_fields unstemmed_fields, empty_fields; /* those with NOSTEM, and INDEXEMPTY */
+    struct buffer unescaped, lowered;                  /* owned; room for one term */
+
+    /* These are counted against their limits. */
+    size_t depth, node_count, vector_count, parameter_bytes;
+};
+
+/* ---- parser.c ---- */
+
+/* All return NULL, and keep the first error. They name an offset, or the next byte. */
+void *parser_fail(struct query_parser *parser, size_t offset, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void *parser_fail_syntax(struct query_parser *parser);
+void *parser_refuse(struct query_parser *parser, size_t offset, const char *feature);
+/* Skips white space, and takes the literal or fails. */
+bool parser_expect(struct query_parser *parser, const char *literal);
+
+/* Memory that the request owns. */
+void *parser_alloc_zero(struct query_parser *parser, size_t size);
+struct bytes parser_keep(struct query_parser *parser, struct bytes text);
+void parser_free_blocks(struct request_block *blocks);
+
+struct query_node *parser_node(struct query_parser *parser, enum query_kind kind);
+struct node_list {
+    struct query_node *first, *last;
+};
+void node_list_add(struct node_list *list, struct query_node *node); /* NULL is left out */
+/* Returns a node of this kind with the list as its children. A single node stays as it is. */
+struct query_node *parser_join(struct query_parser *parser, enum query_kind kind,
+                               struct node_list list);
+struct query_node *parser_negate(struct query_parser *parser, struct query_node *node);
+
+/* False: the parameters have this name twice. */
+bool parser_sort_parameters(struct query_parser *parser, struct bytes *duplicate);
+/* Takes the `$name` that stands next, and gives its value. */
+bool parser_parameter(struct query_parser *parser, struct bytes *value);
+/* Returns the field with this name if it has this type, and otherwise NULL. That is a failure if
+ * `is_required`, and in dialect 2. */
+const struct search_field *parser_field(struct query_parser *parser, struct bytes name,
+                                        size_t offset, enum search_field_type type,
+                                        bool is_required);
+/* Takes a name, and returns it unescaped until the next term is read. */
+struct bytes parser_name(struct query_parser *parser);
+
+static inline void text_fields_add(struct text_fields *fields, unsigned text_index)
+{
+    fields->bits[text_index / 64] |= (uint64_t)1 << (text_index % 64);
+}
+
+/* Returns those of `fields` that are in `other`, or those that are not. */
+struct text_fields text_fields_select(struct text_fields fields, struct text_fields other,
+                                      bool is_in_other);
+bool text_fields_are_empty(struct text_fields fields);
+
+/* ---- query_terms.c. The field of a clause may be NULL, and the clause then matches nothing ----
+ */
+
+/* Whether a word, an affix, a quoted string or a parameter stands next. */
+bool query_term_follows(const struct query_parser *parser);
+struct query_node *query_parse_term(struct query_parser *parser);
+/* These begin after the opening bracket, and at the operator. */
+struct query_node *query_parse_tags(struct query_parser *parser, const struct search_field *field);
+struct query_node *query_parse_range(struct query_parser *parser, const struct search_field *field);
+struct query_node *query_parse_comparison(struct query_parser *parser,
+                                          const struct search_field *field);
+
+struct query_bound {
+    double value;
+    bool is_excluded;
+};
+/* Reads a number that may begin with `(`. */
+bool query_bound_parse(struct bytes text, struct query_bound *bound);
+struct query_node *query_range(struct query_parser *parser, const struct search_field *field,
+                               struct query_bound min, struct query_bound max);
+
+/* ---- query_vector.c ---- */
+
+/* These begin after `=>[`, after VECTOR_RANGE, and after `=>{`. `vector` may be NULL. */
+void query_parse_knn(struct query_parser *parser);
+struct query_node *query_parse_vector_range(struct query_parser *parser,
+                                            const struct search_field *field);
+void query_parse_attributes(struct query_parser *parser, struct query_vector *vector);
+
+/* ---- query.c ---- */
+
+/* Parses all of the lexer's text, and returns NULL only after a failure. */
+struct query_node *query_parse(struct query_parser *parser);
+
+#endif

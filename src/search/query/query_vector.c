@@ -1,0 +1,252 @@
+/* The clauses of a query on VECTOR fields, and the attributes that may follow any clause. */
+#include "base/number.h"
+#include "search/query/parser.h"
+
+/* A value in brackets or braces, written out or given by a parameter. */
+struct value {
+    struct bytes text;
+    size_t offset;
+};
+
+static bool read_value(struct query_parser *parser, struct value *value)
+{
+    struct lexer *lexer = &parser->lexer;
+    int first = lexer_skip_space(lexer);
+    *value = (struct value){ .offset = lexer->at };
+    if (first == '$') return parser_parameter(parser, &value->text);
+    if (lexer_quoted(lexer, &value->text)) return !parser->has_failed;
+
+    /* A value such as `-1.5` or `my_distance` consists of both kinds of piece. */
+    while (lexer_number(lexer).size + lexer_name(lexer).size > 0) continue;
+    value->text = bytes_of(lexer->text.data + value->offset, lexer->at - value->offset);
+    if (value->text.size == 0) parser_fail_syntax(parser);
+    return !parser->has_failed;
+}
+
+static void fail_value(struct query_parser *parser, struct value value, const char *expected)
+{
+    parser_fail(parser, value.offset, "Syntax error: expected %s instead of `%s`", expected,
+                search_shown(value.text).text);
+}
+
+static double amount_of(struct query_parser *parser, struct value value)
+{
+    double amount;
+    if (number_parse_double(value.text, &amount) && amount >= 0) return amount;
+    fail_value(parser, value, "a number that is not negative");
+    return 0;
+}
+
+static uint64_t count_of(struct query_parser *parser, struct value value)
+{
+    uint64_t count;
+    if (number_parse_unsigned(value.text, &count)) return count;
+    fail_value(parser, value, "a count");
+    return 0;
+}
+
+/* ---- Distances ---- */
+
+static bool is_distance_name(const struct search_request *request, struct bytes name)
+{
+    for (size_t i = 0; i < request->distance_count; i++) {
+        if (bytes_equal(request->distances[i]->distance_name, name)) return true;
+    }
+    return false;
+}
+
+static void name_distance(struct query_parser *parser, struct query_vector *vector,
+                          struct bytes name, size_t offset)
+{
+    struct search_request *request = parser->request;
+    if (vector->distance_name.size > 0) {
+        parser_fail(parser, offset, "Distance field was specified twice");
+    } else if (search_definition_find_field(parser->definition, name) >= 0) {
+        parser_fail(parser, offset, "Property `%s` already exists in schema,",
+                    search_shown(name).text);
+    } else if (is_distance_name(request, name)) {
+        parser_fail(parser, offset, "Property `%s` specified more than once,",
+                    search_shown(name).text);
+    }
+    if (parser->has_failed) return;
+
+    /* Vectors are counted against the same limit, and each has one name. */
+    size_t count = request->distance_count++;
+    if ((count & (count - 1)) == 0) {
+        const struct query_vector **grown =
+            parser_alloc_zero(parser, (count > 0 ? 2 * count : 1) * sizeof(void *));
+        for (size_t i = 0; i < count; i++) grown[i] = request->distances[i];
+        request->distances = grown;
+    }
+    size_t place = vector == &request->knn ? 0 : count;
+    for (size_t i = count; i > place; i--) request->distances[i] = request->distances[i - 1];
+    request->distances[place] = vector;
+    vector->distance_name = parser_keep(parser, name);
+}
+
+static void name_distance_as(struct query_parser *parser, struct query_vector *vector,
+                             struct value value)
+{
+    if (value.text.size == 0 || value.text.size > SEARCH_DISTANCE_NAME_SIZE_MAX) {
+        parser_fail(parser, value.offset, "Name of a distance must have 1 to %d bytes,",
+                    SEARCH_DISTANCE_NAME_SIZE_MAX);
+        return;
+    }
+    buffer_clear(&parser->unescaped);
+    lexer_unescape(value.text, false, &parser->unescaped);
+    name_distance(parser, vector, buffer_bytes(&parser->unescaped), value.offset);
+}
+
+static void name_distance_by_default(struct query_parser *parser, struct query_vector *vector)
+{
+    struct buffer *name = &parser->unescaped;
+    buffer_clear(name);
+    buffer_append_text(name, "__");
+    buffer_append(name, parser->definition->fields[vector->field].name);
+    buffer_append_text(name, "_score");
+    name_distance(parser, vector, buffer_bytes(name), parser->lexer.at);
+}
+
+/* ---- Attributes ---- */
+
+/* These options tune an approximate search, so the exact scan only checks them. */
+static bool check_tuning(struct query_parser *parser, struct bytes name, struct value value)
+{
+    if (bytes_is_word(name, "EF_RUNTIME") || bytes_is_word(name, "BATCH_SIZE")) {
+        count_of(parser, value);
+    } else if (bytes_is_word(name, "EPSILON") || bytes_is_word(name, "SHARD_K_RATIO")) {
+        amount_of(parser, value);
+    } else if (bytes_is_word(name, "HYBRID_POLICY")) {
+        if (!bytes_is_word(value.text, "BATCHES") && !bytes_is_word(value.text, "ADHOC_BF"))
+            fail_value(parser, value, "BATCHES or ADHOC_BF");
+    } else {
+        return false;
+    }
+    return true;
+}
+
+/* False: no clause of this kind has such an attribute. */
+static bool set_attribute(struct query_parser *parser, struct query_vector *vector,
+                          struct bytes name, struct value value)
+{
+    bool is_off = bytes_is_word(value.text, "false");
+    if (bytes_is_word(name, "weight")) {
+        amount_of(parser, value);
+    } else if (bytes_is_word(name, "slop")) {
+        if (!bytes_is_word(value.text, "-1")) parser_refuse(parser, value.offset, "$slop");
+    } else if (bytes_is_word(name, "inorder")) {
+        if (!is_off) parser_refuse(parser, value.offset, "$inorder");
+    } else if (bytes_is_word(name, "phonetic")) {
+        if (!is_off) parser_refuse(parser, value.offset, "$phonetic");
+    } else if (vector != NULL && bytes_is_word(name, "YIELD_DISTANCE_AS")) {
+        name_distance_as(parser, vector, value);
+    } else {
+        return vector != NULL && check_tuning(parser, name, value);
+    }
+    return true;
+}
+
+void query_parse_attributes(struct query_parser *parser, struct query_vector *vector)
+{
+    struct lexer *lexer = &parser->lexer;
+    while (lexer_skip_space(lexer) != '}') {
+        size_t offset = lexer->at;
+        if (!parser_expect(parser, "$")) return;
+        struct bytes name = lexer_name(lexer);
+        struct value value;
+        if (!parser_expect(parser, ":") || !read_value(parser, &value)) return;
+        if (!set_attribute(parser, vector, name, value))
+            parser_fail(parser, offset, "Invalid attribute `%s`", search_shown(name).text);
+        lexer_skip_space(lexer);
+        if (!lexer_accept(lexer, ";")) break;
+    }
+    parser_expect(parser, "}");
+}
+
+/* ---- Clauses ---- */
+
+static bool read_vector(struct query_parser *parser, const struct search_field *field,
+                        struct query_vector *vector)
+{
+    lexer_skip_space(&parser->lexer);
+    size_t offset = parser->lexer.at;
+    struct bytes bytes;
+    if (!parser_parameter(parser, &bytes)) return false;
+
+    size_t size = field->vector.dimension * vector_element_size(field->vector.type);
+    if (++parser->vector_count > SEARCH_QUERY_VECTORS_MAX) {
+        parser_fail(parser, offset, "Query exceeds %d vectors", SEARCH_QUERY_VECTORS_MAX);
+    } else if (bytes.size != size) {
+        parser_fail(parser, offset,
+                    "Error parsing vector similarity query: query vector blob size (%zu) does not "
+                    "match index's expected size (%zu),",
+                    bytes.size, size);
+    } else if (!vector_is_finite(field->vector.type, bytes)) {
+        parser_fail(parser, offset, "Query vector has a NaN or an infinity,");
+    }
+    if (parser->has_failed) return false;
+    vector->field = (uint32_t)(field - parser->definition->fields);
+    vector->bytes = parser_keep(parser, bytes);
+    return true;
+}
+
+struct query_node *query_parse_vector_range(struct query_parser *parser,
+                                            const struct search_field *field)
+{
+    struct value value;
+    if (!read_value(parser, &value)) return NULL;
+    double radius = amount_of(parser, value);
+    struct query_node *node = parser_node(parser, QUERY_VECTOR_RANGE);
+    if (node == NULL || !read_vector(parser, field, &node->vector)) return NULL;
+    node->max = radius;
+    return parser_expect(parser, "]") ? node : NULL;
+}
+
+static bool read_knn_options(struct query_parser *parser, struct query_vector *vector)
+{
+    struct lexer *lexer = &parser->lexer;
+    while (!parser->has_failed && lexer_skip_space(lexer) != ']') {
+        size_t offset = lexer->at;
+        struct bytes name = lexer_name(lexer);
+        struct value value;
+        if (name.size == 0) break;
+        if (!read_value(parser, &value)) return false;
+        if (bytes_is_word(name, "AS"))
+            name_distance_as(parser, vector, value);
+        else if (!check_tuning(parser, name, value))
+            parser_fail(parser, offset, "Invalid option of KNN `%s`", search_shown(name).text);
+    }
+    return parser_expect(parser, "]");
+}
+
+static bool read_k(struct query_parser *parser)
+{
+    struct value value;
+    if (!read_value(parser, &value)) return false;
+    parser->request->k = count_of(parser, value);
+    if (parser->request->k > SEARCH_ROWS_MAX)
+        parser_fail(parser, value.offset, "KNN exceeds maximum of %d", SEARCH_ROWS_MAX);
+    return !parser->has_failed;
+}
+
+void query_parse_knn(struct query_parser *parser)
+{
+    struct lexer *lexer = &parser->lexer;
+    struct query_vector *vector = &parser->request->knn;
+    lexer_skip_space(lexer);
+    struct value keyword = { .offset = lexer->at };
+    keyword.text = lexer_name(lexer);
+    if (!bytes_is_word(keyword.text, "KNN")) fail_value(parser, keyword, "KNN");
+    if (!read_k(parser) || !parser_expect(parser, "@")) return;
+
+    size_t offset = lexer->at - 1;
+    const struct search_field *field =
+        parser_field(parser, parser_name(parser), offset, FIELD_VECTOR, true);
+    if (field == NULL || !read_vector(parser, field, vector) || !read_knn_options(parser, vector))
+        return;
+    lexer_skip_space(lexer);
+    if (lexer_accept(lexer, "=>") && parser_expect(parser, "{"))
+        query_parse_attributes(parser, vector);
+    if (vector->distance_name.size == 0) name_distance_by_default(parser, vector);
+    parser->request->has_knn = true;
+}

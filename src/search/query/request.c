@@ -1,0 +1,366 @@
+/* The options of FT.SEARCH. They are read before the query, which depends on several of them. */
+#include "search/query/request.h"
+
+#include "base/memory.h"
+#include "search/query/parser.h"
+#include <stdlib.h>
+
+#define DEFAULT_LIMIT 10
+
+struct request_reader {
+    struct arguments arguments;
+    struct query_parser parser;
+    const char *language; /* NULL: that of the index */
+    bool is_verbatim;
+    bool has_no_content;
+    size_t sort_at; /* the place of SORTBY's field among the arguments; 0: there is none */
+    struct node_list filters;
+    unsigned seen; /* a bit for each row of the table below */
+};
+
+/* Each of these would change the rows or their order. */
+static const char *const refused_options[] = {
+    "WITHSCORES", "SCORER",    "EXPLAINSCORE", "WITHPAYLOADS", "PAYLOAD",     "EXPANDER", "SLOP",
+    "INORDER",    "HIGHLIGHT", "SUMMARIZE",    "GEOFILTER",    "NOSTOPWORDS", NULL,
+};
+/* The total is always exact, and one shard is always all shards. */
+static const char *const idle_options[] = {
+    "WITHCOUNT", "WITHOUTCOUNT", "ALLSHARDS", "SOMESHARDS", "CONSISTENT", "INCONSISTENT", NULL,
+};
+
+static bool read_list(struct request_reader *reader, const char *keyword, size_t max,
+                      const struct bytes **list, size_t *count)
+{
+    if (!arguments_list(&reader->arguments, keyword, max, list, count)) return false;
+    if (arguments_total_size(*list, *count) <= SEARCH_LIST_BYTES_MAX) return true;
+    return arguments_fail(&reader->arguments, "Bad arguments for %s: they exceed %zu bytes",
+                          keyword, (size_t)SEARCH_LIST_BYTES_MAX);
+}
+
+/* ---- RETURN ---- */
+
+static int compare_returned(const void *a, const void *b)
+{
+    const struct search_returned *left = *(struct search_returned *const *)a;
+    const struct search_returned *right = *(struct search_returned *const *)b;
+    int order = bytes_compare(left->name, right->name);
+    return order != 0 ? order : (left > right) - (left < right);
+}
+
+/* A row is a map, so only the first field of each name is kept. */
+static void drop_repeated_names(struct search_request *request)
+{
+    size_t count = request->returned_count;
+    if (count < 2) return;
+    struct search_returned **sorted = memory_alloc(count * sizeof(void *));
+    for (size_t i = 0; i < count; i++) sorted[i] = &request->returned[i];
+    qsort(sorted, count, sizeof(void *), compare_returned);
+    for (size_t i = 1; i < count; i++) {
+        if (bytes_equal(sorted[i - 1]->name, sorted[i]->name)) sorted[i]->identifier.data = NULL;
+    }
+    memory_free(sorted);
+
+    request->returned_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (request->returned[i].identifier.data != NULL)
+            request->returned[request->returned_count++] = request->returned[i];
+    }
+}
+
+static bool read_return(struct request_reader *reader)
+{
+    struct query_parser *parser = &reader->parser;
+    struct search_request *request = parser->request;
+    const struct bytes *list;
+    size_t count;
+    if (!read_list(reader, "RETURN", SEARCH_RETURNED_MAX, &list, &count)) return false;
+    if (count == 0) reader->has_no_content = true;
+
+    request->returned = parser_alloc_zero(parser, count * sizeof(*request->returned));
+    for (size_t i = 0; i < count; i++) {
+        struct search_returned *field = &request->returned[request->returned_count++];
+        field->name = field->identifier = parser_keep(parser, list[i]);
+        if (i + 1 == count || !bytes_is_word(list[i + 1], "AS")) continue;
+        i += 2;
+        if (i == count)
+            return arguments_fail(&reader->arguments, "Bad arguments for RETURN: AS needs a name");
+        field->name = parser_keep(parser, list[i]);
+    }
+    drop_repeated_names(request);
+    return true;
+}
+
+/* ---- The other options ---- */
+
+static bool read_parameters(struct request_reader *reader)
+{
+    struct arguments *arguments = &reader->arguments;
+    struct query_parser *parser = &reader->parser;
+    const struct bytes *list;
+    size_t count;
+    if (!read_list(reader, "PARAMS", 2 * SEARCH_PARAMETERS_MAX, &list, &count)) return false;
+    if (count == 0 || count % 2 != 0)
+        return arguments_fail(arguments, "Parameters must be specified in PARAM VALUE pairs");
+
+    parser->parameter_count = count / 2;
+    parser->parameters = memory_alloc(parser->parameter_count * sizeof(*parser->parameters));
+    for (size_t i = 0; i < parser->parameter_count; i++)
+        parser->parameters[i] = (struct query_parameter){ list[2 * i], list[2 * i + 1] };
+    struct bytes duplicate;
+    if (parser_sort_parameters(parser, &duplicate)) return true;
+    return arguments_fail(arguments, "Duplicate parameter `%s`", search_shown(duplicate).text);
+}
+
+static bool read_keys(struct request_reader *reader)
+{
+    struct search_request *request = reader->parser.request;
+    const struct bytes *list;
+    if (!read_list(reader, "INKEYS", SEARCH_KEYS_MAX, &list, &request->key_count)) return false;
+    request->has_keys = true;
+    request->keys = parser_alloc_zero(&reader->parser, request->key_count * sizeof(*list));
+    for (size_t i = 0; i < request->key_count; i++)
+        request->keys[i] = parser_keep(&reader->parser, list[i]);
+    return true;
+}
+
+static const struct search_field *find_field(struct request_reader *reader, const char *keyword,
+                                             struct bytes name, enum search_field_type type)
+{
+    const struct search_definition *definition = reader->parser.definition;
+    ptrdiff_t index = search_definition_find_field(definition, name);
+    if (index >= 0 && definition->fields[index].type == type) return &definition->fields[index];
+    arguments_fail(&reader->arguments, "Bad arguments for %s: `%s` is no %s field", keyword,
+                   search_shown(name).text, search_field_type_name(type));
+    return NULL;
+}
+
+static bool read_fields(struct request_reader *reader)
+{
+    const struct bytes *list;
+    size_t count;
+    if (!read_list(reader, "INFIELDS", SEARCH_FIELDS_MAX, &list, &count)) return false;
+    struct text_fields named = { 0 }, *scope = &reader->parser.scope.fields;
+    for (size_t i = 0; i < count; i++) {
+        const struct search_field *field = find_field(reader, "INFIELDS", list[i], FIELD_TEXT);
+        if (field == NULL) return false;
+        text_fields_add(&named, field->text_index);
+    }
+    if (count > 0) *scope = text_fields_select(*scope, named, true);
+    return true;
+}
+
+static bool read_filter_bound(struct arguments *arguments, struct query_bound *bound)
+{
+    struct bytes text;
+    if (!arguments_text(arguments, "FILTER", &text)) return false;
+    if (query_bound_parse(text, bound)) return true;
+    return arguments_fail(arguments, "Bad arguments for FILTER: `%s` is no number",
+                          search_shown(text).text);
+}
+
+static bool read_filter(struct request_reader *reader)
+{
+    struct arguments *arguments = &reader->arguments;
+    struct bytes name;
+    struct query_bound min, max;
+    if (!arguments_text(arguments, "FILTER", &name)) return false;
+    const struct search_field *field = find_field(reader, "FILTER", name, FIELD_NUMERIC);
+    if (field == NULL || !read_filter_bound(arguments, &min) || !read_filter_bound(arguments, &max))
+        return false;
+    if (field->flags & FIELD_NOINDEX) field = NULL;
+    node_list_add(&reader->filters, query_range(&reader->parser, field, min, max));
+    return !reader->parser.has_failed;
+}
+
+static bool read_sort(struct request_reader *reader)
+{
+    struct bytes name;
+    reader->sort_at = reader->arguments.at;
+    if (!arguments_text(&reader->arguments, "SORTBY", &name)) return false;
+    if (!arguments_accept(&reader->arguments, "ASC"))
+        reader->parser.request->is_descending = arguments_accept(&reader->arguments, "DESC");
+    return true;
+}
+
+static bool read_limit(struct request_reader *reader)
+{
+    struct arguments *arguments = &reader->arguments;
+    struct search_request *request = reader->parser.request;
+    if (!arguments_integer(arguments, "LIMIT", 0, SEARCH_ROWS_MAX, &request->offset) ||
+        !arguments_integer(arguments, "LIMIT", 0, SEARCH_ROWS_MAX, &request->limit))
+        return false;
+    if (request->offset + request->limit <= SEARCH_ROWS_MAX) return true;
+    return arguments_fail(arguments, "LIMIT exceeds maximum of %d", SEARCH_ROWS_MAX);
+}
+
+static bool read_dialect(struct request_reader *reader)
+{
+    uint64_t dialect;
+    if (!arguments_integer(&reader->arguments, "DIALECT", 1, 4, &dialect)) return false;
+    reader->parser.request->dialect = (unsigned)dialect;
+    reader->parser.rules = dialect == 1 ? RULES_DIALECT_1 : RULES_DIALECT_2;
+    return true;
+}
+
+static bool read_timeout(struct request_reader *reader)
+{
+    uint64_t timeout_ms;
+    if (!arguments_integer(&reader->arguments, "TIMEOUT", 0, INT64_MAX, &timeout_ms)) return false;
+    /* 49 days are as good as for ever, and can be added to any time. */
+    reader->parser.request->timeout_ms = timeout_ms < UINT32_MAX ? (time_ms)timeout_ms : UINT32_MAX;
+    return true;
+}
+
+static bool read_language(struct request_reader *reader)
+{
+    return arguments_language(&reader->arguments, &reader->language);
+}
+
+static const struct request_option {
+    const char *keyword;
+    bool (*read)(struct request_reader *reader);
+    bool may_repeat;
+} valued_options[] = {
+    { "LIMIT", read_limit, true },        { "DIALECT", read_dialect, true },
+    { "PARAMS", read_parameters, false }, { "RETURN", read_return, false },
+    { "SORTBY", read_sort, false },       { "TIMEOUT", read_timeout, true },
+    { "FILTER", read_filter, true },      { "INKEYS", read_keys, false },
+    { "INFIELDS", read_fields, false },   { "LANGUAGE", read_language, true },
+};
+
+static bool read_option(struct request_reader *reader)
+{
+    struct arguments *arguments = &reader->arguments;
+    for (size_t i = 0; i < sizeof(valued_options) / sizeof(valued_options[0]); i++) {
+        const struct request_option *row = &valued_options[i];
+        if (!arguments_accept(arguments, row->keyword)) continue;
+        if ((reader->seen & 1u << i) && !row->may_repeat)
+            return arguments_fail(arguments, "Multiple %s are not allowed", row->keyword);
+        reader->seen |= 1u << i;
+        return row->read(reader);
+    }
+    if (arguments_accept(arguments, "NOCONTENT")) {
+        reader->has_no_content = true;
+    } else if (arguments_accept(arguments, "VERBATIM")) {
+        reader->is_verbatim = true;
+    } else if (arguments_accept(arguments, "WITHSORTKEYS")) {
+        reader->parser.request->has_sort_keys = true;
+    } else if (arguments_accept_any(arguments, idle_options) < 0) {
+        int refused = arguments_accept_any(arguments, refused_options);
+        if (refused >= 0) return arguments_refuse(arguments, refused_options[refused]);
+        return arguments_fail_unknown(arguments);
+    }
+    return true;
+}
+
+/* ---- The whole request ---- */
+
+static bool find_order(struct search_request *request, const struct search_definition *definition,
+                       struct bytes name)
+{
+    for (size_t i = 0; i < request->distance_count; i++) {
+        if (!bytes_equal(request->distances[i]->distance_name, name)) continue;
+        request->order = ORDER_BY_DISTANCE;
+        request->order_index = (uint32_t)i;
+        return true;
+    }
+    ptrdiff_t index = search_definition_find_field(definition, name);
+    if (index < 0 || definition->fields[index].type == FIELD_VECTOR) return false;
+    request->order = ORDER_BY_FIELD;
+    request->order_index = (uint32_t)index;
+    return true;
+}
+
+/* SORTBY is resolved last, since it may name a distance of the query. */
+static bool resolve_sort(struct request_reader *reader)
+{
+    if (reader->sort_at == 0) return true;
+    struct query_parser *parser = &reader->parser;
+    struct bytes name = reader->arguments.argv[reader->sort_at];
+    if (find_order(parser->request, parser->definition, name)) return true;
+    if (bytes_starts_with(name, BYTES("@")) &&
+        find_order(parser->request, parser->definition, bytes_from(name, 1)))
+        return true;
+    reader->arguments.at = reader->sort_at + 1;
+    return arguments_fail(&reader->arguments,
+                          "Property `%s` not loaded nor in schema as TEXT, TAG or NUMERIC",
+                          search_shown(name).text);
+}
+
+static void collect_text_fields(struct query_parser *parser)
+{
+    for (size_t i = 0; i < parser->definition->field_count; i++) {
+        const struct search_field *field = &parser->definition->fields[i];
+        if (field->type != FIELD_TEXT || (field->flags & FIELD_NOINDEX)) continue;
+        unsigned index = field->text_index;
+        text_fields_add(&parser->scope.fields, index);
+        if (field->flags & FIELD_NOSTEM) text_fields_add(&parser->unstemmed_fields, index);
+        if (field->flags & FIELD_INDEXEMPTY) text_fields_add(&parser->empty_fields, index);
+    }
+}
+
+static bool read_query(struct request_reader *reader, struct bytes text)
+{
+    struct query_parser *parser = &reader->parser;
+    struct search_language *other = NULL;
+    if (reader->language != NULL && strcmp(reader->language, parser->definition->words.name) != 0)
+        other = words_language_create(&(struct language_options){ .name = reader->language });
+    if (!reader->is_verbatim)
+        parser->stemmer = other != NULL ? other : parser->definition->language;
+    parser->lexer = (struct lexer){ .text = text.size > 0 ? text : BYTES_EMPTY,
+                                    .language = parser->definition->language,
+                                    .has_single_quotes = parser->rules == RULES_DIALECT_2 };
+
+    node_list_add(&reader->filters, query_parse(parser));
+    parser->request->query = parser_join(parser, QUERY_AND, reader->filters);
+    words_language_destroy(other);
+    return !parser->has_failed;
+}
+
+static bool read_request(struct request_reader *reader)
+{
+    struct arguments *arguments = &reader->arguments;
+    struct bytes query;
+    if (!arguments_text(arguments, "FT.SEARCH", &query)) return false;
+    if (query.size > SEARCH_QUERY_SIZE_MAX)
+        return arguments_fail(arguments, "Query exceeds %zu bytes", (size_t)SEARCH_QUERY_SIZE_MAX);
+    if (arguments->count > SEARCH_ARGUMENTS_MAX)
+        return search_fail(arguments->error, "Query exceeds %d arguments", SEARCH_ARGUMENTS_MAX);
+
+    collect_text_fields(&reader->parser);
+    while (arguments_left(arguments) > 0) {
+        if (!read_option(reader)) return false;
+    }
+    reader->parser.request->has_content = !reader->has_no_content;
+    return read_query(reader, query) && resolve_sort(reader);
+}
+
+struct search_request *search_request_create(const struct search_definition *definition,
+                                             const struct bytes *argv, size_t argc,
+                                             bool is_dialect_1, struct search_error *error)
+{
+    struct search_request *request = memory_alloc_zero(sizeof(*request));
+    request->limit = DEFAULT_LIMIT;
+    request->timeout_ms = -1;
+    struct request_reader reader = {
+        .arguments = { .argv = argv, .count = argc, .first_number = 2, .error = error },
+        .parser = { .definition = definition,
+                    .request = request,
+                    .error = error,
+                    .rules = is_dialect_1 ? RULES_DIALECT_1 : RULES_BOTH },
+    };
+    bool is_read = read_request(&reader);
+    memory_free(reader.parser.parameters);
+    buffer_fini(&reader.parser.unescaped);
+    buffer_fini(&reader.parser.lowered);
+    if (is_read) return request;
+    search_request_destroy(request);
+    return NULL;
+}
+
+void search_request_destroy(struct search_request *request)
+{
+    if (request == NULL) return;
+    parser_free_blocks(request->blocks);
+    memory_free(request);
+}

@@ -1,0 +1,96 @@
+/* A parsed FT.SEARCH: its query as a tree, and its options. Parameters are filled in, and names are
+ * resolved against one definition. The request owns all that it points to. */
+#ifndef EIR_SEARCH_QUERY_REQUEST_H
+#define EIR_SEARCH_QUERY_REQUEST_H
+
+#include "search/definition.h"
+
+enum query_kind {
+    QUERY_ALL,
+    QUERY_NONE,
+    QUERY_AND, /* of the children */
+    QUERY_OR,
+    QUERY_NOT,    /* of the one child */
+    QUERY_PHRASE, /* its children are exact words, which must be adjacent and in order */
+    QUERY_WORD,
+    QUERY_TAG,
+    QUERY_RANGE,
+    QUERY_VECTOR_RANGE,
+};
+
+enum term_match { MATCH_EXACT, MATCH_PREFIX, MATCH_SUFFIX, MATCH_INFIX };
+
+/* A set of TEXT fields, by their text_index. */
+struct text_fields {
+    uint64_t bits[SEARCH_TEXT_FIELDS_MAX / 64];
+};
+
+/* A vector of a query, which has the type and size of its field. */
+struct query_vector {
+    uint32_t field;
+    struct bytes bytes;
+    /* Rows have the distance under this name; empty: they lack it. */
+    struct bytes distance_name;
+};
+
+struct query_node {
+    enum query_kind kind;
+    struct query_node *first_child, *next;
+    /* QUERY_WORD and QUERY_TAG: normalized as in the index. */
+    struct bytes text;
+    enum term_match match;
+    /* QUERY_WORD: it also matches this among the stems, and among the words. Empty: no stems. */
+    struct bytes stem;
+    struct text_fields text_fields; /* QUERY_WORD and QUERY_PHRASE */
+    uint32_t field;                 /* QUERY_TAG and QUERY_RANGE */
+    double min, max;            /* QUERY_RANGE, both included; `max` is a VECTOR_RANGE's radius */
+    struct query_vector vector; /* QUERY_VECTOR_RANGE */
+};
+
+enum search_order {
+    ORDER_BY_KEY, /* or nearest first, with KNN. Every order breaks its ties by key */
+    ORDER_BY_FIELD,
+    ORDER_BY_DISTANCE,
+};
+
+struct search_returned {
+    struct bytes identifier; /* a field's name, a hash's field, a JSON path or a distance */
+    struct bytes name;       /* in the reply */
+};
+
+struct search_request {
+    struct query_node *query; /* with KNN: its filter */
+    bool has_knn;
+    uint64_t k;
+    struct query_vector knn;
+    /* Each vector that has a distance_name, that of KNN first. */
+    const struct query_vector **distances;
+    size_t distance_count;
+
+    enum search_order order;
+    uint32_t order_index; /* of the field, or into `distances` */
+    bool is_descending;
+    uint64_t offset, limit;
+
+    bool has_keys; /* INKEYS */
+    struct bytes *keys;
+    size_t key_count;
+
+    bool has_sort_keys;               /* WITHSORTKEYS */
+    bool has_content;                 /* false with NOCONTENT or RETURN 0 */
+    struct search_returned *returned; /* none: all fields */
+    size_t returned_count;
+    unsigned dialect;   /* 0: the client has named none */
+    time_ms timeout_ms; /* -1: the client has named none */
+
+    struct request_block *blocks; /* private: all that the request points to lies in these */
+};
+
+/* Reads the arguments of FT.SEARCH, from the query on. A query without DIALECT gets dialect 1's
+ * rules if `is_dialect_1`. NULL: `error` says why, and names the place. */
+struct search_request *search_request_create(const struct search_definition *definition,
+                                             const struct bytes *argv, size_t argc,
+                                             bool is_dialect_1, struct search_error *error);
+void search_request_destroy(struct search_request *request); /* NULL is allowed */
+
+#endif

@@ -1,0 +1,111 @@
+/* The exact scan of a vector store. Between calls a scan holds no place, only ids and a time of the
+ * store's clock, so it neither hinders a merge nor is harmed by one. */
+#include "search/vector/vectors_internal.h"
+
+#include "base/ensure.h"
+#include "base/memory.h"
+#include <math.h>
+
+#define LINE_SIZE 64
+/* The sums at the end of each vector interrupt the processor's own reading ahead, which costs a
+ * quarter of the speed. Prefetching this far ahead covers the latency of main memory. */
+#define PREFETCH_DISTANCE (6 * KIB)
+
+struct vector_scan *vector_scan_create(struct vector_store *store, struct bytes query)
+{
+    ensure(query.size == store->space.size);
+    /* The query is read once for each vector, so its copy begins at a cache line. */
+    struct vector_scan *scan = memory_alloc(sizeof(*scan) + LINE_SIZE + query.size);
+    char *copy = (char *)(scan + 1);
+    copy = memcpy(copy + -(uintptr_t)copy % LINE_SIZE, query.data, query.size);
+    *scan = (struct vector_scan){
+        .store = store,
+        .query = { .elements = copy, .square = vector_square(&store->space, copy) },
+        .last_id = store->last_id,
+        .clock = store->clock,
+        .cursor = 1,
+    };
+    list_append(&store->scans, &scan->link);
+    return scan;
+}
+
+void vector_scan_destroy(struct vector_scan *scan)
+{
+    if (scan == NULL) return;
+    list_remove(&scan->link);
+    memory_free(scan);
+}
+
+static bool sees(const struct vector_scan *scan, const struct vector_row *row)
+{
+    return row->id <= scan->last_id && row->death > scan->clock;
+}
+
+static double nearest(const struct vector_scan *scan, const struct vector_segment *segment,
+                      const struct vector_row *row, int64_t *work)
+{
+    const struct vector_space *space = &scan->store->space;
+    double least = INFINITY;
+    for (size_t i = row->first; i < row->first + row->count; i++) {
+        struct vector vector = { segment->elements + i * space->size, segment->squares[i] };
+        double distance = vector_distance(space, scan->query, vector, work);
+        least = MIN(least, distance);
+    }
+    return least;
+}
+
+bool vector_scan_distance(struct vector_scan *scan, uint64_t id, double *distance, int64_t *work)
+{
+    *work -= 5;
+    struct vector_segment *segment;
+    const struct vector_row *row = vector_store_find(scan->store, id, &segment);
+    if (row == NULL || !sees(scan, row)) return false;
+    *distance = nearest(scan, segment, row, work);
+    return true;
+}
+
+bool vector_scan_is_done(const struct vector_scan *scan)
+{
+    return scan->cursor > scan->last_id;
+}
+
+/* It is inlined, because gcc drops a call of a function that only prefetches. */
+static inline __attribute__((always_inline)) void prefetch_after(
+    const struct vector_segment *segment, const struct vector_row *row, size_t size)
+{
+    size_t start = row->first * size + MAX(size, PREFETCH_DISTANCE);
+    size_t end = MIN(start + MIN(size, PREFETCH_DISTANCE), segment->vector_count * size);
+    for (size_t at = start; at < end; at += LINE_SIZE) __builtin_prefetch(segment->elements + at);
+}
+
+size_t vector_scan_next(struct vector_scan *scan, struct vector_hit *hits, size_t capacity,
+                        int64_t *work)
+{
+    ensure(capacity > 0);
+    const struct vector_store *store = scan->store;
+    struct vector_place place = vector_store_seek(store, scan->cursor);
+    size_t count = 0;
+    while (!vector_scan_is_done(scan)) {
+        if (place.segment == store->segment_count) {
+            scan->cursor = scan->last_id + 1;
+            break;
+        }
+        const struct vector_segment *segment = store->shelves[place.segment].segment;
+        const struct vector_row *row = &segment->rows[place.row];
+        *work -= 1;
+        if (sees(scan, row)) {
+            prefetch_after(segment, row, store->space.size);
+            hits[count++] = (struct vector_hit){ row->id, nearest(scan, segment, row, work) };
+        }
+        scan->cursor = row->first_id + 1;
+        if (++place.row == segment->row_count)
+            place = (struct vector_place){ .segment = place.segment + 1 };
+        if (count == capacity || *work <= 0) break;
+    }
+    return count;
+}
+
+void vector_scan_rewind(struct vector_scan *scan)
+{
+    scan->cursor = 1;
+}
