@@ -202,6 +202,9 @@ struct standby_links {
     time_ms wall_ms; /* the time in the last heartbeat that a standby acknowledged; 0: none */
 };
 struct standby_links primary_standby_links(const struct primary *primary);
+void primary_each_standby(const struct primary *primary, time_ms now_ms,
+                          void (*visit)(void *context, const struct follower_view *view),
+                          void *context);
 /* Closes the links of standbys, and forgets what they have acknowledged. */
 void primary_drop_standby(struct primary *primary, struct repl_effects *effects);
 /* Sends a heartbeat to the standbys that have been handed the whole stream, and if asked, to such

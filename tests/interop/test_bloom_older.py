@@ -6,6 +6,7 @@ import shutil
 
 import cli
 import eirtest
+import sites
 import slot_moves
 from cluster_cli import Tool, eir
 from eirtest import key_in_slot, wait_until
@@ -233,6 +234,35 @@ class FifthRelease(Older, eirtest.TestCase):
         tool.read(until="slot migration of")
         tool.process.kill()
         self.assertRegex(tool.end().out, "The last slot migration of .* has failed: .*BF")
+
+
+@eirtest.needs_release(5)
+class Standby(sites.TestCase):
+    def start_with(self, program):
+        return self.start_sites(self.new_site("a"), self.new_site("b", programs=[program]))
+
+    def test_a_standby_that_came_first_counts_as_a_replica(self):
+        for program, reply in (eirtest.released_server(5), REFUSED), (None, "1"):
+            active, standby = self.start_with(program)
+            self.standby("follow", standby, active)
+            self.wait_streaming(standby)
+            self.assertIn(reply, str(ask(active.nodes[0], "BF.ADD", "k", 1)))
+            active.nodes[0].call("JSON.SET", "d", "$", 1)
+            wait_until(lambda one=active.nodes[0], other=standby.nodes[0]:
+                       one.call("DBSIZE") == other.call("DBSIZE"))
+
+    def test_a_standby_that_comes_later_gets_no_sync(self):
+        active, standby = self.start_with(eirtest.released_server(5))
+        primary = active.nodes[0]
+        primary.call("BF.ADD", "k", 1)
+        primary.call("SET", "other", 1)
+        syncs = sites.counter(primary, "sync_full")
+        self.standby("follow", standby, active)
+        wait_until(lambda: "has Bloom" in standby.nodes[0].log(), 20)
+        self.assertEqual(sites.counter(primary, "sync_full"), syncs)
+        primary.call("DEL", "k")
+        self.wait_streaming(standby, 30)
+        self.assertEqual(standby.nodes[0].call("DBSIZE"), 1)
 
 
 if __name__ == "__main__":

@@ -5,7 +5,7 @@
  * Therefore a shard has either values of a type or a replica that is unfit for it, whichever came
  * first. A primary refuses to create its first value while its shard has such a node, even a
  * disconnected one. And such a node that comes later never syncs, so it has no position with which
- * to be elected.
+ * to be elected. The primary of a standby cluster counts as a replica while it is connected.
  *
  * Valkey's handshake does not tell which modules it has. Only the operator can. A replica with
  * valkey-json must not get a write that the module may read differently, so it gets a full sync
@@ -86,6 +86,7 @@ bool module_types_has_unfit_replica(const struct node *node, enum module_type ty
     if (type == MODULE_NONE) return false;
     struct lack_search search = { .node = node };
     primary_each(node->primary, node->clock.now_ms, add_lacked, &search);
+    primary_each_standby(node->primary, node->clock.now_ms, add_lacked, &search);
     size_t count = node->cluster == NULL ? 0 : cluster_peer_count(node->cluster);
     for (size_t i = 1; i < count; i++)
         if (cluster_peer_primary(node->cluster, i) == 0) search.types |= lacked_by_member(node, i);
@@ -194,4 +195,5 @@ void module_types_review_replicas(struct node *node)
     if (review.recent == 0 && !review.has_new_unportable_write) return;
     node->follow->may_have_unfit_replica = false;
     primary_each(node->primary, node->clock.now_ms, drop_if_unfit, &review);
+    primary_each_standby(node->primary, node->clock.now_ms, drop_if_unfit, &review);
 }

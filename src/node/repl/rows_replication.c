@@ -88,11 +88,11 @@ static bool admit_replica(struct call *call, struct follower *follower)
 }
 
 /* A standby has compared the databases itself, so that a difference changes nothing here. */
-static bool admit_standby(struct call *call)
+static bool admit_standby(struct call *call, struct follower *follower)
 {
     const char *error = node_of(call)->follow->standby->why_not_fed(node_of(call));
     if (error != NULL) reply_error(call, error);
-    return error == NULL;
+    return error == NULL && module_types_admit_replica(call, follower);
 }
 
 static void run_psync(struct call *call)
@@ -105,7 +105,7 @@ static void run_psync(struct call *call)
     struct follower *follower = feed_follower(node, call->session);
     struct follower_view view;
     follower_look(follower, call->now_ms, &view);
-    if (!(view.is_standby ? admit_standby(call) : admit_replica(call, follower))) return;
+    if (!(view.is_standby ? admit_standby(call, follower) : admit_replica(call, follower))) return;
     uint32_t argc = call->argc;
     enum psync_result result =
         primary_psync(node->primary, follower, argc, call->argv, call->now_ms, node->repl_effects);
