@@ -127,14 +127,15 @@ void dump_propagate_stream(struct call *call, int32_t db, const struct entry *en
 }
 
 /* With a time to live the stream carries the absolute one. A payload that replicas might refuse,
- * as a newer server dumped it or for its back lengths, is dumped again. Redis refuses ours too. */
+ * as a newer server dumped it or for its back lengths, is dumped again. Redis and Valkey 8 refuse
+ * our own version too, but there only the footer has to change. */
 static void propagate_restore(struct call *call, const struct restore *restore,
                               const struct key *key, bool has_two_forms)
 {
     bool is_relative = restore->ttl_ms != 0 && !restore->is_absolute;
-    bool is_for_redis = engine_counters(call->engine)->may_feed_redis;
-    bool is_common = dump_is_common(call_arg(call, 3)) && !is_for_redis && !has_two_forms;
-    if (!is_relative && is_common) return;
+    bool is_common = dump_is_common(call_arg(call, 3)) && !has_two_forms;
+    bool is_portable = is_common && dump_is_portable(call_arg(call, 3));
+    if (!is_relative && is_portable) return;
     const struct entry *entry = keyspace_peek(call->keyspace, call->access, key);
     if (has_two_forms && entry != NULL && dump_has_two_forms(entry)) {
         dump_propagate_stream(call, call->session->db, entry);
@@ -148,10 +149,11 @@ static void propagate_restore(struct call *call, const struct restore *restore,
         argv[2] = bytes_of(text, number_print(restore->expiry_ms, text));
         argv[call->argc] = BYTES("ABSTTL");
     }
-    if (!is_common && entry != NULL) {
-        enum err err = is_for_redis ? dump_write_for_redis(entry, &payload)
-                                    : dump_write(entry, false, &payload);
-        if (!err) argv[3] = buffer_bytes(&payload);
+    if (is_common && !is_portable) {
+        dump_copy_portable(call_arg(call, 3), &payload);
+        argv[3] = buffer_bytes(&payload);
+    } else if (!is_common && entry != NULL && dump_write_portable(entry, &payload) == ERR_NONE) {
+        argv[3] = buffer_bytes(&payload);
     }
     call_propagate(call, call->argc + is_relative, argv);
     buffer_fini(&payload);

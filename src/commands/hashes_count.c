@@ -5,18 +5,12 @@
 #include "commands/rows.h"
 #include <math.h>
 
-/* As Valkey does it, by HSETEX; but Redis 7.4 lacks that command, and would skip it. */
+/* Valkey replicates this as HSETEX. A replica may be Redis 7.4, which would skip that command. */
 static void propagate_with_expiry(struct call *call, struct bytes key, struct bytes sum,
                                   time_ms expiry_ms)
 {
     char text[NUMBER_TEXT_MAX];
     struct bytes field = call_arg(call, 2), time = bytes_of(text, number_print(expiry_ms, text));
-    if (!engine_counters(call->engine)->may_feed_redis) {
-        call_propagate(call, 8,
-                       (struct bytes[]){ BYTES("HSETEX"), key, BYTES("PXAT"), time, BYTES("FIELDS"),
-                                         BYTES("1"), field, sum });
-        return;
-    }
     call_propagate(call, 4, (struct bytes[]){ BYTES("HSET"), key, field, sum });
     call_propagate(
         call, 6,

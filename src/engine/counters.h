@@ -50,9 +50,6 @@ struct engine_counters {
     bool has_flushed_all; /* all databases were flushed since the node last read this flag */
     /* Set once Eir has dropped a stream's idempotency record that came from Redis; never reset. */
     bool has_dropped_idempotency;
-    /* The data came from a Redis server, so a replica of this node may be Redis too. The node sets
-     * this flag, and never resets it. */
-    bool may_feed_redis;
     bool replays_redis; /* the commands being replayed may have been written by a Redis server */
     /* The AOF being replayed is Eir's own, so Eir has applied its commands before. */
     bool replays_own_aof;

@@ -205,7 +205,6 @@ void engine_statistics_reset(struct engine *engine)
         .clients_timed = kept.clients_timed,
         .clients_watching = kept.clients_watching,
         .has_dropped_idempotency = kept.has_dropped_idempotency,
-        .may_feed_redis = kept.may_feed_redis,
         .losses = kept.losses,
         .has_flushed_all = kept.has_flushed_all,
         .redis_writes = kept.redis_writes,

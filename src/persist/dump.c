@@ -71,7 +71,7 @@ bool dump_has_two_forms(const struct entry *entry)
     return node != NULL;
 }
 
-enum err dump_write_for_redis(const struct entry *entry, struct buffer *into)
+enum err dump_write_portable(const struct entry *entry, struct buffer *into)
 {
     enum err err = write_in(SNAPSHOT_VERSION_OLD, BACK_LENGTH_NEWER, entry, false, into);
     return err == ERR_UNSUPPORTED ? dump_write(entry, false, into) : err;
@@ -119,6 +119,25 @@ bool dump_is_common(struct bytes payload)
     ensure(payload.size >= FOOTER_SIZE);
     int version = dump_version(payload);
     return version <= SNAPSHOT_VERSION_OLD || version == SNAPSHOT_VERSION;
+}
+
+bool dump_is_portable(struct bytes payload)
+{
+    if (dump_version(payload) <= SNAPSHOT_VERSION_OLD) return true;
+    return dump_is_common(payload) && (uint8_t)payload.data[0] > RDB_TYPE_SHARED_LAST;
+}
+
+void dump_copy_portable(struct bytes payload, struct buffer *into)
+{
+    ensure(dump_version(payload) == SNAPSHOT_VERSION);
+    ensure(!dump_is_portable(payload));
+    struct buffer_sink sink = { .sink = { .write = buffer_sink_write }, .buffer = into };
+    struct rdb_writer writer;
+    rdb_writer_init(&writer, &sink.sink, false, true);
+    rdb_put_bytes(&writer, bytes_of(payload.data, payload.size - FOOTER_SIZE));
+    put_footer(&writer, SNAPSHOT_VERSION_OLD);
+    ensure(writer.err == ERR_NONE);
+    rdb_writer_fini(&writer);
 }
 
 static bool skip_whole(struct rdb_cursor *cursor, const char *layout)
@@ -210,8 +229,8 @@ enum err dump_restore_limited(struct keyspace *keyspace, const struct access *ac
     return restore(keyspace, access, key, payload, put, true, outcome);
 }
 
-void dump_write_libraries(const struct bytes *codes, size_t count, bool is_compressed,
-                          struct buffer *into)
+static void write_libraries_in(int version, const struct bytes *codes, size_t count,
+                               bool is_compressed, struct buffer *into)
 {
     struct buffer_sink sink = { .sink = { .write = buffer_sink_write }, .buffer = into };
     struct rdb_writer writer;
@@ -220,9 +239,20 @@ void dump_write_libraries(const struct bytes *codes, size_t count, bool is_compr
         rdb_put_byte(&writer, RDB_FUNCTION);
         rdb_put_string(&writer, codes[i]);
     }
-    put_footer(&writer, SNAPSHOT_VERSION);
+    put_footer(&writer, version);
     ensure(writer.err == ERR_NONE);
     rdb_writer_fini(&writer);
+}
+
+void dump_write_libraries(const struct bytes *codes, size_t count, bool is_compressed,
+                          struct buffer *into)
+{
+    write_libraries_in(SNAPSHOT_VERSION, codes, count, is_compressed, into);
+}
+
+void dump_write_libraries_portable(const struct bytes *codes, size_t count, struct buffer *into)
+{
+    write_libraries_in(SNAPSHOT_VERSION_OLD, codes, count, false, into);
 }
 
 static const char *take_library(struct rdb_cursor *cursor, struct buffer *room, struct bytes *code)

@@ -20,8 +20,9 @@ bool dump_has_two_forms(const struct entry *entry);
 NODISCARD enum err dump_write_older(const struct entry *entry, bool is_compressed,
                                     struct buffer *into);
 
-/* As dump_write in version 11, which Redis reads too, unless it is a hash with expiring fields. */
-NODISCARD enum err dump_write_for_redis(const struct entry *entry, struct buffer *into);
+/* The payload for the replication stream. It has version 11, which Redis and Valkey 8 read too,
+ * unless the value is a hash with expiring fields. */
+NODISCARD enum err dump_write_portable(const struct entry *entry, struct buffer *into);
 
 /* The payload of a stream without its entries, so that XADD can bring them in pieces. It has
  * version 11, which Redis reads too. */
@@ -52,6 +53,11 @@ int dump_version(struct bytes payload);
  * versions loosely. Of a verified payload. */
 bool dump_is_common(struct bytes payload);
 
+/* Whether a key's verified payload is common, and no lower version would reach more readers. */
+bool dump_is_portable(struct bytes payload);
+/* Appends a common payload that is not portable, with the footer of version 11. */
+void dump_copy_portable(struct bytes payload, struct buffer *into);
+
 /* Of a verified payload; MODULE_NONE also for a module's type that we cannot read. */
 enum module_type dump_module_type(struct bytes payload);
 
@@ -77,6 +83,8 @@ NODISCARD enum err dump_restore_limited(struct keyspace *keyspace, const struct 
 /* FUNCTION DUMP: in the place of type and value, the code of each library as in a snapshot. */
 void dump_write_libraries(const struct bytes *codes, size_t count, bool is_compressed,
                           struct buffer *into);
+/* The same in version 11, for the replication stream. */
+void dump_write_libraries_portable(const struct bytes *codes, size_t count, struct buffer *into);
 
 struct dump_libraries {
     struct bytes *codes; /* owned; they point into `texts` */

@@ -84,7 +84,7 @@ static bool read_policy(struct call *call, struct load_request *request)
 static void propagate_restore(struct call *call, const struct dump_libraries *libraries)
 {
     struct buffer payload = { 0 };
-    dump_write_libraries(libraries->codes, libraries->count, false, &payload);
+    dump_write_libraries_portable(libraries->codes, libraries->count, &payload);
     struct bytes argv[] = { BYTES("FUNCTION"), BYTES("RESTORE"), buffer_bytes(&payload),
                             call->argc > 3 ? call_arg(call, 3) : BYTES("APPEND") };
     call_propagate(call, COUNT_OF(argv), argv);
@@ -104,8 +104,7 @@ static void function_restore(struct call *call)
         reply_error(call, "ERR DUMP payload version or checksum are wrong");
         return;
     }
-    bool is_common = dump_is_common(payload);
-    if (!is_common) call_note_redis_write(call);
+    if (!dump_is_common(payload)) call_note_redis_write(call);
     struct dump_libraries read;
     size_t size_max =
         call->session->kind == SESSION_CLIENT ? call_scripts(call)->memory_max : SIZE_MAX;
@@ -115,7 +114,7 @@ static void function_restore(struct call *call)
     if (error != NULL) {
         reply_error_format(call, "ERR %s", error);
     } else if (load(call, &request)) {
-        if (!is_common) propagate_restore(call, &read);
+        if (dump_version(payload) > SNAPSHOT_VERSION_OLD) propagate_restore(call, &read);
         reply_ok(call);
     }
     dump_libraries_fini(&read);

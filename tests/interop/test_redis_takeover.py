@@ -3,7 +3,9 @@ what happens to the AOF."""
 import os
 import shutil
 
+import cluster_cli
 import eirtest
+import restores
 from eirtest import wait_until
 
 QUICK = {"repl_diskless_sync_delay": 0}
@@ -108,6 +110,26 @@ class Takeover(eirtest.TestCase):
                            for server in (redis, heir)))
         self.assertEqual(redis.call("EXISTS", "theirs", "ours"), 2)
         self.assertNotIn("cmdstat_hsetex", redis.client().info("commandstats"))
+
+    def test_redis_gets_those_forms_from_an_eir_that_never_followed_redis(self):
+        ours, source = self.start_server(**QUICK), self.start_server()
+        redis = self.start_replica(ours, eirtest.redis())
+        source.call("RPUSH", "list", "a" * 100)
+        cluster_cli.eir("restore", ours.address, restores.snapshot_of(source, source.folder))
+        ours.call("RESTORE", "copy", 0, ours.call("DUMP", "list"))
+        ours.call("RESTORE", "expiring", 10 ** 9, ours.call("DUMP", "list"))
+        source.call("FUNCTION", "LOAD",
+                    "#!lua name=one\nredis.register_function('one', function() return 1 end)")
+        ours.call("FUNCTION", "RESTORE", source.call("FUNCTION", "DUMP"))
+        ours.call("HSET", "hash", "n", 1)
+        ours.call("HEXPIRE", "hash", 1000, "FIELDS", 1, "n")
+        ours.call("HINCRBY", "hash", "n", 5)
+        wait_synced(redis, ours)
+        for key in "list", "copy", "expiring":
+            self.assertEqual(redis.call("LRANGE", key, 0, -1), [b"a" * 100], key)
+        self.assertEqual(len(redis.call("FUNCTION", "LIST")), 1)
+        self.assertNotIn("cmdstat_hsetex", redis.client().info("commandstats"))
+        self.assertEqual(info(ours, "sync_full"), "1")
 
     def test_the_data_are_on_disk_before_a_save_point_is_reached(self):
         redis = self.start_redis(**QUICK)

@@ -132,9 +132,6 @@ static void repl_apply(struct node *node)
         repl_configure(node, CONFIG_STAGE_APPLY, 0);
     }
     if (node_keyspace_is_consistent(node)) follow_apply(node);
-    const struct lineage *lineage = backlog_lineage(node->backlog);
-    if (lineage->is_of_redis || lineage->redis_offset != 0)
-        engine_counters(node->engine)->may_feed_redis = true;
     repl_perform(node);
 }
 

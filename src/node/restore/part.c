@@ -95,7 +95,7 @@ static void propagate_key(struct restore_part *part, uint32_t db, const struct e
         dump_propagate_stream(part->call, (int32_t)db, entry);
         return;
     }
-    enum err err = dump_write(entry, false, &part->payload);
+    enum err err = dump_write_portable(entry, &part->payload);
     /* Writing the DUMP payload cannot fail, because the value was just read from that format. */
     ensure(err == ERR_NONE);
     struct bytes argv[] = { BYTES("RESTORE"), entry_key(entry),

@@ -66,7 +66,7 @@ static void load_missing(struct node *node, const struct bytes *codes, size_t co
         return;
     }
     struct buffer payload = { 0 };
-    dump_write_libraries(codes, count, false, &payload);
+    dump_write_libraries_portable(codes, count, &payload);
     struct bytes argv[] = { BYTES("FUNCTION"), BYTES("RESTORE"), buffer_bytes(&payload),
                             BYTES("REPLACE") };
     propagate(node, argv, COUNT_OF(argv));

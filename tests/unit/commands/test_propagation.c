@@ -194,7 +194,7 @@ START_TEST(a_payload_of_a_newer_server_goes_as_replicas_know_it)
     struct propagation propagation = engine_propagation_at(world->engine, 0);
     ck_assert_uint_eq(propagation.argc, 4);
     ck_assert(bytes_starts_with(propagation.command, BYTES("*4\r\n$7\r\nRESTORE\r\n$1\r\nr\r\n$1"
-                                                           "\r\n0\r\n$13\r\n\0\1v\x50\0")));
+                                                           "\r\n0\r\n$13\r\n\0\1v\x0b\0")));
     buffer_fini(&line);
 }
 END_TEST
@@ -247,7 +247,8 @@ START_TEST(beside_fields_with_times_what_came_of_a_command_goes)
            "0: HPEXPIREAT h 1700000100000 FIELDS 1 new\n");
     expect("HINCRBY h n 5", "0: HSET h n 10\n");
     expect("HSETNX h other 1", "0: HSET h other 1\n");
-    expect("HINCRBY h new 1", "0: HSETEX h PXAT 1700000100000 FIELDS 1 new 2\n");
+    expect("HINCRBY h new 1", "-1: MULTI\n0: HSET h new 2\n"
+                              "0: HPEXPIREAT h 1700000100000 FIELDS 1 new\n-1: EXEC\n");
     expect("HPERSIST h FIELDS 1 new", "0: HPERSIST h FIELDS 1 new\n");
     expect("HINCRBY h n 5", "0: HINCRBY h n 5\n");
 }
