@@ -56,7 +56,7 @@ struct key_wait {
 
 /* One allocation: this, the waits, the argv, and all its bytes. */
 struct waiter {
-    struct list_link link; /* in waiting.waiters, .yielded or .delayed */
+    struct list_link link; /* in waiting.waiters, .yielded or .delayed; in none: asleep */
     struct session *session;
     struct command_entry *entry;
     size_t memory;

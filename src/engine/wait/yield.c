@@ -72,10 +72,19 @@ void call_yield(struct call *call, const struct yield *yield)
     struct waiter *waiter = call->session->blocked.waiter;
     ensure(waiter->state == yield->state);
     waiter->is_waiting = true;
-    if (yield->is_idle)
+    if (yield->is_asleep)
+        list_remove(&waiter->link);
+    else if (yield->is_idle)
         delay(call->engine, waiter);
     else
         move_to(&call->engine->waiting.yielded, waiter);
+}
+
+void yield_wake(struct engine *engine, struct session *session)
+{
+    struct waiter *waiter = session->blocked.waiter;
+    if (waiter != NULL && waiter->state != NULL && !list_link_is_in(&waiter->link))
+        list_append(&engine->waiting.yielded, &waiter->link);
 }
 
 void yield_count_slice(struct session *session, uint64_t taken_ns)

@@ -18,6 +18,8 @@ struct yield {
     time_ms deadline_ms;
     /* The call can only wait for work of others, so its next slice comes after a pause. */
     bool is_idle;
+    /* The call gets no further slice until yield_wake, as when it awaits other nodes. */
+    bool is_asleep;
 };
 
 /* False in a transaction, a script or a stream, where the row must finish at once. */
@@ -26,6 +28,8 @@ bool call_may_yield(const struct call *call);
 void call_yield(struct call *call, const struct yield *yield);
 /* The state that the call has yielded with, or NULL in its first slice. */
 void *call_yielded_state(const struct call *call);
+/* Gives the session's call its next slice, if it has yielded and is not running. */
+void yield_wake(struct engine *engine, struct session *session);
 
 /* ---- for the engine ---- */
 
