@@ -99,6 +99,10 @@ bool call_is_slot_here(const struct call *call, unsigned slot);
 
 /* Would a command with these flags run now, whatever its keys? False: answered why not. */
 bool call_is_allowed(struct call *call, uint32_t flags);
+/* Whether a command that names an index has to ask other shards. The engine then admits it on any
+ * node, without regard to slots, role, lease or memory, so the row must leave the node's own data
+ * alone. The answer may change between two slices. */
+bool call_spans_shards(const struct call *call);
 bool call_is_in_cluster(const struct call *call);
 /* Whether CLUSTER, ASKING, HELLO and INFO admit to this caller that there is a cluster. In
  * standalone client mode they do after CLIENT CAPA cluster-view; keys have no slots even then. */

@@ -354,13 +354,23 @@ static void await_handover(const struct call *call, struct refusal *refusal)
     if (call->now_ms < until_ms) delay(refusal, WAIT_FAILOVER, until_ms);
 }
 
+bool call_spans_shards(const struct call *call)
+{
+    const struct session *session = call->session;
+    if (!(call->entry->flags & CMD_NAMES_INDEX) || session->kind != SESSION_CLIENT) return false;
+    if (session->flags & (SESSION_EXECUTING | SESSION_MULTI)) return false;
+    if (session->intercept.origin == ORIGIN_PROXY_PORT) return true;
+    return call->engine->permit.is_sharded &&
+           !keyspace_is_pinned(call->keyspace, (uint32_t)session->db);
+}
+
 /* Returns the slot that stands for the index that a client's request names, or -1. It sends the
  * client from a replica to the primary, and makes the request need a lease and a cluster that is
  * up. It is no key's slot, so a transaction may use an index beside the keys of any slot. */
 static int32_t slot_of_index(const struct call *call)
 {
     const struct session *session = call->session;
-    if (session->kind != SESSION_CLIENT) return -1;
+    if (session->kind != SESSION_CLIENT || call_spans_shards(call)) return -1;
     const struct bytes *argv = call->entry->flags & CMD_NAMES_INDEX ? call->argv : NULL;
     if (call->entry->flags & CMD_IS_EXEC && session->queue_flags_any & CMD_NAMES_INDEX) {
         const struct queued_command *queued = session->queue_first;
@@ -679,6 +689,8 @@ static uint32_t effective_flags(const struct call *call)
 {
     uint32_t any = CMD_WRITE | CMD_READ | CMD_DENY_OOM | CMD_MAY_REPLICATE;
     uint32_t flags = call->entry->flags;
+    /* Each shard admits its own part. */
+    if (flags & CMD_NAMES_INDEX && call_spans_shards(call)) return CMD_STALE | CMD_LOADING;
     uint32_t queued = flags & CMD_IS_EXEC ? call->session->queue_flags_any : 0;
     if ((flags | queued) & CMD_RUNS && refusal_stops(call->engine) != 0) {
         if (flags & CMD_RUNS) return call->command->flags_of(call->engine, flags, call->argv[1]);

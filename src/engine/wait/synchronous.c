@@ -48,6 +48,7 @@ static bool uses_data(const struct call *call)
 {
     const struct session *session = call->session;
     uint32_t flags = call->entry->flags;
+    if (call_spans_shards(call)) return false; /* each shard confirms its own part */
     if (!(session->flags & SESSION_MULTI)) return flags & USES_DATA || is_listing(call->entry);
     if (!(flags & CMD_IS_EXEC) || session->flags & SESSION_DIRTY_EXEC) return false;
     if (session->queue_flags_any & USES_DATA || session->watch_count > 0) return true;

@@ -144,12 +144,23 @@ static void set_not_serving(struct permit *permit, const char *why_not)
     }
 }
 
+static bool are_slots_alike(const struct permit *permit)
+{
+    return memcmp(permit->verdicts, permit->verdicts + 1, SLOT_COUNT - 1) == 0;
+}
+
+static bool is_sharded(const struct permit *permit)
+{
+    uint8_t verdict = permit->verdicts[0];
+    if (verdict != SLOT_SERVED && verdict != SLOT_SHARD && verdict != SLOT_UNASSIGNED) return true;
+    return !are_slots_alike(permit);
+}
+
 /* Standalone client mode checks no key's slot, so a node must have all of them or serve nothing. */
 static const char *why_no_whole_shard(const struct node *node, const struct permit *permit)
 {
     uint8_t verdict = permit->verdicts[0];
-    if (memcmp(permit->verdicts, permit->verdicts + 1, SLOT_COUNT - 1) != 0)
-        return why_not_one_shard;
+    if (!are_slots_alike(permit)) return why_not_one_shard;
     if (verdict == SLOT_SERVED || node_is_replica(node)) return NULL;
     return why_no_role;
 }
@@ -161,6 +172,7 @@ static void cluster_refresh(struct node *node, struct permit *permit)
     permit->shard_pubsub_while_down = node->config->cluster_allow_pubsubshard_when_down;
     slots_refresh(node, permit);
     services_slots_changed(node, permit);
+    permit->is_sharded = permit->is_cluster && is_sharded(permit);
     if (permit->hides_cluster) permit->lacks_slots = why_no_whole_shard(node, permit);
     engine_slots_changed(node->engine);
 }

@@ -1,4 +1,5 @@
 /* Finding an index for a client, and what that client may do with it. */
+#include "base/error_text.h"
 #include "config/config.h"
 #include "engine/acl/acl.h"
 #include "node/core/state.h"
@@ -33,6 +34,44 @@ bool index_is_served(struct call *call, bool defines)
     const char *refusal = indexes_refusal(node_of(call), defines);
     if (refusal != NULL) reply_error(call, refusal);
     return refusal == NULL;
+}
+
+bool index_has_hash_tag(struct bytes name)
+{
+    const char *open = name.size > 0 ? memchr(name.data, '{', name.size) : NULL;
+    if (open == NULL) return false;
+    const char *close = memchr(open, '}', (size_t)(name.data + name.size - open));
+    return close != NULL && close > open + 1;
+}
+
+/* All keys that begin with a prefix have its slot, if the prefix has a whole hash tag. */
+int32_t index_owner_slot(const struct call *call, const struct search_definition *definition)
+{
+    uint32_t db = (uint32_t)call->session->db;
+    if (keyspace_is_pinned(call->keyspace, db)) return (int32_t)pinned_slot(db);
+    if (!index_has_hash_tag(definition->name)) return -1;
+    uint16_t slot = key_slot(definition->name);
+    for (size_t i = 0; i < definition->prefix_count; i++) {
+        struct bytes prefix = definition->prefixes[i];
+        if (!index_has_hash_tag(prefix) || key_slot(prefix) != slot) return -1;
+    }
+    return slot;
+}
+
+bool index_has_all_keys(const struct call *call, const struct search_definition *definition)
+{
+    const struct permit *permit = engine_permit(call->engine);
+    if (!permit->is_cluster) return true;
+    int32_t slot = index_owner_slot(call, definition);
+    if (slot < 0) return !permit->is_sharded;
+    return permit->verdicts[slot] == SLOT_SERVED || permit->verdicts[slot] == SLOT_SHARD;
+}
+
+bool index_is_here(struct call *call, const struct search_definition *definition)
+{
+    if (index_has_all_keys(call, definition)) return true;
+    reply_error(call, error_index_not_here);
+    return false;
 }
 
 /* GLIDE fails on RediSearch's maps, and other libraries fail on valkey-search's arrays. */

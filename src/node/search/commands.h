@@ -23,6 +23,12 @@ bool index_permit(struct call *call, const struct search_definition *definition,
                   enum acl_access access);
 /* Whether the cluster's shape allows a query, or else a change of definitions. */
 bool index_is_served(struct call *call, bool defines);
+/* Returns the one slot that has all keys of such an index, or -1 if they may be in any. */
+int32_t index_owner_slot(const struct call *call, const struct search_definition *definition);
+bool index_has_hash_tag(struct bytes name);
+/* Whether this node has all those keys. A transaction or script needs that; the second replies. */
+bool index_has_all_keys(const struct call *call, const struct search_definition *definition);
+bool index_is_here(struct call *call, const struct search_definition *definition);
 /* Whether the client gets the flat arrays of RESP2, even if it speaks RESP3. */
 bool index_replies_flat(const struct call *call);
 
