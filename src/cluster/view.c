@@ -118,6 +118,18 @@ uint16_t cluster_peer_flags(const struct cluster *cluster, size_t index)
     return peer_at(cluster, index)->flags;
 }
 
+bool cluster_peer_lacks_search(const struct cluster *cluster, size_t index)
+{
+    const struct peer *peer = peer_at(cluster, index);
+    return peer != cluster->me && peer->answered_ms != 0 &&
+           !(peer->eir_capabilities & EIR_CAN_SEARCH);
+}
+
+bool cluster_peer_has_indexes(const struct cluster *cluster, size_t index)
+{
+    return (peer_at(cluster, index)->eir_capabilities & EIR_HAS_INDEXES) != 0;
+}
+
 unsigned cluster_peer_slot_count(const struct cluster *cluster, size_t index)
 {
     return peer_at(cluster, index)->slot_count;

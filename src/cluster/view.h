@@ -53,6 +53,10 @@ time_ms cluster_peer_answered_ms(const struct cluster *cluster, size_t index);
 time_ms cluster_peer_silent_ms(const struct cluster *cluster, size_t index);
 /* Whether this node has hard evidence that its process has ended (liveness/evidence.c). */
 bool cluster_peer_has_crashed(const struct cluster *cluster, size_t index);
+/* Whether it has answered, and is Valkey, Redis or a release before 0.6. */
+bool cluster_peer_lacks_search(const struct cluster *cluster, size_t index);
+/* Whether it had a search index when it last sent a message (myself: false). */
+bool cluster_peer_has_indexes(const struct cluster *cluster, size_t index);
 /* Its cluster-pinned-databases, borrowed until the next step; NULL: it has not answered yet. */
 const struct database_set *cluster_peer_pinned(const struct cluster *cluster, size_t index);
 /* Index of the primary that it follows; -1: it is a primary, or its primary is unknown. */

@@ -3,6 +3,7 @@
 #include "commands/rows.h"
 #include "engine/builtin/hot_keys.h"
 #include "engine/call.h"
+#include "engine/engine.h"
 #include "keyspace/hidden.h"
 
 static void dbsize(struct call *call)
@@ -30,18 +31,26 @@ static void flushed(struct call *call, size_t count)
     reply_ok(call);
 }
 
+static void flush_selected(struct call *call)
+{
+    flushed(call, keyspace_flush(call->keyspace, call->access, (uint32_t)call->session->db));
+}
+
 static void flushdb(struct call *call)
 {
-    if (!flush_mode_is_right(call)) return;
-    flushed(call, keyspace_flush(call->keyspace, call->access, (uint32_t)call->session->db));
+    if (flush_mode_is_right(call)) engine_run_flush(call, flush_selected);
+}
+
+static void flush_all(struct call *call)
+{
+    if (call->session->kind != SESSION_LOADING)
+        engine_counters(call->engine)->has_flushed_all = true;
+    flushed(call, keyspace_flush_all(call->keyspace, call->access));
 }
 
 static void flushall(struct call *call)
 {
-    if (!flush_mode_is_right(call)) return;
-    if (call->session->kind != SESSION_LOADING)
-        engine_counters(call->engine)->has_flushed_all = true;
-    flushed(call, keyspace_flush_all(call->keyspace, call->access));
+    if (flush_mode_is_right(call)) engine_run_flush(call, flush_all);
 }
 
 static bool index_parse(struct call *call, uint32_t at, const char *error, int64_t *index)

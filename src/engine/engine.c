@@ -29,6 +29,7 @@ struct engine *engine_create(const struct engine_options *options)
     engine->on_stream_error = options->on_stream_error;
     engine->on_unsupported = options->on_unsupported;
     engine->on_index_record = options->on_index_record;
+    engine->run_flush = options->run_flush;
     engine->refuses_type = options->refuses_type;
     engine->output_room = options->output_room;
     engine->find_taker = options->find_taker;
@@ -81,6 +82,14 @@ struct engine *engine_create(const struct engine_options *options)
     OWN_ROWS(multi_commands);
     OWN_ROWS(pubsub_commands);
     return engine;
+}
+
+void engine_run_flush(struct call *call, void (*flush)(struct call *call))
+{
+    if (call->engine->run_flush != NULL)
+        call->engine->run_flush(call, flush);
+    else
+        flush(call);
 }
 
 void engine_destroy(struct engine *engine)

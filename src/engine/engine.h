@@ -99,6 +99,8 @@ struct engine_options {
     void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
     /* A primary's stream or the AOF has a record of a search index; may be NULL. */
     void (*on_index_record)(const struct call *call, struct bytes text);
+    /* See engine_run_flush; may be NULL. It must call `flush` once. */
+    void (*run_flush)(struct call *call, void (*flush)(struct call *call));
     /* See call_may_create; may be NULL. */
     bool (*refuses_type)(const struct call *call, enum module_type type);
     /* See call_output_room; may be NULL. */
@@ -110,6 +112,8 @@ struct engine_options {
 
 struct engine *engine_create(const struct engine_options *options);
 void engine_destroy(struct engine *engine);
+/* Runs the body of FLUSHDB or FLUSHALL. The host may then bring back data that are no keys. */
+void engine_run_flush(struct call *call, void (*flush)(struct call *call));
 /* Offers each key again for which `find_taker` has had another answer than TAKER_PRESENT. */
 void engine_retry_waiters(struct engine *engine);
 /* Adds rows: `count` of them, names unique. The rows must outlive the engine. */

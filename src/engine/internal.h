@@ -88,6 +88,7 @@ struct engine {
     void (*on_unsupported)(const struct call *call, const char *type, const struct key *key);
     void (*on_index_record)(const struct call *call, struct bytes text); /* may be NULL */
     size_t (*output_room)(const struct call *call);
+    void (*run_flush)(struct call *call, void (*flush)(struct call *call)); /* may be NULL */
     bool (*refuses_type)(const struct call *call, enum module_type type);
     enum taker (*find_taker)(void *host, const struct session *session);
     void *host;                                     /* borrowed */

@@ -46,6 +46,8 @@ enum eir_capability {
     EIR_CAN_RECOVERY = 16384, /* knows the messages and fields that release 0.4 has added */
     EIR_CAN_AGE = 32768,      /* the same for release 0.5, whose voters count the age of copies */
     EIR_CAN_BLOOM = 65536,    /* holds Bloom filters, from release 0.6 on */
+    EIR_CAN_SEARCH = 131072,  /* runs its part of a search across shards, from release 0.6 on */
+    EIR_HAS_INDEXES = 262144, /* has a search index at present, so a new primary fetches them */
 };
 
 /* EIR_NACK */

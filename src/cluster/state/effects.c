@@ -125,7 +125,8 @@ static void fill_eir_header(const struct cluster *cluster, struct eir_header *ei
     eir->capabilities |= EIR_CAN_INTRODUCTION;
     if (cluster_has_heartbeats(cluster)) eir->capabilities |= EIR_CAN_HEARTBEAT;
     eir->capabilities |= EIR_CAN_LOGIN | EIR_CAN_CONSENSUS | EIR_CAN_RECOVERY | EIR_CAN_AGE;
-    eir->capabilities |= EIR_CAN_BLOOM;
+    eir->capabilities |= EIR_CAN_BLOOM | EIR_CAN_SEARCH;
+    if (cluster->facts.has_indexes) eir->capabilities |= EIR_HAS_INDEXES;
     eir->incarnation = cluster->incarnation;
     eir->cluster_id = cluster->cluster_id;
     eir->flags = cluster->me->eir_flags;

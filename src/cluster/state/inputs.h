@@ -126,6 +126,7 @@ struct cluster_facts {
      * that identifies that snapshot. */
     uint64_t unsaved_since;
     bool has_keys;   /* this node has at least one key, in any database */
+    bool has_indexes; /* this node has at least one search index */
     bool link_is_up; /* on a replica: the replication link to the primary is up */
     /* On a replica: the monotonic time at which the replication stream was last active; 0:
      * never. */
