@@ -177,6 +177,15 @@ class Valkey(Older, eirtest.TestCase):
         source.call("JSON.SET", key_in_slot(0), "$", 1)
         self.assertRegex(self.reshard(source, older, status=1), "ReJSON-RL.*Nothing was changed")
 
+    def test_an_import_is_refused_before_any_key_moves(self):
+        lone = self.start_server()
+        lone.call("MSET", *range(40))
+        lone.call("BF.ADD", "filter", "a")
+        node = self.form([None, self.program()], shards=2, replicas=0).nodes[0]
+        self.assertIn("lacks that type",
+                      eir("import", node.address, "--cluster-from", lone.address, status=1))
+        self.assertEqual(lone.call("DBSIZE"), 21)
+
     def test_the_operator_can_say_which_module_it_has(self):
         ours, older = self.start_pair()
         self.follow(older, ours)

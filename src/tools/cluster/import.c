@@ -33,6 +33,9 @@ struct import {
     /* The module types that the source was found to have, and those of them that the cluster cannot
      * take. Both sets are made of MODULE_BIT. */
     unsigned seen_modules, unfit_modules;
+    /* A primary lacks the option skip-unsupported-keys. It may be a Valkey with modules for types
+     * and encodings that Eir does not know, so those are tried. */
+    bool may_have_modules;
 };
 
 static void ask_password(struct import *import)
@@ -242,7 +245,8 @@ static void judge_module(struct import *import, struct bytes name, struct bytes 
     enum module_type type = module_keys_type(name);
     if (type == MODULE_NONE || import->seen_modules & MODULE_BIT(type)) return;
     import->seen_modules |= MODULE_BIT(type);
-    if (has_unknown_encoding(import, key)) import->unfit_modules |= MODULE_BIT(type);
+    if (!import->may_have_modules && has_unknown_encoding(import, key))
+        import->unfit_modules |= MODULE_BIT(type);
     struct view *view = &import->run->view;
     for (size_t i = 0; i < view->count && !(import->unfit_modules & MODULE_BIT(type)); ++i) {
         struct remote_node *server = view->servers[i];
@@ -265,7 +269,8 @@ static const char *unsupported_type(struct import *import, const struct resp_val
     if (reply->type != RESP_SIMPLE || bytes_is_word(reply->text, "none")) return NULL;
     judge_module(import, reply->text, key);
     bool is_unfit = import->unfit_modules & MODULE_BIT(module_keys_type(reply->text));
-    if (!is_unfit && value_type_parse(reply->text, &type)) return NULL;
+    if (!is_unfit && (import->may_have_modules || value_type_parse(reply->text, &type)))
+        return NULL;
     bool is_plain = reply->text.size < UNSUPPORTED_TYPE_SIZE;
     for (size_t i = 0; i < reply->text.size; ++i)
         is_plain &= reply->text.data[i] > ' ' && reply->text.data[i] <= '~';
@@ -295,9 +300,7 @@ static bool count_unsupported(struct import *import, const struct resp_value *ke
 }
 
 /* Refuses the import before any key moves if the source has types that the cluster does not accept.
- * Such a key would stop the import halfway, and every retry too. The check is skipped if a primary
- * does not know the option skip-unsupported-keys, since it may be a Valkey with modules for those
- * types. */
+ * Such a key would stop the import halfway, and every retry too. */
 static bool types_are_accepted(struct import *import)
 {
     struct view *view = &import->run->view;
@@ -305,7 +308,7 @@ static bool types_are_accepted(struct import *import)
     for (size_t i = 0; i < view->count; ++i) {
         if (view->servers[i]->self.slots.count == 0) continue;
         enum skipping skipping = left_out_ask(view->servers[i]);
-        if (skipping == SKIPPING_UNKNOWN) return true;
+        import->may_have_modules |= skipping == SKIPPING_UNKNOWN;
         skips &= skipping == SKIPPING_ON;
     }
     if (!scan(import, count_unsupported)) return false;
