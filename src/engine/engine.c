@@ -188,6 +188,11 @@ struct scripts *engine_scripts(const struct engine *engine)
 
 /* --- statistics -------------------------------------------------------------------------- */
 
+struct engine_counters *engine_counted(struct engine *engine)
+{
+    return &engine->counters;
+}
+
 struct engine_counters *engine_counters(struct engine *engine)
 {
     engine->counters.clients_pubsub = engine->pubsub.client_count;

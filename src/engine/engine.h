@@ -238,6 +238,9 @@ void engine_propagate(struct engine *engine, int32_t db, uint32_t argc, const st
 struct session *engine_session_next(struct engine *engine, struct session *previous);
 struct session *engine_session_find(struct engine *engine, uint64_t id);
 struct engine_counters *engine_counters(struct engine *engine);
+/* The same for code that runs in every turn. Only what is counted as it happens is up to date, and
+ * not the sizes of tables or the time above maxmemory. */
+struct engine_counters *engine_counted(struct engine *engine);
 /* Clients whose watched keys have not changed, and different keys that they watch. Looks at every
  * session while there are any. */
 struct engine_watches {

@@ -287,7 +287,7 @@ static void log_losses(struct node *node, struct engine_losses *losses)
 static void data_after_clients(struct node *node)
 {
     data_sweep(node);
-    struct engine_counters *counters = engine_counters(node->engine);
+    struct engine_counters *counters = engine_counted(node->engine);
     log_losses(node, &counters->losses);
     if (!counters->has_dropped_idempotency) return;
     if (!node->data->has_reported_idempotency) node_emit(node, EVENT_IDEMPOTENT_WRITES);

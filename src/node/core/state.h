@@ -97,6 +97,7 @@ struct node {
     struct proxy_reports *proxy_reports; /* state for detecting lost Pub/Sub messages */
     struct proxy *proxy;
     struct relay *relay;
+    struct node_restore *restore;
     struct search_work *search; /* the time and the waits of indexing: search/search.c */
     struct secret *secret;
     struct sentinel_port *sentinel; /* the state of sentinel-port: sentinel/sentinel.c */

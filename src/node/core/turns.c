@@ -62,7 +62,7 @@ void node_mark(struct node *node, const char *part)
 void turns_mark_commands(struct node *node)
 {
     struct turns *turns = &node->turns;
-    struct engine_counters *counters = engine_counters(node->engine);
+    struct engine_counters *counters = engine_counted(node->engine);
     uint64_t taken = mark(turns, "commands", node->options.ticks());
     /* One command is named when it made at least half of it. */
     if (taken == turns->longest_ns && counters->longest_ns >= taken / 2 &&

@@ -88,7 +88,7 @@ struct node_restore {
 
 static struct node_restore *restore_of(const struct node *node)
 {
-    return service_state(node, &restore_service);
+    return node->restore;
 }
 
 static const struct restore_mark *mark_of(const struct node *node)
@@ -674,7 +674,7 @@ static void restore_destroy(struct node *node)
 
 const struct service restore_service = {
     .name = "restore",
-    .size = sizeof(struct node_restore),
+    SERVICE_FIELD(restore),
     .destroy = restore_destroy,
     .turn[PHASE_CRON] = restore_cron,
     .turn[PHASE_BEFORE_CLIENTS] = evict_excess,

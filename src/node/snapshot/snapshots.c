@@ -383,7 +383,7 @@ static void follow_flush_all(struct node *node)
 {
     struct snapshots *snapshots = node->snapshots;
     if (!node_keyspace_is_consistent(node)) return;
-    bool *has_flushed = &engine_counters(node->engine)->has_flushed_all;
+    bool *has_flushed = &engine_counted(node->engine)->has_flushed_all;
     if (*has_flushed) {
         snapshots->is_flush_unsaved = node->config->save.count > 0;
         if (snapshots_is_saving(node)) snapshots_cancel(node);
