@@ -61,6 +61,17 @@ def naming_changed(words, answer):
     return reply, events, told
 
 
+def counting_for_redis(words, answer):
+    """Valkey replicates a count in an expiring field as HSETEX, which Redis 7.4 lacks. Eir sends
+    the value and the expiry in a transaction."""
+    reply, events, stream = answer
+    if not words[0].startswith(b"HINCRBY") or [command[0] for command in stream] != [b"HSETEX"]:
+        return answer
+    _, key, _, time, _, _, field, value = stream[0]
+    return reply, events, [[b"MULTI"], [b"HSET", key, field, value],
+                           [b"HPEXPIREAT", key, time, b"FIELDS", b"1", field], [b"EXEC"]]
+
+
 def creating_consumer(words, answer):
     """Valkey tells replicas of a new consumer only by what it gets; ours creates it first."""
     reply, events, stream = answer
@@ -118,7 +129,7 @@ class SameTypes(eirtest.TestCase):
             ours, theirs = [one.ask(words) for one in watched]
             theirs = creating_consumer(words, lag_within_length(words, theirs, watched[1].client))
             with self.subTest(scenario=name, protocol=protocol, number=number, line=line[:100]):
-                self.assertEqual(ours, naming_changed(words, theirs))
+                self.assertEqual(ours, counting_for_redis(words, naming_changed(words, theirs)))
         for one in watched:
             one.close()
 
