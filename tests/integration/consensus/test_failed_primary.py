@@ -66,6 +66,14 @@ class StopOrFailure(voters.VotersCase):
 
 
 class RestartedReplicas(voters.VotersCase):
+    def settle(self, cluster):
+        """Also waits until each voter has saved that it runs. A voter of a new cluster does that a
+        moment later, and without it nothing shows that the primary has lost its power too."""
+        super().settle(cluster)
+        files = [pathlib.Path(node.folder, "nodes.conf") for node in cluster.nodes]
+        wait_until(lambda: all(" eir-tenures " in file.read_text() for file in files))
+        return cluster
+
     def test_after_a_power_loss_they_await_their_primary_for_a_minute(self):
         cluster = self.form(1, 3, appendonly="yes", appendfsync="always")
         primary, *replicas = shard_of(cluster)
