@@ -15,6 +15,7 @@ static const char *const verbs[] = {
     [INDEX_SET] = "set",
     [INDEX_LOAD] = "load",
     [INDEX_DROP] = "drop",
+    [INDEX_UNFIT] = "unfit",
 };
 
 static void put_netstring(struct buffer *into, struct bytes text)
@@ -73,6 +74,7 @@ bool index_record_parse(struct bytes text, struct index_record *record)
     while (HEAD_COUNT + count < PARTS_MAX && take_netstring(&rest, &part)) count++;
     if (rest.size > 0 || alias_count >= count) return false;
     if (verb == INDEX_DROP && count != 1) return false;
+    if (verb == INDEX_UNFIT && (count != 2 || alias_count != 0)) return false;
 
     struct bytes *parts = memory_alloc(count * sizeof(*parts));
     for (size_t i = 0; take_netstring(&text, &part); i++) parts[i] = part;

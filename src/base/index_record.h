@@ -18,7 +18,13 @@ enum index_verb {
     INDEX_SET,  /* a client has made or changed the index */
     INDEX_LOAD, /* the index is older than the record, so SKIPINITIALSCAN does not apply */
     INDEX_DROP, /* the name is the only argument */
+    /* Another program has an index that no FT.CREATE gives. The arguments are its name and the
+     * reason. Eir makes such a record when it reads a file, and never stores one. */
+    INDEX_UNFIT,
 };
+
+/* The reason to give for a text that index_record_parse refuses. */
+#define INDEX_RECORD_UNREADABLE "its record is damaged, or is of a later release"
 
 struct index_record {
     enum index_verb verb;

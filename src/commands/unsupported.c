@@ -60,8 +60,10 @@ static void run_foreign(struct call *call)
     struct foreign_write write;
     bool is_found = aof_foreign_write(call->argv, call->argc, &write);
     ensure(is_found);
-    /* A replayed command for a search index is dropped even without skip-unsupported-keys. */
-    if (write.kind == FOREIGN_INDEX) {
+    if (write.kind == FOREIGN_INDEX && aof_index_write_is_ours(call->argv[0])) {
+        reply_ok(call);
+    } else if (write.kind == FOREIGN_INDEX) {
+        /* The node keeps the definition, or skips it even without skip-unsupported-keys. */
         call_note_redis_write(call);
         call_note_unsupported(call, write.type, NULL);
         reply_ok(call);

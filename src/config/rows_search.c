@@ -26,6 +26,13 @@ static const struct config_row rows[] = {
       .text = "Whether search commands answer in RESP3 with the maps of RediSearch, or with the "
               "flat arrays of valkey-search.",
       .more = "With auto, a client gets arrays if the name of its library begins with Glide." },
+    { .name = "search-peers-have-module", .kind = &config_bool,
+      CONFIG_FIELD(search.peers_have_module), .preset = "no", .flags = CONFIG_OURS,
+      .area = CONFIG_AREA_REPLICATION,
+      .text = "Whether replicas that run Valkey have valkey-search, and so get FT.CREATE and "
+              "FT.DROPINDEX for Eir's indexes.",
+      .more = "Eir cannot find that out. With yes, the AOF has those commands too, and Valkey "
+              "without the module cannot load it." },
 };
 /* clang-format on */
 

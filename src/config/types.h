@@ -224,6 +224,7 @@ struct config_search {
     int64_t default_dialect;
     int64_t timeout_ms;
     int resp3_replies; /* enum config_search_resp3 */
+    bool peers_have_module;
 };
 
 /* The options whose names begin with "json.". */

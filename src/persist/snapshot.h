@@ -130,6 +130,7 @@ enum snapshot_sight {
     SNAPSHOT_SEES_FIELD,    /* an auxiliary one: name, value */
     SNAPSHOT_SEES_DATABASE, /* number, is_pinned; keys that follow are in it */
     SNAPSHOT_SEES_MODULE,   /* auxiliary data of one: name */
+    SNAPSHOT_SEES_INDEX,    /* of Eir or a search module: value, a record (base/index_record.h) */
     SNAPSHOT_SEES_LIBRARY,  /* of functions: value */
     SNAPSHOT_SEES_KEY,      /* name; its value follows */
     SNAPSHOT_SEES_RECORD,   /* record */
@@ -207,7 +208,7 @@ struct snapshot_result {
     struct buffer imports;     /* of struct snapshot_import */
     struct buffer slot_states; /* cluster-slot-states */
     struct buffer standby;     /* eir-standby */
-    struct buffer indexes;     /* a list of the fields eir-index, unchecked; not for a visitor */
+    struct buffer indexes;     /* a list of records of indexes, unchecked; not for a visitor */
     struct bytes *libraries;   /* owned by the reader; terminated texts */
     size_t library_count;
 };

@@ -13,6 +13,7 @@
 #include "persist/checksum_search.h"
 #include "persist/internal.h"
 #include "persist/other_formats.h"
+#include "persist/rdb_search.h"
 #include "persist/rdb_skip.h"
 #include "persist/rdb_template.h"
 
@@ -68,6 +69,7 @@ struct snapshot_reader {
     bool has_metadata; /* the next key has */
     struct rdb_decoder decoder;
     struct rdb_skip skip;
+    struct rdb_search search_module;
     struct rdb_templates templates;
 };
 
@@ -103,6 +105,7 @@ void snapshot_reader_destroy(struct snapshot_reader *reader)
     buffer_fini(&reader->key);
     buffer_fini(&reader->room);
     rdb_decoder_fini(&reader->decoder);
+    rdb_search_fini(&reader->search_module);
     rdb_templates_fini(&reader->templates);
     unpacker_destroy(reader->unpacker);
     memory_free(reader);
@@ -295,6 +298,14 @@ static enum rdb_token aux_lineage(struct snapshot_reader *reader, struct rdb_cur
     return RDB_OK;
 }
 
+static void take_index(struct snapshot_reader *reader, const struct rdb_cursor *cursor,
+                       struct bytes text)
+{
+    if (reader->options.visit == NULL) index_records_add(&reader->result.indexes, text);
+    reader_tell(reader, cursor,
+                (struct snapshot_sighting){ .sight = SNAPSHOT_SEES_INDEX, .value = text });
+}
+
 /* Names that we do not know mean nothing to us; those with "%" are for people only. */
 static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor *cursor,
                                struct bytes name, struct bytes value)
@@ -329,8 +340,8 @@ static enum rdb_token aux_take(struct snapshot_reader *reader, struct rdb_cursor
     } else if (bytes_equal(name, BYTES("eir-standby"))) {
         buffer_clear(&result->standby);
         buffer_append(&result->standby, value);
-    } else if (bytes_equal(name, BYTES(INDEX_RECORD_FIELD)) && reader->options.visit == NULL) {
-        index_records_add(&result->indexes, value);
+    } else if (bytes_equal(name, BYTES(INDEX_RECORD_FIELD))) {
+        take_index(reader, cursor, value);
     }
     return RDB_OK;
 }
@@ -489,7 +500,7 @@ static enum rdb_token step_module_aux(struct snapshot_reader *reader, struct rdb
     reader_tell(
         reader, cursor,
         (struct snapshot_sighting){ .sight = SNAPSHOT_SEES_MODULE, .name = bytes_text(name) });
-    reader->result.losses.module_aux++;
+    if (!rdb_search_begin(&reader->search_module, id)) reader->result.losses.module_aux++;
     rdb_skip_begin(&reader->skip, RDB_LAYOUT_MODULE_AUX);
     reader->state = READER_MODULE;
     return RDB_OK;
@@ -545,8 +556,13 @@ static void tell_record(struct snapshot_reader *reader, const struct rdb_cursor 
 
 static enum rdb_token step_module(struct snapshot_reader *reader, struct rdb_cursor *cursor)
 {
-    enum rdb_token token = rdb_skip_step(&reader->skip, cursor);
+    struct rdb_search *search = &reader->search_module;
+    enum rdb_token token = reader->skip.left == 0 ? rdb_search_look(search, cursor) : RDB_OK;
+    if (token == RDB_OK) token = rdb_skip_step(&reader->skip, cursor);
     if (token == RDB_OK && rdb_skip_is_done(&reader->skip)) reader->state = READER_OPCODE;
+    for (struct bytes list = buffer_bytes(&search->found), text; index_records_next(&list, &text);)
+        take_index(reader, cursor, text);
+    buffer_clear(&search->found);
     return token;
 }
 

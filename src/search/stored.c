@@ -111,6 +111,15 @@ static struct search_definition *definition_create(const struct search_catalog *
                                                    const struct index_record *record,
                                                    struct search_error *error)
 {
+    if (record->verb == INDEX_UNFIT) {
+        size_t size = MIN(record->argv[1].size, sizeof(error->text) - 1);
+        for (size_t i = 0; i < size; i++) {
+            char byte = record->argv[1].data[i];
+            error->text[i] = byte >= ' ' && byte <= '~' ? byte : '?';
+        }
+        error->text[size] = '\0';
+        return NULL;
+    }
     const char *why = why_no_place(catalog, keyspace, record);
     if (why == NULL) return search_definition_create(record->argv, record->argc, error);
     (void)snprintf(error->text, sizeof(error->text), "%s", why);

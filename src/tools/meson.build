@@ -228,6 +228,7 @@ eir_benchmark = executable('eir-benchmark', 'benchmark/main.c', include_director
 eir_check = executable('eir-check',
   'common/duplicates.c', 'common/json.c', files(
     'check/aof.c',
+    'check/indexes.c',
     'check/main.c',
     'check/metadata.c',
     'check/rdb.c',
@@ -236,8 +237,8 @@ eir_check = executable('eir-check',
     'check/stats.c',
     'check/support.c',
   ),
-  include_directories: src_inc, dependencies: [persist_dep, cluster_dep, os_dep, base_dep],
-  install: true)
+  include_directories: src_inc,
+  dependencies: [persist_dep, search_dep, cluster_dep, os_dep, base_dep], install: true)
 
 # The target `reference` writes valkey.conf and docs/reference/ from the tables in the source.
 print_options = executable('print-options', 'reference.c', include_directories: src_inc,

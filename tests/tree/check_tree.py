@@ -40,7 +40,7 @@ LAYERS: dict[str, list[str]] = {
     "main": ["server", "admin", "node", "config", "os", "base"],
     "tools": ["resp", "os", "base"],
     "tools/backup": ["persist", "keyspace", "types", "resp", "os", "base"],
-    "tools/check": ["persist", "cluster", "keyspace", "types", "resp", "os", "base"],
+    "tools/check": ["persist", "search", "cluster", "keyspace", "types", "resp", "os", "base"],
     "tools/cluster": ["persist", "resp", "os", "base"],
     "tools/reference": ["config", "base"],
 }

@@ -117,8 +117,8 @@ static enum err judge_unsupported(struct aof_replay *replay, struct node *node)
     }
     reading_log_unsupported(node, &keys->tally, true);
     if (keys->index_writes > 0)
-        log_warning("Skipped %llu commands of the AOF that define search indexes of another "
-                    "program. Repeat FT.CREATE to have those indexes",
+        log_warning("Skipped %llu commands of the AOF for data of a search module that Eir "
+                    "does not keep, such as dictionaries",
                     (unsigned long long)keys->index_writes);
     aof_foreign_keys_fini(&replay->unsupported);
     return ERR_NONE;

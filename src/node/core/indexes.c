@@ -7,9 +7,11 @@
 #include "node/core/indexes.h"
 
 #include "node/core/events.h"
+#include "node/core/index_mirror.h"
 #include "node/core/state.h"
 #include "persist/snapshot.h"
 #include "repl/primary.h"
+#include "search/foreign.h"
 #include "search/stored.h"
 
 #define NAME_SHOWN_MAX 64
@@ -18,6 +20,7 @@ struct indexes {
     struct buffer list; /* the records that the last snapshot has borrowed for its header */
     bool owes_repeat;
     bool has_warned; /* the log names the present replicas that take no index */
+    struct index_mirror mirror;
 };
 
 static struct indexes *indexes_of(const struct node *node)
@@ -40,7 +43,7 @@ static bool may_lack_search(const struct follower_view *view)
 
 static void warn_if_lacking(void *node, const struct follower_view *view)
 {
-    if (may_lack_search(view))
+    if (may_lack_search(view) && !index_mirror_serves(node, view))
         node_emit(node, EVENT_REPLICA_LACKS_INDEXES,
                   .node = { .host = view->ip, .port = view->port });
 }
@@ -55,10 +58,12 @@ static void warn_once(struct node *node)
 
 void indexes_note_replica(struct node *node, const struct follower *follower)
 {
-    indexes_of(node)->has_warned &= indexes_exist(node);
-    if (!indexes_exist(node)) return;
     struct follower_view view;
     follower_look(follower, node->clock.now_ms, &view);
+    indexes_of(node)->mirror.awaits_sync |=
+        index_mirror_serves(node, &view) && view.state != FOLLOWER_ONLINE;
+    indexes_of(node)->has_warned &= indexes_exist(node);
+    if (!indexes_exist(node)) return;
     warn_if_lacking(node, &view);
     indexes_of(node)->owes_repeat |= !may_lack_search(&view);
 }
@@ -120,11 +125,19 @@ void indexes_drop_all(struct node *node, struct call *call)
  * resumes, or by a full sync. */
 static void repeat_if_owed(struct node *node)
 {
-    if (!indexes_exist(node) || !indexes_of(node)->owes_repeat) return;
+    struct indexes *indexes = indexes_of(node);
+    bool mirrors = node->config->search.peers_have_module;
+    if (!mirrors && indexes->mirror.sent.size > 0) index_mirror_fini(&indexes->mirror);
+    if (!mirrors && !indexes->owes_repeat) return;
     if (engine_stream_is_paused(node->engine) || engine_is_paused(node->engine)) return;
-    indexes_of(node)->owes_repeat = false;
-    if (!node_is_replica(node) && !node->is_standby && !node->is_stopping && !node_is_loading(node))
-        indexes_propagate_all(node, NULL);
+    bool may_write =
+        !node_is_replica(node) && !node->is_standby && !node->is_stopping && !node_is_loading(node);
+    if (may_write && indexes->owes_repeat) indexes_propagate_all(node, NULL);
+    indexes->owes_repeat = false;
+    if (may_write && mirrors)
+        index_mirror_update(&indexes->mirror, node);
+    else
+        index_mirror_fini(&indexes->mirror);
 }
 
 /* ---- Applying ---- */
@@ -136,17 +149,21 @@ struct failures {
     struct search_error error;
 };
 
+static void add_failure(struct failures *failures, struct bytes name,
+                        const struct search_error *error)
+{
+    if (failures->count++ > 0) return;
+    buffer_append_quoted(&failures->name, bytes_of(name.data, MIN(name.size, NAME_SHOWN_MAX)));
+    failures->error = *error;
+}
+
 static void apply(struct node *node, struct bytes text, struct failures *failures)
 {
-    struct search_error error = { "its record is damaged, or is of a later release" };
+    struct search_error error = { INDEX_RECORD_UNREADABLE };
     struct index_record record = { 0 };
     bool is_parsed = index_record_parse(text, &record);
     bool is_applied = is_parsed && stored_apply(node->catalog, node->keyspace, &record, &error);
-    if (!is_applied && failures->count++ == 0) {
-        struct bytes name = is_parsed ? record.argv[0] : BYTES("?");
-        buffer_append_quoted(&failures->name, bytes_of(name.data, MIN(name.size, NAME_SHOWN_MAX)));
-        failures->error = error;
-    }
+    if (!is_applied) add_failure(failures, is_parsed ? record.argv[0] : BYTES("?"), &error);
     index_record_fini(&record);
 }
 
@@ -166,6 +183,20 @@ void indexes_replay(const struct call *call, struct bytes text)
     apply(node, text, &failures);
     log_failures(node, &failures);
     keyspace_dirty_add(node->keyspace, 1);
+}
+
+bool indexes_replay_foreign(const struct call *call)
+{
+    struct node *node = node_of(call);
+    struct failures failures = { 0 };
+    struct foreign_loss loss = { 0 };
+    enum foreign_outcome outcome = foreign_apply(
+        node->catalog, node->keyspace, (uint32_t)call->session->db, call->argv, call->argc, &loss);
+    if (outcome == FOREIGN_DROPPED) add_failure(&failures, buffer_bytes(&loss.name), &loss.error);
+    log_failures(node, &failures);
+    buffer_fini(&loss.name);
+    if (outcome != FOREIGN_UNKNOWN) keyspace_dirty_add(node->keyspace, 1);
+    return outcome != FOREIGN_UNKNOWN;
 }
 
 void indexes_add(struct node *node, struct bytes list)
@@ -202,6 +233,7 @@ static void indexes_read_aux(struct node *node, const struct snapshot_result *re
 static void indexes_destroy(struct node *node)
 {
     buffer_fini(&indexes_of(node)->list);
+    index_mirror_fini(&indexes_of(node)->mirror);
 }
 
 const struct service indexes_service = {

@@ -28,6 +28,8 @@ void indexes_drop_all(struct node *node, struct call *call);
 
 /* Applies a record (base/index_record.h) from the primary or the AOF. */
 void indexes_replay(const struct call *call, struct bytes text);
+/* The same for a command of RediSearch or valkey-search. False: it defines no index. */
+bool indexes_replay_foreign(const struct call *call);
 /* Applies a list of records, after the keys that go with them are in the keyspace. What cannot be
  * applied is logged, and never fails a load. indexes_replace first drops the present indexes. */
 void indexes_add(struct node *node, struct bytes list);

@@ -11,6 +11,7 @@
 #include "node/aof/replay.h"
 #include "node/core/effects.h"
 #include "node/core/events.h"
+#include "node/core/indexes.h"
 #include "node/core/state.h"
 #include "node/repl/follow.h"
 #include "repl/replica.h"
@@ -99,6 +100,7 @@ void stream_errors_note_unsupported(const struct call *call, const char *type,
                                     const struct key *key)
 {
     struct node *node = node_of(call);
+    if (key == NULL && indexes_replay_foreign(call)) return;
     bool is_skipped = key == NULL || node->config->skip_unsupported_keys;
     if (is_skipped) node->traffic.unsupported_skipped++;
     if (node->aof->replay != NULL) {
@@ -109,7 +111,7 @@ void stream_errors_note_unsupported(const struct call *call, const char *type,
     node->follow->log_skip_ms = node->clock.now_ms + SKIP_LOG_PERIOD_MS;
     struct buffer text = { 0 };
     if (key == NULL) {
-        buffer_append_text(&text, "a search index of another program");
+        buffer_append_text(&text, "data of a search module, such as a dictionary");
     } else {
         buffer_printf(&text, "the %s key ", type);
         buffer_append_quoted(&text,

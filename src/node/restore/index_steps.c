@@ -10,11 +10,11 @@
 
 #define CONFLICT_TEXT "ERR A search index or alias of this name exists, and differs"
 
-/* A backup has only records of the verb INDEX_LOAD. */
+/* A backup has only records of the verb INDEX_LOAD, or INDEX_UNFIT if another program wrote it. */
 static bool parse(struct call *call, struct index_record *record)
 {
     if (!index_record_parse(call_arg(call, 2), record)) return false;
-    if (record->verb == INDEX_LOAD) return true;
+    if (record->verb == INDEX_LOAD || record->verb == INDEX_UNFIT) return true;
     index_record_fini(record);
     return false;
 }
@@ -35,7 +35,7 @@ void index_step_load(struct call *call)
     struct index_record record = { 0 };
     struct search_error error;
     if (!parse(call, &record)) {
-        reply_text(call, "its record is damaged, or is of a later release");
+        reply_text(call, INDEX_RECORD_UNREADABLE);
     } else if (stored_conflicts(node->catalog, &record)) {
         reply_error(call, CONFLICT_TEXT);
     } else if (!stored_merge(node->catalog, node->keyspace, &record, &error)) {

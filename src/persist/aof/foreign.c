@@ -78,6 +78,11 @@ bool aof_json_write_is_ours(struct bytes name)
     return bytes_starts_with(name, BYTES(JSON_OWN_SPELLING "."));
 }
 
+bool aof_index_write_is_ours(struct bytes name)
+{
+    return bytes_starts_with(name, BYTES(SEARCH_OWN_SPELLING));
+}
+
 bool aof_foreign_write(const struct bytes *argv, uint32_t argc, struct foreign_write *write)
 {
     struct bytes name = argv[0];

@@ -11,7 +11,7 @@ enum foreign_kind {
     FOREIGN_KEYS, /* the command writes only keys of a type that Eir recognizes but lacks */
     /* A command of an unknown module: the first argument is only presumed to be its key. */
     FOREIGN_MODULE,
-    FOREIGN_INDEX, /* the command defines a search index, and writes no key */
+    FOREIGN_INDEX, /* a command of a search module that writes no key (search/foreign.h) */
 };
 
 struct foreign_write {
@@ -28,12 +28,17 @@ bool aof_foreign_write(const struct bytes *argv, uint32_t argc, struct foreign_w
 bool aof_is_json_write(struct bytes name);
 bool aof_json_write_is_ours(struct bytes name);
 
+/* The FT commands that Eir writes for replicas with valkey-search begin in this spelling. Valkey
+ * ignores case. Eir passes over them, because its records say the same. */
+#define SEARCH_OWN_SPELLING "fT."
+bool aof_index_write_is_ours(struct bytes name);
+
 /* The keys of unsupported types that replayed commands have written. Each counts once, however
  * often it is written, and even if it is deleted later. All zero is empty. */
 struct aof_foreign_keys {
     struct unsupported_keys tally;
     struct set *seen;      /* owned; the keys counted so far, as "db:key"; NULL: none */
-    uint64_t index_writes; /* the number of commands that define a search index (FOREIGN_INDEX) */
+    uint64_t index_writes; /* the commands of search modules that were skipped (FOREIGN_INDEX) */
 };
 
 void aof_foreign_keys_add(struct aof_foreign_keys *keys, const char *type, uint32_t db,

@@ -146,9 +146,7 @@ static void see(void *context, const struct snapshot_sighting *sighting)
     if (sighting->sight == SNAPSHOT_SEES_KEY) part->key_offset = sighting->offset;
     if (sighting->is_relaxed) survey->later_version = (int)sighting->number;
     if (sighting->sight == SNAPSHOT_SEES_LIBRARY) see_library(survey, sighting->value);
-    if (sighting->sight == SNAPSHOT_SEES_FIELD &&
-        bytes_equal(sighting->name, BYTES(INDEX_RECORD_FIELD)))
-        see_index(survey, sighting->value);
+    if (sighting->sight == SNAPSHOT_SEES_INDEX) see_index(survey, sighting->value);
     if (sighting->sight != SNAPSHOT_SEES_DATABASE) return;
     survey->last_database = MAX(survey->last_database, sighting->number);
     if (sighting->number < DATABASE_SET_LIMIT)

@@ -6,7 +6,6 @@
 #include "tools/check/report.h"
 
 #include "base/ensure.h"
-#include "base/index_record.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -47,6 +46,7 @@ static void print_sighting(const struct snapshot_sighting *sighting)
         print_text(sighting->name);
         printf("\n");
         break;
+    case SNAPSHOT_SEES_INDEX:
     case SNAPSHOT_SEES_LIBRARY:
     case SNAPSHOT_SEES_KEY:
     case SNAPSHOT_SEES_RECORD: break;
@@ -93,7 +93,9 @@ void check_report_visit(void *context, const struct snapshot_sighting *sighting)
     case SNAPSHOT_SEES_FIELD:
         if (bytes_equal(sighting->name, BYTES("valkey-ver")))
             report->support->has_redis_json = false;
-        report->indexes += bytes_equal(sighting->name, BYTES(INDEX_RECORD_FIELD));
+        break;
+    case SNAPSHOT_SEES_INDEX:
+        check_indexes_add_record(&report->support->indexes, sighting->value);
         break;
     case SNAPSHOT_SEES_MODULE: break;
     }
@@ -200,7 +202,6 @@ static void print_json(const struct check_report *report, const char *name,
     json_integer(&json, "expiring", (int64_t)report->expiring);
     json_integer(&json, "expired", (int64_t)report->expired);
     json_integer(&json, "functions", (int64_t)report->libraries);
-    if (report->indexes > 0) json_integer(&json, "indexes", (int64_t)report->indexes);
     if (report->stats != NULL) check_stats_json(report->stats, &json);
     json_close(&json, '}');
     json_print(&json);

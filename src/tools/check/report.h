@@ -22,7 +22,6 @@ struct check_report {
     uint64_t expiring;
     uint64_t expired;
     uint64_t libraries;
-    uint64_t indexes; /* the definitions of search indexes that Eir has stored */
 };
 
 /* A snapshot_visit callback that adds what the snapshot reader has seen to the report in

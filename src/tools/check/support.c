@@ -10,6 +10,7 @@
 void check_support_fini(struct check_support *support)
 {
     aof_foreign_keys_fini(&support->keys);
+    check_indexes_fini(&support->indexes);
     if (support->scratch != NULL) keyspace_destroy(support->scratch);
     support->scratch = NULL;
 }
@@ -67,13 +68,14 @@ void check_support_add_command(struct check_support *support, uint32_t db, const
 {
     struct bytes name = argv[0];
     struct foreign_write write;
+    if (aof_index_write_is_ours(name)) return;
+    support->keys.index_writes += !check_indexes_add_command(&support->indexes, db, argv, argc);
     if (aof_is_json_write(name) && (!support->has_redis_json || aof_json_write_is_ours(name)))
         return;
     if (aof_foreign_write(argv, argc, &write)) {
         /* An unsupported command with a dot in its name belongs to a module. Without a dot it is
          * built into Redis 8, which must then have written the file. */
         support->is_of_redis |= bytes_index_of(name, '.') < 0;
-        support->keys.index_writes += write.kind == FOREIGN_INDEX;
         for (uint32_t at = 1; write.key_step > 0 && at < argc; at += write.key_step)
             check_support_add_key(support, write.type, db, argv[at]);
     } else if (bytes_is_word(name, "restore") || bytes_is_word(name, "restore-asking")) {
@@ -128,7 +130,7 @@ static void list_losses(const struct check_support *support, struct loss rows[LO
     const struct snapshot_losses *losses = &support->losses;
     const struct loss all[LOSS_COUNT] = {
         { "module_aux", "drops auxiliary records of modules", losses->module_aux },
-        { "search_index_commands", "drops commands that define search indexes",
+        { "search_index_commands", "drops commands of search modules, as for dictionaries",
           support->keys.index_writes },
         { "key_metadata", "drops the metadata that modules attached to keys",
           losses->key_metadata },
@@ -144,6 +146,7 @@ void check_support_print(const struct check_support *support)
 {
     struct loss losses[LOSS_COUNT];
     list_losses(support, losses);
+    check_indexes_print(&support->indexes);
     for (size_t i = 0; i < LOSS_COUNT; i++)
         if (losses[i].count > 0)
             printf("[info] eir-server %s: %" PRIu64 "\n", losses[i].text, losses[i].count);
@@ -206,4 +209,5 @@ void check_support_json(const struct check_support *support, struct json *json)
                                               : "skip-unsupported-keys yes");
     if (support->keys.tally.count > 0) json_unsupported(&support->keys.tally, json);
     json_losses(support, json);
+    check_indexes_json(&support->indexes, json);
 }

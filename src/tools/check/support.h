@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "persist/aof/foreign.h"
 #include "persist/snapshot.h"
+#include "tools/check/indexes.h"
 
 /* The unsupported data found in a file. Start with all zero, and set `is_aof`. */
 struct check_support {
@@ -14,6 +15,7 @@ struct check_support {
     bool has_redis_json; /* the file's JSON commands come from Redis, of any version */
     struct aof_foreign_keys keys;
     struct snapshot_losses losses;
+    struct check_indexes indexes;
     /* The file's RDB version, if it loads only with rdb-version-check relaxed; otherwise 0. */
     int later_version;
     bool has_unknown_type; /* the file has a type that even rdb-version-check relaxed refuses */
@@ -33,7 +35,7 @@ bool check_support_is_refused(const struct check_support *support);
 /* Whether eir-check exits with 1 because the file has data that Eir does not support. For files of
  * Valkey and older Redis it does not: like valkey-check-rdb, it fails only if they are invalid. */
 bool check_support_fails(const struct check_support *support);
-/* Prints what the server would drop or refuse, in lines that begin with "[info] eir-server". */
+/* Prints the search indexes, and what the server would drop or refuse. */
 void check_support_print(const struct check_support *support);
 /* Adds JSON fields for the data in the checked file that eir-server would drop or refuse. */
 void check_support_json(const struct check_support *support, struct json *json);

@@ -9,7 +9,6 @@ from eirtest import wait_replicated, wait_until
 from formats import aof_files, rdb_files, search_indexes
 from formats.search_indexes import names, record
 from mock_primary import MockPrimary
-from resp_client import encode
 
 TAG = ("SCHEMA", "t", "TAG")
 
@@ -72,7 +71,7 @@ class Files(Case):
         self.check(node.start())
         path = os.path.join(node.folder, "dump.rdb")
         report = json.loads(cli.run(eirtest.eir_check(), path, "--json", status=0).out)
-        self.assertEqual(report["indexes"], 6)
+        self.assertEqual(len(report["indexes"]), 6)
 
     def test_names_may_hold_any_byte(self):
         node, name = self.start_server(appendonly="yes"), bytes(range(1, 256)) + b"\0"
@@ -197,26 +196,6 @@ class Replicas(Case):
         primary.send_snapshot()
         wait_until(lambda: "checksum" in node.log())
         self.check(node)
-
-    def test_search_commands_of_other_programs_are_skipped_as_before(self):
-        node = self.start_server()
-        primary = MockPrimary(snapshot_with(record("load", 0, [], "i", *TAG)))
-        self.addCleanup(primary.close)
-        node.call("REPLICAOF", *primary.address)
-        primary.accept()
-        primary.sync_in_full()
-        skipped = [("FT.CREATE", "j", *TAG), ("FT.CREATE", "j", "SCHEMA", "g", "GEO"),
-                   ("FT._CREATEIFNX", "j", *TAG), ("FT.ALIASUPDATE", "a", "i"),
-                   ("FT.DROPINDEX", "i"), ("FT.INTERNAL_UPDATE", "j", "", "")]
-        primary.send(b"".join(encode(*words) for words in (*skipped, ("HSET", "h", "t", "x"))))
-        wait_until(lambda: node.call("EXISTS", "h"))
-        self.assertEqual(names(node), [b"i"])
-        self.assertEqual(info(node)["eir_unsupported_writes_skipped"], str(len(skipped)))
-        self.assertEqual(info(node)["eir_replica_diverged"], "0")
-        # Their DD deletes by their index, which may hold other keys than one of that name here.
-        primary.send(encode("FT.DROPINDEX", "i", "DD"))
-        wait_until(lambda: info(node)["eir_replica_diverged"] == "1")
-        self.assertEqual(node.call("EXISTS", "h"), 1)
 
 
 class Restores(Case):
