@@ -148,12 +148,16 @@ static void follow_bus(struct node *node, struct proxy_peer *peer, size_t index,
 
 /* ---- the review ---- */
 
+static const char *why_doubted(const struct cluster_peer_view *view)
+{
+    bool is_doubted = view->flags & (NODE_PFAIL | NODE_FAIL | NODE_HANDSHAKE);
+    return is_doubted ? "the primary does not answer" : NULL;
+}
+
 static const char *why_not_used(struct proxy_peer *peer, const struct cluster_peer_view *view,
                                 const struct metadata *metadata)
 {
-    if (view->flags & (NODE_PFAIL | NODE_FAIL | NODE_HANDSHAKE))
-        return "the primary does not answer";
-    if (peer->slot_count == 0) return NULL;
+    if (why_doubted(view) != NULL || peer->slot_count == 0) return why_doubted(view);
     const struct metadata_shard *shard =
         metadata != NULL ? metadata_shard_of(metadata, &peer->id) : NULL;
     if (shard == NULL || !node_id_equal(&shard->primary.node, &peer->id))
@@ -245,14 +249,17 @@ static void follow_outage(struct node *node, struct proxy_peer *peer,
 }
 
 static void review_peer(struct node *node, struct proxy_peer *peer, size_t index,
-                        const struct metadata *metadata)
+                        const struct group_view *group)
 {
+    const struct metadata *metadata = group->metadata;
     struct cluster_peer_view view;
     cluster_peer_view(node->cluster, index, &view);
     peer->is_witness = view.is_witness;
     peer->is_voter = view.is_voter;
     peer->lacks_additions = view.lacks_additions;
     peer->why_not = why_not_used(peer, &view, metadata);
+    peer->why_no_part = group->mode == MODE_CONSENSUS ? peer->why_not : why_doubted(&view);
+    peer->lacks_search = cluster_peer_lacks_search(node->cluster, index);
     note_suspicion(node, peer, view.flags);
     bool has_restarted = view.incarnation != 0 && view.incarnation != peer->incarnation;
     if (has_restarted) peer->incarnation = view.incarnation;
@@ -285,7 +292,7 @@ void contact_review(struct node *node)
     bool has_late_member = false;
     for (size_t i = 0; i < proxy->peer_count; i++) {
         ptrdiff_t index = cluster_peer_find(node->cluster, &proxy->peers[i]->id);
-        if (index >= 0) review_peer(node, proxy->peers[i], (size_t)index, group.metadata);
+        if (index >= 0) review_peer(node, proxy->peers[i], (size_t)index, &group);
         has_late_member |= proxy->peers[i]->verdict != VERDICT_ANSWERS;
     }
     proxy->has_late_member = has_late_member;

@@ -220,7 +220,7 @@ static void add_written(struct node *node, const struct proxy_client *client, si
     }
 }
 
-static void add_primaries(struct proxy *proxy, size_t size)
+void fanout_add_primaries(struct proxy *proxy, size_t size)
 {
     unsigned slot_count = 0;
     for (size_t i = 0; i < proxy->peer_count; i++) {
@@ -259,7 +259,7 @@ struct proxy_request *fanout_create(struct node *node, struct proxy_client *clie
     struct request_draft *draft = &proxy->draft;
     size_t size = draft->text.size;
     ensure(reach != REACH_SLOTS);
-    if (reach == REACH_PRIMARIES) add_primaries(proxy, size);
+    if (reach == REACH_PRIMARIES) fanout_add_primaries(proxy, size);
     if (reach == REACH_WRITTEN) add_written(node, client, size);
     if (reach >= REACH_MEMBERS) add_members(proxy, reach, size);
     /* If there is no node to forward the request to, add one sub-request anyway, because a request

@@ -7,16 +7,12 @@
 #include "base/log.h"
 #include "cluster/group_view.h"
 #include "cluster/view.h"
-#include "engine/acl/acl.h"
 #include "node/clients/clients.h"
 #include "node/core/effects.h"
 #include "script/scripts.h"
 
 /* How long a shutdown waits for a proxied request that has no primary to be forwarded to. */
 #define LEAVING_WAIT_MS 500
-/* The proxy retries a read until this many of its connections to nodes have been lost for that
- * client. */
-#define LOSSES_MAX 3
 /* When the proxy, short of connections, closes one that carries a blocked request, it sends that
  * request again after about this long. */
 #define EVICTED_PAUSE_MS 500
@@ -52,19 +48,9 @@ static bool has_any_reply(const struct proxy_request *request)
     return false;
 }
 
-static bool is_redirect(struct bytes why)
-{
-    return bytes_starts_with(why, BYTES("MOVED ")) || bytes_starts_with(why, BYTES("ASK "));
-}
-
 static void note_why(struct proxy_client *client, struct bytes why)
 {
-    if (why.size == 0) return;
-    /* The reason may end up in an error for the client, which must not look like a redirect. */
-    if (is_redirect(why)) why = BYTES("the slot is moving to another node");
-    bytes_to_text(why, client->why, sizeof(client->why));
-    for (char *at = client->why; *at != '\0'; at++)
-        if (*at < ' ' || *at > '~') *at = ' ';
+    proxy_why_print(why, client->why);
 }
 
 /* Handles a part of a request that a member has not run. Most parts are sent again. A transaction
@@ -96,33 +82,16 @@ static uint64_t version_needed(const struct node *node, const struct proxy_clien
     return group.version;
 }
 
-static struct hop_state state_of(const struct node *node, const struct proxy_client *client)
-{
-    const struct session *session = client->session;
-    uint32_t flags = session->flags;
-    enum hop_sync sync = flags & SESSION_SYNC ? HOP_SYNC_ON : HOP_SYNC_OFF;
-    return (struct hop_state){
-        .user = bytes_text(session->user->name),
-        .answers_ping = true,
-        .is_user_open = acl_user_is_open(session->user),
-        .db = (uint32_t)session->db,
-        .is_pinned = keyspace_is_pinned(node->keyspace, (uint32_t)session->db),
-        .is_resp3 = session->writer.protocol == 3,
-        .is_no_touch = flags & SESSION_NO_TOUCH,
-        .is_glide = session->is_glide,
-        .sync = flags & SESSION_SYNC_CHOSEN ? sync : HOP_SYNC_DEFAULT,
-        .version = version_needed(node, client),
-    };
-}
-
 /* Sends the client's session state to the member. A member that has refused a request resumes
  * running the client's requests when it gets this message. So the message may only be sent ahead of
  * the oldest unanswered request. */
 static void send_state(struct node *node, struct proxy_hop *hop, const struct request_part *part)
 {
     const struct proxy_request *request = part->request;
-    struct hop_message message = { .type = HOP_STATE, .state = state_of(node, hop->client) };
+    struct hop_message message = { .type = HOP_STATE,
+                                   .state = proxy_state_of(node, hop->client->session) };
     struct hop_state *state = &message.state;
+    state->version = version_needed(node, hop->client);
     const struct request_part *first = LIST_FIRST(&hop->sent, struct request_part, link);
     ensure(first != NULL && first->request == request);
     if (request->flags & FORWARD_NAMES_SLOT && part->slot != PART_NO_SLOT) {
@@ -464,7 +433,7 @@ static bool take_frame(struct node *node, struct proxy_hop *hop, struct request_
     else
         note_why(client, frame.text);
     /* A member that redirects is well, so an outage of a moment ago must not fail this request. */
-    if (frame.type == FRAME_NOT_RUN && is_redirect(frame.text))
+    if (frame.type == FRAME_NOT_RUN && frame_is_redirect(frame.text))
         hop->peer->refusals.first_ms = 0;
     else if (frame.type == FRAME_NOT_RUN && frame.text.size > 0 && part->slot != PART_NO_SLOT)
         contact_note_refusal(node, hop->peer);
@@ -671,7 +640,9 @@ static bool waits_for_hop(const struct proxy_client *client)
 static bool must_close(struct node *node, struct proxy_client *client)
 {
     const struct pipeline *pipeline = &client->pipeline;
-    if (pipeline_first(pipeline) == NULL) return is_sent_away(node, client);
+    /* A command that has yielded here, such as a query of several shards, is answered first. */
+    if (pipeline_first(pipeline) == NULL)
+        return is_sent_away(node, client) && client->session->blocked.waiter == NULL;
     if (client->has_given_up && waits_for_hop(client)) return true;
     if (leaves_while_blocked(node, client)) {
         (void)end_blocking(node, client, 0);

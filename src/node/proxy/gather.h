@@ -4,7 +4,8 @@
  * Each member's share is a *part*. Parts travel on a small pool of hops, in both cluster modes and
  * without proxy-port; this node's own part does too. A part that has not run or whose hop is lost
  * is sent again, and all parts are after a change of the slot map. So the command must be safe to
- * repeat. docs/internals/proxy.md has the reasons. */
+ * repeat. A part must not wait for another gather, which may need its hop: it is sent back
+ * instead. docs/internals/proxy.md has the reasons. */
 #ifndef EIR_NODE_PROXY_GATHER_H
 #define EIR_NODE_PROXY_GATHER_H
 
@@ -35,6 +36,9 @@ struct gather_request {
     /* Leaves out a primary that does not answer, where the gather would wait and then fail. It
      * still fails if no part is left. */
     bool may_omit;
+    /* The parts are likely to need several slices, as for KNN. This spares them a first attempt on
+     * the hop that quick parts share. */
+    bool is_slow;
 };
 
 enum gather_state { GATHER_WAITS, GATHER_DONE, GATHER_FAILED };
@@ -59,7 +63,7 @@ const char *gather_error(const struct gather *gather);
 size_t gather_part_count(const struct gather *gather);
 struct gather_part gather_part_at(const struct gather *gather, size_t index);
 
-/* ---- at the member, for the row of an internal command ---- */
+/* ---- at the member, for the row of an internal command, whose name begins with "ft._" ---- */
 
 /* The row calls this first in each slice, and so in the one that replies. True: the call has come
  * on a trusted hop, and this node is a primary with its lease and with the slots that the sender

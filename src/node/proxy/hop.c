@@ -10,6 +10,7 @@
 #include "base/memory.h"
 #include "base/test_hooks.h"
 #include "cluster/view.h"
+#include "engine/acl/acl.h"
 #include "node/proxy/proxy.h"
 #include "node/relay/protocol.h"
 
@@ -38,6 +39,33 @@ bool proxy_may_warn(struct node *node)
     return true;
 }
 
+struct hop_state proxy_state_of(const struct node *node, const struct session *session)
+{
+    uint32_t flags = session->flags;
+    enum hop_sync sync = flags & SESSION_SYNC ? HOP_SYNC_ON : HOP_SYNC_OFF;
+    return (struct hop_state){
+        .user = bytes_text(session->user->name),
+        .answers_ping = true,
+        .is_user_open = acl_user_is_open(session->user),
+        .db = (uint32_t)session->db,
+        .is_pinned = keyspace_is_pinned(node->keyspace, (uint32_t)session->db),
+        .is_resp3 = session->writer.protocol == 3,
+        .is_no_touch = flags & SESSION_NO_TOUCH,
+        .is_glide = session->is_glide,
+        .sync = flags & SESSION_SYNC_CHOSEN ? sync : HOP_SYNC_DEFAULT,
+    };
+}
+
+void proxy_why_print(struct bytes why, char into[PROXY_WHY_SIZE])
+{
+    if (why.size == 0) return;
+    /* The reason may end up in an error for the client, which must not look like a redirect. */
+    if (frame_is_redirect(why)) why = BYTES("the slot is moving to another node");
+    bytes_to_text(why, into, PROXY_WHY_SIZE);
+    for (char *at = into; *at != '\0'; at++)
+        if (*at < ' ' || *at > '~') *at = ' ';
+}
+
 /* ---- opening ------------------------------------------------------------------------------- */
 
 static const struct endpoint_names *names_of(const struct proxy_client *client)
@@ -46,16 +74,26 @@ static const struct endpoint_names *names_of(const struct proxy_client *client)
     return &link->names;
 }
 
-/* Returns the address for a hop to a member. A hop to this node itself uses the local address at
- * which clients have connected, because the announced address may lead through a NAT, or be
- * unknown. */
+/* Returns a local address at which a client of proxy-port or another node has connected. The
+ * announced address may lead through a NAT, or be unknown. */
+static const char *own_ip(const struct node *node)
+{
+    if (node->proxy->own_ip[0] != '\0') return node->proxy->own_ip;
+    for (uint32_t place = 0; place < node->links.count; place++) {
+        const struct link *link = node->links.items[place];
+        if (node_link_is_open_bus(link) && !node_link_is_outbound(link))
+            return link->names.local_ip;
+    }
+    return "127.0.0.1";
+}
+
 static struct address address_of(const struct node *node, const struct cluster_peer_view *view,
                                  bool is_myself)
 {
     if (!is_myself) return view->address;
     struct address address = { .port = (uint16_t)node->config->port,
                                .port_other = (uint16_t)node->config->tls_port };
-    bytes_to_text(bytes_text(node->proxy->own_ip), address.ip, sizeof(address.ip));
+    bytes_to_text(bytes_text(own_ip(node)), address.ip, sizeof(address.ip));
     return address;
 }
 
@@ -129,8 +167,8 @@ static void hop_connected(struct node *node, struct link *link)
     node_link_wants_send(node, link);
 }
 
-/* Answers a member's challenge with the signed addresses of the hop's client. A subscription link
- * or a probe has no client, so it sends the addresses of its own connection. */
+/* Answers a member's challenge with the signed addresses of the hop's client. A hop without a
+ * client sends the addresses of its own connection. */
 static bool introduce(struct node *node, struct proxy_hop *hop, struct bytes challenge)
 {
     const struct auth *key = relay_find_key(node, &hop->peer->id, &hop->peer->asked_ms);
@@ -205,8 +243,9 @@ bool proxy_hops_close_idle(struct node *node, size_t look_count, time_ms idle_ms
         struct proxy_hop *hop = LIST_FIRST(open, struct proxy_hop, in_proxy);
         list_remove(&hop->in_proxy);
         list_append(open, &hop->in_proxy);
-        bool is_used = hop->client == NULL ? hop->parked_for == NULL
-                                           : hop->is_watching || !list_is_empty(&hop->sent);
+        bool is_used = hop->client == NULL && !hop->is_pooled
+                           ? hop->parked_for == NULL
+                           : hop->is_watching || !list_is_empty(&hop->sent);
         if (hop->guards_cache && idle_ms > 0) continue;
         if (is_used || node_waited_ms(node, hop->active_ms) < idle_ms) continue;
         end_hop(node, hop, HOP_NOT_RUN, "the hop was idle");

@@ -15,6 +15,7 @@
 #include "engine/coroutine.h"
 #include "engine/multi.h"
 #include "engine/pubsub/tracking.h"
+#include "engine/wait/yield.h"
 #include "node/auth/secret.h"
 #include "node/proxy/split.h"
 #include "node/publish/proxy_reports.h"
@@ -351,6 +352,15 @@ static enum offer forward_transaction(const struct intake *intake, int32_t slot,
     return add_whole(intake, slot, flags);
 }
 
+/* A transaction can use an index only if that has one owner, which is the owner of its name. */
+static int32_t slot_for_keyless_transaction(const struct intake *intake)
+{
+    for (const struct queued_command *queued = intake->call->session->queue_first;
+         queued != NULL && !is_pinned(intake); queued = queued->next)
+        if (queued->entry->flags & CMD_NAMES_INDEX) return (int32_t)key_slot(queued->argv[1]);
+    return slot_for_keyless(intake);
+}
+
 static enum offer exec(const struct intake *intake)
 {
     const struct proxy_client *client = intake->client;
@@ -368,7 +378,8 @@ static enum offer exec(const struct intake *intake)
     if (keys.is_crossing && keys.has_channel) return refuse(intake, error_proxy_shard_channel);
     if (keys.slot < 0) {
         flags |= FORWARD_NAMES_SLOT | FORWARD_ALONE;
-        keys.slot = client->watch_hop != 0 ? client->watch_slot : slot_for_keyless(intake);
+        keys.slot =
+            client->watch_hop != 0 ? client->watch_slot : slot_for_keyless_transaction(intake);
     }
     enum offer offer = keys.is_crossing ? split_transaction(intake, flags)
                                         : forward_transaction(intake, keys.slot, flags);
@@ -621,6 +632,8 @@ static enum offer follow_route(const struct intake *intake)
     case ROUTE_FUNCTIONS: return change_shared(intake, SHARED_FUNCTIONS);
     case ROUTE_WAIT: return wait_for_copies(intake);
     case ROUTE_MEMBERS: return fan_out(intake, REACH_MEMBERS);
+    case ROUTE_INDEX:
+        return is_pinned(intake) ? forward_keys(intake) : run_here(intake, OFFER_DECLINED);
     case ROUTE_SCAN: return scan(intake);
     case ROUTE_DATABASE:
         return is_pinned(intake) ? forward_keys(intake) : fan_out(intake, REACH_PRIMARIES);
@@ -639,9 +652,12 @@ enum offer intake_offer(struct call *call, bool is_valid, struct refusal *refusa
     client->has_found = false;
     session->intercept.keyspace = BYTES_EMPTY;
     if (!intake.has_found && client->found.data != NULL) buffer_fini(&client->found);
+    bool is_sent_away = node->proxy->why_closed != NULL || client->is_sent_away;
+    if (is_sent_away) forward_make_due(node, client);
+    /* A command that has yielded at this node goes on here. */
+    if (call_yielded_state(call) != NULL) return OFFER_DECLINED;
     /* Run no more requests of a client that forward_settle is about to disconnect. */
-    if (node->proxy->why_closed != NULL || client->is_sent_away) {
-        forward_make_due(node, client);
+    if (is_sent_away) {
         client->awaited_flags = FORWARD_ALONE;
         session_await_proxy(node->engine, session);
         return OFFER_WAITS;

@@ -8,6 +8,8 @@
  *   forward.c        sends a client's parts, and sends them again
  *   tracking.c       CLIENT TRACKING on a client's hops
  *   replies.c        passes the replies on, in order
+ *   gather.c         this node's own commands for several primaries (gather.h)
+ *   pool.c           the pooled hops that carry their parts
  *   fanout.c         requests for several members; what WAIT is about
  *   peers.c          the members and the slot map
  *   doubts.c         which members may have had the events of slots that have changed hands
@@ -28,6 +30,12 @@
 /* How long a subscription waits for answers that it can do without. Less than the bus needs to
  * doubt a node, and more than a round trip between zones. */
 #define OPTIONAL_ANSWERS_MS 250
+/* A read is sent again until so many hops have been lost with it. */
+#define LOSSES_MAX 3
+/* A client that half-closes its connection after waiting this long for a reply has given up. It may
+ * repeat its requests elsewhere, and the originals must not run after the repeats. A client that
+ * half-closes at once, such as `echo SET a 1 | nc`, is still served. */
+#define HALF_CLOSE_MS 100
 
 static inline time_ms proxy_timeout_ms(const struct node *node)
 {
@@ -77,6 +85,10 @@ bool proxy_hops_close_idle(struct node *node, size_t look_count, time_ms idle_ms
 /* Whether the proxy may log a warning now. True at most once in ten seconds, because the same
  * failure repeats for each client. */
 bool proxy_may_warn(struct node *node);
+/* The state message for a session's requests, without a version. It borrows the user's name. */
+struct hop_state proxy_state_of(const struct node *node, const struct session *session);
+/* Keeps why a request has not run, in a form that may end an error. An empty `why` is ignored. */
+void proxy_why_print(struct bytes why, char into[PROXY_WHY_SIZE]);
 
 /* ---- refusal_log.c ---- */
 
@@ -127,6 +139,9 @@ int32_t proxy_any_slot(const struct proxy *proxy);
 
 /* ---- fanout.c ---- */
 
+/* Adds to `proxy->draft` a part for each primary with the digest of its slots, and one more if a
+ * slot has no owner. */
+void fanout_add_primaries(struct proxy *proxy, size_t size);
 /* Creates a request from the command in `proxy->draft`, with a part for each member that `reach`
  * selects. */
 struct proxy_request *fanout_create(struct node *node, struct proxy_client *client,
@@ -140,6 +155,15 @@ void fanout_note_write(struct node *node, struct proxy_hop *hop, const struct re
 void fanout_follow_failovers(struct node *node);
 void fanout_note_wait(const struct proxy *proxy, struct proxy_client *client,
                       const struct proxy_request *request);
+
+/* ---- gather.c ---- */
+
+void gathers_init(struct proxy_gathers *gathers);
+void gathers_fini(struct proxy_gathers *gathers);
+/* Sends the parts that may be sent now, and ends the gathers that are done or hopeless. */
+void gathers_settle(struct node *node);
+/* For the cron: looks for clients that have left, and for primaries that may be left out. */
+void gathers_review(struct node *node);
 
 /* ---- replies.c ---- */
 

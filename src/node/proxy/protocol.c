@@ -34,7 +34,10 @@ enum {
     IS_NO_TOUCH = 8,
     HAS_SLOT = 16,
     ANSWERS_PING = 32,
-    IS_GLIDE = 64
+    IS_GLIDE = 64,
+    IS_PART = 128,
+    IS_OF_NODE = 256,
+    IS_SHARED = 512
 };
 
 static const struct {
@@ -73,7 +76,9 @@ static void state_to_numbers(const struct hop_state *state, uint64_t *numbers)
     numbers[AT_FLAGS] = (state->is_user_open ? IS_USER_OPEN : 0) |
                         (state->is_pinned ? IS_PINNED : 0) | (state->is_resp3 ? IS_RESP3 : 0) |
                         (state->is_no_touch ? IS_NO_TOUCH : 0) | (state->has_slot ? HAS_SLOT : 0) |
-                        (state->answers_ping ? ANSWERS_PING : 0) | (state->is_glide ? IS_GLIDE : 0);
+                        (state->answers_ping ? ANSWERS_PING : 0) |
+                        (state->is_glide ? IS_GLIDE : 0) | (state->is_part ? IS_PART : 0) |
+                        (state->is_of_node ? IS_OF_NODE : 0) | (state->is_shared ? IS_SHARED : 0);
     numbers[AT_SYNC] = state->sync;
     numbers[AT_VERSION] = state->version;
     numbers[AT_SLOT] = state->slot;
@@ -97,6 +102,9 @@ static bool state_of_numbers(const uint64_t *numbers, struct hop_state *state)
                                  .answers_ping = flags & ANSWERS_PING,
                                  .is_no_touch = flags & IS_NO_TOUCH,
                                  .is_glide = flags & IS_GLIDE,
+                                 .is_part = flags & IS_PART,
+                                 .is_of_node = flags & IS_OF_NODE,
+                                 .is_shared = flags & IS_SHARED,
                                  .sync = (enum hop_sync)numbers[AT_SYNC],
                                  .version = numbers[AT_VERSION],
                                  .has_slot = flags & HAS_SLOT,

@@ -67,6 +67,10 @@ struct hop_state {
     bool is_resp3;
     bool is_no_touch;
     bool is_glide; /* as in struct session; since release 0.6 */
+    /* Since release 0.6: the next request is a part of a gather (gather.h). */
+    bool is_part;
+    bool is_of_node; /* the part is of no client, so `user` means nothing */
+    bool is_shared;  /* other parts may follow on the hop, so this one must not yield */
     enum hop_sync sync;
     /* The metadata version that a member needs before it runs the forwarded requests, because the
      * metadata hold the settings that all nodes share. */
@@ -131,6 +135,9 @@ enum frame_type {
 #define FRAME_WHY_EVICTED                                                                          \
     BYTES("the nodes are short of connections: raise maxclients, or add nodes")
 
+/* The text of FRAME_NOT_RUN for a part that has not ended in one slice on a shared hop. */
+#define FRAME_WHY_SLOW BYTES("slow")
+
 struct hop_frame {
     enum frame_type type;
     struct bytes text, request; /* borrowed; their meaning depends on the frame's `type` */
@@ -139,6 +146,11 @@ struct hop_frame {
 static inline bool frame_is(struct bytes reply)
 {
     return reply.data[0] == '>';
+}
+
+static inline bool frame_is_redirect(struct bytes text)
+{
+    return bytes_starts_with(text, BYTES("MOVED ")) || bytes_starts_with(text, BYTES("ASK "));
 }
 
 void frame_write(const struct hop_frame *frame, struct output *into);

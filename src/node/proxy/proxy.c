@@ -24,10 +24,6 @@
 /* How often the proxy rechecks the members while one of them is late in answering. Requests for
  * that member may be failing at once, so its return must be noticed before the next cron. */
 #define LATE_REVIEW_MS 10
-/* A client that half-closes its connection after waiting this long for a reply has given up. It may
- * repeat its requests elsewhere, and the originals must not run after the repeats. A client that
- * half-closes at once, such as `echo SET a 1 | nc`, is still served. */
-#define HALF_CLOSE_MS 100
 /* A node that has just started may not have heard from all other nodes yet. The proxy delays
  * PUBLISH for their first answers, for at most this long after the node first has a quorum. */
 #define FIRST_ANSWERS_MS 250
@@ -190,11 +186,12 @@ static void proxy_accepted(struct node *node, struct link *link)
 
 /* ---- turns --------------------------------------------------------------------------------- */
 
-/* Whether the proxy has ever had a client. From then on it keeps track of which members answer even
- * while no client is connected, because some clients connect anew for each request. */
+/* Whether the proxy has ever had a client or a gather. From then on it keeps track of which members
+ * answer even while no client is connected, because some clients connect anew for each request. */
 static bool is_in_use(const struct proxy *proxy)
 {
-    return proxy->client_count > 0 || proxy->owners != NULL;
+    return proxy->client_count > 0 || proxy->owners != NULL ||
+           !list_is_empty(&proxy->gathers.waiting);
 }
 
 static bool can_serve_queue(const struct node *node)
@@ -226,7 +223,7 @@ static void settle_clients(struct node *node)
         proxy->is_map_stale = true;
     if (proxy->is_map_stale) {
         proxy_peers_refresh(node);
-        review_quorum(node);
+        if (has_port(node)) review_quorum(node);
     } else if (proxy->has_late_member &&
                node->clock.now_ms - proxy->reviewed_ms >= LATE_REVIEW_MS) {
         contact_review(node);
@@ -239,6 +236,7 @@ static void settle_clients(struct node *node)
         forward_give_turn(node, LIST_FIRST(&proxy->queue, struct proxy_client, in_queue));
     while (!list_is_empty(&proxy->due))
         forward_settle(node, LIST_FIRST(&proxy->due, struct proxy_client, in_due));
+    gathers_settle(node);
 }
 
 /* Closes hops (connections between a proxy and a member) while the node is near maxclients. A hop
@@ -306,10 +304,10 @@ static void proxy_cron(struct node *node)
 {
     struct proxy *proxy = node->proxy;
     if (proxy->hop_count > 0) evict_blocked(node);
-    if (!has_port(node)) return;
     if (is_in_use(proxy)) (proxy->is_map_stale ? proxy_peers_refresh : contact_review)(node);
-    review_quorum(node);
+    if (has_port(node)) review_quorum(node);
     if (!is_in_use(proxy)) return;
+    gathers_review(node);
     contact_send_pings(node);
     fanout_follow_failovers(node);
     forward_cover_broadcasts(node);
@@ -326,13 +324,15 @@ static void proxy_cron(struct node *node)
 static time_ms proxy_deadline(const struct node *node)
 {
     const struct proxy *proxy = node->proxy;
-    bool has_work = !list_is_empty(&proxy->due) || can_serve_queue(node);
-    return has_work ? node->clock.now_ms : heap_due_ms(&proxy->timers);
+    if (!list_is_empty(&proxy->due) || !list_is_empty(&proxy->gathers.due) || can_serve_queue(node))
+        return node->clock.now_ms;
+    return MIN(heap_due_ms(&proxy->timers), heap_due_ms(&proxy->gathers.timers));
 }
 
 static void proxy_slots_changed(struct node *node, struct permit *permit)
 {
     node->proxy->is_map_stale = true;
+    node->proxy->owned.is_known = false;
 }
 
 bool proxy_is_open(const struct node *node)
@@ -377,6 +377,7 @@ static void proxy_create(struct node *node)
     list_init(&proxy->served);
     list_init(&proxy->broadcasts);
     heap_init(&proxy->timers);
+    gathers_init(&proxy->gathers);
     proxy->is_map_stale = true;
     proxy_subscriptions_init(node);
 }
@@ -385,10 +386,14 @@ static void proxy_destroy(struct node *node)
 {
     struct proxy *proxy = node->proxy;
     ensure(proxy->client_count == 0 && proxy->served_count == 0);
+    gathers_fini(&proxy->gathers);
     for (size_t i = 0; i < proxy->peer_count; i++)
         LIST_EACH(&proxy->peers[i]->hops, struct proxy_hop, hop, in_peer)
         {
-            proxy_hop_destroy(node, hop);
+            if (hop->is_pooled)
+                proxy_hop_drop(node, hop, "");
+            else
+                proxy_hop_destroy(node, hop);
         }
     ensure(proxy->hop_count == 0);
     proxy_subscriptions_fini(&proxy->subscriptions);

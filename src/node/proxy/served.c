@@ -7,6 +7,7 @@
  * then return MOVED. */
 #include "node/proxy/internal.h"
 
+#include "base/error_text.h"
 #include "base/memory.h"
 #include "base/number.h"
 #include "base/test_hooks.h"
@@ -19,7 +20,10 @@
 #include "engine/pubsub/tracking.h"
 #include "engine/wait/synchronous.h"
 #include "engine/wait/uncommitted.h"
+#include "engine/wait/waits.h"
+#include "engine/wait/yield.h"
 #include "keyspace/hidden.h"
+#include "node/proxy/gather.h"
 #include "node/relay/protocol.h"
 #include "node/share/share.h"
 #include "repl/backlog.h"
@@ -43,6 +47,12 @@ struct served {
      * request waits and is retried. */
     uint64_t sourceless_reply;
     uint64_t digest, tenure;
+    /* The next request is a part of a gather. The other fields mean nothing otherwise. */
+    struct {
+        bool is_next, is_shared;
+        int32_t slot;      /* this node must own it; or PART_NO_SLOT */
+        const char *error; /* static; the answer, if the hop may not ask as that user; or NULL */
+    } part;
 };
 
 static void write_frame(struct engine *engine, struct session *session,
@@ -64,7 +74,8 @@ static void send_back(struct engine *engine, struct session *session, enum frame
                       struct bytes text)
 {
     const struct bytes *argv;
-    uint32_t argc = session_blocked_request(session, &argv);
+    const struct served *served = session->intercept.state;
+    uint32_t argc = served->part.is_next ? 0 : session_blocked_request(session, &argv);
     struct buffer request = { 0 };
     if (argc > 0) resp_write_command(&request, argc, argv);
     write_frame(
@@ -114,6 +125,31 @@ static const char *why_not_assumed(const struct node *node, const struct served 
     return "a user other than default needs cluster-secret and cluster-share users";
 }
 
+/* Whether this node trusts the proxy on this connection to have checked its client's permissions.
+ * The proxy may then do things that no ACL check on this node covers. */
+static bool is_trusted(const struct node *node, const struct served *served)
+{
+    const struct acl_user *anybody = engine_acl(node->engine)->default_user;
+    return served->trust != TRUST_NONE || (acl_user_is_open(anybody) && anybody->may_do_all);
+}
+
+/* Returns the error for a part that may not run as its client's user, or NULL. Unlike proxy-port,
+ * this needs no shared users: the sender has checked its user, and this node checks its own of that
+ * name. The name is believed if the sender has the cluster secret, or could do anything here as
+ * `default`. */
+static const char *error_of_part(const struct node *node, const struct served *served,
+                                 const struct hop_state *state, const struct acl_user *user)
+{
+    const struct acl_user *anybody = engine_acl(node->engine)->default_user;
+    if (!is_trusted(node, served)) return error_gather_untrusted;
+    if (state->is_of_node) return NULL;
+    if (user == NULL || !user->is_on) return error_gather_user;
+    if (acl_user_is_open(user)) return NULL;
+    if (state->is_user_open) return error_gather_user;
+    bool is_believed = user == anybody || served->trust == TRUST_SECRET || anybody->may_do_all;
+    return is_believed ? NULL : error_gather_untrusted;
+}
+
 static const char *why_no_database(const struct node *node, const struct hop_state *state)
 {
     if (!keyspace_has_database(node->keyspace, state->db))
@@ -153,15 +189,19 @@ static void take_state(struct node *node, struct served *served, const struct ho
         begin_client(node, session);
     }
     const struct acl_user *user = acl_users_find(&engine_acl(node->engine)->users, state->user);
-    const char *why_not = why_not_assumed(node, served, state, user);
+    served->part.is_next = state->is_part;
+    served->part.is_shared = state->is_shared;
+    served->part.slot = state->has_slot ? state->slot : PART_NO_SLOT;
+    served->part.error = state->is_part ? error_of_part(node, served, state, user) : NULL;
+    const char *why_not = state->is_part ? NULL : why_not_assumed(node, served, state, user);
     if (why_not == NULL) why_not = why_no_database(node, state);
     if (why_not == NULL && state->version > metadata_version(node))
         why_not = "the primary does not have the latest shared settings";
-    if (why_not != NULL) {
+    if (why_not != NULL || served->part.error != NULL) {
         stop_running(served, why_not);
         return;
     }
-    acl_session_assume(session, user);
+    acl_session_assume(session, state->is_part && state->is_of_node ? NULL : user);
     session->db = (int32_t)state->db;
     session->writer.protocol = state->is_resp3 ? 3 : 2;
     set_flag(session, SESSION_NO_TOUCH, state->is_no_touch);
@@ -169,22 +209,15 @@ static void take_state(struct node *node, struct served *served, const struct ho
     set_flag(session, SESSION_SYNC_CHOSEN, state->sync != HOP_SYNC_DEFAULT);
     set_flag(session, SESSION_SYNC, state->sync == HOP_SYNC_ON);
     if (state->sync == HOP_SYNC_DEFAULT) synchronous_session_begin(node->engine, session);
-    session->intercept.has_slot = state->has_slot;
+    session->intercept.has_slot = state->has_slot && !state->is_part;
     session->intercept.slot = state->slot;
     session->intercept.waited_ms = state->waited_ms;
     served->digest = state->digest;
     served->tenure = state->tenure;
     served->why_not = NULL;
     served->has_had_state = true;
-    set_flag(session, SESSION_INTERCEPTED, false);
-}
-
-/* Whether this node trusts the proxy on this connection to have checked its client's permissions.
- * The proxy may then do things that no ACL check on this node covers. */
-static bool is_trusted(const struct node *node, const struct served *served)
-{
-    const struct acl_user *anybody = engine_acl(node->engine)->default_user;
-    return served->trust != TRUST_NONE || (acl_user_is_open(anybody) && anybody->may_do_all);
+    /* What follows a part's state must not take the fast path, since it may only be a part. */
+    set_flag(session, SESSION_INTERCEPTED, state->is_part);
 }
 
 static void invalidate(struct output *into, const struct bytes *keys, size_t count)
@@ -240,7 +273,8 @@ static bool become_subscription_link(const struct node *node, struct served *ser
 {
     struct session *session = served->session;
     if (session->intercept.origin == ORIGIN_FEED) return true;
-    if (served->has_had_state || session->flags & SESSION_MULTI) return false;
+    if (served->has_had_state || served->part.is_next || session->flags & SESSION_MULTI)
+        return false;
     if (!is_trusted(node, served) || session->flags & SESSION_TRACKING) return false;
     session->intercept.origin = ORIGIN_FEED;
     session->writer.protocol = 2;
@@ -281,6 +315,7 @@ static bool take_message(struct node *node, struct served *served,
         return true;
     }
     if (session->intercept.origin == ORIGIN_FEED || session->flags & SESSION_MULTI) return false;
+    if (served->part.is_next && message->type != HOP_STATE) return false;
     if (message->type == HOP_PONG) return true;
     if (message->type == HOP_TRACK) return take_tracking(node, served, message);
     if (message->type == HOP_STATE) {
@@ -305,12 +340,19 @@ static bool take_message(struct node *node, struct served *served,
 
 /* ---- requests ------------------------------------------------------------------------------ */
 
-static uint64_t digest_of_served(const struct permit *permit)
+static bool has_slot(const struct permit *permit, unsigned slot, bool may_be_leaving)
+{
+    uint8_t verdict = permit->verdicts[slot];
+    return verdict == SLOT_SERVED || (may_be_leaving && verdict == SLOT_MIGRATING_AWAY);
+}
+
+static uint64_t digest_of(const struct permit *permit, bool may_be_leaving)
 {
     uint64_t digest = 0;
     for (unsigned first = 0, end = 0; first < SLOT_COUNT; first = end) {
-        while (end < SLOT_COUNT && permit->verdicts[end] == permit->verdicts[first]) end++;
-        if (permit->verdicts[first] == SLOT_SERVED) digest = slots_digest_add(digest, first, end);
+        bool has_run = has_slot(permit, first, may_be_leaving);
+        while (end < SLOT_COUNT && has_slot(permit, end, may_be_leaving) == has_run) end++;
+        if (has_run) digest = slots_digest_add(digest, first, end);
     }
     return digest;
 }
@@ -352,7 +394,7 @@ static const char *why_not_run(const struct call *call, const struct served *ser
         if (flags & CMD_RUNS && permit->is_cluster_down) return "the cluster is down";
     }
     if (served->digest != 0 &&
-        (served->digest != digest_of_served(permit) || shows_foreign_keys(call, permit)))
+        (served->digest != digest_of(permit, false) || shows_foreign_keys(call, permit)))
         return "slots are moving";
     bool is_scan =
         intercept->has_slot && call->entry != NULL && call->entry->flags & CMD_FINDS_KEYS;
@@ -428,6 +470,77 @@ static enum offer not_run(struct call *call, enum frame_type type, struct bytes 
     return OFFER_TAKEN;
 }
 
+/* ---- parts of gathers ---------------------------------------------------------------------- */
+
+/* A slot that leaves key by key still counts, since the gather's caller also asks its target. */
+static uint64_t digest_of_owned(struct proxy *proxy, const struct permit *permit)
+{
+    if (!proxy->owned.is_known || proxy->owned.generation != permit->generation)
+        proxy->owned = (struct owned_digest){ digest_of(permit, true), permit->generation, true };
+    return proxy->owned.digest;
+}
+
+/* A part has no keys, so the engine does not check it as it would a GET. */
+static const char *why_part_waits(const struct call *call, const struct served *served)
+{
+    struct node *node = node_of(call);
+    const struct permit *permit = engine_permit(call->engine);
+    bool needs_cluster = call->entry->flags & CMD_WRITE || !permit->reads_while_down;
+    if (!(cluster_peer_flags(node->cluster, 0) & NODE_PRIMARY))
+        return "the primary has become a replica";
+    if (permit->not_serving != NULL) return permit->not_serving;
+    if (needs_cluster && permit->is_cluster_down) return "the cluster is down";
+    if (needs_cluster && !permit_has_lease(permit, call->now_ms)) return "the primary has no lease";
+    /* The successor in a planned failover may write before this node hears of it. */
+    if (call->now_ms < wait_until_ms(call->engine, WAIT_FAILOVER))
+        return "the primary is being replaced";
+    int32_t slot = served->part.slot;
+    if (slot != PART_NO_SLOT && !has_slot(permit, (unsigned)slot, true)) return "slots are moving";
+    if (served->digest != 0 && served->digest != digest_of_owned(node->proxy, permit))
+        return "slots are moving";
+    return NULL;
+}
+
+bool gather_admit(struct call *call)
+{
+    const struct session *session = call->session;
+    const struct served *served = session->intercept.state;
+    if (session->intercept.origin != ORIGIN_HOP || !served->part.is_next) {
+        reply_error(call, error_gather_internal);
+        return false;
+    }
+    const char *why = why_part_waits(call, served);
+    if (why != NULL) gather_send_back(call, why);
+    return why == NULL;
+}
+
+void gather_send_back(struct call *call, const char *why)
+{
+    ensure(call->session->intercept.origin == ORIGIN_HOP);
+    send_back(call->engine, call->session, FRAME_NOT_RUN, bytes_text(why));
+}
+
+/* The rules for a part's user are laxer than those of proxy-port, so they open no other command. */
+static enum offer offer_part(struct call *call, const struct served *served)
+{
+    struct session *session = call->session;
+    if (call->entry != NULL && !bytes_starts_with(bytes_text(call->command->name), BYTES("ft._")))
+        return close_misused(call);
+    const char *why_not = served->why_not;
+    if (why_not == NULL) why_not = engine_permit(call->engine)->not_admitting;
+    if (why_not != NULL) return not_run(call, FRAME_NOT_RUN, bytes_text(why_not));
+    if (served->part.error != NULL) {
+        resp_error(&session->writer, served->part.error);
+        session_has_output(call->engine, session);
+        return OFFER_TAKEN;
+    }
+    if (served->part.is_shared && call_yielded_state(call) != NULL)
+        return not_run(call, FRAME_NOT_RUN, FRAME_WHY_SLOW);
+    return OFFER_DECLINED;
+}
+
+/* ---- the offer ----------------------------------------------------------------------------- */
+
 static enum offer offer(struct call *call, bool is_valid, struct refusal *refusal)
 {
     struct session *session = call->session;
@@ -439,6 +552,7 @@ static enum offer offer(struct call *call, bool is_valid, struct refusal *refusa
                         take_message(node, served, &message);
         return is_taken ? OFFER_TAKEN : close_misused(call);
     }
+    if (served->part.is_next) return offer_part(call, served);
     ensure(!is_valid || call->entry != NULL);
     const struct command_route *route =
         is_valid ? route_find(&node->proxy->routes, call->entry) : NULL;

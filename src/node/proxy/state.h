@@ -58,6 +58,16 @@ struct subscription_link {
     time_ms stopped_ms;
 };
 
+#define POOL_OWN_HOPS 4
+
+/* The hops to one member that carry the parts of gathers (pool.c). NULL: not opened. */
+struct hop_pool {
+    struct proxy_hop *shared;
+    size_t shared_size;                   /* of the commands on `shared` that have no answer yet */
+    struct proxy_hop *own[POOL_OWN_HOPS]; /* each carries one part at a time */
+    struct list queue;                    /* the parts that wait for one of those */
+};
+
 /* The proxy's state for one node of the cluster, which may be the proxy's own node. */
 struct proxy_peer {
     struct node_id id;
@@ -67,6 +77,10 @@ struct proxy_peer {
     bool is_myself, is_witness, is_voter, is_failed;
     bool lacks_additions; /* the node runs Eir before 0.5, and lacks newer proxy features */
     const char *why_not;  /* static; why the proxy sends this member nothing; NULL: it is usable */
+    /* The same for the parts of gathers, which need no consensus mode. */
+    const char *why_no_part;
+    bool lacks_search;
+    struct hop_pool pool;
     uint64_t incarnation;
     bool has_hop_without_incarnation; /* one was opened while the bus link was down */
     time_ms suspected_ms;             /* since when the node is flagged PFAIL; 0: it is not */
@@ -114,7 +128,7 @@ enum hop_end {
 };
 
 /* The callbacks for one use of a proxy's connection to a member (a hop): serving a client, carrying
- * subscriptions, probing the member, or waiting idle for the next client. */
+ * subscriptions or the parts of gathers, probing the member, or waiting for the next client. */
 struct hop_user {
     void (*opened)(struct node *node, struct proxy_hop *hop);
     /* Called with each complete RESP value that the proxy receives on this connection; `reply` is
@@ -158,6 +172,7 @@ struct proxy_hop {
     struct shard_tenure tenure;
     /* The buffered bytes of a partly received reply. They count as the client's output. */
     size_t buffered_size;
+    bool is_pooled; /* the parts in `sent` are those of pool.h */
     bool is_watching;
     /* The proxy has closed the hop's sending side, so the member ends any blocking command. */
     bool is_ending;
@@ -254,6 +269,19 @@ struct refusal_log {
     size_t count;
 };
 
+struct proxy_gathers {
+    struct list waiting; /* all that have not ended */
+    struct list due;
+    struct heap timers;
+};
+
+/* The digest of the slots that this node owns, as of one generation of its permit. */
+struct owned_digest {
+    uint64_t digest;
+    uint32_t generation;
+    bool is_known;
+};
+
 struct proxy {
     struct list clients;
     size_t client_count;
@@ -266,7 +294,7 @@ struct proxy {
     struct proxy_peer **peers; /* owned; the members, in the cluster core's order of nodes */
     size_t peer_count;
     uint64_t last_peer_number;
-    /* Each slot's owner, as an index into `peers`, or -1. Owned; NULL until the first client. */
+    /* Each slot's owner, as an index into `peers`, or -1. Owned; NULL until the first use. */
     int16_t *owners;
     bool is_map_stale;
     uint64_t metadata_version; /* the metadata's version when the slot map was last refreshed */
@@ -290,6 +318,8 @@ struct proxy {
     time_ms broadcasts_ms;
     struct list served;
     size_t served_count;
+    struct proxy_gathers gathers;
+    struct owned_digest owned;
 
     time_ms first_quorum_ms; /* when this process first reached a majority of the voters; or 0 */
     bool may_publish;   /* the other nodes know that this process runs, so PUBLISH need not wait */

@@ -1,0 +1,240 @@
+/* The pooled hops to one member, which carry the parts of gathers (gather.h).
+ *
+ * Reads share one hop as a pipeline, so that many of them cost one system call. A member lets no
+ * part take a second slice there, but sends it back. Such a slow part, and any write, gets a hop of
+ * its own, or waits for one in a queue. So slow parts never hold up quick ones, and the number of
+ * connections does not depend on the number of clients.
+ *
+ * Input from a hop only updates the part and makes its gather due. gather.c decides the rest. */
+#include "node/proxy/pool.h"
+
+#include "base/memory.h"
+#include "node/clients/clients.h"
+#include "node/proxy/internal.h"
+
+/* Beyond so many bytes of unanswered commands on the shared hop, parts need hops of their own.
+ * Otherwise queries that time out could pile up there without limit, as during CLIENT PAUSE. */
+#define SHARED_SIZE_MAX (4 * MIB)
+#define PAUSE_LOG_MAX   6 /* a part is sent again after 0, 1, 2 ... 64 ms */
+
+void pool_make_due(struct gather *gather)
+{
+    struct list *due = &gather->node->proxy->gathers.due;
+    if (!list_link_is_in(&gather->in_due)) list_append(due, &gather->in_due);
+}
+
+void pool_note_setback(struct node *node, struct pool_part *part, struct bytes why)
+{
+    struct gather *gather = part->gather;
+    time_ms now_ms = node->clock.now_ms;
+    ensure(part->state == POOL_UNSENT);
+    part->has_come_back = true;
+    proxy_why_print(why, gather->why);
+    if (gather->stalled_ms == 0) gather->stalled_ms = now_ms;
+    if (gather->resend_ms > now_ms) return;
+    unsigned attempts = gather->attempts++;
+    gather->resend_ms = now_ms + (attempts == 0 ? 0 : 1 << MIN(attempts - 1, PAUSE_LOG_MAX + 0u));
+}
+
+/* ---- parts on hops ------------------------------------------------------------------------- */
+
+/* Each part has its own state message, since its neighbours are of other clients. */
+static void write_part(struct node *node, struct proxy_hop *hop, const struct pool_part *part)
+{
+    const struct gather *gather = part->gather;
+    struct hop_message message = { .type = HOP_STATE, .state = gather->hop_state };
+    message.state.is_shared = hop == hop->peer->pool.shared;
+    message.state.digest = part->digest;
+    message.state.has_slot = part->slot != PART_NO_SLOT;
+    message.state.slot = message.state.has_slot ? (uint16_t)part->slot : 0;
+    proxy_hop_tell(node, hop, &message);
+    proxy_hop_send(node, hop, buffer_bytes(&gather->text));
+}
+
+static void put_on(struct node *node, struct proxy_hop *hop, struct pool_part *part)
+{
+    part->state = POOL_SENT;
+    part->peer = hop->peer;
+    part->hop = hop;
+    list_append(&hop->sent, &part->link);
+    if (hop == hop->peer->pool.shared) hop->peer->pool.shared_size += part->size;
+    if (hop->phase == HOP_OPEN) write_part(node, hop, part);
+}
+
+/* Takes a part off its hop or out of the queue. */
+static void take_off(struct pool_part *part)
+{
+    struct hop_pool *pool = &part->peer->pool;
+    if (part->hop != NULL && part->hop == pool->shared) pool->shared_size -= part->size;
+    list_remove(&part->link);
+    part->state = POOL_UNSENT;
+    part->peer = NULL;
+    part->hop = NULL;
+}
+
+static void part_destroy(struct pool_part *part)
+{
+    buffer_fini(&part->reply);
+    memory_free(part);
+}
+
+/* Takes the hop's oldest part off it. Returns NULL if that part's gather has ended. */
+static struct pool_part *take_oldest(struct proxy_hop *hop)
+{
+    struct pool_part *part = LIST_FIRST(&hop->sent, struct pool_part, link);
+    take_off(part);
+    if (part->gather == NULL) {
+        part_destroy(part);
+        return NULL;
+    }
+    pool_make_due(part->gather);
+    return part;
+}
+
+/* ---- what a hop brings --------------------------------------------------------------------- */
+
+static void hop_opened(struct node *node, struct proxy_hop *hop)
+{
+    LIST_EACH(&hop->sent, struct pool_part, part, link) write_part(node, hop, part);
+}
+
+static void take_back(struct node *node, struct proxy_peer *peer, struct pool_part *part,
+                      struct bytes why)
+{
+    if (bytes_equal(why, FRAME_WHY_SLOW) && !part->is_slow) {
+        part->is_slow = true;
+        return;
+    }
+    node->traffic.proxy_retries++;
+    contact_note_refusal(node, peer);
+    pool_note_setback(node, part, why);
+}
+
+/* A reply counts as its client's memory, and no key is evicted to make room for it. */
+static void keep_reply(struct proxy_peer *peer, struct pool_part *part, struct bytes reply)
+{
+    struct gather *gather = part->gather;
+    peer->refusals.first_ms = 0;
+    part->state = POOL_ANSWERED;
+    buffer_reserve_towards(&part->reply, reply.size, reply.size);
+    buffer_append(&part->reply, reply);
+    gather->reply_size += reply.size;
+    memory_waits(MEMORY_REPLIES, (int64_t)reply.size);
+    if (gather->request.session != NULL) gather->request.session->held_bytes += reply.size;
+}
+
+static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes reply)
+{
+    struct hop_pool *pool = &hop->peer->pool;
+    struct hop_frame frame = { 0 };
+    bool is_frame = frame_is(reply);
+    if (list_is_empty(&hop->sent)) return false;
+    if (is_frame && (!frame_read(reply, &frame) || frame.type != FRAME_NOT_RUN)) return false;
+    struct pool_part *part = take_oldest(hop);
+    if (part != NULL && is_frame) take_back(node, hop->peer, part, frame.text);
+    if (part != NULL && !is_frame) keep_reply(hop->peer, part, reply);
+
+    struct pool_part *next = LIST_FIRST(&pool->queue, struct pool_part, link);
+    if (next == NULL || hop == pool->shared) return true;
+    take_off(next);
+    put_on(node, hop, next);
+    return true;
+}
+
+/* Parts are queued only while all the pool's own hops exist. So the queue is handed back here, and
+ * none is left in it when a member is removed. */
+static void forget_hop(struct proxy_hop *hop)
+{
+    struct hop_pool *pool = &hop->peer->pool;
+    ensure(list_is_empty(&hop->sent));
+    if (hop == pool->shared) {
+        ensure(pool->shared_size == 0);
+        pool->shared = NULL;
+        return;
+    }
+    for (size_t i = 0; i < COUNT_OF(pool->own); i++)
+        if (pool->own[i] == hop) pool->own[i] = NULL;
+    LIST_EACH(&pool->queue, struct pool_part, part, link)
+    {
+        take_off(part);
+        pool_make_due(part->gather);
+    }
+}
+
+static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end, const char *why)
+{
+    if (hop->phase != HOP_OPEN && !list_is_empty(&hop->sent)) contact_note_refusal(node, hop->peer);
+    while (!list_is_empty(&hop->sent)) {
+        struct pool_part *part = take_oldest(hop);
+        if (part == NULL) continue;
+        if (hop->phase != HOP_OPEN && part->gather->stalled_ms == 0)
+            part->gather->stalled_ms = hop->active_ms;
+        /* One part may have caused the loss, as by an output limit. It must not do so again to the
+         * others. */
+        part->is_slow |= end == HOP_IN_DOUBT;
+        part->loss_count += end == HOP_IN_DOUBT;
+        part->is_unreached = hop->phase != HOP_OPEN || end == HOP_IN_DOUBT;
+        pool_note_setback(node, part, bytes_text(why));
+    }
+    forget_hop(hop);
+}
+
+static const struct hop_user pooled_hops = { hop_opened, hop_take, NULL, hop_ended };
+
+/* ---- sending ------------------------------------------------------------------------------- */
+
+/* Returns the place of an idle hop, or else an empty place, or else NULL. */
+static struct proxy_hop **find_own(struct hop_pool *pool)
+{
+    struct proxy_hop **empty = NULL;
+    for (size_t i = 0; i < COUNT_OF(pool->own); i++) {
+        if (pool->own[i] == NULL)
+            empty = &pool->own[i];
+        else if (list_is_empty(&pool->own[i]->sent))
+            return &pool->own[i];
+    }
+    return empty;
+}
+
+const char *pool_send(struct node *node, struct proxy_peer *peer, struct pool_part *part)
+{
+    struct hop_pool *pool = &peer->pool;
+    ensure(part->state == POOL_UNSENT);
+    const char *why = peer->why_no_part != NULL ? peer->why_no_part : contact_why_no_hop(peer);
+    if (why != NULL) return why;
+    bool is_shared = !part->is_slow && pool->shared_size + part->size <= SHARED_SIZE_MAX;
+    struct proxy_hop **place = is_shared ? &pool->shared : find_own(pool);
+    if (place == NULL) {
+        part->state = POOL_QUEUED;
+        part->peer = peer;
+        list_append(&pool->queue, &part->link);
+        return NULL;
+    }
+    if (*place == NULL) {
+        if (clients_exceed_limit(node, 1)) return "the node of the client has reached maxclients";
+        *place = proxy_hop_create(node, peer, NULL, &why);
+        if (*place == NULL) return why;
+        (*place)->user = &pooled_hops;
+        (*place)->is_pooled = true;
+    }
+    put_on(node, *place, part);
+    return NULL;
+}
+
+/* A member ends the call of a hop that is reset. On the shared hop a part ends by itself, within
+ * one slice. */
+void pool_abandon(struct node *node, struct pool_part *part)
+{
+    struct proxy_hop *hop = part->hop;
+    bool is_written = hop != NULL && hop->phase == HOP_OPEN;
+    bool is_own = hop != NULL && hop != hop->peer->pool.shared;
+    if (is_written && !is_own) {
+        part->gather = NULL;
+        return;
+    }
+    if (part->peer != NULL) take_off(part);
+    part_destroy(part);
+    if (!is_own) return;
+    forget_hop(hop);
+    proxy_hop_destroy(node, hop);
+}
