@@ -224,6 +224,11 @@ void reply_error_bytes(struct call *call, struct bytes text, bool is_new)
     resp_error_bytes(call->writer, text);
 }
 
+struct command_entry *call_find_original(const struct call *call, struct bytes name)
+{
+    return command_table_find_original(&call->engine->table, name);
+}
+
 bool call_is_in_cluster(const struct call *call)
 {
     if (call_origin(call) == ORIGIN_HOP &&

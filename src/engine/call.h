@@ -50,6 +50,8 @@ static inline bool call_arg_is(const struct call *call, uint32_t index, const ch
 
 /* The command's full name: "get", "config|get". */
 const char *call_name(const struct call *call);
+/* The command that had this name before any rename-command, or NULL. */
+struct command_entry *call_find_original(const struct call *call, struct bytes name);
 
 /* The argument as a 64-bit integer, or "value is not an integer or out of range". */
 bool call_integer(struct call *call, uint32_t index, int64_t *value);

@@ -340,6 +340,11 @@ void catalog_stats_read(const struct catalog_entry *entry, struct catalog_stats 
     stats->index.bytes += entry->derived->stale.bytes;
 }
 
+uint64_t catalog_count_in_slots(const struct catalog_entry *entry, const uint8_t *slots)
+{
+    return search_index_count_in_slots(entry->derived->index, slots);
+}
+
 void catalog_totals_read(const struct search_catalog *catalog, struct catalog_stats *stats)
 {
     *stats = (struct catalog_stats){ .stale_count = catalog->lag.stale_count,

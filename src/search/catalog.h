@@ -86,6 +86,8 @@ struct catalog_stats {
     uint64_t query_count;
 };
 void catalog_stats_read(const struct catalog_entry *entry, struct catalog_stats *stats);
+/* The documents in the slots whose bits are set. */
+uint64_t catalog_count_in_slots(const struct catalog_entry *entry, const uint8_t *slots);
 /* The sums over all indexes, and the share of the least advanced backfill. Queries and failures
  * include those of dropped indexes. */
 void catalog_totals_read(const struct search_catalog *catalog, struct catalog_stats *stats);

@@ -38,6 +38,7 @@ fuzz_harnesses = [
   ['request', resp_dep],
   ['script_values', [commands_dep, script_dep]],
   ['search_definition', search_dep],
+  ['search_parts', search_dep, '5000'],
   ['search_query', search_dep, '10000'],
   ['sentinel', node_dep, '5000'],
   ['snapshot', [persist_dep, search_dep]],

@@ -2,6 +2,7 @@
 #include "base/error_text.h"
 #include "config/config.h"
 #include "engine/acl/acl.h"
+#include "keyspace/hidden.h"
 #include "node/core/state.h"
 #include "node/search/commands.h"
 #include "node/search/shards.h"
@@ -36,7 +37,7 @@ bool index_is_served(struct call *call, bool defines)
     return refusal == NULL;
 }
 
-bool index_has_hash_tag(struct bytes name)
+static bool has_hash_tag(struct bytes name)
 {
     const char *open = name.size > 0 ? memchr(name.data, '{', name.size) : NULL;
     if (open == NULL) return false;
@@ -44,27 +45,33 @@ bool index_has_hash_tag(struct bytes name)
     return close != NULL && close > open + 1;
 }
 
-/* All keys that begin with a prefix have its slot, if the prefix has a whole hash tag. */
-int32_t index_owner_slot(const struct call *call, const struct search_definition *definition)
+int32_t index_name_slot(const struct call *call, struct bytes name)
 {
     uint32_t db = (uint32_t)call->session->db;
     if (keyspace_is_pinned(call->keyspace, db)) return (int32_t)pinned_slot(db);
-    if (!index_has_hash_tag(definition->name)) return -1;
-    uint16_t slot = key_slot(definition->name);
-    for (size_t i = 0; i < definition->prefix_count; i++) {
-        struct bytes prefix = definition->prefixes[i];
-        if (!index_has_hash_tag(prefix) || key_slot(prefix) != slot) return -1;
-    }
+    return has_hash_tag(name) ? key_slot(name) : -1;
+}
+
+/* All keys that begin with a prefix have its slot, if the prefix has a whole hash tag. */
+int32_t index_owner_slot(const struct call *call, const struct search_definition *definition)
+{
+    int32_t slot = index_name_slot(call, definition->name);
+    for (size_t i = 0; i < definition->prefix_count && slot >= 0; i++)
+        if (index_name_slot(call, definition->prefixes[i]) != slot) return -1;
     return slot;
 }
 
+/* A replica in a cluster never counts. Its slots change by the bus and its keys by the stream, so
+ * around a migration it takes a slot for its shard's while it has none of that slot's keys. */
 bool index_has_all_keys(const struct call *call, const struct search_definition *definition)
 {
     const struct permit *permit = engine_permit(call->engine);
     if (!permit->is_cluster) return true;
-    int32_t slot = index_owner_slot(call, definition);
-    if (slot < 0) return !permit->is_sharded;
-    return permit->verdicts[slot] == SLOT_SERVED || permit->verdicts[slot] == SLOT_SHARD;
+    int32_t slot = definition != NULL ? index_owner_slot(call, definition)
+                                      : index_name_slot(call, BYTES_EMPTY);
+    const uint8_t *hidden = keyspace_hidden_slots(call->keyspace);
+    if (slot < 0) return !permit->is_sharded && permit->verdicts[0] == SLOT_SERVED && !hidden;
+    return permit->verdicts[slot] == SLOT_SERVED && !(hidden && hidden[slot / 8] >> slot % 8 & 1);
 }
 
 bool index_is_here(struct call *call, const struct search_definition *definition)
@@ -72,6 +79,23 @@ bool index_is_here(struct call *call, const struct search_definition *definition
     if (index_has_all_keys(call, definition)) return true;
     reply_error(call, error_index_not_here);
     return false;
+}
+
+bool index_inner_call(struct call *call, uint32_t skip, struct call *inner)
+{
+    ensure(call->argc > skip);
+    *inner = *call;
+    inner->argv += skip;
+    inner->argc -= skip;
+    inner->entry = call_find_original(call, inner->argv[0]);
+    if (inner->entry == NULL || !command_takes(inner->entry->command, inner->argc)) {
+        reply_syntax_error(call);
+        return false;
+    }
+    inner->command = inner->entry->command;
+    bool is_permitted = acl_permit(inner);
+    call->is_failed |= inner->is_failed;
+    return is_permitted;
 }
 
 /* GLIDE fails on RediSearch's maps, and other libraries fail on valkey-search's arrays. */

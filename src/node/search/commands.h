@@ -4,8 +4,8 @@
  *   access         finding an index for a client, and the client's rights to it
  *   define         FT.CREATE, FT.ALTER, the aliases and FT._LIST
  *   drop           FT.DROPINDEX and FT.DROP
- *   query          FT.SEARCH and FT.INFO, from their arrival to their reply
- *   reply_rows, reply_info    those two replies */
+ *
+ * query.h has the files of FT.SEARCH and FT.INFO. */
 #ifndef EIR_NODE_SEARCH_COMMANDS_H
 #define EIR_NODE_SEARCH_COMMANDS_H
 
@@ -25,10 +25,16 @@ bool index_permit(struct call *call, const struct search_definition *definition,
 bool index_is_served(struct call *call, bool defines);
 /* Returns the one slot that has all keys of such an index, or -1 if they may be in any. */
 int32_t index_owner_slot(const struct call *call, const struct search_definition *definition);
-bool index_has_hash_tag(struct bytes name);
-/* Whether this node has all those keys. A transaction or script needs that; the second replies. */
+/* The slot that an index of this name has if it has one owner, or -1 if it cannot have one. */
+int32_t index_name_slot(const struct call *call, struct bytes name);
+/* Whether this node serves all keys of such an index; with NULL, of any in the session's database.
+ * A transaction or script needs that, and the second function tells it so. */
 bool index_has_all_keys(const struct call *call, const struct search_definition *definition);
 bool index_is_here(struct call *call, const struct search_definition *definition);
+/* Makes the call of the client's command that an internal one carries after `skip` arguments,
+ * under its original name, and checks the user's right to it. The row yields with the outer call.
+ */
+bool index_inner_call(struct call *call, uint32_t skip, struct call *inner);
 /* Whether the client gets the flat arrays of RESP2, even if it speaks RESP3. */
 bool index_replies_flat(const struct call *call);
 
@@ -44,6 +50,7 @@ void ft_dropindex(struct call *call);
 void ft_drop(struct call *call);
 void ft_search(struct call *call);
 void ft_info(struct call *call);
+void ft_part(struct call *call);
 
 /* ---- query.c ---- */
 
@@ -52,11 +59,5 @@ int64_t command_slice_work(const struct call *call);
 /* Steps the run until it has an outcome, awaits a backfill, or has spent `work`. */
 enum run_state query_step(const struct call *call, struct search_run *run, int64_t *work,
                           struct search_error *error);
-
-/* ---- Replies ---- */
-
-/* The run must be done. `dialect` is the one that applies to its request. */
-void reply_search_rows(struct call *call, const struct search_run *run, unsigned dialect);
-void reply_index_info(struct call *call, const struct catalog_entry *entry);
 
 #endif

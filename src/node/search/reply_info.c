@@ -3,7 +3,7 @@
  * It has all of RediSearch's entries in their order, because some libraries read them by position.
  * An entry that measures something which Eir lacks is 0. What libraries for valkey-search read, and
  * what only Eir has, follows at the end. */
-#include "node/search/commands.h"
+#include "node/search/query.h"
 
 /* A map that is being written, whose size is known at its end. */
 struct pairs {
@@ -266,36 +266,33 @@ static void reply_field_statistics(struct call *call, const struct search_defini
     }
 }
 
-static void put_additions(struct pairs *pairs, const struct catalog_entry *entry,
-                          const struct catalog_stats *stats)
+static void put_additions(struct pairs *pairs, const struct index_facts *facts)
 {
+    const struct catalog_stats *stats = &facts->stats;
     bool is_filling = stats->is_backfilling;
     reply_text(put(pairs, "backfill_in_progress"), is_filling ? "1" : "0");
     resp_bulk_format(put(pairs, "backfill_complete_percent")->writer, "%f",
                      is_filling ? stats->backfill_share : 1);
     reply_simple(put(pairs, "state"), is_filling ? "backfill_in_progress" : "ready");
     put_count(pairs, "stale_keys", stats->stale_count);
-    reply_array(put(pairs, "aliases"), catalog_alias_count(entry));
-    for (size_t i = 0; i < catalog_alias_count(entry); i++)
-        reply_bytes(pairs->call, catalog_alias_at(entry, i));
+    reply_array(put(pairs, "aliases"), facts->alias_count);
+    for (size_t i = 0; i < facts->alias_count; i++) reply_bytes(pairs->call, facts->aliases[i]);
 }
 
-void reply_index_info(struct call *call, const struct catalog_entry *entry)
+void reply_index_info(struct call *call, const struct index_facts *facts)
 {
     static const char *const dialects[] = { "dialect_1", "dialect_2", "dialect_3", "dialect_4",
                                             NULL };
-    const struct search_definition *definition = catalog_definition(entry);
-    struct catalog_stats stats;
-    catalog_stats_read(entry, &stats);
+    const struct search_definition *definition = facts->definition;
     struct pairs pairs = pairs_begin(call);
     put_definition(&pairs, definition);
-    put_sizes(&pairs, &stats.index);
-    put_work(&pairs, &stats);
+    put_sizes(&pairs, &facts->stats.index);
+    put_work(&pairs, &facts->stats);
     if (definition->words.has_stop_words)
         reply_stop_words(put(&pairs, "stopwords_list"), &definition->words);
     reply_zeros(put(&pairs, "dialect_stats"), dialects, true);
-    reply_failures(put(&pairs, "Index Errors"), &stats);
+    reply_failures(put(&pairs, "Index Errors"), &facts->stats);
     reply_field_statistics(put(&pairs, "field statistics"), definition);
-    put_additions(&pairs, entry, &stats);
+    put_additions(&pairs, facts);
     pairs_end(&pairs);
 }

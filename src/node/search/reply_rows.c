@@ -3,7 +3,8 @@
  * The reply is written in one step, so that each row still matches when it is read. Its size has a
  * limit, because RETURN can name one large value many times. */
 #include "base/error_text.h"
-#include "node/search/commands.h"
+#include "base/number.h"
+#include "node/search/query.h"
 #include "types/hash.h"
 #include "types/json/select.h"
 #include <math.h>
@@ -329,33 +330,71 @@ static void write_row(struct result_page *page, const struct search_row *row)
     reply_array(call, 0);
 }
 
+/* ---- The page ---- */
+
+static void write_head(struct call *call, bool is_flat, uint64_t total, size_t count, size_t width)
+{
+    if (is_flat) {
+        reply_array(call, 1 + count * width);
+        reply_integer(call, (int64_t)total);
+        return;
+    }
+    reply_map(call, 5);
+    reply_simple(call, "attributes");
+    reply_array(call, 0);
+    reply_simple(call, "format");
+    reply_simple(call, "STRING");
+    reply_simple(call, "results");
+    reply_array(call, count);
+}
+
+static void write_tail(struct call *call, bool is_flat, uint64_t total)
+{
+    if (is_flat) return;
+    reply_simple(call, "total_results");
+    reply_integer(call, (int64_t)total);
+    reply_simple(call, "warning");
+    reply_array(call, 0);
+}
+
 static void write_page(struct result_page *page, const struct search_scan *scan)
 {
-    struct call *call = page->call;
     size_t count = search_scan_row_count(scan);
-    int64_t total = (int64_t)search_scan_total(scan);
-    if (page->is_flat) {
-        size_t width = 1 + (size_t)page->request->has_sort_keys + page->request->has_content;
-        reply_array(call, 1 + count * width);
-        reply_integer(call, total);
-    } else {
-        reply_map(call, 5);
-        reply_simple(call, "attributes");
-        reply_array(call, 0);
-        reply_simple(call, "format");
-        reply_simple(call, "STRING");
-        reply_simple(call, "results");
-        reply_array(call, count);
-    }
+    size_t width = 1 + (size_t)page->request->has_sort_keys + page->request->has_content;
+    write_head(page->call, page->is_flat, search_scan_total(scan), count, width);
     for (size_t i = 0; i < count && goes_on(page); i++) {
         struct search_row row = search_scan_row_at(scan, i);
         write_row(page, &row);
     }
-    if (page->is_flat) return;
-    reply_simple(call, "total_results");
-    reply_integer(call, total);
-    reply_simple(call, "warning");
-    reply_array(call, 0);
+    write_tail(page->call, page->is_flat, search_scan_total(scan));
+}
+
+/* A part is one bulk string, which no node has to parse. The rows are written first, as for the
+ * client, since what stands before them has their sizes. */
+static void write_part(struct result_page *page, const struct search_scan *scan,
+                       struct search_part *part)
+{
+    struct output *output = page->call->writer->output;
+    struct output_mark start = output_mark(output);
+    struct buffer head = { 0 };
+    part->total = search_scan_total(scan);
+    part->row_count = search_scan_row_count(scan);
+    buffer_reserve(&head, 256 + 64 * part->row_count);
+    part_write(part, &head);
+    for (size_t i = 0; i < part->row_count && goes_on(page); i++) {
+        struct search_row row = search_scan_row_at(scan, i);
+        size_t size_before = output->size;
+        write_row(page, &row);
+        part_write_row(&row, output->size - size_before, &head);
+    }
+    output_insert(output, start, buffer_bytes(&head));
+    char line[NUMBER_TEXT_MAX + 3] = "$";
+    size_t size = 1 + number_print_unsigned(output->size - start.size, line + 1);
+    line[size++] = '\r';
+    line[size++] = '\n';
+    output_insert(output, start, bytes_of(line, size));
+    output_append(output, BYTES("\r\n"));
+    buffer_fini(&head);
 }
 
 static size_t reply_size_max(const struct call *call)
@@ -374,8 +413,10 @@ static void page_fini(struct result_page *page)
     search_document_fini(&page->document);
 }
 
-void reply_search_rows(struct call *call, const struct search_run *run, unsigned dialect)
+void reply_search_rows(struct call *call, const struct search_run *run,
+                       const struct query_style *style, struct search_part *part)
 {
+    unsigned dialect = search_run_request(run)->dialect;
     struct output *output = call->writer->output;
     const struct catalog_entry *entry = search_run_entry(run);
     struct result_page page = {
@@ -383,17 +424,34 @@ void reply_search_rows(struct call *call, const struct search_run *run, unsigned
         .request = search_run_request(run),
         .definition = catalog_definition(entry),
         .db = catalog_db(entry),
-        .is_flat = index_replies_flat(call),
-        .has_all_matches = dialect >= 3,
+        .is_flat = style->is_flat,
+        .has_all_matches = (dialect != 0 ? dialect : style->default_dialect) >= 3,
         .output_max = output->size + reply_size_max(call),
         .path_work = json_work_allowed(0),
     };
     if (page.request->has_content) plan_columns(&page);
     struct output_mark start = output_mark(output);
-    write_page(&page, search_run_scan(run));
+    if (part != NULL)
+        write_part(&page, search_run_scan(run), part);
+    else
+        write_page(&page, search_run_scan(run));
     if (!goes_on(&page)) {
         output_rewind(output, start);
         reply_error(call, page.error);
     }
     page_fini(&page);
+}
+
+void reply_merged_rows(struct call *call, const struct merged_page *page, size_t width,
+                       bool is_flat)
+{
+    size_t size = 0;
+    for (size_t i = 0; i < page->count; i++) size += page->bodies[i].size;
+    if (size > reply_size_max(call)) {
+        reply_error(call, error_reply_too_large);
+        return;
+    }
+    write_head(call, is_flat, page->total, page->count, width);
+    for (size_t i = 0; i < page->count; i++) output_append(call->writer->output, page->bodies[i]);
+    write_tail(call, is_flat, page->total);
 }

@@ -11,6 +11,9 @@
 #define DEFINES   (CMD_WRITE | CMD_DENY_OOM | CMD_NAMES_INDEX)
 /* The keys that a drop deletes are in many slots, so they are propagated in no transaction. */
 #define DROPS (CMD_WRITE | CMD_NAMES_INDEX | CMD_FINDS_KEYS)
+/* Only other nodes can send these (gather_admit). No ACL rule applies to them, because the user's
+ * rights are checked for the client's command that they carry. */
+#define INTERNAL (CMD_NO_AUTH | CMD_NO_SCRIPT | CMD_NO_MULTI)
 
 /* clang-format off */
 const struct command node_search_rows[] = {
@@ -61,6 +64,10 @@ const struct command node_search_rows[] = {
       .args = "index", .complexity = "O(N) for N fields.",
       .is_ours = true,
       .summary = "Returns the definition, size and state of a search index." },
+    { .name = "ft._part", .run = ft_part, .arity = -7, .flags = CMD_READ | INTERNAL, OF_SEARCH,
+      .args = "scope dialect:integer timeout:integer flat:integer command index [argument...]",
+      .complexity = "That of its command.", .doc_flags = DOC_SYSTEM,
+      .summary = "An internal command by which a shard gives its part of a query." },
     { .name = "ft._list", .run = ft_list, .arity = 1, .flags = CMD_READ, OF_SEARCH,
       .complexity = "O(N) for N indexes.",
       .is_ours = true,

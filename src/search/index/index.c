@@ -326,6 +326,14 @@ static size_t share_of(size_t bytes, uint64_t part, uint64_t whole)
 
 /* What is dead is estimated by shares: a record or a document counts as an average one. So each
  * deletion shows at once, although nobody knows yet which terms and blocks it will free. */
+uint64_t search_index_count_in_slots(const struct search_index *index, const uint8_t *slots)
+{
+    uint64_t count = 0;
+    for (size_t slot = 0; slot < index->docs.slot_capacity; slot++)
+        if (slots[slot / 8] >> slot % 8 & 1) count += index->docs.slot_counts[slot];
+    return count;
+}
+
 void search_index_stats_read(const struct search_index *index, struct search_index_stats *stats)
 {
     const struct doc_table *docs = &index->docs;

@@ -41,6 +41,8 @@ struct search_index_stats {
     size_t dead_bytes;   /* of those: what tidying will give back, and the copies of a merge */
     size_t vector_bytes; /* of those */
 };
+/* The documents in the slots whose bits are set. */
+uint64_t search_index_count_in_slots(const struct search_index *index, const uint8_t *slots);
 void search_index_stats_read(const struct search_index *index, struct search_index_stats *stats);
 
 #endif

@@ -48,7 +48,7 @@ static bool is_nearest_first(const struct search_request *request)
            (request->distances[request->order_index] == &request->knn && !request->is_descending);
 }
 
-static bool ranks_twice(const struct search_request *request)
+bool search_scan_ranks_twice(const struct search_request *request)
 {
     return request->has_knn && !is_nearest_first(request);
 }
@@ -172,7 +172,8 @@ static void size_heaps(struct search_scan *scan)
     if (scan->page.count_max == 0) return;
     if (scan->spare_count == 0 && estimate > SHORT_SCAN_MAX) scan->spare_count = SPARE_FACTOR;
     scan->ranked.count_max = request->offset + scan->page.count_max + scan->spare_count;
-    if (ranks_twice(request)) scan->nearest.count_max = scan->ranked.count_max = request->k;
+    if (search_scan_ranks_twice(request))
+        scan->nearest.count_max = scan->ranked.count_max = request->k;
     top_rows_reserve(&scan->nearest, estimate);
     top_rows_reserve(&scan->ranked, estimate);
 }
@@ -181,7 +182,7 @@ static void take_match(struct search_scan *scan, struct search_match match, int6
 {
     const struct search_request *request = scan->request;
     if (scan->match_count++ == 0) size_heaps(scan);
-    struct top_rows *top = ranks_twice(request) ? &scan->nearest : &scan->ranked;
+    struct top_rows *top = search_scan_ranks_twice(request) ? &scan->nearest : &scan->ranked;
     if (top->count_max > 0) {
         struct ranked_row row = { .doc = match.doc, .number = match.distance };
         top_rows_offer(top, request->has_knn ? row : rank(scan, &scan->matches, match, work), work);
@@ -245,7 +246,7 @@ static bool fill_page(struct search_scan *scan, int64_t *work)
         }
         if (*work <= 0) return false;
     }
-    bool has_more = scan->match_count > ranked->count && !ranks_twice(scan->request);
+    bool has_more = scan->match_count > ranked->count && !search_scan_ranks_twice(scan->request);
     if (page->count == page->count_max || !has_more) return true;
     repeat_with_more_spares(scan);
     return false;
@@ -374,5 +375,7 @@ struct search_row search_scan_row_at(const struct search_scan *scan, size_t inde
 {
     ensure(index < scan->page.count);
     const struct ranked_row *row = &scan->page.rows[index];
-    return (struct search_row){ .key = doc_key(row->doc), .distances = row->distances };
+    struct bytes text =
+        row->text != NULL ? bytes_of(row->text->data, row->text->size) : BYTES_EMPTY;
+    return (struct search_row){ doc_key(row->doc), row->distances, row->number, text };
 }

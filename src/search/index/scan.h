@@ -19,6 +19,9 @@ struct search_scope {
     const uint8_t *slots;
 };
 
+/* Whether the request wants the k nearest in another order than nearest first. */
+bool search_scan_ranks_twice(const struct search_request *request);
+
 /* Borrows the index and the request. */
 struct search_scan *search_scan_create(struct search_index *index,
                                        const struct search_request *request,
@@ -37,6 +40,9 @@ struct search_row {
     struct bytes key;
     /* One for each of the request's `distances`; NaN if the row lacks it. */
     const double *distances;
+    /* Rows are ordered by this number, which is NaN if the row lacks it, and then by this text. */
+    double sort_number;
+    struct bytes sort_text;
 };
 
 uint64_t search_scan_total(const struct search_scan *scan);

@@ -23,7 +23,7 @@ static const char *const refused_options[] = {
     "WITHSCORES", "SCORER",    "EXPLAINSCORE", "WITHPAYLOADS", "PAYLOAD",     "EXPANDER", "SLOP",
     "INORDER",    "HIGHLIGHT", "SUMMARIZE",    "GEOFILTER",    "NOSTOPWORDS", NULL,
 };
-/* The total is always exact, and one shard is always all shards. */
+/* The total is always exact, and shards are always checked. search_request_peek reads the rest. */
 static const char *const idle_options[] = {
     "WITHCOUNT", "WITHOUTCOUNT", "ALLSHARDS", "SOMESHARDS", "CONSISTENT", "INCONSISTENT", NULL,
 };
@@ -216,27 +216,43 @@ static bool read_language(struct request_reader *reader)
     return arguments_language(&reader->arguments, &reader->language);
 }
 
+#define COUNTED (-1) /* a count follows the keyword, and then so many values */
+
 static const struct request_option {
     const char *keyword;
     bool (*read)(struct request_reader *reader);
+    int value_count;
     bool may_repeat;
 } valued_options[] = {
-    { "LIMIT", read_limit, true },        { "DIALECT", read_dialect, true },
-    { "PARAMS", read_parameters, false }, { "RETURN", read_return, false },
-    { "SORTBY", read_sort, false },       { "TIMEOUT", read_timeout, true },
-    { "FILTER", read_filter, true },      { "INKEYS", read_keys, false },
-    { "INFIELDS", read_fields, false },   { "LANGUAGE", read_language, true },
+    { "LIMIT", read_limit, 2, true },
+    { "DIALECT", read_dialect, 1, true },
+    { "PARAMS", read_parameters, COUNTED, false },
+    { "RETURN", read_return, COUNTED, false },
+    { "SORTBY", read_sort, 1, false },
+    { "TIMEOUT", read_timeout, 1, true },
+    { "FILTER", read_filter, 3, true },
+    { "INKEYS", read_keys, COUNTED, false },
+    { "INFIELDS", read_fields, COUNTED, false },
+    { "LANGUAGE", read_language, 1, true },
 };
+
+/* Returns the option whose keyword is next, and reads that; or NULL. */
+static const struct request_option *accept_valued_option(struct arguments *arguments)
+{
+    for (size_t i = 0; i < sizeof(valued_options) / sizeof(valued_options[0]); i++)
+        if (arguments_accept(arguments, valued_options[i].keyword)) return &valued_options[i];
+    return NULL;
+}
 
 static bool read_option(struct request_reader *reader)
 {
     struct arguments *arguments = &reader->arguments;
-    for (size_t i = 0; i < sizeof(valued_options) / sizeof(valued_options[0]); i++) {
-        const struct request_option *row = &valued_options[i];
-        if (!arguments_accept(arguments, row->keyword)) continue;
-        if ((reader->seen & 1u << i) && !row->may_repeat)
+    const struct request_option *row = accept_valued_option(arguments);
+    if (row != NULL) {
+        unsigned bit = 1u << (row - valued_options);
+        if ((reader->seen & bit) && !row->may_repeat)
             return arguments_fail(arguments, "Multiple %s are not allowed", row->keyword);
-        reader->seen |= 1u << i;
+        reader->seen |= bit;
         return row->read(reader);
     }
     if (arguments_accept(arguments, "NOCONTENT")) {
@@ -356,6 +372,35 @@ struct search_request *search_request_create(const struct search_definition *def
     if (is_read) return request;
     search_request_destroy(request);
     return NULL;
+}
+
+void search_request_peek(const struct bytes *argv, size_t argc, time_ms *timeout_ms,
+                         bool *takes_some_shards)
+{
+    struct search_error ignored;
+    struct search_request request = { .timeout_ms = *timeout_ms };
+    struct request_reader reader = {
+        .arguments = { .argv = argv, .count = argc, .at = MIN(argc, 1), .error = &ignored },
+        .parser.request = &request,
+    };
+    struct arguments *arguments = &reader.arguments;
+    for (bool goes_on = true; goes_on && arguments_left(arguments) > 0;) {
+        const struct request_option *row = accept_valued_option(arguments);
+        const struct bytes *list;
+        size_t count;
+        if (row == NULL) {
+            struct bytes word = argv[arguments->at++];
+            if (bytes_is_word(word, "SOMESHARDS")) *takes_some_shards = true;
+            if (bytes_is_word(word, "ALLSHARDS")) *takes_some_shards = false;
+        } else if (row->read == read_timeout) {
+            goes_on = read_timeout(&reader);
+        } else if (row->value_count == COUNTED) {
+            goes_on = arguments_list(arguments, row->keyword, argc, &list, &count);
+        } else {
+            arguments->at += MIN((size_t)row->value_count, arguments_left(arguments));
+        }
+    }
+    *timeout_ms = request.timeout_ms;
 }
 
 void search_request_destroy(struct search_request *request)

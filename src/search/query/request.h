@@ -92,5 +92,9 @@ struct search_request *search_request_create(const struct search_definition *def
                                              const struct bytes *argv, size_t argc,
                                              bool is_dialect_1, struct search_error *error);
 void search_request_destroy(struct search_request *request); /* NULL is allowed */
+/* Finds TIMEOUT and SOMESHARDS among the same arguments, for a node that lacks the definition. It
+ * leaves each result as it is if its option is absent, and may do so if the request is faulty. */
+void search_request_peek(const struct bytes *argv, size_t argc, time_ms *timeout_ms,
+                         bool *takes_some_shards);
 
 #endif

@@ -1,0 +1,255 @@
+/* A query across shards, at the node that its client has reached.
+ *
+ * The node asks the primaries for their parts and merges those. It uses no index of its own, since
+ * a replica's may be behind, and a node without slots has none.
+ *
+ * Keys that move one by one go from the source to the target. So the target is asked for such a
+ * slot after the source has answered: a key may then be found twice, but never missed. */
+#include "base/error_text.h"
+#include "base/index_record.h"
+#include "base/number.h"
+#include "node/core/state.h"
+#include "node/proxy/gather.h"
+#include "node/search/query.h"
+#include "resp/read.h"
+
+/* Shards disagree while a definition or the end of a migration is on its way to them. The query is
+ * then repeated after a pause, for so long. */
+#define REPEAT_PAUSE_MS 20
+#define REPEAT_MAX_MS   2000
+
+struct coordination {
+    struct query_style style;
+    bool may_omit;
+    bool has_many_owners; /* although the index's name has a hash tag */
+    /* Owned. The first asks the owners of the slots, and each other one a target. */
+    struct gather **gathers;
+    size_t gather_count;
+    struct search_part *parts; /* owned; they borrow from the gathers */
+    size_t part_count;
+    time_ms repeat_at_ms, repeat_until_ms; /* 0: there was no repeat */
+};
+
+struct coordination *coordination_create(const struct query_style *style, bool may_omit)
+{
+    struct coordination *coordination = memory_alloc(sizeof(*coordination));
+    *coordination = (struct coordination){ .style = *style, .may_omit = may_omit };
+    return coordination;
+}
+
+static void forget_parts(struct coordination *coordination)
+{
+    for (size_t i = 0; i < coordination->gather_count; i++)
+        gather_destroy(coordination->gathers[i]);
+    coordination->gather_count = coordination->part_count = 0;
+}
+
+void coordination_destroy(struct coordination *coordination)
+{
+    if (coordination == NULL) return;
+    forget_parts(coordination);
+    memory_free(coordination->gathers);
+    memory_free(coordination->parts);
+    memory_free(coordination);
+}
+
+/* ---- Asking ---- */
+
+/* A wrong guess costs only time. */
+static bool looks_like_knn(const struct call *call)
+{
+    if (query_is_info(call)) return false;
+    struct bytes query = call_arg(call, 2);
+    return query.size > 0 && memmem(query.data, query.size, "=>", 2) != NULL;
+}
+
+static void ask(struct coordination *coordination, struct call *call, struct bytes scope,
+                struct gather_request request)
+{
+    const struct query_style *style = &coordination->style;
+    char dialect = (char)('0' + style->default_dialect), timeout[NUMBER_TEXT_MAX];
+    struct bytes *argv = memory_alloc((PART_ARGUMENTS + (size_t)call->argc) * sizeof(*argv));
+    argv[0] = BYTES("FT._PART");
+    argv[1] = scope;
+    argv[2] = bytes_of(&dialect, 1);
+    argv[3] = bytes_of(timeout, number_print(style->timeout_ms, timeout));
+    argv[4] = style->is_flat ? BYTES("1") : BYTES("0");
+    memcpy(argv + PART_ARGUMENTS, call->argv, call->argc * sizeof(*argv));
+    argv[PART_ARGUMENTS] = bytes_text(call->command->name); /* the client's may be renamed */
+    request.argv = argv;
+    request.argc = PART_ARGUMENTS + call->argc;
+    request.session = call->session;
+    request.may_omit = coordination->may_omit;
+    request.is_slow = looks_like_knn(call);
+    size_t index = coordination->gather_count++;
+    coordination->gathers = memory_realloc(coordination->gathers, (index + 1) * sizeof(void *));
+    coordination->gathers[index] = gather_create(node_of(call), &request);
+    memory_free(argv);
+}
+
+/* Only its owner can tell whether an index whose name suggests one owner has just that one. */
+static void ask_owners(struct coordination *coordination, struct call *call)
+{
+    int32_t slot = index_name_slot(call, call_arg(call, 1));
+    if (slot >= 0 && !coordination->has_many_owners)
+        ask(coordination, call, BYTES(PART_SCOPE_WHOLE),
+            (struct gather_request){ .reach = GATHER_SLOT, .slot = (uint16_t)slot });
+    else
+        ask(coordination, call, BYTES(PART_SCOPE_OWNED),
+            (struct gather_request){ .reach = GATHER_PRIMARIES });
+}
+
+/* Each target is asked once, for all slots that it imports. False: no slot is moving. */
+static bool ask_targets(struct coordination *coordination, struct call *call)
+{
+    struct buffer list = { 0 };
+    for (size_t i = 0; i < coordination->part_count; i++)
+        if (coordination->parts[i].moves.size > 0)
+            buffer_append(&list, coordination->parts[i].moves);
+    struct part_move *moves = (struct part_move *)list.data;
+    for (size_t count = list.size / sizeof(*moves); count > 0;) {
+        struct gather_request request = { .reach = GATHER_MEMBER, .member = moves[0].target };
+        struct slot_set slots = { 0 };
+        size_t left = 0;
+        for (size_t i = 0; i < count; i++) {
+            if (node_id_equal(&moves[i].target, &request.member))
+                slot_set_add(&slots, (moves[i].slot[0] + 256u * moves[i].slot[1]) % SLOT_COUNT);
+            else
+                moves[left++] = moves[i];
+        }
+        count = left;
+        ask(coordination, call, bytes_of((const char *)&slots, sizeof(slots)), request);
+    }
+    buffer_fini(&list);
+    return coordination->gather_count > 1;
+}
+
+/* ---- The parts. A function that returns false has replied ---- */
+
+static bool read_part(struct call *call, struct bytes reply, struct search_part *part)
+{
+    struct resp_head head;
+    bool has_head = resp_head_read(reply, &head) == RESP_READY;
+    if (has_head && head.type == RESP_ERROR) {
+        reply_error_bytes(call, head.text, true);
+        return false;
+    }
+    enum part_kind other = query_is_info(call) ? PART_ROWS : PART_INFO;
+    if (has_head && head.type == RESP_BULK && head.number >= 0 &&
+        (uint64_t)head.number <= reply.size - head.consumed &&
+        part_read(bytes_of(reply.data + head.consumed, (size_t)head.number), part) &&
+        part->kind != other && part->moves.size % sizeof(struct part_move) == 0)
+        return true;
+    reply_error(call, error_part_unreadable);
+    return false;
+}
+
+static bool read_parts(struct coordination *coordination, struct call *call)
+{
+    coordination->part_count = 0;
+    for (size_t i = 0; i < coordination->gather_count; i++) {
+        const struct gather *gather = coordination->gathers[i];
+        if (gather_state(gather) == GATHER_FAILED) {
+            if (i > 0 && coordination->may_omit) continue;
+            reply_error(call, gather_error(gather));
+            return false;
+        }
+        size_t count = gather_part_count(gather);
+        coordination->parts = memory_realloc(
+            coordination->parts, (coordination->part_count + count) * sizeof(struct search_part));
+        for (size_t j = 0; j < count; j++)
+            if (!read_part(call, gather_part_at(gather, j).reply,
+                           &coordination->parts[coordination->part_count++]))
+                return false;
+    }
+    return true;
+}
+
+/* Returns the error for parts that cannot be merged, or NULL. */
+static const char *why_not_merged(const struct coordination *coordination)
+{
+    const struct search_part *parts = coordination->parts;
+    size_t owner_count = gather_part_count(coordination->gathers[0]);
+    for (size_t i = 0; i < coordination->part_count; i++) {
+        /* A target that has got the slot may be passing its keys on already. */
+        bool has_passed_on = i >= owner_count && parts[i].moves.size > 0;
+        if (parts[i].kind == PART_NOT_TARGET || has_passed_on) return error_slot_not_imported;
+    }
+    if (parts[0].kind == PART_NOT_OWNER) return error_index_differs;
+    return parts_agree(parts, coordination->part_count) ? NULL : error_index_differs;
+}
+
+static void reply_info(const struct coordination *coordination, struct call *call)
+{
+    struct index_record record = { 0 };
+    struct search_error error;
+    struct search_definition *definition = NULL;
+    if (index_record_parse(coordination->parts[0].record, &record))
+        definition = search_definition_create(record.argv, record.argc, &error);
+    if (definition != NULL) {
+        struct index_facts facts = { .definition = definition,
+                                     .aliases = record.aliases,
+                                     .alias_count = record.alias_count };
+        parts_merge_stats(coordination->parts, coordination->part_count, &facts.stats);
+        reply_index_info(call, &facts);
+    } else {
+        reply_error(call, error_part_unreadable);
+    }
+    search_definition_destroy(definition);
+    index_record_fini(&record);
+}
+
+static void reply_rows(const struct coordination *coordination, struct call *call)
+{
+    struct merged_page page;
+    parts_merge_rows(coordination->parts, coordination->part_count, coordination->gather_count > 1,
+                     &page);
+    reply_merged_rows(call, &page, coordination->parts[0].page.width, coordination->style.is_flat);
+    memory_free(page.bodies);
+}
+
+/* ---- Steps ---- */
+
+static enum coordination_state repeat_or_fail(struct coordination *coordination, struct call *call,
+                                              const char *error)
+{
+    if (coordination->repeat_until_ms == 0)
+        coordination->repeat_until_ms = call->now_ms + REPEAT_MAX_MS;
+    if (call->now_ms >= coordination->repeat_until_ms) {
+        reply_error(call, error);
+        return COORDINATION_ANSWERED;
+    }
+    forget_parts(coordination);
+    coordination->repeat_at_ms = call->now_ms + REPEAT_PAUSE_MS;
+    return COORDINATION_PAUSES;
+}
+
+static bool waits(const struct coordination *coordination)
+{
+    for (size_t i = 0; i < coordination->gather_count; i++)
+        if (gather_state(coordination->gathers[i]) == GATHER_WAITS) return true;
+    return false;
+}
+
+enum coordination_state coordination_step(struct coordination *coordination, struct call *call)
+{
+    if (call->now_ms < coordination->repeat_at_ms) return COORDINATION_PAUSES;
+    while (!waits(coordination)) {
+        if (coordination->gather_count == 0) {
+            ask_owners(coordination, call);
+            continue;
+        }
+        if (!read_parts(coordination, call)) return COORDINATION_ANSWERED;
+        if (coordination->parts[0].kind == PART_NOT_OWNER && !coordination->has_many_owners) {
+            coordination->has_many_owners = true;
+            forget_parts(coordination);
+            continue;
+        }
+        const char *error = why_not_merged(coordination);
+        if (error != NULL) return repeat_or_fail(coordination, call, error);
+        if (coordination->gather_count == 1 && ask_targets(coordination, call)) continue;
+        (query_is_info(call) ? reply_info : reply_rows)(coordination, call);
+        return COORDINATION_ANSWERED;
+    }
+    return COORDINATION_SLEEPS;
+}

@@ -1,0 +1,193 @@
+/* FT._PART: one shard's answer to FT.SEARCH or FT.INFO, for the node that coordinates them.
+ *
+ * A shard may hold keys of slots that it has lost, or has not got yet. So a part counts only the
+ * documents in the slots for which it was asked, and each slice checks that it still has those. */
+#include "base/number.h"
+#include "cluster/view.h"
+#include "engine/wait/yield.h"
+#include "keyspace/hidden.h"
+#include "node/core/state.h"
+#include "node/proxy/gather.h"
+#include "node/search/query.h"
+#include "search/stored.h"
+
+struct shard_part {
+    struct search_run *run; /* owned */
+    struct query_style style;
+    struct part_page page;
+    bool is_imported; /* the slots belong to another shard, which moves their keys here */
+    struct slot_set slots;
+};
+
+static void shard_part_destroy(void *state)
+{
+    struct shard_part *part = state;
+    search_run_destroy(part->run);
+    memory_free(part);
+}
+
+static void reply_part(struct call *call, const struct search_part *part)
+{
+    struct buffer text = { 0 };
+    part_write(part, &text);
+    reply_bytes(call, buffer_bytes(&text));
+    buffer_fini(&text);
+}
+
+/* ---- Slots ---- */
+
+/* An import that has just ended is as good as one that goes on: all keys are here then. */
+static bool imports_all(const struct call *call, const struct slot_set *slots)
+{
+    const uint8_t *verdicts = engine_permit(call->engine)->verdicts;
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (slot_set_has(slots, slot) && verdicts[slot] != SLOT_ARRIVING &&
+            verdicts[slot] != SLOT_SERVED)
+            return false;
+    return true;
+}
+
+/* A scan leaves hidden slots out, and a node may own a slot just before it shows its keys. */
+static bool hides_any(const struct call *call, const struct slot_set *slots)
+{
+    const uint8_t *hidden = keyspace_hidden_slots(call->keyspace);
+    for (size_t i = 0; hidden != NULL && i < sizeof(slots->bits); i++)
+        if (hidden[i] & slots->bits[i]) return true;
+    return false;
+}
+
+/* False: the call is answered. */
+static bool has_slots(struct call *call, const struct shard_part *part)
+{
+    if (part->is_imported && !imports_all(call, &part->slots)) {
+        reply_part(call, &(struct search_part){ .kind = PART_NOT_TARGET });
+        return false;
+    }
+    if (!hides_any(call, &part->slots)) return true;
+    gather_send_back(call, "the import of a slot has not ended");
+    return false;
+}
+
+static void write_moves(const struct call *call, const struct shard_part *part, struct buffer *into)
+{
+    const uint8_t *verdicts = engine_permit(call->engine)->verdicts, *end = verdicts + SLOT_COUNT;
+    for (const uint8_t *at = verdicts;
+         (at = memchr(at, SLOT_MIGRATING_AWAY, (size_t)(end - at))) != NULL; at++) {
+        unsigned slot = (unsigned)(at - verdicts);
+        if (!slot_set_has(&part->slots, slot)) continue;
+        struct slot_view view;
+        cluster_slot_view(node_of(call)->cluster, slot, &view);
+        struct part_move move = { { (uint8_t)slot, (uint8_t)(slot >> 8) }, view.partner };
+        buffer_append(into, bytes_of((const char *)&move, sizeof(move)));
+    }
+}
+
+/* ---- The part ---- */
+
+static bool read_style(const struct call *call, struct query_style *style)
+{
+    int64_t dialect;
+    if (!number_parse(call_arg(call, 2), &dialect) || dialect < 0 || dialect > 4) return false;
+    style->default_dialect = (unsigned)dialect;
+    style->is_flat = call_arg_is(call, 4, "1");
+    return number_parse(call_arg(call, 3), &style->timeout_ms) && style->timeout_ms >= 0;
+}
+
+/* False: the call is answered. */
+static bool read_scope(struct call *call, const struct search_definition *definition,
+                       struct shard_part *part)
+{
+    struct bytes scope = call_arg(call, 1);
+    part->is_imported = scope.size == sizeof(part->slots);
+    int32_t slot = index_owner_slot(call, definition);
+    if (part->is_imported) {
+        memcpy(&part->slots, scope.data, scope.size);
+    } else if (bytes_equal(scope, BYTES(PART_SCOPE_OWNED))) {
+        part->slots = *cluster_peer_slots(node_of(call)->cluster, 0);
+    } else if (!bytes_equal(scope, BYTES(PART_SCOPE_WHOLE))) {
+        reply_syntax_error(call);
+        return false;
+    } else if (slot >= 0 && slot == index_name_slot(call, call_arg(call, PART_ARGUMENTS + 1))) {
+        part->slots = (struct slot_set){ 0 };
+        slot_set_add(&part->slots, (unsigned)slot);
+    } else {
+        reply_part(call, &(struct search_part){ .kind = PART_NOT_OWNER });
+        return false;
+    }
+    return true;
+}
+
+/* False: the call is answered. */
+static bool begin(struct call *call, struct call *inner, struct shard_part *part)
+{
+    bool is_query = query_is_info(inner) || inner->command->run == ft_search;
+    if (!is_query || !read_style(call, &part->style)) {
+        reply_syntax_error(call);
+        return false;
+    }
+    /*AWAITED*/
+    struct catalog_entry *entry = query_find_index(inner);
+    if (entry == NULL || !read_scope(call, catalog_definition(entry), part)) return false;
+    struct search_request *request = NULL;
+    if (!query_is_info(inner)) {
+        request = query_request_create(inner, entry, &part->style);
+        if (request == NULL) return false;
+        part->page = part_widen(request);
+    }
+    part->run = search_run_create(index_catalog(call), entry, request, part->slots.bits);
+    return true;
+}
+
+static void reply_result(struct call *inner, const struct shard_part *part)
+{
+    const struct catalog_entry *entry = search_run_entry(part->run);
+    struct buffer moves = { 0 }, record = { 0 };
+    write_moves(inner, part, &moves);
+    struct search_part head = { .kind = query_is_info(inner) ? PART_INFO : PART_ROWS,
+                                .digest = part_digest(catalog_definition(entry)),
+                                .moves = buffer_bytes(&moves),
+                                .page = part->page };
+    if (head.kind == PART_INFO) {
+        stored_write(entry, INDEX_LOAD, &record);
+        head.record = buffer_bytes(&record);
+        catalog_stats_read(entry, &head.stats);
+        /* The target's other figures are in the part for its own slots. */
+        if (part->is_imported)
+            head.stats = (struct catalog_stats){ .is_backfilling = head.stats.is_backfilling,
+                                                 .backfill_share = head.stats.backfill_share };
+        head.stats.index.document_count = catalog_count_in_slots(entry, part->slots.bits);
+        reply_part(inner, &head);
+    } else {
+        reply_search_rows(inner, part->run, &part->style, &head);
+    }
+    buffer_fini(&moves);
+    buffer_fini(&record);
+}
+
+/* Runs one slice. RUN_DONE and RUN_FAILED: the call is answered. */
+static enum run_state step(struct call *call, struct call *inner, struct shard_part *part)
+{
+    if (part->run == NULL && !begin(call, inner, part)) return RUN_FAILED;
+    if (!has_slots(call, part)) return RUN_FAILED;
+    enum run_state state = query_advance(inner, part->run);
+    if (state == RUN_DONE) reply_result(inner, part);
+    return state;
+}
+
+void ft_part(struct call *call)
+{
+    struct call inner;
+    if (!gather_admit(call) || !index_inner_call(call, PART_ARGUMENTS, &inner)) return;
+    struct shard_part *part = call_yielded_state(call);
+    if (part == NULL) part = memory_alloc_zero(sizeof(*part));
+    enum run_state state = step(call, &inner, part);
+    call->is_failed |= inner.is_failed;
+    if (state == RUN_MORE || state == RUN_AWAITS_BACKFILL)
+        call_yield(call,
+                   &(struct yield){ .state = part,
+                                    .destroy = shard_part_destroy,
+                                    .deadline_ms = query_deadline_ms(call, part->style.timeout_ms),
+                                    .is_idle = state == RUN_AWAITS_BACKFILL });
+    else if (call_yielded_state(call) == NULL)
+        shard_part_destroy(part);
+}

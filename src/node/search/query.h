@@ -1,0 +1,74 @@
+/* What the files of FT.SEARCH and FT.INFO share.
+ *
+ *   query          the two commands, on this node's own index
+ *   coordinate     asking the shards for their parts, and replying with the merge
+ *   part           FT._PART, by which a shard gives its part
+ *   reply_rows, reply_info    the replies */
+#ifndef EIR_NODE_SEARCH_QUERY_H
+#define EIR_NODE_SEARCH_QUERY_H
+
+#include "cluster/codec/types.h"
+#include "node/search/commands.h"
+#include "search/parts.h"
+
+/* How a request is read and answered. The node that the client has reached decides it for all
+ * shards, whose options may differ. */
+struct query_style {
+    unsigned default_dialect;
+    time_ms timeout_ms; /* 0: none */
+    bool is_flat;
+};
+
+/* ---- query.c. A function that returns NULL has replied ---- */
+
+bool query_is_info(const struct call *call);
+/* Finds the call's index, if its client may read it. */
+struct catalog_entry *query_find_index(struct call *call);
+struct search_request *query_request_create(struct call *call, const struct catalog_entry *entry,
+                                            const struct query_style *style);
+/* Runs one slice. RUN_FAILED: the call is answered. */
+enum run_state query_advance(struct call *call, struct search_run *run);
+time_ms query_deadline_ms(const struct call *call, time_ms timeout_ms);
+
+/* ---- coordinate.c ---- */
+
+struct coordination;
+
+struct coordination *coordination_create(const struct query_style *style, bool may_omit);
+void coordination_destroy(struct coordination *coordination); /* NULL is allowed */
+enum coordination_state { COORDINATION_ANSWERED, COORDINATION_SLEEPS, COORDINATION_PAUSES };
+enum coordination_state coordination_step(struct coordination *coordination, struct call *call);
+
+/* ---- part.c ----
+ *
+ *     FT._PART scope default-dialect timeout-ms is-flat command index [argument ...]
+ *
+ * The scope is one of two words, or a struct slot_set of slots that the shard imports. */
+
+#define PART_SCOPE_OWNED "owned" /* the slots that the shard has */
+#define PART_SCOPE_WHOLE "whole" /* the same, if the index has one owner */
+#define PART_ARGUMENTS   5       /* before the client's command */
+
+/* A part's `moves` are a list of these. */
+struct part_move {
+    uint8_t slot[2]; /* the lower byte first */
+    struct node_id target;
+};
+
+/* ---- Replies ---- */
+
+/* The run must be done. With `part`, which needs only its head, the reply is that part. */
+void reply_search_rows(struct call *call, const struct search_run *run,
+                       const struct query_style *style, struct search_part *part);
+void reply_merged_rows(struct call *call, const struct merged_page *page, size_t width,
+                       bool is_flat);
+
+struct index_facts {
+    const struct search_definition *definition;
+    const struct bytes *aliases;
+    size_t alias_count;
+    struct catalog_stats stats;
+};
+void reply_index_info(struct call *call, const struct index_facts *facts);
+
+#endif

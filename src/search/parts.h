@@ -1,0 +1,74 @@
+/* The answers that shards give to one query, and their merge into the answer of one server.
+ *
+ * A part says all that the merge needs, so the node that merges needs neither the index nor the
+ * request. A row's bytes for the client are made by its shard, and are opaque here.
+ *
+ *     part  = kind digest moves:text [page count row... body...  |  record:text stats]
+ *     row   = key:text nearness number text body-size
+ *
+ * A number takes 8 bytes, the lowest first, and a text is its size and its bytes. A release that
+ * changes the layout uses new kinds. */
+#ifndef EIR_SEARCH_PARTS_H
+#define EIR_SEARCH_PARTS_H
+
+#include "search/catalog.h"
+
+enum part_kind {
+    PART_ROWS,
+    PART_INFO,
+    PART_NOT_OWNER,  /* the shard was asked as the index's one owner, but the index has several */
+    PART_NOT_TARGET, /* the shard was asked for slots that it does not import */
+    PART_KIND_COUNT,
+};
+
+/* Which rows the client wants, and how each looks. */
+struct part_page {
+    uint64_t offset, limit;
+    uint64_t k; /* of KNN; UINT64_MAX without it */
+    bool is_descending;
+    bool ranks_twice; /* the k nearest are wanted in another order */
+    uint64_t width;   /* the values that a row has in a flat reply */
+};
+
+/* All texts are borrowed. */
+struct search_part {
+    enum part_kind kind;
+    uint64_t digest;    /* of the definition */
+    struct bytes moves; /* opaque: the slots that are leaving the shard key by key */
+    /* PART_ROWS */
+    struct part_page page;
+    uint64_t total, row_count;
+    struct bytes rows, bodies; /* set by part_read */
+    /* PART_INFO */
+    struct bytes record; /* base/index_record.h */
+    struct catalog_stats stats;
+};
+
+/* ---- At a shard ---- */
+
+uint64_t part_digest(const struct search_definition *definition);
+/* Returns the client's page, and makes the request ask for each row that may be on it. */
+struct part_page part_widen(struct search_request *request);
+/* Appends all but the rows and their bodies. */
+void part_write(const struct search_part *part, struct buffer *into);
+void part_write_row(const struct search_row *row, size_t body_size, struct buffer *into);
+
+/* ---- At the node that merges ---- */
+
+/* False: the text is malformed. */
+bool part_read(struct bytes text, struct search_part *part);
+/* Whether the parts answer by one definition. Only such parts can be merged. */
+bool parts_agree(const struct search_part *parts, size_t count);
+
+struct merged_page {
+    uint64_t total;
+    struct bytes *bodies; /* owned; the bytes are borrowed from the parts */
+    size_t count;
+};
+/* With `may_repeat`, a key may be in several parts, and its first row counts. The total then counts
+ * a key twice unless both of its rows were sent. */
+void parts_merge_rows(const struct search_part *parts, size_t count, bool may_repeat,
+                      struct merged_page *page);
+void parts_merge_stats(const struct search_part *parts, size_t count, struct catalog_stats *stats);
+
+#endif
