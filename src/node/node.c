@@ -69,6 +69,8 @@
 #include "node/repl/stream_errors.h"
 #include "node/restore/restore.h"
 #include "node/rows.h"
+#include "node/search/fetch.h"
+#include "node/search/flush.h"
 #include "node/search/rows_search.h"
 #include "node/search/search.h"
 #include "node/sentinel/sentinel.h"
@@ -110,6 +112,7 @@ static const struct service *const services[] = {
     &failover_service,
     &failover_order_service,
     &indexes_service,
+    &index_fetch_service,
     &stop_service,
     /* Hands the garbage of clients and of the services above to the background. */
     &data_service,
@@ -230,6 +233,7 @@ static void create_engine(struct node *node)
         .on_stream_error = stream_errors_note,
         .on_unsupported = stream_errors_note_unsupported,
         .on_index_record = indexes_replay,
+        .run_flush = indexes_run_flush,
         .refuses_type = module_types_is_refused,
         .output_room = limits_output_room,
         .find_taker = relay_find_taker,

@@ -1,5 +1,6 @@
 search_lib = static_library('eir_search',
   files(
+    'agreement.c',
     'arguments.c',
     'catalog.c',
     'definition.c',

@@ -70,19 +70,36 @@ void indexes_note_replica(struct node *node, const struct follower *follower)
 
 /* ---- Propagating ---- */
 
+static void propagate_word(struct node *node, struct call *call, const struct buffer *word)
+{
+    struct bytes argv[] = { BYTES("PING"), buffer_bytes(word) };
+    /* The record names its database, so it needs no SELECT. */
+    if (call != NULL)
+        call_propagate_in(call, -1, COUNT_OF(argv), argv);
+    else
+        engine_propagate(node->engine, -1, COUNT_OF(argv), argv);
+}
+
 static void propagate(struct node *node, struct call *call, const struct catalog_entry *entry,
                       enum index_verb verb)
 {
     struct buffer word = { 0 };
     buffer_append_text(&word, INDEX_RECORD_PREFIX);
     stored_write(entry, verb, &word);
-    struct bytes argv[] = { BYTES("PING"), buffer_bytes(&word) };
-    /* The record names its database, so it needs no SELECT. */
-    if (call != NULL)
-        call_propagate_in(call, -1, COUNT_OF(argv), argv);
-    else
-        engine_propagate(node->engine, -1, COUNT_OF(argv), argv);
+    propagate_word(node, call, &word);
     buffer_fini(&word);
+}
+
+void indexes_propagate_record(struct node *node, struct call *call,
+                              const struct index_record *record)
+{
+    struct buffer word = { 0 };
+    buffer_append_text(&word, INDEX_RECORD_PREFIX);
+    index_record_write(record, &word);
+    keyspace_dirty_add(node->keyspace, 1);
+    propagate_word(node, call, &word);
+    buffer_fini(&word);
+    if (record->verb != INDEX_DROP) warn_once(node);
 }
 
 void indexes_propagate(struct node *node, struct call *call, const struct catalog_entry *entry)

@@ -8,6 +8,7 @@
 struct call;
 struct catalog_entry;
 struct follower;
+struct index_record;
 struct node;
 
 bool indexes_exist(const struct node *node);
@@ -21,6 +22,9 @@ void indexes_propagate_drop(struct node *node, struct call *call,
 /* The same for an index that has come from a backup. */
 void indexes_propagate_loaded(struct node *node, struct call *call,
                               const struct catalog_entry *entry);
+/* The same for a record that this node has applied. */
+void indexes_propagate_record(struct node *node, struct call *call,
+                              const struct index_record *record);
 /* Propagates all indexes, for readers of the stream that may lack them. */
 void indexes_propagate_all(struct node *node, struct call *call);
 /* Drops all indexes, and propagates that. */

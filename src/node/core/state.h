@@ -87,6 +87,7 @@ struct node {
     struct follow *follow;
     struct health_watch *health; /* this node's and its peers' health reports: bus/health_watch.c */
     struct in_sync *in_sync;
+    struct index_fetch *index_fetch; /* search/fetch.c */
     struct limits *limits;
     struct load *load;
     struct load_report *load_report;

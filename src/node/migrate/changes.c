@@ -5,8 +5,10 @@
  * that. MULTI and EXEC are omitted, since the target's keys are hidden until all have arrived. */
 #include "node/migrate/changes.h"
 
+#include "base/data_ping.h"
 #include "engine/import.h"
 #include "node/core/state.h"
+#include "node/migrate/definitions.h"
 #include "node/migrate/migrate.h"
 #include "node/migrate/stream.h"
 
@@ -41,6 +43,7 @@ static void forward_element(struct node *node, const struct propagation *element
     ensure(result == REQUEST_READY);
     request_parser_fini(&parser);
 
+    if (ping_carries_index(request->argv, request->argc)) slot_definitions_forward(node, request);
     int32_t slot = engine_slot_written(node->engine, element->db, request);
     struct slot_job *job = slot < 0 ? NULL : slot_jobs_with_slot(&jobs->exports, (unsigned)slot);
     if (job != NULL && job->listener != NULL)

@@ -25,6 +25,7 @@
 #include "node/core/data.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
+#include "node/migrate/definitions.h"
 #include "node/migrate/handover.h"
 #include "node/migrate/libraries.h"
 #include "node/migrate/migrate.h"
@@ -303,6 +304,7 @@ static void open_iterator(struct node *node, struct slot_job *job)
                                                      TEST_HOOK(node->debug->slot_iterators_miss) };
     slot_stream_open(&job->export->stream, node->keyspace, options);
     job->listener = &job->export->stream;
+    slot_definitions_send(node, job);
     SLOT_RANGES_EACH(&job->ranges, slot)
     {
         job->keys_total += data_slot_key_count(node, slot);

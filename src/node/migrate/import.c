@@ -20,6 +20,7 @@
 #include "node/core/state.h"
 #include "node/core/stream.h"
 #include "node/core/switches.h"
+#include "node/migrate/definitions.h"
 #include "node/migrate/handover.h"
 #include "node/migrate/libraries.h"
 #include "node/migrate/migrate.h"
@@ -284,7 +285,8 @@ static void take_request(struct node *node, struct slot_job *job, struct session
     if (!has_permission(node, job, source, request)) return;
     if (!slot_job_is_syncslots(request->argv, request->argc)) {
         if (fits_database(node, job, request)) take_command(node, job, request);
-    } else if (!slot_libraries_take(node, job, source, job->import->applier, request)) {
+    } else if (!slot_libraries_take(node, job, source, job->import->applier, request) &&
+               !slot_definitions_take(node, job, request)) {
         take_syncslots(node, job, request);
     }
 }

@@ -5,7 +5,6 @@
 #include "keyspace/hidden.h"
 #include "node/core/state.h"
 #include "node/search/commands.h"
-#include "node/search/shards.h"
 
 struct search_catalog *index_catalog(const struct call *call)
 {
@@ -28,13 +27,6 @@ bool index_permit(struct call *call, const struct search_definition *definition,
     reply_error_format(call, "NOPERM No permissions to %s all keys with the prefixes of the index",
                        access == ACL_READS ? "read" : "write");
     return false;
-}
-
-bool index_is_served(struct call *call, bool defines)
-{
-    const char *refusal = indexes_refusal(node_of(call), defines);
-    if (refusal != NULL) reply_error(call, refusal);
-    return refusal == NULL;
 }
 
 static bool has_hash_tag(struct bytes name)

@@ -2,8 +2,10 @@
  *
  *   rows_search    the rows
  *   access         finding an index for a client, and the client's rights to it
- *   define         FT.CREATE, FT.ALTER, the aliases and FT._LIST
- *   drop           FT.DROPINDEX and FT.DROP
+ *   change, list   the rows that change and list indexes
+ *   define         what a change does to one node's catalog; deletion: the keys of DD
+ *   spread         a change across shards; change_parts: a shard's side; report: its replies
+ *   fetch, flush   definitions at a new primary, and after a flush
  *
  * query.h has the files of FT.SEARCH and FT.INFO. */
 #ifndef EIR_NODE_SEARCH_COMMANDS_H
@@ -21,8 +23,6 @@ struct catalog_entry *index_find(const struct call *call, struct bytes name);
 /* Whether the client has `access` to all keys that such an index may hold. */
 bool index_permit(struct call *call, const struct search_definition *definition,
                   enum acl_access access);
-/* Whether the cluster's shape allows a query, or else a change of definitions. */
-bool index_is_served(struct call *call, bool defines);
 /* Returns the one slot that has all keys of such an index, or -1 if they may be in any. */
 int32_t index_owner_slot(const struct call *call, const struct search_definition *definition);
 /* The slot that an index of this name has if it has one owner, or -1 if it cannot have one. */
@@ -40,14 +40,6 @@ bool index_replies_flat(const struct call *call);
 
 /* ---- The functions of the rows ---- */
 
-void ft_create(struct call *call);
-void ft_alter(struct call *call);
-void ft_aliasadd(struct call *call);
-void ft_aliasupdate(struct call *call);
-void ft_aliasdel(struct call *call);
-void ft_list(struct call *call);
-void ft_dropindex(struct call *call);
-void ft_drop(struct call *call);
 void ft_search(struct call *call);
 void ft_info(struct call *call);
 void ft_part(struct call *call);

@@ -1,141 +1,152 @@
-/* The commands that make and name indexes. Their errors have no code, as in RediSearch, because
- * libraries compare the whole text. */
+/* What the commands that make, name and drop indexes do to one node's catalog. Their errors have no
+ * code, as in RediSearch, because libraries compare the whole text. */
+#include "node/search/define.h"
+
 #include "node/core/indexes.h"
 #include "node/core/state.h"
 #include "node/search/commands.h"
+#include "search/arguments.h"
+#include "search/stored.h"
 
-/* False: the client may not make this index, and has been told so. */
-static bool may_create(struct call *call, const struct search_definition *definition)
+struct catalog_entry *index_find_named(const struct call *call, struct bytes name)
 {
-    if (!index_permit(call, definition, ACL_WRITES)) return false;
-    if (catalog_count(index_catalog(call)) < SEARCH_INDEXES_MAX) return true;
-    reply_error_format(call, "ERR a node may have at most %d indexes", SEARCH_INDEXES_MAX);
-    return false;
+    struct catalog_entry *entry = index_find(call, name);
+    return entry != NULL && bytes_equal(catalog_definition(entry)->name, name) ? entry : NULL;
 }
 
-void ft_create(struct call *call)
+static enum change_outcome fail(struct index_change *change, bool is_needless, const char *text)
 {
-    if (!index_is_served(call, true)) return;
-    /* Some libraries repeat FT.CREATE before every write, so this comes before the parser. */
-    if (index_find(call, call_arg(call, 1)) != NULL) {
-        reply_error(call, "Index already exists");
-        return;
-    }
-    struct search_error error;
-    struct search_definition *definition =
-        search_definition_create(call->argv + 1, call->argc - 1, &error);
-    if (definition == NULL) {
-        reply_error(call, error.text);
-        return;
-    }
-    if (!may_create(call, definition)) {
-        search_definition_destroy(definition);
-        return;
-    }
-    struct catalog_entry *entry =
-        catalog_add(index_catalog(call), (uint32_t)call->session->db, definition);
+    (void)search_fail(&change->error, "%s", text);
+    return is_needless ? CHANGE_NEEDLESS : CHANGE_REFUSED;
+}
+
+static bool may_change(struct call *call, const struct catalog_entry *entry)
+{
+    return index_permit(call, catalog_definition(entry), ACL_WRITES);
+}
+
+static enum change_outcome made(struct call *call, const struct catalog_entry *entry)
+{
     indexes_propagate(node_of(call), call, entry);
-    reply_ok(call);
+    return CHANGE_MADE;
 }
 
-void ft_alter(struct call *call)
+static bool is_defined_so(const struct call *call)
 {
-    struct catalog_entry *entry = index_find(call, call_arg(call, 1));
-    if (entry == NULL) {
-        reply_error(call, "Unknown index name");
-        return;
-    }
-    const struct search_definition *old = catalog_definition(entry);
-    if (!index_permit(call, old, ACL_WRITES) || !index_is_served(call, true)) return;
-    struct search_error error;
+    struct index_record record = { .db = (uint32_t)call->session->db,
+                                   .argv = call->argv + 1,
+                                   .argc = call->argc - 1 };
+    return !stored_conflicts(index_catalog(call), &record);
+}
+
+static enum change_outcome create(struct call *call, struct index_change *change)
+{
+    /* Some libraries repeat FT.CREATE before every write, so one shard answers without parsing. */
+    if (index_find(call, call->argv[1]) != NULL)
+        return fail(change, change->is_for_shards && is_defined_so(call), "Index already exists");
     struct search_definition *definition =
-        search_definition_alter(old, call->argv + 2, call->argc - 2, &error);
-    if (definition == NULL) {
-        reply_error(call, error.text);
-        return;
-    }
+        search_definition_create(call->argv + 1, call->argc - 1, &change->error);
+    if (definition == NULL) return CHANGE_REFUSED;
+    struct search_catalog *catalog = index_catalog(call);
+    bool is_allowed = index_permit(call, definition, ACL_WRITES);
+    if (is_allowed && catalog_count(catalog) < SEARCH_INDEXES_MAX)
+        return made(call, catalog_add(catalog, (uint32_t)call->session->db, definition));
+    search_definition_destroy(definition);
+    (void)search_fail(&change->error, "ERR a node may have at most %d indexes", SEARCH_INDEXES_MAX);
+    return is_allowed ? CHANGE_REFUSED : CHANGE_ANSWERED;
+}
+
+static enum change_outcome alter(struct call *call, struct index_change *change)
+{
+    struct catalog_entry *entry = index_find_named(call, change->name);
+    if (entry == NULL) return fail(change, false, "Unknown index name");
+    if (!may_change(call, entry)) return CHANGE_ANSWERED;
+    struct search_definition *definition = search_definition_alter(
+        catalog_definition(entry), call->argv + 2, call->argc - 2, &change->error);
+    if (definition == NULL) return CHANGE_REFUSED;
     catalog_redefine(index_catalog(call), entry, definition);
-    indexes_propagate(node_of(call), call, entry);
-    reply_ok(call);
+    return made(call, entry);
+}
+
+static enum change_outcome drop(struct call *call, struct index_change *change)
+{
+    struct catalog_entry *entry = index_find_named(call, change->name);
+    if (entry == NULL) return fail(change, true, "Unknown index name");
+    if (!may_change(call, entry)) return CHANGE_ANSWERED;
+    indexes_propagate_drop(node_of(call), call, entry);
+    catalog_drop(index_catalog(call), entry);
+    return CHANGE_MADE;
 }
 
 /* ---- Aliases ---- */
-
-static bool is_named(const struct catalog_entry *entry, struct bytes name)
-{
-    return bytes_equal(catalog_definition(entry)->name, name);
-}
 
 /* Returns why `entry` cannot get the alias, which `holder` has now, or NULL. */
 static const char *why_no_alias(const struct catalog_entry *entry,
                                 const struct catalog_entry *holder, struct bytes alias)
 {
-    if (holder != NULL && is_named(holder, alias)) return "Alias is the name of an index";
+    if (holder != NULL && bytes_equal(catalog_definition(holder)->name, alias))
+        return "Alias is the name of an index";
     if (alias.size == 0 || alias.size > SEARCH_ALIAS_SIZE_MAX) return "Alias is empty or too long";
     if (holder != entry && catalog_alias_count(entry) >= SEARCH_ALIASES_MAX)
         return "Index has too many aliases";
     return NULL;
 }
 
-static void give_alias(struct call *call, bool may_take)
+static enum change_outcome give_alias(struct call *call, struct index_change *change, bool may_take)
 {
-    struct bytes alias = call_arg(call, 1);
-    struct catalog_entry *entry = index_find(call, call_arg(call, 2));
-    if (entry == NULL || !is_named(entry, call_arg(call, 2))) {
-        reply_error(call, "Unknown index name (or name is an alias itself)");
-        return;
-    }
-    if (!index_permit(call, catalog_definition(entry), ACL_WRITES)) return;
-    if (!index_is_served(call, true)) return;
+    struct bytes alias = call->argv[1];
+    struct catalog_entry *entry = index_find_named(call, change->name);
+    if (entry == NULL)
+        return fail(change, false, "Unknown index name (or name is an alias itself)");
+    if (!may_change(call, entry)) return CHANGE_ANSWERED;
     const struct catalog_entry *holder = index_find(call, alias);
     const char *why = why_no_alias(entry, holder, alias);
-    if (why == NULL && holder != NULL && !may_take) why = "Alias already exists";
-    if (why != NULL) {
-        reply_error(call, why);
-        return;
-    }
-    if (holder != NULL && !index_permit(call, catalog_definition(holder), ACL_WRITES)) return;
+    if (why != NULL) return fail(change, false, why);
+    if (holder != NULL && !may_take) return fail(change, holder == entry, "Alias already exists");
+    if (holder != NULL && !may_change(call, holder)) return CHANGE_ANSWERED;
     catalog_set_alias(index_catalog(call), catalog_db(entry), alias, entry);
-    indexes_propagate(node_of(call), call, entry);
-    reply_ok(call);
+    return made(call, entry);
 }
 
-void ft_aliasadd(struct call *call)
+static enum change_outcome add_alias(struct call *call, struct index_change *change)
 {
-    give_alias(call, false);
+    return give_alias(call, change, false);
 }
 
-void ft_aliasupdate(struct call *call)
+static enum change_outcome update_alias(struct call *call, struct index_change *change)
 {
-    give_alias(call, true);
+    return give_alias(call, change, true);
 }
 
-void ft_aliasdel(struct call *call)
+static enum change_outcome delete_alias(struct call *call, struct index_change *change)
 {
-    struct bytes alias = call_arg(call, 1);
-    struct catalog_entry *entry = index_find(call, alias);
-    if (entry == NULL || is_named(entry, alias)) {
-        reply_error(call, "Alias does not exist");
-        return;
-    }
-    if (!index_permit(call, catalog_definition(entry), ACL_WRITES)) return;
+    struct bytes alias = call->argv[1];
+    struct catalog_entry *entry = index_find_named(call, change->name);
+    bool is_name = bytes_equal(alias, change->name);
+    if (is_name || entry == NULL || index_find(call, alias) != entry)
+        return fail(change, !is_name, "Alias does not exist");
+    if (!may_change(call, entry)) return CHANGE_ANSWERED;
     catalog_set_alias(index_catalog(call), catalog_db(entry), alias, NULL);
-    indexes_propagate(node_of(call), call, entry);
-    reply_ok(call);
+    return made(call, entry);
 }
 
-/* ---- FT._LIST ---- */
+#define REMOVES .takes_alias = true, .removes = true
 
-void ft_list(struct call *call)
+/* clang-format off */
+static const struct change_verb verbs[] = {
+    { "ft.create",      1, .make = create },
+    { "ft.alter",       1, .make = alter, .takes_alias = true },
+    { "ft.dropindex",   1, .make = drop, REMOVES, .keyword = "dd" },
+    { "ft.drop",        1, .make = drop, REMOVES, .keyword = "keepdocs", .deletes_keys = true },
+    { "ft.aliasadd",    2, .make = add_alias, .gives_alias = true },
+    { "ft.aliasupdate", 2, .make = update_alias, .gives_alias = true },
+    { "ft.aliasdel",    1, .make = delete_alias, REMOVES },
+};
+/* clang-format on */
+
+const struct change_verb *change_verb_find(struct bytes name)
 {
-    const struct search_catalog *catalog = index_catalog(call);
-    struct output_mark mark = resp_begin(call->writer);
-    size_t count = 0;
-    for (size_t i = 0; i < catalog_count(catalog); i++) {
-        const struct catalog_entry *entry = catalog_at(catalog, i);
-        if (catalog_db(entry) != (uint32_t)call->session->db) continue;
-        reply_bytes(call, catalog_definition(entry)->name);
-        count++;
-    }
-    (index_replies_flat(call) ? resp_end_array : resp_end_set)(call->writer, mark, count);
+    for (size_t i = 0; i < COUNT_OF(verbs); i++)
+        if (bytes_is_word(name, verbs[i].name)) return &verbs[i];
+    return NULL;
 }

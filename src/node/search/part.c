@@ -8,6 +8,7 @@
 #include "keyspace/hidden.h"
 #include "node/core/state.h"
 #include "node/proxy/gather.h"
+#include "node/search/fetch.h"
 #include "node/search/query.h"
 #include "search/stored.h"
 
@@ -125,7 +126,7 @@ static bool begin(struct call *call, struct call *inner, struct shard_part *part
         reply_syntax_error(call);
         return false;
     }
-    /*AWAITED*/
+    if (index_find(inner, call_arg(inner, 1)) == NULL && indexes_are_awaited(call)) return false;
     struct catalog_entry *entry = query_find_index(inner);
     if (entry == NULL || !read_scope(call, catalog_definition(entry), part)) return false;
     struct search_request *request = NULL;

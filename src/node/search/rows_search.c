@@ -4,6 +4,7 @@
  * clients route by it all the same (CMD_NAMES_INDEX). */
 #include "node/search/rows_search.h"
 
+#include "node/search/change.h"
 #include "node/search/commands.h"
 
 #define OF_SEARCH .acl = ACL_SEARCH, .group = GROUP_MODULE, .since = "9.1.0"
@@ -17,37 +18,37 @@
 
 /* clang-format off */
 const struct command node_search_rows[] = {
-    { .name = "ft.create", .run = ft_create, .arity = -5, .flags = DEFINES, OF_SEARCH,
+    { .name = "ft.create", .run = ft_change, .arity = -5, .flags = DEFINES, OF_SEARCH,
       .args = "index [ON=key-type(HASH|JSON)] [PREFIX=prefixes{count:integer prefix...}] "
               "[option...] SCHEMA=fields{field [AS=name] type(TEXT|TAG|NUMERIC|VECTOR) "
               "[field-option...]}...",
       .complexity = "O(1). The keys that exist are indexed in the background.",
       .is_ours = true, .more = "[The search reference](search.md#definitions) has the options.",
       .summary = "Creates a search index on hashes or JSON documents." },
-    { .name = "ft.alter", .run = ft_alter, .arity = -2, .flags = DEFINES, OF_SEARCH,
+    { .name = "ft.alter", .run = ft_change, .arity = -2, .flags = DEFINES, OF_SEARCH,
       .args = "index SCHEMA ADD=fields{field [AS=name] type(TEXT|TAG|NUMERIC|VECTOR) "
               "[field-option...]}...",
       .complexity = "O(1). The keys are indexed again in the background.",
       .is_ours = true,
       .summary = "Adds fields to a search index." },
-    { .name = "ft.dropindex", .run = ft_dropindex, .arity = -2, .flags = DROPS, OF_SEARCH,
+    { .name = "ft.dropindex", .run = ft_change, .arity = -2, .flags = DROPS, OF_SEARCH,
       .args = "index [DD]", .complexity = "O(1); with DD, O(N) for N documents.",
       .is_ours = true,
       .summary = "Drops a search index, and with DD deletes its keys too." },
-    { .name = "ft.drop", .run = ft_drop, .arity = -2, .flags = DROPS, OF_SEARCH,
+    { .name = "ft.drop", .run = ft_change, .arity = -2, .flags = DROPS, OF_SEARCH,
       .args = "index [KEEPDOCS]", .complexity = "O(N) for N documents; with KEEPDOCS, O(1).",
       .is_ours = true,
       .summary = "Drops a search index, and without KEEPDOCS deletes its keys too.",
       .doc_flags = DOC_DEPRECATED, .deprecated_since = "9.1.0", .replaced_by = "`FT.DROPINDEX`" },
-    { .name = "ft.aliasadd", .run = ft_aliasadd, .arity = 3, .flags = DEFINES, OF_SEARCH,
+    { .name = "ft.aliasadd", .run = ft_change, .arity = 3, .flags = DEFINES, OF_SEARCH,
       .args = "alias index", .complexity = "O(1)",
       .is_ours = true,
       .summary = "Gives a search index another name." },
-    { .name = "ft.aliasupdate", .run = ft_aliasupdate, .arity = 3, .flags = DEFINES, OF_SEARCH,
+    { .name = "ft.aliasupdate", .run = ft_change, .arity = 3, .flags = DEFINES, OF_SEARCH,
       .args = "alias index", .complexity = "O(1)",
       .is_ours = true,
       .summary = "Gives an alias to a search index, and takes it from the index that had it." },
-    { .name = "ft.aliasdel", .run = ft_aliasdel, .arity = 2, .flags = CMD_WRITE | CMD_NAMES_INDEX,
+    { .name = "ft.aliasdel", .run = ft_change, .arity = 2, .flags = CMD_WRITE | CMD_NAMES_INDEX,
       OF_SEARCH, .args = "alias", .complexity = "O(1)",
       .is_ours = true,
       .summary = "Removes an alias of a search index." },
@@ -68,10 +69,19 @@ const struct command node_search_rows[] = {
       .args = "scope dialect:integer timeout:integer flat:integer command index [argument...]",
       .complexity = "That of its command.", .doc_flags = DOC_SYSTEM,
       .summary = "An internal command by which a shard gives its part of a query." },
-    { .name = "ft._list", .run = ft_list, .arity = 1, .flags = CMD_READ, OF_SEARCH,
-      .complexity = "O(N) for N indexes.",
+    { .name = "ft._list", .run = ft_list, .arity = -1, .flags = CMD_READ, OF_SEARCH,
+      .args = "[LOCAL]", .complexity = "O(N) for N indexes.",
       .is_ours = true,
       .summary = "Returns the names of the database's search indexes." },
+    { .name = "ft._indexes", .run = ft_indexes_part, .arity = -2, .flags = CMD_READ | INTERNAL,
+      OF_SEARCH, .args = "scope [argument...]", .complexity = "O(N) for N indexes.",
+      .doc_flags = DOC_SYSTEM,
+      .summary = "An internal command by which a shard tells the definitions of its indexes." },
+    { .name = "ft._change", .run = ft_change_part, .arity = -7,
+      .flags = CMD_WRITE | CMD_FINDS_KEYS | INTERNAL, OF_SEARCH,
+      .args = "step index run-id record command argument...",
+      .complexity = "That of its command.", .doc_flags = DOC_SYSTEM,
+      .summary = "An internal command by which a shard takes part in a change of an index." },
 };
 /* clang-format on */
 

@@ -9,7 +9,6 @@
 #include "cluster/shared_view.h"
 #include "keyspace/keyspace.h"
 #include "node/core/data.h"
-#include "node/core/indexes.h"
 #include "node/core/long_script.h"
 #include "node/migrate/migrate.h"
 #include "node/repl/source.h"
@@ -122,7 +121,6 @@ void standby_empty_spare(struct node *node)
     if (cluster_peer_slot_count(node->cluster, 0) > 0 || node_has_keys(node)) return;
     if (!node->has_begun || node_is_loading(node) || slot_jobs_run(&node->migrations->jobs)) return;
     if (long_script_is_suspended(node) || engine_stream_is_paused(node->engine)) return;
-    indexes_drop_all(node, NULL); /* no link updates those either */
     if (scripts_look(node->scripts).library_count == 0) return;
     scripts_drop_libraries(node->scripts);
     keyspace_dirty_add(node->keyspace, 1);

@@ -30,6 +30,29 @@ static bool empty(struct local *local, const struct local_node *node, bool is_pr
     return is_good;
 }
 
+static bool drop_index(struct local *local, const struct local_node *node, const char *name)
+{
+    struct word_list request = { 0 };
+    words_add(&request, "FT.DROPINDEX", name, (char *)NULL);
+    struct resp_value *reply = ask_words(local, node, &request);
+    bool is_done = reply != NULL && reply->type != RESP_ERROR;
+    resp_value_destroy(reply);
+    words_fini(&request);
+    return is_done;
+}
+
+/* With several shards, a flush only empties the search indexes. Those of database 0 are dropped
+ * here, and any others make the tool replace the nodes. */
+static bool drop_indexes(struct local *local, const struct local_node *node)
+{
+    struct resp_value *names = ask_node(local, node, "FT._LIST LOCAL");
+    if (names == NULL) return true; /* the server has no search */
+    for (size_t i = 0; i < names->count && drop_index(local, node, names->items[i].text.data);) i++;
+    resp_value_destroy(names);
+    return ask_has(ask_node(local, node, "INFO search"), "search_number_of_indexes:0") ||
+           local_fail(local, "node %d keeps a search index", node->index);
+}
+
 /* Does the node's directory have the file or directory that this option names? */
 static bool has_file(struct local *local, const struct local_node *node, const char *option)
 {
@@ -60,9 +83,9 @@ static bool empty_all(struct local *local, const struct local_step *step)
     for (size_t i = 0; i < local->state.node_count; i++) {
         const struct local_node *node = &local->state.nodes[i];
         struct role_reply role = ask_role(local, node);
-        if (role.role == ROLE_UNKNOWN ||
-            !empty(local, node, role.role == ROLE_PRIMARY && !ask_is_spare(local, node, role)))
-            return false;
+        bool is_primary = role.role == ROLE_PRIMARY && !ask_is_spare(local, node, role);
+        if (role.role == ROLE_UNKNOWN || !empty(local, node, is_primary)) return false;
+        if (is_primary && !drop_indexes(local, node)) return false;
     }
     /* A data loss in an earlier test is acknowledged, so that the next test does not see it. Errors
      * are ignored, since only Eir has the command. */

@@ -95,6 +95,7 @@ class Verbs(Local):
         self.fill(nodes)
         primary = owner(nodes, "a")
         call(primary, "FUNCTION", "LOAD", LIBRARY)
+        call(primary, "FT.CREATE", "shop", "SCHEMA", "color", "TAG")
         script = call(primary, "SCRIPT", "LOAD", "return 1")
         self.local("kill", owner(nodes, "b")["port"])
         self.local("pause", "replica:0")
@@ -105,6 +106,7 @@ class Verbs(Local):
         for node in reset:
             self.assertEqual([call(node, "DBSIZE"), call(node, "FUNCTION", "LIST"),
                               call(node, "SCRIPT", "EXISTS", script)], [0, [], [0]])
+            self.assertEqual(call(node, "FT._LIST", "LOCAL"), [])
         self.assertEqual(call(owner(reset, "a"), "SET", "a", 1), "OK")
 
     def test_reset_replaces_the_nodes_if_they_cannot_be_emptied(self):

@@ -1,0 +1,20 @@
+/* The service that keeps a primary's definitions in step with the slots that it has. */
+#ifndef EIR_NODE_SEARCH_FETCH_H
+#define EIR_NODE_SEARCH_FETCH_H
+
+#include "node/core/service.h"
+
+struct call;
+
+/* Whether this primary has compared its definitions with those of all others, since it became a
+ * primary with slots. If it then lacks an index, that index does not exist. */
+bool indexes_are_settled(const struct node *node);
+/* For a shard's part whose answer depends on the absence of an index. True: this primary is not
+ * settled, so it fetches, and has sent the call back. Nobody waits once a fetch has failed. */
+bool indexes_are_awaited(struct call *call);
+/* A command has changed the definitions, or confirmed them, so a running fetch may be outdated. */
+void indexes_note_change(struct node *node);
+
+extern const struct service index_fetch_service;
+
+#endif
