@@ -3,6 +3,7 @@
 #ifndef EIR_SEARCH_CATALOG_INTERNAL_H
 #define EIR_SEARCH_CATALOG_INTERNAL_H
 
+#include "base/test_hooks.h"
 #include "keyspace/observer.h"
 #include "search/prefixes.h"
 #include "search/run.h"
@@ -58,6 +59,7 @@ struct search_catalog {
     struct search_document document; /* serves one key after another */
     struct derived *garbage;         /* owned */
     uint64_t failure_count, query_count;
+    bool TEST_FIELD(skips_stale_keys); /* a planted bug: a query does not wait for stale keys */
 };
 
 /* ---- upkeep.c ---- */

@@ -130,6 +130,7 @@ enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t 
     if (!run->has_begun) {
         run->has_begun = true;
         run->ticket = entry->derived->stale.next_ticket;
+        if (TEST_HOOK(entry->catalog->skips_stale_keys)) run->ticket = 0;
         run->began_ms = wall_ms;
     }
     if (!upkeep_catch_up(entry, run->ticket, run->began_ms, wall_ms, work)) return RUN_MORE;

@@ -9,7 +9,7 @@ marks = static_library('marks', 'marks.c', c_args: ['-DEIR_TEST_HOOKS'] + test_c
 
 hooks_deps = {}
 foreach directory, product : {'cluster': cluster_dep, 'keyspace': keyspace_dep, 'node': node_dep,
-    'repl': repl_dep}
+    'repl': repl_dep, 'search': search_dep}
   hooked = static_library('hooked_' + directory,
     run_command(list_hooked, directory, check: true).stdout().split(),
     c_args: ['-DEIR_TEST_HOOKS'] + test_c_args, dependencies: product)

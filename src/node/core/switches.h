@@ -21,6 +21,8 @@ struct debug_switches {
     /* A planted bug, set only by the simulator: a slot export's snapshot does not save a key before
      * a write changes it. */
     bool TEST_FIELD(slot_iterators_miss);
+    /* A planted bug, likewise: a shard's part of a query counts the keys of all slots. */
+    bool TEST_FIELD(parts_count_all_slots);
     int64_t dropped_type;
     time_ms removal_timeout_ms; /* the time after which a dead member is removed; 0: default */
     time_ms peak_kept_ms;  /* how long a client's peak output size is remembered; 0: the default */

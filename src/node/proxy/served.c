@@ -489,11 +489,13 @@ static const char *why_part_waits(const struct call *call, const struct served *
     if (!(cluster_peer_flags(node->cluster, 0) & NODE_PRIMARY))
         return "the primary has become a replica";
     if (permit->not_serving != NULL) return permit->not_serving;
+    if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_PART_WITHOUT_LEASE)) needs_cluster = false;
     if (needs_cluster && permit->is_cluster_down) return "the cluster is down";
     if (needs_cluster && !permit_has_lease(permit, call->now_ms)) return "the primary has no lease";
     /* The successor in a planned failover may write before this node hears of it. */
     if (call->now_ms < wait_until_ms(call->engine, WAIT_FAILOVER))
         return "the primary is being replaced";
+    if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_PART_WITH_OTHER_SLOTS)) return NULL;
     int32_t slot = served->part.slot;
     if (slot != PART_NO_SLOT && !has_slot(permit, (unsigned)slot, true)) return "slots are moving";
     if (served->digest != 0 && served->digest != digest_of_owned(node->proxy, permit))

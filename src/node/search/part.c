@@ -7,6 +7,7 @@
 #include "engine/wait/yield.h"
 #include "keyspace/hidden.h"
 #include "node/core/state.h"
+#include "node/core/switches.h"
 #include "node/proxy/gather.h"
 #include "node/search/fetch.h"
 #include "node/search/query.h"
@@ -135,6 +136,8 @@ static bool begin(struct call *call, struct call *inner, struct shard_part *part
         if (request == NULL) return false;
         part->page = part_widen(request);
     }
+    if (TEST_HOOK(node_of(call)->debug->parts_count_all_slots))
+        memset(&part->slots, 0xff, sizeof(part->slots));
     part->run = search_run_create(index_catalog(call), entry, request, part->slots.bits);
     return true;
 }

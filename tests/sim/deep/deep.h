@@ -56,6 +56,7 @@ struct deep_options {
     bool pins; /* every second group of test keys is in a database that is pinned to one slot */
     /* Nodes have a proxy-port with clients. Odd-numbered nodes set proxy-split-databases to 0. */
     bool has_proxy;
+    bool has_queries;      /* clients write hashes and search them (query_client.h) */
     bool restores;         /* the simulation restores backups, and its clients stay paused */
     bool reads_when_down;  /* cluster-allow-reads-when-down: reads may be stale */
     bool has_sync_clients; /* synchronous clients run, and their replies are checked */
@@ -69,6 +70,8 @@ struct deep_options {
     bool keeps_id; /* a planted bug: a restarted primary continues its replication id */
     /* A deliberate bug: a backup counts as consistent although its pause of writes has expired. */
     bool counts_expired_hold;
+    /* Planted bugs of search: see struct debug_switches and struct search_catalog. */
+    bool parts_count_all_slots, skips_stale_keys;
     enum loss_policy accept_loss;
     enum cluster_plant cluster_plant;
     enum proxy_plant proxy_plant;

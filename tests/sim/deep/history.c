@@ -13,6 +13,7 @@
 #include "look.h"
 #include "node/proxy/proxy.h"
 #include "operator.h"
+#include "query_client.h"
 #include "reshape.h"
 #include "restoring.h"
 #include "scans.h"
@@ -148,9 +149,12 @@ static struct deep_options draw_options(struct prng *prng, const struct history_
         .proxy_plant = plan->proxy_plant,
         .has_credential = plan->has_credential,
         .has_documents = plan->has_documents,
+        .has_queries = plan->has_queries,
         .restores = plan->restores,
         .keeps_id = plan->keeps_id,
         .counts_expired_hold = plan->counts_expired_hold,
+        .parts_count_all_slots = plan->parts_count_all_slots,
+        .skips_stale_keys = plan->skips_stale_keys,
         .cluster_plant = plan->cluster_plant,
         .has_consensus = shape != NULL,
         .trace = plan->trace,
@@ -195,6 +199,7 @@ static void write_first_keys(struct deep *deep)
             ledger_acknowledged(deep, number, look_author(deep, owner), TOKEN_SIZE);
     }
     if (deep->options.has_proxy) scans_write_fillers(deep);
+    if (deep->options.has_queries) query_clients_begin(deep);
 }
 
 /* Whether a proxy still holds requests to forward. A proxy runs the requests of a client that
@@ -214,7 +219,7 @@ static bool is_quiet(struct deep *deep)
 {
     for (unsigned who = 0; who < deep->node_count; who++) deep_start(deep, who);
     return clients_are_idle(deep) && sync_clients_are_idle(deep) && proxy_clients_are_idle(deep) &&
-           look_is_at_rest(deep) && !has_unsent_requests(deep);
+           query_clients_are_idle(deep) && look_is_at_rest(deep) && !has_unsent_requests(deep);
 }
 
 static void heal_and_audit(struct deep *deep)
@@ -231,10 +236,12 @@ static void heal_and_audit(struct deep *deep)
         trace_note(deep, "audit");
         if (deep->options.has_sync_clients) linear_audit(deep);
         if (deep->options.has_proxy) proxy_clients_audit(deep);
+        bool has_process_ended = deep->ledger->ended != 0;
         ledger_audit(deep);
         if (deep->options.hides_cluster) indexes_audit(deep);
         backup_tool_audit(deep);
         if (deep->options.has_proxy) listeners_audit(deep);
+        if (deep->options.has_queries) query_clients_audit(deep, has_process_ended);
     } else if (operator_heal(deep)) {
         deep_violate(deep, "no recovery: replicas do not catch up, or keys of moved slots stay");
     }
@@ -281,6 +288,9 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
         indexes_change(deep, episode->primary);
     episode->fault->play(deep, episode);
     if (reshapes && deep_violation(deep) == NULL && operator_heal(deep)) reshape_finish(deep);
+    /* A slot move that has ended before its fault's step has met no fault. */
+    if (deep->options.has_queries && episode->is_past_last_step && deep->ledger->failed == 0)
+        query_clients_expect_calm(deep);
     if (deep->options.has_sync_clients) expect_sync_service(deep, episode);
     heal_and_audit(deep);
 }

@@ -30,6 +30,7 @@ struct history_plan {
     bool has_proxy;
     bool has_credential;
     bool has_documents;
+    bool has_queries;
     bool has_sync_clients;
     bool stays_asynchronous;
     bool restores;
@@ -47,6 +48,7 @@ struct history_plan {
     bool snapshot_iterators_miss;
     bool keeps_id;
     bool counts_expired_hold;
+    bool parts_count_all_slots, skips_stale_keys;
     enum cluster_plant cluster_plant;
     enum proxy_plant proxy_plant;
     enum deep_trace trace;

@@ -141,6 +141,7 @@ struct deep {
     struct copies *copies;
     struct proxy_clients *proxy_clients; /* owned; NULL without has_proxy */
     struct listeners *listeners;         /* likewise */
+    struct query_clients *query_clients; /* owned; NULL without has_queries */
     struct buffer runs;                  /* see runs.c */
     struct backup_tool *backup_tool; /* owned; NULL: none */
     struct restoring *restoring;   /* owned; NULL unless the options have `restores` */

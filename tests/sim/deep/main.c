@@ -46,6 +46,7 @@ static const char usage[] =
     "  --proxy           in consensus mode, with clients of proxy-port; --pinned unless --sync\n"
     "  --sync            in consensus mode, with synchronous clients: they must be linearizable\n"
     "  --documents       a quarter of the keys are JSON documents\n"
+    "  --queries         clients write hashes and search them; with --proxy also through it\n"
     "  --repeat          run each history twice: the runs must be equal\n"
     "  --reach MARK      fail unless a history reaches this coverage mark; print those that do\n"
     "  --expect TEXT     succeed only if a violation with this text is found\n"
@@ -98,6 +99,13 @@ static const struct plant {
     { "publish-under-lease", NULL, "silent gap", .cluster_plant = PLANT_PUBLISH_UNDER_LEASE },
     { "ignores-idle-lease", NULL, "needless close", .cluster_plant = PLANT_IGNORES_IDLE_LEASE },
     { "keeps-subscribers", NULL, "silent gap", .proxy_plant = PROXY_PLANT_KEEPS_SUBSCRIBERS },
+    { "slot-counted-twice", NULL, "counted twice",
+      .switch_offset = offsetof(struct history_plan, parts_count_all_slots) },
+    { "slot-left-out", NULL, "short result", .proxy_plant = PROXY_PLANT_PART_WITH_OTHER_SLOTS },
+    { "stale-key", NULL, "short result",
+      .switch_offset = offsetof(struct history_plan, skips_stale_keys) },
+    { "replaced-primary-answers", NULL, "stale row",
+      .proxy_plant = PROXY_PLANT_PART_WITHOUT_LEASE },
     { "yield-times-out", NULL, "two writers", .cluster_plant = PLANT_YIELD_TIMES_OUT },
     { "yield-ignores-replicas", NULL, "write lost", .cluster_plant = PLANT_YIELD_IGNORES_REPLICAS },
     { "standby-ignores-slots", NULL, "no past state",
@@ -274,11 +282,14 @@ static bool settle_plan(struct run *run)
     if (plan->has_proxy) {
         if (plan->mode == HISTORY_CLASSIC || plan->hides_cluster || plan->restores) return false;
         run->plan.mode = HISTORY_CONSENSUS;
-        run->plan.pins |= !plan->has_sync_clients;
+        run->plan.pins |= !plan->has_sync_clients && !plan->has_queries;
         run->plan.draws_outages = false;
     }
     if (plan->has_outage && !plan->draws_outages) return false;
     if (plan->pins && (plan->hides_cluster || plan->restores || plan->has_sync_clients))
+        return false;
+    if (plan->has_queries && (plan->pins || plan->hides_cluster || plan->restores ||
+                              plan->has_sync_clients || plan->reads_when_down))
         return false;
     if (run->plan.reshapes && run->plan.mode == HISTORY_CLASSIC) return false;
     if (plan->has_documents && (plan->restores || plan->has_sync_clients)) return false;
@@ -345,6 +356,8 @@ static bool parse(int count, char **words, struct run *run)
             run->plan.has_sync_clients = true;
         else if (strcmp(words[i], "--documents") == 0)
             run->plan.has_documents = true;
+        else if (strcmp(words[i], "--queries") == 0)
+            run->plan.has_queries = true;
         else if (strcmp(words[i], "--repeat") == 0)
             run->repeats = true;
         else if (i + 1 < count && parse_valued(run, words[i], words[i + 1]))
@@ -397,6 +410,8 @@ static void print_current(const struct run *run)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --sync");
     if (run->plan.has_documents)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --documents");
+    if (run->plan.has_queries)
+        size += snprintf(current + size, sizeof(current) - (size_t)size, " --queries");
     if (run->plan.restores)
         size += snprintf(current + size, sizeof(current) - (size_t)size, " --restore");
     if (run->plan.moves_in)
@@ -461,6 +476,8 @@ static void run_history(struct run *run, struct history_result *result)
     run->counts.proxy_cached += result->counts.proxy_cached;
     run->counts.proxy_timeouts += result->counts.proxy_timeouts;
     run->counts.proxy_closed += result->counts.proxy_closed;
+    run->counts.query_results += result->counts.query_results;
+    run->counts.query_errors += result->counts.query_errors;
     if (result->why[0] == 0) return;
     run->failed++;
     if (is_expected(run, result)) run->has_found_expected = true;
@@ -517,6 +534,10 @@ static void print_totals(const struct run *run)
         printf("%llu messages have arrived; %llu cached values were current\n",
                (unsigned long long)run->counts.proxy_messages,
                (unsigned long long)run->counts.proxy_cached);
+    if (run->plan.has_queries)
+        printf("%llu results of queries checked, %llu errors\n",
+               (unsigned long long)run->counts.query_results,
+               (unsigned long long)run->counts.query_errors);
     if (run->plan.takes_backups)
         printf("%llu valid cuts in %llu attempts\n", (unsigned long long)run->counts.cuts,
                (unsigned long long)run->counts.cut_attempts);

@@ -4,12 +4,13 @@ deep_program = executable('deep', sim_shared,
     'faults.c', 'fences.c', 'from_redis.c', 'group.c', 'harm.c', 'history.c', 'indexes.c',
     'ledger.c', 'linear.c', 'listeners.c', 'look.c', 'main.c', 'members.c', 'moves.c', 'node.c',
     'operator.c', 'outages.c',
-    'proxy_client.c', 'reshape.c', 'restarts.c', 'restoring.c', 'runs.c', 'scans.c',
+    'proxy_client.c', 'query_client.c', 'query_model.c',
+    'reshape.c', 'restarts.c', 'restoring.c', 'runs.c', 'scans.c',
     'scripts.c', 'sharing.c', 'sites.c', 'sites_data.c', 'situations.c', 'standby.c', 'storm.c',
     'sync_client.c', 'syncs.c', 'trace.c', 'trap.c', 'way_in.c', 'wire.c', 'world.c'),
   include_directories: [src_inc, tests_inc], c_args: test_c_args, link_args: test_link_args,
   dependencies: [hooks_deps['node'], hooks_deps['cluster'], hooks_deps['keyspace'],
-    hooks_deps['repl'], admin_dep, os_dep, test_lib_dep, base_dep])
+    hooks_deps['repl'], hooks_deps['search'], admin_dep, os_dep, test_lib_dep, base_dep])
 
 classic = ['--mode', 'classic']
 consensus = ['--mode', 'consensus']

@@ -15,6 +15,7 @@
 #include "node/core/state.h"
 #include "node/core/switches.h"
 #include "operator.h"
+#include "query_model.h"
 #include "restoring.h"
 #include "trace.h"
 #include "trap.h"
@@ -104,6 +105,20 @@ static void migrate_slots(struct deep *deep, struct move *move)
 
 /* ---- key by key ---- */
 
+/* Returns the name of a slot's key number `i`, or NULL if the source lacks that key. The hashes of
+ * --queries follow the ledger's keys. */
+static const char *find_key(struct deep *deep, unsigned source, unsigned group, unsigned i,
+                            struct hash_name *name)
+{
+    if (i < KEYS_A_GROUP) {
+        const char *key = deep->ledger->keys[group * KEYS_A_GROUP + i];
+        return look_value(deep, source, key).size > 0 ? key : NULL;
+    }
+    unsigned hash = group * HASHES_A_GROUP + i - KEYS_A_GROUP;
+    *name = model_name(deep, hash);
+    return model_version_at(deep, source, hash) != VERSION_ABSENT ? name->text : NULL;
+}
+
 /* Migrates a slot key by key, and stops at any error, as `--cluster reshard` does. With
  * `is_repair`, MIGRATE gets REPLACE, as in `--cluster fix`. */
 static bool migrate_keys(struct deep *deep, const struct move *move, unsigned source,
@@ -116,11 +131,12 @@ static bool migrate_keys(struct deep *deep, const struct move *move, unsigned so
         !operator_call(deep, source, "CLUSTER SETSLOT %u MIGRATING %.40s", slot,
                        ID_OF(deep, target)))
         return false;
-    for (unsigned i = 0; i < KEYS_A_GROUP; i++) {
+    for (unsigned i = 0; i < KEYS_A_GROUP + (deep->options.has_queries ? HASHES_A_GROUP : 0); i++) {
         deep_run(deep, prng_between(&deep->prng, 0, 10));
-        const char *key = deep->ledger->keys[move->group * KEYS_A_GROUP + i];
         if (!deep_is_up(deep, source)) return false;
-        if (look_value(deep, source, key).size == 0) continue;
+        struct hash_name name;
+        const char *key = find_key(deep, source, move->group, i, &name);
+        if (key == NULL) continue;
         if (!operator_call(deep, source, "MIGRATE %s 7000 \"\" 0 5000 %s KEYS %s",
                            deep->nodes[target].ip, is_repair ? "REPLACE" : "", key))
             return false;

@@ -12,8 +12,11 @@
 #include "lib/c/jobs.h"
 #include "look.h"
 #include "node/core/state.h"
+#include "node/core/switches.h"
 #include "node/proxy/internal.h"
+#include "query_client.h"
 #include "runs.h"
+#include "search/catalog_internal.h"
 #include "sharing.h"
 #include "sites.h"
 #include "situations.h"
@@ -217,6 +220,7 @@ void node_shell_turn(struct deep *deep, struct deep_node *shell, const struct no
     node_before_send(shell->node, clock, &shell->effects);
     if (shell->node->cluster != NULL) cluster_check_group(shell->node->cluster);
     runs_observe(deep, shell->number);
+    query_clients_observe(deep, shell->number);
     copies_observe(deep, shell->number);
     commits_observe(deep, shell->number);
     situations_observe(deep, shell->number);
@@ -409,6 +413,8 @@ void node_shell_create(struct deep *deep, unsigned who)
         return;
     }
     shell->node->proxy->plant = deep->options.proxy_plant;
+    shell->node->debug->parts_count_all_slots = deep->options.parts_count_all_slots;
+    shell->node->catalog->skips_stale_keys = deep->options.skips_stale_keys;
     look_refresh(deep, who);
     trace_note(deep, "n%u starts at %s", who, shell->ip);
 }

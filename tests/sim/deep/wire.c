@@ -8,6 +8,7 @@
 #include "client.h"
 #include "look.h"
 #include "listeners.h"
+#include "query_client.h"
 #include "sites.h"
 #include "sync_client.h"
 #include <stdio.h>
@@ -283,7 +284,7 @@ static void hear_end(struct deep *deep, struct wire *wire, int side, enum close_
     end->has_ended = true;
     bool was_seated = end->grant != NULL;
     /* Other clients learn of a close when they send, or give up. These must be told. */
-    bool tells = deep->options.has_proxy || deep->sites != NULL;
+    bool tells = deep->options.has_proxy || deep->options.has_queries || deep->sites != NULL;
     if (tells && cause == CLOSE_LOCAL && wire->ends[1 - side].is_open)
         schedule_at_end(deep, wire, 1 - side, DEEP_CLOSED)->cause = CLOSE_BY_PEER;
     if (!wire->ends[1 - side].is_open) wire_destroy(deep, wire);
@@ -381,6 +382,9 @@ void wire_event(struct deep *deep, struct deep_event *event)
         return;
     } else if (end->who == DEEP_CLIENT(DEEP_BACKUP_TOOL)) {
         backup_tool_received(deep, event);
+        return;
+    } else if (end->who >= DEEP_CLIENT(FIRST_QUERY_CLIENT)) {
+        query_client_received(deep, end->who - DEEP_NODES_MAX, event);
         return;
     } else if (end->who >= DEEP_CLIENT(FIRST_LISTENER)) {
         listener_received(deep, end->who - DEEP_NODES_MAX, event);

@@ -10,6 +10,7 @@
 #include "ledger.h"
 #include "linear.h"
 #include "listeners.h"
+#include "query_client.h"
 #include "restoring.h"
 #include "sharing.h"
 #include "sites.h"
@@ -71,6 +72,7 @@ struct deep *deep_create(const struct deep_options *options)
     }
     if (options->has_proxy) proxy_clients_create(deep);
     if (options->has_proxy) listeners_create(deep);
+    if (options->has_queries) query_clients_create(deep);
     if (options->shares) sharing_create(deep);
     if (options->restores) restoring_create(deep);
     return deep;
@@ -88,6 +90,7 @@ void deep_destroy(struct deep *deep)
     sync_clients_destroy(deep);
     proxy_clients_destroy(deep);
     listeners_destroy(deep);
+    query_clients_destroy(deep);
     buffer_fini(&deep->runs);
     linear_destroy(deep);
     copies_fini(deep);
@@ -122,6 +125,8 @@ static void do_event(struct deep *deep, struct deep_event *event)
     case DEEP_CLIENT_TURN:
         if (deep->sites != NULL)
             sites_client_turn(deep->sites, event->who);
+        else if (event->who >= FIRST_QUERY_CLIENT)
+            query_client_turn(deep, event->who);
         else if (event->who >= FIRST_LISTENER)
             listener_turn(deep, event->who);
         else if (event->who >= FIRST_PROXY_CLIENT)

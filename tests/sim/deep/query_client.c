@@ -1,0 +1,370 @@
+/* The clients of --queries (query_client.h). Each request has a connection of its own. */
+#include "query_client.h"
+
+#include "client.h"
+#include "cluster/view.h"
+#include "look.h"
+#include "node/core/state.h"
+#include "node/search/search.h"
+#include "operator.h"
+#include "query_model.h"
+#include "search/catalog.h"
+#include "trace.h"
+#include <stdio.h>
+
+/* How long a hasty client waits. It is still sending requests while a fault holds up others. */
+#define HASTY_MS 400
+/* How long a running node may leave a query unanswered: as for the clients of proxy-port. */
+#define ANSWER_MS 45000
+
+/* A client that does both sends its query directly behind its write, so that the node meets the
+ * query before it has indexed the key. The last client acts only in audits. */
+static const struct habit {
+    bool writes, queries, is_patient;
+} habits[] = {
+    { .writes = true },
+    { .writes = true },
+    { .writes = true, .queries = true },
+    { .queries = true },
+    { .queries = true, .is_patient = true },
+    { .queries = true, .is_patient = true },
+};
+#define QUERY_CLIENTS ((unsigned)COUNT_OF(habits))
+#define AUDITOR       (QUERY_CLIENTS - 1)
+
+struct query_client {
+    unsigned number;
+    uint64_t wire; /* 0: the client is idle */
+    unsigned target;
+    uint32_t incarnation;
+    time_ms since_ms;
+    struct resp_reader *reader; /* owned; NULL until the request is sent */
+    /* The replies that are still due, in this order. */
+    bool awaits_asking, awaits_write, awaits_result;
+    unsigned ask_target; /* the node to which an ASK has sent the write, or DEEP_NOBODY */
+    unsigned hash;
+    uint32_t version;
+    bool has_write_run;
+    bool may_be_redirected; /* its node has known only one shard at some time during the query */
+    struct model_query query;
+    struct model_window window;
+};
+
+struct query_clients {
+    struct query_client all[QUERY_CLIENTS];
+    bool has_begun;
+    uint32_t last_version;
+    char error[160]; /* the first that a query has got since the last audit; "": none */
+    bool is_calm;
+};
+
+void query_clients_create(struct deep *deep)
+{
+    deep->query_clients = memory_alloc_zero(sizeof(*deep->query_clients));
+    for (unsigned i = 0; i < QUERY_CLIENTS; i++) {
+        deep->query_clients->all[i].number = i;
+        deep->query_clients->all[i].ask_target = DEEP_NOBODY;
+        deep_schedule(deep, 1, DEEP_CLIENT_TURN)->who = FIRST_QUERY_CLIENT + i;
+    }
+}
+
+void query_clients_destroy(struct deep *deep)
+{
+    for (unsigned i = 0; deep->query_clients != NULL && i < QUERY_CLIENTS; i++) {
+        struct query_client *client = &deep->query_clients->all[i];
+        if (client->reader != NULL) resp_reader_destroy(client->reader);
+        model_close(&client->window);
+    }
+    memory_free(deep->query_clients);
+}
+
+bool query_clients_are_idle(const struct deep *deep)
+{
+    for (unsigned i = 0; deep->query_clients != NULL && i < QUERY_CLIENTS; i++)
+        if (deep->query_clients->all[i].wire != 0) return false;
+    return true;
+}
+
+static bool knows_one_shard(const struct deep *deep, unsigned who)
+{
+    const struct cluster *cluster = deep->nodes[who].node->cluster;
+    int16_t owner = cluster_slot_owners(cluster)[0];
+    return owner >= 0 && cluster_peer_slot_count(cluster, (size_t)owner) == SLOT_COUNT;
+}
+
+void query_clients_observe(struct deep *deep, unsigned who)
+{
+    if (deep->query_clients == NULL) return;
+    /* Simulated work takes no time, so no key would ever stay stale. The service of search
+     * therefore rests for three quarters of each second, unless it has a backfill. */
+    struct node *node = deep->nodes[who].node;
+    bool works = catalog_lag(node->catalog).backfill_count > 0 || deep->now_ms % 1000 < 250;
+    search_fix_work(node, works ? -1 : 0);
+
+    for (unsigned i = 0; i < QUERY_CLIENTS; i++) {
+        struct query_client *client = &deep->query_clients->all[i];
+        if (!client->awaits_result) continue;
+        client->may_be_redirected |= who == client->target && knows_one_shard(deep, who);
+        /* Once the client's own write has run, its query may not see what the key was before. */
+        if (client->awaits_write && !client->has_write_run && client->version != VERSION_ABSENT &&
+            deep->nodes[who].has_loaded &&
+            model_version_at(deep, who, client->hash) == client->version) {
+            client->has_write_run = true;
+            model_forget(&client->window, client->hash);
+            model_allow(&client->window, client->hash, client->version);
+        }
+        model_observe(deep, &client->window, who);
+    }
+}
+
+/* ---- requests ---- */
+
+/* A node may run several writes of a key in one turn, and the model sees only the last. So a
+ * query may show any write that is on its way. */
+static void allow_writes_in_flight(struct deep *deep)
+{
+    struct query_client *all = deep->query_clients->all;
+    for (struct query_client *writer = all; writer < all + QUERY_CLIENTS; writer++)
+        for (unsigned i = 0; writer->awaits_write && i < QUERY_CLIENTS; i++)
+            if (all[i].awaits_result) model_allow(&all[i].window, writer->hash, writer->version);
+}
+
+static void send_request(struct deep *deep, struct query_client *client, struct wire *wire)
+{
+    const struct habit *habit = &habits[client->number];
+    struct buffer text = { 0 };
+    client->awaits_asking = client->ask_target != DEEP_NOBODY;
+    client->awaits_write = habit->writes;
+    client->awaits_result = habit->queries;
+    client->has_write_run = false;
+    client->may_be_redirected = knows_one_shard(deep, client->target);
+    client->ask_target = DEEP_NOBODY;
+    if (client->awaits_asking) buffer_append_text(&text, "ASKING\r\n");
+    if (habit->writes) {
+        model_print_write(deep, client->hash, client->version, &text);
+        buffer_append_text(&text, "\r\n");
+    }
+    if (habit->queries) {
+        model_print_query(&client->query, &text);
+        buffer_append_text(&text, "\r\n");
+        model_open(deep, &client->window);
+    }
+    allow_writes_in_flight(deep);
+    if (deep->options.trace == TRACE_CLIENTS)
+        trace_note(deep, "q%u > n%u %.*s", client->number, client->target, (int)text.size,
+                   text.data);
+    client->reader = resp_reader_create(&RESP_LIMITS_DEFAULT);
+    wire_send(deep, wire, 0, buffer_bytes(&text));
+    buffer_fini(&text);
+}
+
+static void connect_to(struct deep *deep, struct query_client *client, unsigned who,
+                       bool is_proxied)
+{
+    struct wire *wire = wire_open(deep, DEEP_CLIENT(FIRST_QUERY_CLIENT + client->number), 1,
+                                  deep->nodes[who].ip, is_proxied ? DEEP_PROXY_PORT : 7000);
+    client->wire = wire->number;
+    client->target = wire->ends[1].who;
+    client->incarnation = deep->nodes[client->target].incarnation;
+    client->since_ms = deep->now_ms;
+}
+
+static void disconnect(struct deep *deep, struct query_client *client)
+{
+    struct wire *wire = wire_find(deep, client->wire);
+    if (wire != NULL && wire->ends[0].is_open) wire_close(deep, wire, 0, CLOSE_BY_PEER);
+    if (client->reader != NULL) resp_reader_destroy(client->reader);
+    client->reader = NULL;
+    client->wire = 0;
+    client->awaits_asking = client->awaits_write = client->awaits_result = false;
+}
+
+static struct model_query draw_query(struct deep *deep)
+{
+    struct prng *prng = &deep->prng;
+    uint32_t last = deep->query_clients->last_version;
+    struct model_query query = { .filter = (enum query_filter)prng_below(prng, FILTER_COUNT) };
+    query.order = (enum query_order)prng_below(prng, ORDER_COUNT);
+    query.operand = last - (uint32_t)prng_below(prng, MIN(last, 20));
+    query.limit = prng_chance(prng, 1, 2) ? HASH_COUNT : (unsigned)prng_below(prng, 8);
+    if (query.order == BY_NEAREST) query.limit = MAX(query.limit, 1);
+    return query;
+}
+
+static void begin_request(struct deep *deep, struct query_client *client)
+{
+    struct prng *prng = &deep->prng;
+    if (client->ask_target != DEEP_NOBODY) {
+        connect_to(deep, client, client->ask_target, false);
+        return;
+    }
+    unsigned who = (unsigned)prng_below(prng, deep->node_count);
+    bool is_proxied = deep->options.has_proxy && prng_chance(prng, 1, 2);
+    if (habits[client->number].writes) {
+        unsigned group = clients_draw_group(deep);
+        client->hash = group * HASHES_A_GROUP + (unsigned)prng_below(prng, HASHES_A_GROUP);
+        client->version =
+            prng_chance(prng, 1, 8) ? VERSION_ABSENT : ++deep->query_clients->last_version;
+        if (!is_proxied) who = look_owner(deep, deep->ledger->slots[group]);
+    }
+    client->query = draw_query(deep);
+    if (who != DEEP_NOBODY && deep->nodes[who].membership == MEMBER)
+        connect_to(deep, client, who, is_proxied);
+}
+
+void query_client_turn(struct deep *deep, unsigned who)
+{
+    struct query_client *client = &deep->query_clients->all[who - FIRST_QUERY_CLIENT];
+    bool is_connecting = client->wire != 0 && client->reader == NULL;
+    if (client->wire == 0 && deep->query_clients->has_begun && !clients_are_paused(deep) &&
+        client->number != AUDITOR) {
+        begin_request(deep, client);
+        is_connecting = client->wire != 0;
+    }
+    deep_schedule(deep, is_connecting ? 1 : clients_draw_pause(deep), DEEP_CLIENT_TURN)->who = who;
+    if (client->wire == 0) return;
+
+    struct wire *wire = wire_find(deep, client->wire);
+    const struct deep_node *shell = &deep->nodes[client->target];
+    bool is_patient = habits[client->number].is_patient && client->reader != NULL;
+    if (is_patient && (!node_shell_runs(shell) || shell->clock.percent != 100))
+        client->since_ms = deep->now_ms;
+    time_ms waited_ms = deep->now_ms - client->since_ms;
+    if (wire == NULL || !wire->ends[0].is_open || shell->node == NULL ||
+        shell->incarnation != client->incarnation || shell->membership != MEMBER ||
+        (!is_patient && waited_ms > HASTY_MS)) {
+        client->ask_target = DEEP_NOBODY;
+        disconnect(deep, client);
+    } else if (waited_ms > ANSWER_MS) {
+        deep_violate(deep, "no answer: n%u leaves a query waiting", client->target);
+    } else if (client->reader == NULL && wire->is_established) {
+        send_request(deep, client, wire);
+    }
+}
+
+/* ---- replies ---- */
+
+static void take_error(struct deep *deep, const struct query_client *client,
+                       const struct resp_value *error)
+{
+    struct query_clients *clients = deep->query_clients;
+    /* An index of one shard has one owner, and so a cluster client may be sent there. */
+    if (resp_value_is_error(error, "MOVED") || resp_value_is_error(error, "ASK")) {
+        if (!client->may_be_redirected || wire_find(deep, client->wire)->is_proxied)
+            deep_violate(deep, "wrong reply: n%u answers a query with %s", client->target,
+                         error->text.data);
+        return;
+    }
+    deep->ledger->counts.query_errors++;
+    if (clients->error[0] == 0)
+        snprintf(clients->error, sizeof(clients->error), "n%u at %lld ms with %.100s",
+                 client->target, (long long)(deep->now_ms - DEEP_START_MS), error->text.data);
+}
+
+static void take_reply(struct deep *deep, struct query_client *client,
+                       const struct resp_value *reply)
+{
+    char ip[46];
+    if (client->awaits_asking) {
+        client->awaits_asking = false;
+    } else if (client->awaits_write) {
+        client->awaits_write = false;
+        if (reply->type == RESP_ERROR && sscanf(reply->text.data, "ASK %*u %45[^:]", ip) == 1)
+            client->ask_target = node_by_ip(deep, ip);
+    } else {
+        client->awaits_result = false;
+        deep->ledger->counts.query_results += reply->type != RESP_ERROR;
+        if (reply->type == RESP_ERROR)
+            take_error(deep, client, reply);
+        else
+            model_check(deep, &client->window, &client->query, reply);
+    }
+}
+
+void query_client_received(struct deep *deep, unsigned who, const struct deep_event *event)
+{
+    struct query_client *client = &deep->query_clients->all[who - FIRST_QUERY_CLIENT];
+    if (event->wire != client->wire || client->reader == NULL) return;
+    if (deep->options.trace == TRACE_CLIENTS)
+        trace_note(deep, "q%u < n%u %.*s", client->number, client->target,
+                   (int)MIN(event->bytes.size, 200), event->bytes.data);
+    resp_reader_feed(client->reader, buffer_bytes(&event->bytes));
+    struct resp_value *reply;
+    while ((client->awaits_write || client->awaits_result) &&
+           resp_reader_next(client->reader, &reply) == RESP_READY) {
+        take_reply(deep, client, reply);
+        resp_value_destroy(reply);
+    }
+    if (!client->awaits_write && !client->awaits_result) disconnect(deep, client);
+}
+
+/* ---- the operator ---- */
+
+static void create_index(struct deep *deep)
+{
+    if (!operator_call(deep, look_owner(deep, 0), MODEL_CREATE))
+        deep_violate(deep, "no index: FT.CREATE fails with %.100s", deep->answer.data);
+}
+
+void query_clients_begin(struct deep *deep)
+{
+    struct query_clients *clients = deep->query_clients;
+    struct buffer text = { 0 };
+    for (unsigned hash = 0; hash < HASH_COUNT; hash++) {
+        if (hash == HASH_COUNT / 2) create_index(deep); /* half of the keys need a backfill */
+        buffer_clear(&text);
+        model_print_write(deep, hash, ++clients->last_version, &text);
+        operator_call(deep, look_owner(deep, deep->ledger->slots[hash / HASHES_A_GROUP]), "%.*s",
+                      (int)text.size, text.data);
+    }
+    buffer_fini(&text);
+    clients->has_begun = true;
+}
+
+void query_clients_expect_calm(struct deep *deep)
+{
+    deep->query_clients->is_calm = true;
+}
+
+/* A definition is data, so the faults that may lose keys may lose it too. While any shard has it,
+ * the others must get it from there. */
+static void restore_lost_index(struct deep *deep, bool has_process_ended)
+{
+    node_set owners = look_owners(deep);
+    for (unsigned who = 0; who < deep->node_count; who++)
+        if (owners & NODE_BIT(who) && catalog_count(deep->nodes[who].node->catalog) > 0) return;
+    if (exempt_if(EXEMPT_ALL_HOLDERS_RESTARTED, has_process_ended)) create_index(deep);
+}
+
+static bool is_audit_answered(struct deep *deep)
+{
+    return deep->query_clients->all[AUDITOR].wire == 0;
+}
+
+static void audit_port(struct deep *deep, unsigned who, bool is_proxied)
+{
+    struct query_clients *clients = deep->query_clients;
+    struct query_client *auditor = &clients->all[AUDITOR];
+    auditor->query = draw_query(deep);
+    if (look_is_primary(deep, who)) auditor->query = (struct model_query){ .limit = HASH_COUNT };
+    connect_to(deep, auditor, who, is_proxied);
+    deep_run_until(deep, is_audit_answered, 2 * ANSWER_MS);
+    if (clients->error[0] != 0)
+        deep_violate(deep, "no recovery: a query fails on %s", clients->error);
+}
+
+void query_clients_audit(struct deep *deep, bool has_process_ended)
+{
+    struct query_clients *clients = deep->query_clients;
+    if (!clients->has_begun) return;
+    if (clients->is_calm && clients->error[0] != 0)
+        deep_violate(deep, "needless error: without a fault, a query fails on %s", clients->error);
+    clients->is_calm = false;
+    clients->error[0] = 0;
+    restore_lost_index(deep, has_process_ended);
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (deep->nodes[who].membership != MEMBER) continue;
+        audit_port(deep, who, false);
+        if (deep->options.has_proxy) audit_port(deep, who, true);
+    }
+}

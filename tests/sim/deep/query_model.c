@@ -1,0 +1,312 @@
+/* The naive model of search (query_model.h). */
+#include "query_model.h"
+
+#include "cluster/view.h"
+#include "keyspace/keyspace.h"
+#include "look.h"
+#include "node/core/state.h"
+#include "types/hash.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+/* ---- keys and commands ---- */
+
+struct hash_name model_name(const struct deep *deep, unsigned hash)
+{
+    struct hash_name name = { "doc" };
+    strcpy(name.text + 3, deep->ledger->keys[hash / HASHES_A_GROUP * KEYS_A_GROUP]);
+    name.text[strlen(name.text) - 1] = (char)('a' + hash % HASHES_A_GROUP);
+    return name;
+}
+
+uint32_t model_version_at(struct deep *deep, unsigned who, unsigned hash)
+{
+    struct keyspace *keyspace = deep->nodes[who].node->keyspace;
+    struct hash_name name = model_name(deep, hash);
+    struct key key = keyspace_key(keyspace, 0, bytes_text(name.text));
+    const struct entry *entry = keyspace_peek(keyspace, &(struct access){ 0 }, &key);
+    if (entry == NULL) return VERSION_ABSENT;
+    struct hash_item item;
+    uint64_t version = 0;
+    bool is_valid = hash_find(entry_value(entry), BYTES("n"), 0, &item) &&
+                    number_parse_unsigned(item.value, &version);
+    ensure(is_valid);
+    return (uint32_t)version;
+}
+
+static void print_vector(uint32_t version, struct buffer *text)
+{
+    float element = (float)version;
+    uint32_t bits;
+    memcpy(&bits, &element, sizeof(bits));
+    buffer_printf(text, "\"\\x%02x\\x%02x\\x%02x\\x%02x\"", bits & 255, bits >> 8 & 255,
+                  bits >> 16 & 255, bits >> 24);
+}
+
+void model_print_write(const struct deep *deep, unsigned hash, uint32_t version,
+                       struct buffer *text)
+{
+    if (version == VERSION_ABSENT) {
+        buffer_printf(text, "DEL %s", model_name(deep, hash).text);
+        return;
+    }
+    buffer_printf(text, "HSET %s n %u t t%u v ", model_name(deep, hash).text, version,
+                  version % TAG_COUNT);
+    print_vector(version, text);
+}
+
+void model_print_query(const struct model_query *query, struct buffer *text)
+{
+    buffer_append_text(text, "FT.SEARCH i \"");
+    if (query->filter == FILTER_ALL)
+        buffer_append_text(text, "*");
+    else if (query->filter == FILTER_FROM)
+        buffer_printf(text, "(@n:[%u +inf])", query->operand);
+    else
+        buffer_printf(text, "(%s@t:{t%u})", query->filter == FILTER_TAG ? "" : "-",
+                      query->operand % TAG_COUNT);
+    if (query->order == BY_NEAREST) buffer_printf(text, "=>[KNN %u @v $v]", query->limit);
+    buffer_printf(text, "\" RETURN 1 n LIMIT 0 %u", query->limit);
+    if (query->order == BY_NEWEST) buffer_append_text(text, " SORTBY n DESC");
+    if (query->order != BY_NEAREST) return;
+    buffer_append_text(text, " PARAMS 2 v ");
+    print_vector(query->operand, text);
+}
+
+static bool matches(const struct model_query *query, uint32_t version)
+{
+    if (version == VERSION_ABSENT) return false;
+    if (query->filter == FILTER_ALL) return true;
+    if (query->filter == FILTER_FROM) return version >= query->operand;
+    return (version % TAG_COUNT == query->operand % TAG_COUNT) == (query->filter == FILTER_TAG);
+}
+
+/* Rows come by rising rank, and those of equal rank by key. */
+static int64_t rank_of(const struct model_query *query, uint32_t version)
+{
+    if (query->order == BY_KEY) return 0;
+    return query->order == BY_NEWEST ? -(int64_t)version : llabs((int64_t)version - query->operand);
+}
+
+/* ---- windows ---- */
+
+static const uint32_t *versions_of(const struct model_window *window, unsigned hash, size_t *count)
+{
+    *count = window->versions[hash].size / sizeof(uint32_t);
+    return (const void *)window->versions[hash].data;
+}
+
+static bool is_allowed(const struct model_window *window, unsigned hash, uint32_t version)
+{
+    size_t count;
+    const uint32_t *versions = versions_of(window, hash, &count);
+    while (count > 0 && versions[count - 1] != version) count--;
+    return count > 0;
+}
+
+void model_allow(struct model_window *window, unsigned hash, uint32_t version)
+{
+    if (!is_allowed(window, hash, version))
+        buffer_append(&window->versions[hash], bytes_of(&version, sizeof(version)));
+}
+
+void model_forget(struct model_window *window, unsigned hash)
+{
+    buffer_clear(&window->versions[hash]);
+}
+
+static bool has_data(struct deep *deep, unsigned who)
+{
+    if (!deep->nodes[who].has_loaded || deep->nodes[who].membership == FOREIGNER) return false;
+    if (!look_is_primary(deep, who)) return false;
+    struct cluster_status status;
+    cluster_status(deep->nodes[who].node->cluster, &status);
+    return status.serves;
+}
+
+static struct slot_view view_at(struct deep *deep, unsigned who, unsigned group)
+{
+    struct slot_view view;
+    cluster_slot_view(deep->nodes[who].node->cluster, deep->ledger->slots[group], &view);
+    return view;
+}
+
+/* This is the rule of ledger_served. */
+static bool is_replaced(struct deep *deep, const struct model_window *window, unsigned who,
+                        unsigned group)
+{
+    struct author author = look_author(deep, who), latest = window->writers[group];
+    if (who == latest.who || author.config_epoch >= latest.config_epoch) return false;
+    return !exempt_if(EXEMPT_NO_LEASE_GUARANTEE, !author.has_lease_guarantee);
+}
+
+/* A key that the source of a move lacks is the target's, as after ASK. The target may already call
+ * the slot its own. */
+static void observe_split_slot(struct deep *deep, struct model_window *window, unsigned group)
+{
+    window->was_split[group] = true;
+    node_set sources = 0, targets = 0;
+    bool is_migrating = false;
+    for (unsigned who = 0; who < deep->node_count; who++) {
+        if (!has_data(deep, who)) continue;
+        struct slot_view view = view_at(deep, who, group);
+        if (view.state == SLOT_IMPORTING) targets |= NODE_BIT(who);
+        if (view.owner != 0 || is_replaced(deep, window, who, group)) continue;
+        sources |= NODE_BIT(who);
+        is_migrating |= view.state == SLOT_MIGRATING;
+    }
+    for (unsigned hash = group * HASHES_A_GROUP; hash < (group + 1) * HASHES_A_GROUP; hash++) {
+        bool has_left = false;
+        for (unsigned who = 0; who < deep->node_count; who++) {
+            if (!(sources & NODE_BIT(who))) continue;
+            uint32_t version = model_version_at(deep, who, hash);
+            has_left |= version == VERSION_ABSENT;
+            if (version != VERSION_ABSENT || view_at(deep, who, group).state != SLOT_MIGRATING)
+                model_allow(window, hash, version);
+        }
+        for (unsigned who = 0; who < deep->node_count && has_left && is_migrating; who++)
+            if (targets & NODE_BIT(who))
+                model_allow(window, hash, model_version_at(deep, who, hash));
+    }
+}
+
+void model_observe(struct deep *deep, struct model_window *window, unsigned who)
+{
+    if (!has_data(deep, who)) return;
+    for (unsigned group = 0; group < GROUP_COUNT; group++) {
+        struct slot_view view = view_at(deep, who, group);
+        if (view.state != SLOT_STABLE)
+            observe_split_slot(deep, window, group);
+        else if (view.owner == 0 && !is_replaced(deep, window, who, group))
+            for (unsigned i = 0, hash = group * HASHES_A_GROUP; i < HASHES_A_GROUP; i++, hash++)
+                model_allow(window, hash, model_version_at(deep, who, hash));
+    }
+}
+
+void model_open(struct deep *deep, struct model_window *window)
+{
+    for (unsigned hash = 0; hash < HASH_COUNT; hash++) model_forget(window, hash);
+    for (unsigned group = 0; group < GROUP_COUNT; group++) {
+        window->writers[group] = deep->ledger->writers[group].author;
+        window->was_split[group] = false;
+    }
+    for (unsigned who = 0; who < deep->node_count; who++) model_observe(deep, window, who);
+}
+
+void model_close(struct model_window *window)
+{
+    for (unsigned hash = 0; hash < HASH_COUNT; hash++) buffer_fini(&window->versions[hash]);
+}
+
+/* ---- replies ---- */
+
+/* What a key's versions mean for one query. The ranks are those of the matching versions. */
+struct candidate {
+    bool may_match, must_match;
+    int64_t best, worst;
+    bool is_row;
+};
+
+static struct candidate candidate_of(const struct model_window *window,
+                                     const struct model_query *query, unsigned hash)
+{
+    size_t count;
+    const uint32_t *versions = versions_of(window, hash, &count);
+    struct candidate candidate = { .must_match = true, .best = INT64_MAX, .worst = INT64_MIN };
+    for (size_t i = 0; i < count; i++) {
+        candidate.must_match &= matches(query, versions[i]);
+        if (!matches(query, versions[i])) continue;
+        candidate.may_match = true;
+        candidate.best = MIN(candidate.best, rank_of(query, versions[i]));
+        candidate.worst = MAX(candidate.worst, rank_of(query, versions[i]));
+    }
+    return candidate;
+}
+
+/* Whether `one` comes before `other`, whichever of their versions the shards have seen. */
+static bool must_precede(const struct deep *deep, const struct candidate *candidates, unsigned one,
+                         unsigned other)
+{
+    if (candidates[one].worst != candidates[other].best)
+        return candidates[one].worst < candidates[other].best;
+    return strcmp(model_name(deep, one).text, model_name(deep, other).text) < 0;
+}
+
+/* Returns the key of a row that is right in itself, or HASH_COUNT after a violation. */
+static unsigned check_row(struct deep *deep, const struct model_window *window,
+                          const struct model_query *query, const struct resp_value *row)
+{
+    unsigned hash = 0;
+    while (hash < HASH_COUNT && !bytes_equal(row[0].text, bytes_text(model_name(deep, hash).text)))
+        hash++;
+    uint64_t version;
+    if (hash == HASH_COUNT || row[1].count != 2 ||
+        !number_parse_unsigned(row[1].items[1].text, &version))
+        deep_violate(deep, "wrong reply: a row of FT.SEARCH has no known key, or no content");
+    else if (!is_allowed(window, hash, (uint32_t)version))
+        deep_violate(deep, "stale row: no owner had version %u of %s during the query",
+                     (unsigned)version, row[0].text.data);
+    else if (!matches(query, (uint32_t)version))
+        deep_violate(deep, "wrong row: version %u of %s does not match", (unsigned)version,
+                     row[0].text.data);
+    else
+        return hash;
+    return HASH_COUNT;
+}
+
+static void check_total(struct deep *deep, const struct model_window *window,
+                        const struct model_query *query, int64_t total)
+{
+    int64_t least = 0, most = 0, split = 0;
+    for (unsigned hash = 0; hash < HASH_COUNT; hash++) {
+        struct candidate candidate = candidate_of(window, query, hash);
+        least += candidate.must_match;
+        most += candidate.may_match;
+        split += candidate.may_match && window->was_split[hash / HASHES_A_GROUP];
+    }
+    if (query->order == BY_NEAREST) least = MIN(least, query->limit);
+    if (total < least)
+        deep_violate(deep, "short result: the total is %lld, but %lld keys matched all the time",
+                     (long long)total, (long long)least);
+    else if (total > most && !exempt_if(EXEMPT_TOTAL_IN_MOVE_BY_KEYS, total <= most + split))
+        deep_violate(deep, "counted twice: the total is %lld, but at most %lld keys matched",
+                     (long long)total, (long long)most);
+}
+
+void model_check(struct deep *deep, const struct model_window *window,
+                 const struct model_query *query, const struct resp_value *reply)
+{
+    size_t count = reply->count / 2;
+    if (reply->count % 2 != 1 || reply->items[0].type != RESP_INTEGER || count > query->limit) {
+        deep_violate(deep, "wrong reply: FT.SEARCH has got no total, or too many rows");
+        return;
+    }
+    struct candidate candidates[HASH_COUNT];
+    for (unsigned hash = 0; hash < HASH_COUNT; hash++) {
+        candidates[hash] = candidate_of(window, query, hash);
+        if (window->versions[hash].size == 0)
+            deep_violate(deep, "missing shard: a query has a result, but nobody served %s",
+                         model_name(deep, hash).text);
+    }
+    unsigned rows[HASH_COUNT];
+    ensure(query->limit <= HASH_COUNT);
+    for (size_t i = 0; i < count; i++) {
+        rows[i] = check_row(deep, window, query, &reply->items[1 + 2 * i]);
+        if (rows[i] == HASH_COUNT) return;
+        const char *name = reply->items[1 + 2 * i].text.data;
+        if (candidates[rows[i]].is_row) deep_violate(deep, "counted twice: %s has two rows", name);
+        candidates[rows[i]].is_row = true;
+        if (i > 0 && must_precede(deep, candidates, rows[i], rows[i - 1]))
+            deep_violate(deep, "wrong order: %s belongs before the previous row", name);
+    }
+    for (unsigned hash = 0; hash < HASH_COUNT; hash++) {
+        if (!candidates[hash].must_match || candidates[hash].is_row) continue;
+        bool is_due = count < query->limit;
+        for (size_t i = 0; i < count && !is_due; i++)
+            is_due = must_precede(deep, candidates, hash, rows[i]);
+        if (is_due)
+            deep_violate(deep, "short result: %s matched all the time, but has no row",
+                         model_name(deep, hash).text);
+    }
+    check_total(deep, window, query, reply->items[0].integer);
+}

@@ -1,0 +1,61 @@
+/* The naive model of search: it reads the keys in the nodes' memory, and filters them one by one.
+ *
+ * Keys change while a query runs, and its shards read them at different moments. So the model
+ * collects every version that a key has had at a node which might serve it, from the request to the
+ * reply. A reply is right if it fits some choice among those. Whether a failover may lose a write
+ * is the ledger's question (ledger.h), and does not matter here. */
+#ifndef EIR_TESTS_DEEP_QUERY_MODEL_H
+#define EIR_TESTS_DEEP_QUERY_MODEL_H
+
+#include "ledger.h"
+#include "resp/read.h"
+
+/* Each group of the ledger's keys has some hashes in its slot. A hash's version is the number of
+ * the write that made it, and all its fields derive from that. */
+#define HASHES_A_GROUP 2
+#define HASH_COUNT     (GROUP_COUNT * HASHES_A_GROUP)
+#define VERSION_ABSENT 0
+#define TAG_COUNT      3
+
+#define MODEL_CREATE                                                                               \
+    "FT.CREATE i PREFIX 1 doc SCHEMA n NUMERIC t TAG "                                             \
+    "v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2"
+
+struct hash_name {
+    char text[24];
+};
+struct hash_name model_name(const struct deep *deep, unsigned hash);
+/* Returns VERSION_ABSENT if node `who` lacks the key. */
+uint32_t model_version_at(struct deep *deep, unsigned who, unsigned hash);
+/* Appends the inline command, without its line end, that gives the key this version. */
+void model_print_write(const struct deep *deep, unsigned hash, uint32_t version,
+                       struct buffer *text);
+
+struct model_query {
+    enum query_filter { FILTER_ALL, FILTER_TAG, FILTER_NOT_TAG, FILTER_FROM, FILTER_COUNT } filter;
+    enum query_order { BY_KEY, BY_NEWEST, BY_NEAREST, ORDER_COUNT } order;
+    uint32_t operand; /* a version: the filter's tag or lower bound, and the vector for KNN */
+    unsigned limit;
+};
+/* Appends the inline FT.SEARCH, without its line end. */
+void model_print_query(const struct model_query *query, struct buffer *text);
+
+/* What the keys have been since a query was sent. */
+struct model_window {
+    struct buffer versions[HASH_COUNT]; /* uint32_t */
+    /* The last primary that had acknowledged a write to the slot when the query was sent. The
+     * versions of its predecessors do not count. */
+    struct author writers[GROUP_COUNT];
+    bool was_split[GROUP_COUNT]; /* the slot was moving key by key */
+};
+void model_open(struct deep *deep, struct model_window *window);
+void model_close(struct model_window *window);
+/* Adds the present versions of the keys that node `who` has a part in. */
+void model_observe(struct deep *deep, struct model_window *window, unsigned who);
+void model_allow(struct model_window *window, unsigned hash, uint32_t version);
+void model_forget(struct model_window *window, unsigned hash);
+/* Reports a violation unless the reply, which is no error, fits the window. */
+void model_check(struct deep *deep, const struct model_window *window,
+                 const struct model_query *query, const struct resp_value *reply);
+
+#endif
