@@ -10,7 +10,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 from chaoslib.checker import KINDS, find_anomalies, find_outages  # noqa: E402
 from chaoslib.history import (ACKNOWLEDGED, NO_EPOCH, REFUSED, UNKNOWN, Audit,  # noqa: E402
-                              Copies, Episode, History, Incident, Read, Sample, Write)
+                              Copies, Episode, History, Incident, Query, Read, Sample, Write)
 from chaoslib.report import summarize  # noqa: E402
 
 KEY = "list{1}:0"
@@ -36,6 +36,45 @@ class Case(unittest.TestCase):
     def expect(self, **counts):
         found = find_anomalies(self.history)
         self.assertEqual(dict(collections.Counter(one.kind for one in found)), counts, found)
+
+
+class Search(Case):
+    def document(self, value, start, **fields):
+        self.history.documents.append(Write("document:%d" % value, value, 0, start, start + 0.1,
+                                            **fields))
+
+    def query(self, values, start, total=None, low=1, high=9):
+        self.history.queries.append(Query(low, high, len(values) if total is None else total,
+                                          tuple(values), 0, start, start + 0.1))
+
+    def test_a_result_is_short_only_without_an_earlier_confirmed_write_in_its_range(self):
+        self.document(1, 1)
+        self.document(2, 2, is_confirmed=True)
+        self.query([], 2.05)
+        self.query([], 3, low=3)
+        self.query([2], 3)
+        self.expect()
+        self.query([1], 3, high=2)
+        self.expect(short_results=1)
+
+    def test_a_row_is_a_write_in_the_range_and_comes_once(self):
+        self.document(1, 1, outcome=UNKNOWN)
+        self.query([1], 0.95)
+        self.expect()
+        self.query([1], 0.5)
+        self.query([2], 2)
+        self.query([1], 2, low=2)
+        self.query([1, 1], 2)
+        self.expect(wrong_results=4)
+
+    def test_a_total_exceeds_the_rows_only_while_single_keys_move(self):
+        self.document(1, 1)
+        self.history.episodes.append(Episode(1, "reshard", [], 2, 3))
+        self.query([1], 2.5, total=2)
+        self.expect()
+        self.query([1], 2.5, total=0)
+        self.query([1], 4, total=2)
+        self.expect(wrong_results=2)
 
 
 class ThroughTheProxy(Case):

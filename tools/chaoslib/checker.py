@@ -351,6 +351,38 @@ def shards_without_service(history: History) -> Found:
                                      % (tag, times[-1] - times[0]))
 
 
+def short_results(history: History) -> Found:
+    confirmed = sorted((write for write in history.documents if write.is_confirmed),
+                       key=lambda write: write.value)
+    values = [write.value for write in confirmed]
+    for query in history.queries:
+        found = set(query.values)
+        inside = confirmed[bisect.bisect_left(values, query.low):bisect.bisect(values, query.high)]
+        missing = [write for write in inside
+                   if write.end < query.start and write.value not in found]
+        if missing:
+            yield query.start, "a query at n%d lacks %s, which was written at %.3f s" % (
+                query.node, missing[0].key, missing[0].end)
+
+
+def wrong_results(history: History) -> Found:
+    starts = {write.value: write.start for write in history.documents}
+    # While a slot moves key by key, the total may count a key twice.
+    reshards = [one for one in history.episodes if one.kind == "reshard"]
+    for query in history.queries:
+        count = len(query.values)
+        is_split = any(one.start <= query.end and query.start <= one.end for one in reshards)
+        strays = [value for value in query.values if not query.low <= value <= query.high
+                  or starts.get(value, float("inf")) > query.end]
+        if strays:
+            yield query.start, "a query at n%d returns the value %d" % (query.node, strays[0])
+        elif len(set(query.values)) < count:
+            yield query.start, "a query at n%d returns a key twice" % query.node
+        elif not count <= query.total <= (2 * count if is_split else count):
+            yield query.start, "a query at n%d has %d rows, and a total of %d" % (
+                query.node, count, query.total)
+
+
 def nonlinearizable(history: History) -> Iterator[Anomaly]:
     """Finds violations of linearizability. The reads that audit the data after a fault are not
     checked, because they are asynchronous."""
@@ -385,6 +417,8 @@ KINDS = [
     Kind("two_writers", find_in_history=two_writers),
     Kind("shards_without_service", find_in_history=shards_without_service),
     Kind("diverged_replicas", diverged_replicas),
+    Kind("short_results", find_in_history=short_results),
+    Kind("wrong_results", find_in_history=wrong_results),
     Kind("torn_transactions"),
     Kind("replicas_at_primary_port"),
     Kind("cluster_errors_at_proxy"),

@@ -15,7 +15,7 @@ import re
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from resp_client import SLOT_COUNT, Client, ReplyError, key_in_slot
@@ -108,8 +108,8 @@ class Workload:
         return PinnedWriter(self, home, seed)
 
     @contextlib.contextmanager
-    def running(self, seed: int) -> Iterator[None]:
-        clients = self.clients(seed)
+    def running(self, seed: int, further: Iterable["LaneClient"] = ()) -> Iterator[None]:
+        clients = [*self.clients(seed), *further]
         for client in clients:
             client.start()
         try:

@@ -54,6 +54,17 @@ class Read(NamedTuple):
     is_asking: bool = False
 
 
+class Query(NamedTuple):
+    """A result of FT.SEARCH for all documents with values from `low` to `high` (search.py)."""
+    low: int
+    high: int
+    total: int
+    values: Values
+    node: int
+    start: float
+    end: float
+
+
 class Copies(NamedTuple):
     """The values of one key on a primary and its replicas, in a healthy cluster. The primary is
     read first, then the replicas once they have reached its offset, then the primary again, because
@@ -112,6 +123,9 @@ class History:
     reads: list[Read] = dataclasses.field(default_factory=list)
     register_writes: list[Write] = dataclasses.field(default_factory=list)
     register_reads: list[Read] = dataclasses.field(default_factory=list)
+    # The writes that create a document, without those that were refused.
+    documents: list[Write] = dataclasses.field(default_factory=list)
+    queries: list[Query] = dataclasses.field(default_factory=list)
     audits: list[Audit] = dataclasses.field(default_factory=list)
     samples: list[Sample] = dataclasses.field(default_factory=list)
     episodes: list[Episode] = dataclasses.field(default_factory=list)
@@ -119,8 +133,8 @@ class History:
 
     def dump(self, file: TextIO) -> None:
         """Writes all records of the history to `file`, one JSON object per line."""
-        for name in ("writes", "reads", "register_writes", "register_reads", "audits", "samples",
-                     "episodes", "incidents"):
+        for name in ("writes", "reads", "register_writes", "register_reads", "documents",
+                     "queries", "audits", "samples", "episodes", "incidents"):
             for record in getattr(self, name):
                 row = {"type": type(record).__name__.lower(), **record._asdict()}
                 file.write(json.dumps(row) + "\n")

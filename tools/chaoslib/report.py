@@ -51,6 +51,7 @@ def summarize(histories: list[History]) -> dict[str, Any]:
             episode = episode_at(history, (outage.start + outage.end) / 2)
             outages[episode.kind if episode else "none"].append(outage.end - outage.start)
     writes = [write for history in histories for write in history.writes if tag_of(write.key)]
+    queries = sum(len(history.queries) for history in histories)
     return {
         "passed": not any(counts[kind.name] for kind in KINDS if kind.is_violation),
         "operations": {
@@ -61,6 +62,7 @@ def summarize(histories: list[History]) -> dict[str, Any]:
                                   if write.route and write.outcome == ACKNOWLEDGED),
             "masterdown_errors": sum(write.error == "MASTERDOWN" for write in writes),
             "reads": sum(len(history.reads) for history in histories),
+            **({"query_results": queries} if queries else {}),
             **synchronous_counts(histories)},
         "anomalies": counts,
         "seconds_without_service": round(sum(sum(row) for row in outages.values()), 2),

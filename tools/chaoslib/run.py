@@ -11,13 +11,14 @@ from typing import NamedTuple
 
 from . import Failure
 from .audit import Auditor
-from .clients import BY_NOTHING, BY_SYNC, Workload
+from .clients import BY_NOTHING, BY_SYNC, LaneClient, Workload
 from .faults import FAULTS, Fault, Scene
 from .history import Episode, History, Incident
 from .network import Network, address_of
 from .nodes import PORT, PRIMARY_PORT, SENTINEL_PORT, Node, Workspace
 from .observer import Observer
 from .proxy import ProxyWorkload, options_of
+from .search import check_service, create_index, search_clients
 from .standalone import StandaloneWorkload
 from .topology import Cluster, NoRecovery, Shard, shards_max_of
 
@@ -46,6 +47,7 @@ class Settings(NamedTuple):
     copies: int = 0  # nodes that confirm each write; if not 0, the history has to be linearizable
     confirmation: str | None = None  # how writes are confirmed: BY_SYNC, BY_WAIT or BY_NOTHING
     is_proxied: bool = False  # whether the clients connect through proxy-port
+    has_search: bool = False  # whether further clients write hashes and search them
 
     @property
     def sync_copies(self) -> int:
@@ -209,14 +211,18 @@ class Run:
         workload = kind(cluster, history, self.settings.rate, self.began,
                         self.settings.confirmation)
         auditor, observer = Auditor(workload), Observer(workload)
+        searchers: list[LaneClient] = []
         try:
+            if self.settings.has_search:
+                cluster.retry(lambda: create_index(cluster.healthy_shards()[0].primary))
+                searchers = search_clients(workload, self.settings.seed, self.settings.is_proxied)
             shards = auditor.audit()
             history.node_timeout, silence = cluster.retry(lambda: timeouts_of(self.nodes[0]))
             history.outage_max = self.settings.outage_seconds or OUTAGE_SILENCES * silence
         except NoRecovery as error:
             raise Failure("the new cluster does not work: %s" % error) from error
         try:
-            with workload.running(self.settings.seed), observer.running():
+            with workload.running(self.settings.seed, searchers), observer.running():
                 while not plan.is_over():
                     observer.reset(shards)
                     time.sleep(CALM_SECONDS)
@@ -256,6 +262,8 @@ class Run:
                                random.Random("%d/%d" % (self.settings.seed, number)), tell))
             self.tell("#%d %s: over" % (number, fault.name))
             shards = auditor.audit()
+            if self.settings.has_search:
+                cluster.retry(lambda: check_service(cluster))
         finally:
             self.record_crashes(auditor.history)
             auditor.history.episodes.append(Episode(number, fault.name, steps, start, self.now()))

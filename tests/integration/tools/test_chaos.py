@@ -81,6 +81,21 @@ class Chaos(unittest.TestCase):
             self.assertGreater(result["operations"]["reads"], 0)
         self.assertEqual(os.listdir(self.directory), [])
 
+    def search_through(self, *words):
+        status, output, errors = self.finish(self.start(
+            "--search", "--seed", "1", "--rounds", "1", "--rate", "150", "--outage", "60", "--json",
+            *words))
+        self.assertEqual(status, 0, errors + output)
+        self.assertGreater(json.loads(output)["operations"]["query_results"], 0)
+
+    @eirtest.long
+    def test_queries_in_classic_mode_are_right_through_faults_and_both_kinds_of_move(self):
+        self.search_through("--form", "commands", "--faults", "kill,cut-bus,migrate,reshard")
+
+    @eirtest.soak
+    def test_queries_through_the_proxy_are_right_through_all_faults(self):
+        self.search_through("--proxy", "--spares", "2")
+
     @eirtest.soak
     def test_a_pair_of_sites_survives_a_round_of_faults(self):
         status, output, errors = self.finish(self.start(
