@@ -236,6 +236,8 @@ void benchmark_options_print_help(void)
            "           with a million members (-r); -t hash,set,zset,list,stream selects types\n"
            "  search   the cost of an index on a million hashes (-r): HSET, a query, memory and\n"
            "           pauses; and exact KNN over a tenth as many vectors. -t hashes,vectors\n"
+           "  search-shards  the same keys on three shards: CPU time of queries, connections\n"
+           "           between nodes, and the time of a slot migration\n"
            "  fairness PING latency while 256 clients send pipelines of 1000 ZADDs\n"
            "  replica  a replica's CPU time per SET and its time to catch up, after ten seconds\n"
            "           of SETs at full speed with pipeline 16 on a million keys\n"

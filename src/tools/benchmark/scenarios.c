@@ -12,6 +12,7 @@
 #include "tools/benchmark/replica.h"
 #include "tools/benchmark/scripts.h"
 #include "tools/benchmark/search.h"
+#include "tools/benchmark/search_shards.h"
 #include "tools/benchmark/snapshot.h"
 #include "tools/benchmark/sweep.h"
 #include "tools/benchmark/threads.h"
@@ -351,6 +352,7 @@ static const struct scenario scenarios[] = {
     { "cache", benchmark_cache },
     { "snapshot", benchmark_snapshot },
     { "search", benchmark_search },
+    { "search-shards", benchmark_search_shards },
     { "fairness", benchmark_fairness },
     { "replica", benchmark_replica },
     { "scripts", benchmark_scripts },

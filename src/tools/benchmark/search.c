@@ -8,28 +8,15 @@
 #include "base/ensure.h"
 #include "base/memory.h"
 #include "os/clock.h"
-#include "os/probe.h"
 #include "os/process.h"
 #include "tools/benchmark/search_trial.h"
-#include <stdio.h>
 
-#define CREATE_FOR_HASHES "FT.CREATE i PREFIX 1 doc: SCHEMA tag TAG n NUMERIC text TEXT"
-#define CREATE_FOR_VECTORS                                                                         \
-    "FT.CREATE i PREFIX 1 doc: SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 768 DISTANCE_METRIC COSINE"
-
-#define KEYS_MAX        100000000
 #define QUERIES_DEFAULT 1000
 #define ROWS_PER_QUERY  10
 #define FILL_PIPELINE   100
 #define QUERY_PIPELINE  10
 /* A short activity is repeated for one millisecond for each so many keys, to collect more PINGs. */
 #define KEYS_PER_WATCHED_MS 500
-
-struct search_figure {
-    const char *name, *unit, *baseline_name;
-    double value, baseline;
-    const struct ping_waits *waits; /* of a row about PINGs */
-};
 
 /* One server's part in the scenario. */
 struct search_entrant {
@@ -42,29 +29,7 @@ struct search_entrant {
 
 static void print_figure(struct search_entrant *entrant, const struct search_figure *figure)
 {
-    const char *label = entrant->trial.contestant->label;
-    double ratio = figure->baseline > 0 ? figure->value / figure->baseline : 0;
-    if (!entrant->comparison->options->is_json) {
-        printf("  %-16s %-24s %10.2f %-5s %6.2f  of %.2f, %s\n", figure->name, label, figure->value,
-               figure->unit, ratio, figure->baseline, figure->baseline_name);
-        (void)fflush(stdout);
-        return;
-    }
-    fprintf(stderr, "%s: %s\n", label, figure->name); /* the rows come only at the end */
-    struct json *json = &entrant->comparison->json;
-    json_open(json, NULL, '{');
-    json_text(json, "name", figure->name);
-    json_text(json, "server", label);
-    json_integer(json, "keys", (int64_t)entrant->trial.key_count);
-    json_text(json, "unit", figure->unit);
-    json_number(json, "value", figure->value);
-    json_number(json, "baseline", figure->baseline);
-    json_number(json, "ratio", ratio);
-    if (figure->waits != NULL) {
-        json_integer(json, "pings", (int64_t)figure->waits->count);
-        json_number(json, "longest_ms", figure->waits->longest_ms);
-    }
-    json_close(json, '}');
+    search_figure_print(entrant->comparison, &entrant->trial, figure);
 }
 
 static double cpu_us(const struct search_trial *trial)
@@ -122,7 +87,7 @@ static bool save(struct search_trial *trial)
 
 static bool backfill(struct search_trial *trial)
 {
-    return search_trial_order(trial, CREATE_FOR_HASHES, 0) &&
+    return search_trial_order(trial, SEARCH_CREATE_FOR_HASHES, 0) &&
            search_trial_await_documents(trial, trial->key_count);
 }
 
@@ -204,7 +169,7 @@ static bool run_on_existing_index(struct search_entrant *entrant)
 {
     double hset_us, key_count = (double)entrant->trial.key_count;
     uint64_t bytes;
-    if (!search_trial_order(&entrant->trial, CREATE_FOR_HASHES, 0)) return false;
+    if (!search_trial_order(&entrant->trial, SEARCH_CREATE_FOR_HASHES, 0)) return false;
     if (!fill_hashes(entrant, true, &hset_us, &bytes)) return false;
     print_figure(entrant, &(struct search_figure){ "hset", "us", "the CPU time without an index",
                                                    hset_us, entrant->plain_hset_us });
@@ -230,7 +195,7 @@ static bool run_on_vectors(struct search_entrant *entrant)
     struct search_trial *trial = &entrant->trial;
     trial->key_count = entrant->comparison->keyspace / 10;
     struct search_load fill = { search_write_vector, trial->key_count, FILL_PIPELINE };
-    if (!search_trial_order(trial, CREATE_FOR_VECTORS, 0) || !search_trial_load(trial, &fill) ||
+    if (!search_trial_order(trial, SEARCH_CREATE_FOR_VECTORS, 0) || !search_trial_load(trial, &fill) ||
         !search_trial_await_documents(trial, trial->key_count))
         return false;
     search_trial_settle(trial);
@@ -263,31 +228,9 @@ static const struct search_part {
     { { ",vectors," }, run_on_vectors },
 };
 
-static bool may_run(const struct comparison *comparison)
-{
-    bool is_any_selected = false;
-    for (size_t i = 0; i < COUNT_OF(parts); i++)
-        is_any_selected |= benchmark_test_is_selected(&parts[i].names, comparison->options->tests);
-    if (!is_any_selected)
-        fprintf(stderr, "In this scenario, -t selects from hashes and vectors\n");
-    else if (comparison->keyspace < SEARCH_TRIAL_MATCHES || comparison->keyspace > KEYS_MAX)
-        fprintf(stderr, "In this scenario, -r is from %d to %d\n", SEARCH_TRIAL_MATCHES, KEYS_MAX);
-    /* On a single core, a PING would wait for the thread or process that saves. */
-    else if (probe_pin_thread(0, comparison->cores, comparison->core_count) != ERR_NONE)
-        fprintf(stderr, "Can't run on all cores\n");
-    else
-        return true;
-    return false;
-}
-
 bool benchmark_search(struct comparison *comparison)
 {
-    if (!may_run(comparison)) return false;
-    if (!comparison->options->is_json)
-        printf("Search in %llu hashes and %llu vectors; here all processes use all cores\n"
-               "  %-41s %10s %-5s %6s\n",
-               (unsigned long long)comparison->keyspace,
-               (unsigned long long)comparison->keyspace / 10, "", "value", "", "ratio");
+    if (!search_trial_begin(comparison)) return false;
     struct search_entrant entrants[CONTESTANTS_MAX] = { 0 };
     for (size_t i = 0; i < COUNT_OF(parts); i++) {
         if (!benchmark_test_is_selected(&parts[i].names, comparison->options->tests)) continue;

@@ -4,12 +4,14 @@
 #include "base/histogram.h"
 #include "base/number.h"
 #include "os/clock.h"
+#include "os/probe.h"
 #include "os/process.h"
 #include "os/worker.h"
 #include "resp/reply.h"
 #include <math.h>
 #include <stdio.h>
 
+#define KEYS_MAX       100000000
 #define TAGS_MAX       100
 #define WORDS_PER_TEXT 20
 #define VOCABULARY     50000
@@ -131,16 +133,22 @@ static bool is_answer(const struct search_trial *trial, const struct resp_value 
 }
 
 /* A wrong answer could be a cheap one, so the totals are checked. */
-static bool send_requests(struct search_trial *trial, const struct buffer *requests, size_t count,
-                          uint64_t total)
+bool search_trial_take_reply(const struct search_trial *trial, struct resp_value *reply,
+                             uint64_t total)
 {
-    struct resp_value *reply =
-        benchmark_link_send(&trial->contestant->server.link, buffer_bytes(requests), count);
     bool is_good = is_answer(trial, reply);
     if (is_good && total > 0 && (reply->count == 0 || reply->items[0].integer != (int64_t)total))
         is_good = fail(trial, "a query found a wrong number of keys");
     resp_value_destroy(reply);
     return is_good;
+}
+
+static bool send_requests(struct search_trial *trial, const struct buffer *requests, size_t count,
+                          uint64_t total)
+{
+    struct resp_value *reply =
+        benchmark_link_send(&trial->contestant->server.link, buffer_bytes(requests), count);
+    return search_trial_take_reply(trial, reply, total);
 }
 
 bool search_trial_load(struct search_trial *trial, const struct search_load *load)
@@ -261,4 +269,60 @@ bool search_trial_ping_during(struct search_trial *trial,
     histogram_destroy(pinger.waits_us);
     benchmark_link_close(&pinger.link);
     return is_good && (!pinger.has_failed || fail(trial, "a PING failed"));
+}
+
+/* --- The table --- */
+
+static bool may_run(const struct comparison *comparison)
+{
+    static const struct benchmark_test parts = { ",hashes,vectors," };
+    if (!benchmark_test_is_selected(&parts, comparison->options->tests))
+        fprintf(stderr, "In this scenario, -t selects from hashes and vectors\n");
+    else if (comparison->keyspace < SEARCH_TRIAL_MATCHES || comparison->keyspace > KEYS_MAX)
+        fprintf(stderr, "In this scenario, -r is from %d to %d\n", SEARCH_TRIAL_MATCHES, KEYS_MAX);
+    /* On a single core, a PING would wait for the thread or process that saves. */
+    else if (probe_pin_thread(0, comparison->cores, comparison->core_count) != ERR_NONE)
+        fprintf(stderr, "Can't run on all cores\n");
+    else
+        return true;
+    return false;
+}
+
+bool search_trial_begin(const struct comparison *comparison)
+{
+    if (!may_run(comparison)) return false;
+    if (!comparison->options->is_json)
+        printf("Search in %llu hashes and %llu vectors; here all processes use all cores\n"
+               "  %-41s %10s %-5s %6s\n",
+               (unsigned long long)comparison->keyspace,
+               (unsigned long long)comparison->keyspace / 10, "", "value", "", "ratio");
+    return true;
+}
+
+void search_figure_print(struct comparison *comparison, const struct search_trial *trial,
+                         const struct search_figure *figure)
+{
+    const char *label = trial->contestant->label;
+    double ratio = figure->baseline > 0 ? figure->value / figure->baseline : 0;
+    if (!comparison->options->is_json) {
+        printf("  %-16s %-24s %10.2f %-5s %6.2f  of %.2f, %s\n", figure->name, label, figure->value,
+               figure->unit, ratio, figure->baseline, figure->baseline_name);
+        (void)fflush(stdout);
+        return;
+    }
+    fprintf(stderr, "%s: %s\n", label, figure->name); /* the rows come only at the end */
+    struct json *json = &comparison->json;
+    json_open(json, NULL, '{');
+    json_text(json, "name", figure->name);
+    json_text(json, "server", label);
+    json_integer(json, "keys", (int64_t)trial->key_count);
+    json_text(json, "unit", figure->unit);
+    json_number(json, "value", figure->value);
+    json_number(json, "baseline", figure->baseline);
+    json_number(json, "ratio", ratio);
+    if (figure->waits != NULL) {
+        json_integer(json, "pings", (int64_t)figure->waits->count);
+        json_number(json, "longest_ms", figure->waits->longest_ms);
+    }
+    json_close(json, '}');
 }

@@ -9,6 +9,10 @@
 #define SEARCH_TRIAL_MATCHES   100 /* the keys that a query for a tag and a range finds */
 #define SEARCH_TRIAL_DIMENSION 768
 
+#define SEARCH_CREATE_FOR_HASHES "FT.CREATE i PREFIX 1 doc: SCHEMA tag TAG n NUMERIC text TEXT"
+#define SEARCH_CREATE_FOR_VECTORS                                                                  \
+    "FT.CREATE i PREFIX 1 doc: SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 768 DISTANCE_METRIC COSINE"
+
 struct search_trial {
     struct contestant *contestant; /* borrowed */
     uint64_t key_count;            /* at least SEARCH_TRIAL_MATCHES */
@@ -33,6 +37,9 @@ struct search_load {
 bool search_trial_load(struct search_trial *trial, const struct search_load *load);
 /* Sends one inline command, whose reply must count `total` matches unless that is 0. */
 bool search_trial_order(struct search_trial *trial, const char *command, uint64_t total);
+/* Checks and frees a reply in the same way. NULL means that the connection was lost. */
+bool search_trial_take_reply(const struct search_trial *trial, struct resp_value *reply,
+                             uint64_t total);
 
 /* Waits until the index `i` has this many documents, and no backfill. */
 bool search_trial_await_documents(struct search_trial *trial, uint64_t count);
@@ -48,5 +55,16 @@ struct ping_waits {
 bool search_trial_ping_during(struct search_trial *trial,
                               bool (*activity)(struct search_trial *trial),
                               struct ping_waits *waits);
+
+/* Checks the options, and prints the head of the table. */
+bool search_trial_begin(const struct comparison *comparison);
+
+struct search_figure {
+    const char *name, *unit, *baseline_name;
+    double value, baseline;
+    const struct ping_waits *waits; /* of a row about PINGs */
+};
+void search_figure_print(struct comparison *comparison, const struct search_trial *trial,
+                         const struct search_figure *figure);
 
 #endif

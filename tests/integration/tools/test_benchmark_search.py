@@ -1,13 +1,13 @@
-"""Tests the scenario search of eir-benchmark, at a tiny size."""
+"""Tests the scenarios search and search-shards of eir-benchmark, at a tiny size."""
 import json
 import subprocess
 
 import eirtest
 
 
-def scenario(*words):
+def scenario(*words, name="search"):
     return subprocess.run(
-        [eirtest.eir_benchmark(), "--server", eirtest.eir_server(), "--scenario", "search",
+        [eirtest.eir_benchmark(), "--server", eirtest.eir_server(), "--scenario", name,
          "--rounds", "2", *map(str, words)], capture_output=True, text=True, timeout=200,
         check=False)
 
@@ -26,6 +26,16 @@ class Search(eirtest.TestCase):
             self.assertEqual(row.get("pings", 0) > 0, name.startswith("ping"), row)
             self.assertIn(": %s\n" % name, done.stderr)
         self.assertGreater(rows["memory"]["baseline"], 100)  # 20 words and their spaces
+
+    @eirtest.long
+    def test_three_shards_are_compared_with_one_server(self):
+        done = scenario("--json", "-r", 3000, "-n", 50, name="search-shards")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        rows = {row["name"]: row for row in json.loads(done.stdout)["rows"]}
+        self.assertEqual(list(rows), ["query", "connections", "migration", "knn"])
+        for row in rows.values():
+            self.assertGreater(row["ratio"], 0, row)
+        self.assertLess(rows["connections"]["value"], 100)
 
     def test_the_table_has_a_line_for_each_selected_row(self):
         self.assertRegex(scenario("-r", 100, "-t", "vectors").stdout,
