@@ -87,8 +87,8 @@ static void print_proxy(const struct node *node, struct info_sink *sink)
     const struct info_row rows[] = {
         { "eir_proxy_served_hops", INT(proxy.served_count),
           GAUGE("eir_proxy_served_hops",
-                "Connections on which nodes with proxy-port forward to this one; they count in "
-                "connected_clients") },
+                "Connections on which nodes forward requests of proxy-port or parts of a search to "
+                "this one; they count in connected_clients") },
         { "eir_proxy_clients", INT(proxy.client_count),
           GAUGE("eir_proxy_clients", "Clients of this node's proxy-port") },
         { "eir_proxy_waiting_clients", INT(proxy.waiting_count),

@@ -195,7 +195,6 @@ static bool send_part(struct node *node, struct pool_part *part)
         if (peer == NULL && part->slot == PART_NO_SLOT) node->proxy->is_map_stale = true;
         /* A member that answers may still lack a hop for a moment, until it has proved a key. */
         part->is_unreached = peer == NULL || is_late(peer) || peer->retry_ms != 0;
-        contact_note_refusal(node, peer);
         pool_note_setback(node, part, bytes_text(why));
         if (!is_hopeless(node, part, peer)) return true;
     }
@@ -210,6 +209,7 @@ static bool send_parts(struct node *node, struct gather *gather)
     struct proxy *proxy = node->proxy;
     if (gather->parts == NULL || gather->generation != proxy->generation) {
         if (count_outstanding(gather) > 0) return true;
+        /* A new map is worth a try even after proxy-timeout, but maps may never stop changing. */
         if (gather->stalled_ms != 0 &&
             node_waited_ms(node, gather->stalled_ms) >= 2 * proxy_timeout_ms(node)) {
             fail_unserved(node, gather);

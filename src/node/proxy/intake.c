@@ -611,6 +611,15 @@ static enum offer ask_about_cluster(const struct intake *intake)
     return run_here(intake, OFFER_UNCHECKED);
 }
 
+/* A query takes the pooled hops in any database. The other commands of a pinned database concern
+ * only its primary, and are forwarded so that WAIT covers them. */
+static enum offer search(const struct intake *intake)
+{
+    uint32_t flags = intake->call->entry->flags;
+    bool is_query = flags & CMD_READ && flags & CMD_NAMES_INDEX;
+    return is_pinned(intake) && !is_query ? forward_keys(intake) : run_here(intake, OFFER_DECLINED);
+}
+
 static enum offer follow_route(const struct intake *intake)
 {
     switch ((enum route_kind)intake->route->kind) {
@@ -632,8 +641,7 @@ static enum offer follow_route(const struct intake *intake)
     case ROUTE_FUNCTIONS: return change_shared(intake, SHARED_FUNCTIONS);
     case ROUTE_WAIT: return wait_for_copies(intake);
     case ROUTE_MEMBERS: return fan_out(intake, REACH_MEMBERS);
-    case ROUTE_INDEX:
-        return is_pinned(intake) ? forward_keys(intake) : run_here(intake, OFFER_DECLINED);
+    case ROUTE_INDEX: return search(intake);
     case ROUTE_SCAN: return scan(intake);
     case ROUTE_DATABASE:
         return is_pinned(intake) ? forward_keys(intake) : fan_out(intake, REACH_PRIMARIES);

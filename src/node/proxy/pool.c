@@ -98,23 +98,22 @@ static void hop_opened(struct node *node, struct proxy_hop *hop)
     LIST_EACH(&hop->sent, struct pool_part, part, link) write_part(node, hop, part);
 }
 
-static void take_back(struct node *node, struct proxy_peer *peer, struct pool_part *part,
-                      struct bytes why)
+/* The proxy's record of the member's refusals is left alone. A part may come back for a reason that
+ * concerns only its index, and must not make other requests fail sooner. */
+static void take_back(struct node *node, struct pool_part *part, struct bytes why)
 {
     if (bytes_equal(why, FRAME_WHY_SLOW) && !part->is_slow) {
         part->is_slow = true;
         return;
     }
     node->traffic.proxy_retries++;
-    contact_note_refusal(node, peer);
     pool_note_setback(node, part, why);
 }
 
 /* A reply counts as its client's memory, and no key is evicted to make room for it. */
-static void keep_reply(struct proxy_peer *peer, struct pool_part *part, struct bytes reply)
+static void keep_reply(struct pool_part *part, struct bytes reply)
 {
     struct gather *gather = part->gather;
-    peer->refusals.first_ms = 0;
     part->state = POOL_ANSWERED;
     buffer_reserve_towards(&part->reply, reply.size, reply.size);
     buffer_append(&part->reply, reply);
@@ -131,8 +130,8 @@ static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes repl
     if (list_is_empty(&hop->sent)) return false;
     if (is_frame && (!frame_read(reply, &frame) || frame.type != FRAME_NOT_RUN)) return false;
     struct pool_part *part = take_oldest(hop);
-    if (part != NULL && is_frame) take_back(node, hop->peer, part, frame.text);
-    if (part != NULL && !is_frame) keep_reply(hop->peer, part, reply);
+    if (part != NULL && is_frame) take_back(node, part, frame.text);
+    if (part != NULL && !is_frame) keep_reply(part, reply);
 
     struct pool_part *next = LIST_FIRST(&pool->queue, struct pool_part, link);
     if (next == NULL || hop == pool->shared) return true;
@@ -163,7 +162,6 @@ static void forget_hop(struct proxy_hop *hop)
 
 static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end, const char *why)
 {
-    if (hop->phase != HOP_OPEN && !list_is_empty(&hop->sent)) contact_note_refusal(node, hop->peer);
     while (!list_is_empty(&hop->sent)) {
         struct pool_part *part = take_oldest(hop);
         if (part == NULL) continue;

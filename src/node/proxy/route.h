@@ -35,9 +35,7 @@ enum route_kind {
     ROUTE_EXEC,
     ROUTE_WAIT,
     ROUTE_MEMBERS,
-    /* A search command. This node asks the shards on pooled hops (gather.h), and forwards it only
-     * in a pinned database. */
-    ROUTE_INDEX,
+    ROUTE_INDEX, /* a search command: as a rule this node asks the shards itself (gather.h) */
     /* If the client's database is pinned, the routes below lead to the owner of that database's
      * slot instead. */
     ROUTE_SCAN,     /* the command goes to the owner of the slot that its SCAN cursor is in */
