@@ -114,7 +114,7 @@ static void code_stats(struct part_codec *codec, struct catalog_stats *stats)
     stats->query_count = code_number(codec, stats->query_count);
 }
 
-static void code_part(struct part_codec *codec, struct search_part *part)
+static void code_part(struct part_codec *codec, struct query_part *part)
 {
     uint64_t kind = code_number(codec, part->kind);
     codec->is_broken |= kind >= PART_KIND_COUNT;
@@ -148,9 +148,9 @@ static void code_row(struct part_codec *codec, struct part_row *row)
     row->body.size = code_number(codec, row->body.size);
 }
 
-void part_write(const struct search_part *part, struct buffer *into)
+void part_write(const struct query_part *part, struct buffer *into)
 {
-    struct search_part copy = *part;
+    struct query_part copy = *part;
     code_part(&(struct part_codec){ .into = into }, &copy);
 }
 
@@ -165,10 +165,10 @@ void part_write_row(const struct search_row *row, size_t body_size, struct buffe
     code_row(&(struct part_codec){ .into = into }, &written);
 }
 
-bool part_read(struct bytes text, struct search_part *part)
+bool part_read(struct bytes text, struct query_part *part)
 {
     struct part_codec codec = { .rest = text };
-    *part = (struct search_part){ 0 };
+    *part = (struct query_part){ 0 };
     code_part(&codec, part);
     part->rows = codec.rest;
     size_t body_size = 0;
@@ -185,7 +185,7 @@ bool part_read(struct bytes text, struct search_part *part)
            page->offset <= SEARCH_ROWS_MAX && page->limit <= SEARCH_ROWS_MAX && page->width <= 3;
 }
 
-bool parts_agree(const struct search_part *parts, size_t count)
+bool parts_agree(const struct query_part *parts, size_t count)
 {
     for (size_t i = 1; i < count; i++)
         if (parts[i].kind != parts[0].kind || parts[i].digest != parts[0].digest) return false;
@@ -239,7 +239,7 @@ static struct part_rows rows_create(size_t count)
     return (struct part_rows){ memory_alloc((count + 1) * sizeof(struct part_row)), count };
 }
 
-static struct part_rows rows_of(const struct search_part *part, const struct part_page *page)
+static struct part_rows rows_of(const struct query_part *part, const struct part_page *page)
 {
     struct part_rows all = rows_create(part->row_count);
     struct part_codec codec = { .rest = part->rows }, bodies = { .rest = part->bodies };
@@ -287,7 +287,7 @@ static size_t drop_repeated(struct part_rows *all)
     return count - all->count;
 }
 
-void parts_merge_rows(const struct search_part *parts, size_t count, bool may_repeat,
+void parts_merge_rows(const struct query_part *parts, size_t count, bool may_repeat,
                       struct merged_page *merged)
 {
     ensure(count > 0);
@@ -314,7 +314,7 @@ void parts_merge_rows(const struct search_part *parts, size_t count, bool may_re
 }
 
 /* A term that several shards have counts for each. Every shard sees every query. */
-void parts_merge_stats(const struct search_part *parts, size_t count, struct catalog_stats *stats)
+void parts_merge_stats(const struct query_part *parts, size_t count, struct catalog_stats *stats)
 {
     *stats = (struct catalog_stats){ .backfill_share = 1 };
     for (size_t i = 0; i < count; i++) {

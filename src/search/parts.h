@@ -31,7 +31,7 @@ struct part_page {
 };
 
 /* All texts are borrowed. */
-struct search_part {
+struct query_part {
     enum part_kind kind;
     uint64_t digest;    /* of the definition */
     struct bytes moves; /* opaque: the slots that are leaving the shard key by key */
@@ -50,15 +50,15 @@ uint64_t part_digest(const struct search_definition *definition);
 /* Returns the client's page, and makes the request ask for each row that may be on it. */
 struct part_page part_widen(struct search_request *request);
 /* Appends all but the rows and their bodies. */
-void part_write(const struct search_part *part, struct buffer *into);
+void part_write(const struct query_part *part, struct buffer *into);
 void part_write_row(const struct search_row *row, size_t body_size, struct buffer *into);
 
 /* ---- At the node that merges ---- */
 
 /* False: the text is malformed. */
-bool part_read(struct bytes text, struct search_part *part);
+bool part_read(struct bytes text, struct query_part *part);
 /* Whether the parts answer by one definition. Only such parts can be merged. */
-bool parts_agree(const struct search_part *parts, size_t count);
+bool parts_agree(const struct query_part *parts, size_t count);
 
 struct merged_page {
     uint64_t total;
@@ -67,8 +67,8 @@ struct merged_page {
 };
 /* With `may_repeat`, a key may be in several parts, and its first row counts. The total then counts
  * a key twice unless both of its rows were sent. */
-void parts_merge_rows(const struct search_part *parts, size_t count, bool may_repeat,
+void parts_merge_rows(const struct query_part *parts, size_t count, bool may_repeat,
                       struct merged_page *page);
-void parts_merge_stats(const struct search_part *parts, size_t count, struct catalog_stats *stats);
+void parts_merge_stats(const struct query_part *parts, size_t count, struct catalog_stats *stats);
 
 #endif

@@ -76,7 +76,7 @@ static void write_part(const struct query *query, const struct doc *found, size_
                                               ? ORDER_BY_FIELD
                                               : ORDER_BY_KEY,
                                       .is_descending = query->page.is_descending };
-    struct search_part part = { .page = part_widen(&request), .total = count };
+    struct query_part part = { .page = part_widen(&request), .total = count };
     part.row_count = MIN(count, request.limit);
     part_write(&part, into);
     for (size_t i = 0; i < part.row_count; i++) {
@@ -121,7 +121,7 @@ static struct doc read_doc(const struct query *query, const uint8_t *data, size_
 static void check_merge(const struct query *query, const struct buffer *texts,
                         const struct doc *wanted, size_t wanted_count)
 {
-    struct search_part parts[SHARD_COUNT];
+    struct query_part parts[SHARD_COUNT];
     for (size_t i = 0; i < SHARD_COUNT; i++) ensure(part_read(buffer_bytes(&texts[i]), &parts[i]));
     ensure(parts_agree(parts, SHARD_COUNT));
     struct merged_page page;
@@ -138,7 +138,7 @@ static void check_merge(const struct query *query, const struct buffer *texts,
 static void merge_any(struct bytes text, bool may_repeat)
 {
     char *copy = memcpy(memory_alloc(text.size), text.data, text.size);
-    struct search_part parts[2];
+    struct query_part parts[2];
     if (part_read(bytes_of(copy, text.size), &parts[0])) {
         parts[1] = parts[0];
         struct merged_page page = { 0 };
@@ -165,7 +165,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         write_part(&query, found, find(&query, docs, count, 1u << i, found), &texts[i]);
     check_merge(&query, texts, found, find(&query, docs, count, ~0u, found));
 
-    part_write(&(struct search_part){ .kind = PART_INFO, .record = BYTES("r") },
+    part_write(&(struct query_part){ .kind = PART_INFO, .record = BYTES("r") },
                &texts[SHARD_COUNT]);
     for (size_t i = 0; i <= SHARD_COUNT; i++) {
         texts[i].data[(data[4] + 256u * data[5]) % texts[i].size] = (char)data[6];

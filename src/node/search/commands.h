@@ -44,7 +44,7 @@ void ft_search(struct call *call);
 void ft_info(struct call *call);
 void ft_part(struct call *call);
 
-/* ---- query.c ---- */
+/* ---- query_steps.c ---- */
 
 /* The work of one slice. It has no limit if the call cannot yield. */
 int64_t command_slice_work(const struct call *call);

@@ -25,7 +25,7 @@ struct coordination {
     /* Owned. The first asks the owners of the slots, and each other one a target. */
     struct gather **gathers;
     size_t gather_count;
-    struct search_part *parts; /* owned; they borrow from the gathers */
+    struct query_part *parts; /* owned; they borrow from the gathers */
     size_t part_count;
     time_ms repeat_at_ms, repeat_until_ms; /* 0: there was no repeat */
 };
@@ -126,7 +126,7 @@ static bool ask_targets(struct coordination *coordination, struct call *call)
 
 /* ---- The parts. A function that returns false has replied ---- */
 
-static bool read_part(struct call *call, struct bytes reply, struct search_part *part)
+static bool read_part(struct call *call, struct bytes reply, struct query_part *part)
 {
     struct resp_head head;
     bool has_head = resp_head_read(reply, &head) == RESP_READY;
@@ -156,7 +156,7 @@ static bool read_parts(struct coordination *coordination, struct call *call)
         }
         size_t count = gather_part_count(gather);
         coordination->parts = memory_realloc(
-            coordination->parts, (coordination->part_count + count) * sizeof(struct search_part));
+            coordination->parts, (coordination->part_count + count) * sizeof(struct query_part));
         for (size_t j = 0; j < count; j++)
             if (!read_part(call, gather_part_at(gather, j).reply,
                            &coordination->parts[coordination->part_count++]))
@@ -168,7 +168,7 @@ static bool read_parts(struct coordination *coordination, struct call *call)
 /* Returns the error for parts that cannot be merged, or NULL. */
 static const char *why_not_merged(const struct coordination *coordination)
 {
-    const struct search_part *parts = coordination->parts;
+    const struct query_part *parts = coordination->parts;
     size_t owner_count = gather_part_count(coordination->gathers[0]);
     for (size_t i = 0; i < coordination->part_count; i++) {
         /* A target that has got the slot may be passing its keys on already. */

@@ -28,7 +28,7 @@ static void shard_part_destroy(void *state)
     memory_free(part);
 }
 
-static void reply_part(struct call *call, const struct search_part *part)
+static void reply_part(struct call *call, const struct query_part *part)
 {
     struct buffer text = { 0 };
     part_write(part, &text);
@@ -62,7 +62,7 @@ static bool hides_any(const struct call *call, const struct slot_set *slots)
 static bool has_slots(struct call *call, const struct shard_part *part)
 {
     if (part->is_imported && !imports_all(call, &part->slots)) {
-        reply_part(call, &(struct search_part){ .kind = PART_NOT_TARGET });
+        reply_part(call, &(struct query_part){ .kind = PART_NOT_TARGET });
         return false;
     }
     if (!hides_any(call, &part->slots)) return true;
@@ -113,7 +113,7 @@ static bool read_scope(struct call *call, const struct search_definition *defini
         part->slots = (struct slot_set){ 0 };
         slot_set_add(&part->slots, (unsigned)slot);
     } else {
-        reply_part(call, &(struct search_part){ .kind = PART_NOT_OWNER });
+        reply_part(call, &(struct query_part){ .kind = PART_NOT_OWNER });
         return false;
     }
     return true;
@@ -147,10 +147,10 @@ static void reply_result(struct call *inner, const struct shard_part *part)
     const struct catalog_entry *entry = search_run_entry(part->run);
     struct buffer moves = { 0 }, record = { 0 };
     write_moves(inner, part, &moves);
-    struct search_part head = { .kind = query_is_info(inner) ? PART_INFO : PART_ROWS,
-                                .digest = part_digest(catalog_definition(entry)),
-                                .moves = buffer_bytes(&moves),
-                                .page = part->page };
+    struct query_part head = { .kind = query_is_info(inner) ? PART_INFO : PART_ROWS,
+                               .digest = part_digest(catalog_definition(entry)),
+                               .moves = buffer_bytes(&moves),
+                               .page = part->page };
     if (head.kind == PART_INFO) {
         stored_write(entry, INDEX_LOAD, &record);
         head.record = buffer_bytes(&record);

@@ -1,6 +1,7 @@
 /* What the files of FT.SEARCH and FT.INFO share.
  *
- *   query          the two commands, on this node's own index
+ *   query          the two commands, and where they are answered
+ *   query_steps    finding the index, reading the request, and running a slice
  *   coordinate     asking the shards for their parts, and replying with the merge
  *   part           FT._PART, by which a shard gives its part
  *   reply_rows, reply_info    the replies */
@@ -19,7 +20,7 @@ struct query_style {
     bool is_flat;
 };
 
-/* ---- query.c. A function that returns NULL has replied ---- */
+/* ---- query_steps.c. A function that returns NULL has replied ---- */
 
 bool query_is_info(const struct call *call);
 /* Finds the call's index, if its client may read it. */
@@ -59,7 +60,7 @@ struct part_move {
 
 /* The run must be done. With `part`, which needs only its head, the reply is that part. */
 void reply_search_rows(struct call *call, const struct search_run *run,
-                       const struct query_style *style, struct search_part *part);
+                       const struct query_style *style, struct query_part *part);
 void reply_merged_rows(struct call *call, const struct merged_page *page, size_t width,
                        bool is_flat);
 

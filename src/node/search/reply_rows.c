@@ -372,7 +372,7 @@ static void write_page(struct result_page *page, const struct search_scan *scan)
 /* A part is one bulk string, which no node has to parse. The rows are written first, as for the
  * client, since what stands before them has their sizes. */
 static void write_part(struct result_page *page, const struct search_scan *scan,
-                       struct search_part *part)
+                       struct query_part *part)
 {
     struct output *output = page->call->writer->output;
     struct output_mark start = output_mark(output);
@@ -414,7 +414,7 @@ static void page_fini(struct result_page *page)
 }
 
 void reply_search_rows(struct call *call, const struct search_run *run,
-                       const struct query_style *style, struct search_part *part)
+                       const struct query_style *style, struct query_part *part)
 {
     unsigned dialect = search_run_request(run)->dialect;
     struct output *output = call->writer->output;

@@ -120,7 +120,7 @@ class Replies(eirtest.TestCase):
         names = client.call("ACL", "CAT", "search")
         self.assertIn(b"ft._list", names)
         for row in client.call("COMMAND", "INFO", *names):
-            is_routed = row[0] != b"ft._list"
+            is_routed = not row[0].startswith(b"ft._")
             self.assertEqual(row[3:6], [is_routed] * 3)
             self.assertEqual([plain(spec)[b"flags"] for spec in row[8]], [[b"not_key"]] * is_routed)
 
