@@ -277,7 +277,7 @@ class Migrations(Case):
         slot_moves.wait_state(source, "failover-paused")
         with target.client() as client:
             client.send("FT.DROPINDEX", "shop", "DD")
-            wait_until(lambda: own_documents(target) == 0)
+            wait_until(lambda: target.call("DBSIZE") == 0)
             target.call("DEBUG", "SLOTMIGRATION", "PREVENT-FAILOVER", 0)
             self.assertEqual(client.read(), "OK")
         wait_until(lambda: source.call("DBSIZE") == 0)
