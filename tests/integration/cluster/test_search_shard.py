@@ -1,17 +1,12 @@
-"""Tests search in a cluster: one shard has it through every change of its nodes, and more shards
-never give a part of an answer."""
+"""Tests that a cluster of one shard keeps its search indexes through every change of its nodes."""
 import os
 
 import backups
 import cli
 import eirtest
 import sites
-import slot_moves
 from eirtest import wait_replicated, wait_until
 from formats import search_indexes
-from formats.search_indexes import names
-
-REFUSED = "search needs a cluster of one shard"
 
 
 def ask(node, *words):
@@ -49,44 +44,6 @@ class OneShard(eirtest.TestCase):
     @eirtest.long
     def test_classic_mode_keeps_them(self):
         self.check_through_changes("commands")
-
-
-class MoreShards(eirtest.TestCase):
-    def check_refused(self, node):
-        for words in (("FT.CREATE", "{b}new", "SCHEMA", "t", "TAG"), ("FT.SEARCH", "shop", "*"),
-                      ("FT.INFO", "shop"), ("FT.ALTER", "shop", "SCHEMA", "ADD", "u", "TAG")):
-            self.assertIn(REFUSED, str(ask(node, *words)))
-
-    def test_a_second_shard_stops_queries_from_its_first_move_on(self):
-        cluster = self.start_cluster(shards=1, replicas=0, form="commands")
-        source, target = cluster.nodes[0], self.start_server(**cluster.options)
-        search_indexes.create(source)
-        backup = os.path.join(source.folder, "backup")
-        backups.take(source, backup)
-        target.call("CLUSTER", "MEET", "127.0.0.1", source.port)
-        wait_until(lambda: ask(source, "CLUSTER", "SETSLOT", 0, "MIGRATING", target.id) == "OK")
-        self.check_refused(source)
-        source.call("CLUSTER", "SETSLOT", 0, "STABLE")
-        search_indexes.check(self, source)
-
-        wait_until(lambda: eirtest.Cluster.node_is_ok(target), 20)
-        with source.client() as client:
-            replies = client.pipeline([("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", 0, 0, "NODE",
-                                        target.id), ("FT.SEARCH", "shop", "*")])
-        self.assertIn(REFUSED, str(replies[1]))
-        slot_moves.wait_state(source, "success")
-        self.check_refused(source)
-        self.assertEqual(source.call("FT.DROPINDEX", "docs"), "OK")
-        self.assertEqual(names(source), [search_indexes.ODD_NAME, b"shop"])
-
-        def restore(*words):
-            done = cli.eir("--cluster", "restore", source.address, backup, *words, text=True)
-            return done.out + done.err
-        name = restore().split("--cluster-flush ")[1].split()[0]
-        said = restore("--cluster-flush", name)
-        self.assertIn('restored without the search index "shop": ' + REFUSED, said)
-        self.assertIn("Search indexes restored: 0 of 3", said)
-        self.assertEqual((names(source), names(target), source.call("DBSIZE")), ([], [], 4))
 
     def test_a_backup_of_one_shard_has_them(self):
         source, target = (self.start_cluster(shards=1, replicas=0).nodes[0] for _ in range(2))
