@@ -7,7 +7,7 @@
 
 enum rank { RANK_SETTLED_OWNER, RANK_SETTLED, RANK_OWNER, RANK_MYSELF, RANK_OTHER };
 
-struct candidate {
+struct ranked_record {
     uint32_t db;
     enum rank rank;
     struct bytes name, text;
@@ -19,14 +19,14 @@ static enum rank rank_of(const struct shard_indexes *shard, bool is_owner)
     return is_owner ? RANK_OWNER : shard->is_myself ? RANK_MYSELF : RANK_OTHER;
 }
 
-static int compare_names(const struct candidate *a, const struct candidate *b)
+static int compare_names(const struct ranked_record *a, const struct ranked_record *b)
 {
     return a->db != b->db ? (a->db < b->db ? -1 : 1) : bytes_compare(a->name, b->name);
 }
 
 static int compare(const void *first, const void *second)
 {
-    const struct candidate *a = first, *b = second;
+    const struct ranked_record *a = first, *b = second;
     int order = compare_names(a, b);
     if (order == 0) order = (int)a->rank - (int)b->rank;
     return order != 0 ? order : bytes_compare(a->text, b->text);
@@ -40,14 +40,14 @@ static void collect(const struct shard_indexes *shards, size_t index,
         struct index_record record;
         if (!index_record_parse(text, &record)) continue;
         bool is_owner = calls->is_owner(calls->context, index, record.argv[0]);
-        struct candidate candidate = { record.db, rank_of(&shards[index], is_owner), record.argv[0],
-                                       text };
+        struct ranked_record candidate = { record.db, rank_of(&shards[index], is_owner),
+                                           record.argv[0], text };
         buffer_append(candidates, bytes_of(&candidate, sizeof(candidate)));
         index_record_fini(&record);
     }
 }
 
-static bool is_overruled(const struct candidate *best, const struct shard_indexes *shards,
+static bool is_overruled(const struct ranked_record *best, const struct shard_indexes *shards,
                          size_t count, const struct agreement_calls *calls)
 {
     for (size_t i = 0; i < count && best->rank != RANK_SETTLED_OWNER; i++) {
@@ -63,11 +63,11 @@ void index_agreement_find(const struct shard_indexes *shards, size_t count,
 {
     struct buffer storage = { 0 };
     for (size_t i = 0; i < count; i++) collect(shards, i, calls, &storage);
-    struct candidate *candidates = (void *)storage.data;
+    struct ranked_record *candidates = (void *)storage.data;
     size_t candidate_count = storage.size / sizeof(*candidates);
     if (candidate_count > 0) qsort(candidates, candidate_count, sizeof(*candidates), compare);
     for (size_t i = 0; i < candidate_count; i++) {
-        const struct candidate *best = &candidates[i];
+        const struct ranked_record *best = &candidates[i];
         if (i > 0 && compare_names(best - 1, best) == 0) continue;
         struct index_record record = {
             .verb = INDEX_DROP, .db = best->db, .argv = &best->name, .argc = 1

@@ -73,7 +73,8 @@ class Commands(Case):
         self.assertIn("cannot change it", str(ask(
             cluster.primary_of(key_slot("shop")), "EVAL", "return redis.call('FT.DROP', 'shop')",
             0)))
-        for words in ("FT._INDEXES", "ALL"), ("FT._CHANGE", "SET", "shop", "", "", "FT.DROP", "shop"):
+        for words in (("FT._INDEXES", "ALL"),
+                      ("FT._CHANGE", "SET", "shop", "", "", "FT.DROP", "shop")):
             self.assertIsInstance(ask(members[0], *words), ReplyError)
 
         self.assertEqual(spare.call("FT.CREATE", "next", "PREFIX", 1, "none:", "SCHEMA", "color",
@@ -171,7 +172,7 @@ class Flushes(proxies.ProxyCase):
 
 class Restarts(Case):
     def test_a_primary_that_starts_empty_fetches_them(self):
-        cluster = self.with_index(self.classic(save=""))
+        cluster = self.with_index(self.classic(save="", password="sesame"))
         owner = cluster.primary_of(key_slot("shop"))
         found = keys_elsewhere(owner)
         owner.kill()
@@ -179,6 +180,22 @@ class Restarts(Case):
         wait_names([owner], SHOP)
         cluster.wait_ok()
         check(cluster.nodes, found)
+
+    @eirtest.long
+    def test_a_fetch_waits_for_a_missing_shard_and_ends_with_its_node(self):
+        cluster = self.with_index(self.classic(save="", proxy_timeout=500))
+        first, second, third = cluster.nodes
+        first.kill()
+        second.kill()
+        first.start()
+        pinned.wait_log(first, "Cannot fetch the definitions")
+        self.assertEqual(first.stop(), 0)
+        first.start()
+        second.start()
+        wait_names(cluster.nodes, SHOP)
+        cluster.wait_ok()
+        slots = eirtest.owned_slots(third.client())
+        check(cluster.nodes, [key for key in FOUND if key_slot(key) in slots])
 
     @eirtest.long
     def test_older_files_bring_back_no_older_definition(self):
@@ -256,7 +273,7 @@ class Migrations(Case):
         slot_moves.wait_state(source, "success")
         check(cluster.nodes)
         self.assertEqual(own_documents(target), target.call("DBSIZE"))
-        self.assertNotIn("to agree with the other shards", target.log())
+        self.assertNotIn("to agree with other shards", target.log())
 
     @eirtest.long
     def test_a_cancelled_one_leaves_none_behind(self):

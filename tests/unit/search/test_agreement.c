@@ -1,6 +1,6 @@
 /* Which definitions a new primary takes from those of all shards. */
 #include "search/agreement.h"
-#include "unit.h"
+#include "lib/unit.h"
 
 #define SHARD_COUNT 4
 
