@@ -69,6 +69,9 @@ struct gather_part gather_part_at(const struct gather *gather, size_t index);
  * on a trusted hop, and this node is a primary with its lease and with the slots that the sender
  * believes it has. False: the call is answered, by an error or by gather_send_back. */
 bool gather_admit(struct call *call);
+/* The slots for which an admitted call answers; borrowed until the permit changes. The cluster's
+ * view may show more: the source of a migration learns of its end after the sender may have. */
+const struct slot_set *gather_owned_slots(const struct call *call);
 /* Answers an admitted call by saying that it has not run. The sender repeats it after a pause, and
  * fails with `why` (a static clause in lower case) after proxy-timeout. */
 void gather_send_back(struct call *call, const char *why);

@@ -473,11 +473,25 @@ static enum offer not_run(struct call *call, enum frame_type type, struct bytes 
 /* ---- parts of gathers ---------------------------------------------------------------------- */
 
 /* A slot that leaves key by key still counts, since the gather's caller also asks its target. */
-static uint64_t digest_of_owned(struct proxy *proxy, const struct permit *permit)
+static const struct owned_slots *owned_slots(struct proxy *proxy, const struct permit *permit)
 {
-    if (!proxy->owned.is_known || proxy->owned.generation != permit->generation)
-        proxy->owned = (struct owned_digest){ digest_of(permit, true), permit->generation, true };
-    return proxy->owned.digest;
+    struct owned_slots *owned = &proxy->owned;
+    if (owned->is_known && owned->generation == permit->generation) return owned;
+    *owned = (struct owned_slots){ .digest = digest_of(permit, true),
+                                   .generation = permit->generation,
+                                   .is_known = true };
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        if (has_slot(permit, slot, true)) slot_set_add(&owned->slots, slot);
+    return owned;
+}
+
+const struct slot_set *gather_owned_slots(const struct call *call)
+{
+    struct node *node = node_of(call);
+    const struct slot_set *slots = &owned_slots(node->proxy, engine_permit(call->engine))->slots;
+    COVERAGE_MARK("part-at-undecided-source",
+                  memcmp(slots, cluster_peer_slots(node->cluster, 0), sizeof(*slots)) != 0);
+    return slots;
 }
 
 /* A part has no keys, so the engine does not check it as it would a GET. */
@@ -498,7 +512,7 @@ static const char *why_part_waits(const struct call *call, const struct served *
     if (TEST_HOOK(node->proxy->plant == PROXY_PLANT_PART_WITH_OTHER_SLOTS)) return NULL;
     int32_t slot = served->part.slot;
     if (slot != PART_NO_SLOT && !has_slot(permit, (unsigned)slot, true)) return "slots are moving";
-    if (served->digest != 0 && served->digest != digest_of_owned(node->proxy, permit))
+    if (served->digest != 0 && served->digest != owned_slots(node->proxy, permit)->digest)
         return "slots are moving";
     return NULL;
 }

@@ -275,8 +275,9 @@ struct proxy_gathers {
     struct heap timers;
 };
 
-/* The digest of the slots that this node owns, as of one generation of its permit. */
-struct owned_digest {
+/* The slots that this node serves in a gather, as of one generation of its permit. */
+struct owned_slots {
+    struct slot_set slots;
     uint64_t digest;
     uint32_t generation;
     bool is_known;
@@ -319,7 +320,7 @@ struct proxy {
     struct list served;
     size_t served_count;
     struct proxy_gathers gathers;
-    struct owned_digest owned;
+    struct owned_slots owned;
 
     time_ms first_quorum_ms; /* when this process first reached a majority of the voters; or 0 */
     bool may_publish;   /* the other nodes know that this process runs, so PUBLISH need not wait */

@@ -105,7 +105,7 @@ static bool read_scope(struct call *call, const struct search_definition *defini
     if (part->is_imported) {
         memcpy(&part->slots, scope.data, scope.size);
     } else if (bytes_equal(scope, BYTES(PART_SCOPE_OWNED))) {
-        part->slots = *cluster_peer_slots(node_of(call)->cluster, 0);
+        part->slots = *gather_owned_slots(call);
     } else if (!bytes_equal(scope, BYTES(PART_SCOPE_WHOLE))) {
         reply_syntax_error(call);
         return false;

@@ -62,6 +62,11 @@ deep_runs = {
   'a script on a hop without a lease': ['--proxy', '--seed', '5043'],
   'restores': ['--restore', '--histories', '12'],
   'JSON documents': ['--documents', '--backup', '--histories', '12'],
+  'queries': ['--queries', '--histories', '12'],
+  'queries through proxy-port': ['--queries', '--proxy', '--only', 'kill,cut-bus,failover,move-slots',
+    '--histories', '6'],
+  'queries while the shape changes': ['--queries', '--shape', '--histories', '4'],
+  'queries at the steps of a move by keys': ['--queries', '--only', 'move-keys', '--sweep', '47'],
   'lost voters and shards': ['--only', 'lost-voters,lost-shard', '--histories', '6'],
   'a successor that restarts': ['--only', 'successor-restarts', '--histories', '6'],
   'an heir that restarts': ['--only', 'heir-restarts', '--histories', '4'],
@@ -167,6 +172,11 @@ foreach plant : [['retry-by-error-text', 'maintenance', '1'], ['retry-in-doubt',
     ['publish-under-lease', 'first-message', '1'], ['ignores-idle-lease', 'idle-crash', '1']]
   deep_runs += {'finds ' + plant[0]: ['--proxy', '--plant', plant[0], '--only', plant[1], '--seed',
     plant[2], '--histories', '30'] + (plant[1] == 'maintenance' ? ['--point', '2'] : [])}
+endforeach
+# The same for queries across shards.
+foreach plant, kind : {'slot-counted-twice': 'move-slots', 'slot-left-out': 'first-slot',
+    'stale-key': 'kill', 'replaced-primary-answers': 'cut-bus'}
+  deep_runs += {'finds ' + plant: ['--queries', '--plant', plant, '--only', kind, '--histories', '30']}
 endforeach
 # Each of these is found by the script of doubt.c that has its number.
 point = 0

@@ -53,6 +53,7 @@ struct query_client {
 struct query_clients {
     struct query_client all[QUERY_CLIENTS];
     bool has_begun;
+    node_set joined;
     uint32_t last_version;
     char error[160]; /* the first that a query has got since the last audit; "": none */
     bool is_calm;
@@ -191,6 +192,17 @@ static struct model_query draw_query(struct deep *deep)
     return query;
 }
 
+static bool has_joined(struct deep *deep, unsigned who)
+{
+    if (!(deep->query_clients->joined & NODE_BIT(who)) && deep_is_up(deep, who)) {
+        struct cluster_status status;
+        cluster_status(deep->nodes[who].node->cluster, &status);
+        if (status.is_ok && status.serves && look_is_known(deep, who))
+            deep->query_clients->joined |= NODE_BIT(who);
+    }
+    return deep->query_clients->joined & NODE_BIT(who);
+}
+
 static void begin_request(struct deep *deep, struct query_client *client)
 {
     struct prng *prng = &deep->prng;
@@ -208,7 +220,8 @@ static void begin_request(struct deep *deep, struct query_client *client)
         if (!is_proxied) who = look_owner(deep, deep->ledger->slots[group]);
     }
     client->query = draw_query(deep);
-    if (who != DEEP_NOBODY && deep->nodes[who].membership == MEMBER)
+    /* A new node knows no cluster to ask until it has joined. */
+    if (who != DEEP_NOBODY && deep->nodes[who].membership == MEMBER && has_joined(deep, who))
         connect_to(deep, client, who, is_proxied);
 }
 

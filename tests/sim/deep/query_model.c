@@ -1,6 +1,7 @@
 /* The naive model of search (query_model.h). */
 #include "query_model.h"
 
+#include "base/test_hooks.h"
 #include "cluster/view.h"
 #include "keyspace/keyspace.h"
 #include "look.h"
@@ -164,9 +165,15 @@ static void observe_split_slot(struct deep *deep, struct model_window *window, u
             if (version != VERSION_ABSENT || view_at(deep, who, group).state != SLOT_MIGRATING)
                 model_allow(window, hash, version);
         }
-        for (unsigned who = 0; who < deep->node_count && has_left && is_migrating; who++)
-            if (targets & NODE_BIT(who))
-                model_allow(window, hash, model_version_at(deep, who, hash));
+        for (unsigned who = 0; who < deep->node_count && is_migrating; who++) {
+            if (!(targets & NODE_BIT(who))) continue;
+            uint32_t version = model_version_at(deep, who, hash);
+            bool is_other_copy = !has_left && version != VERSION_ABSENT &&
+                                 deep->ledger->failed != 0 && !is_allowed(window, hash, version);
+            COVERAGE_MARK("key-differs-at-source-and-target", is_other_copy);
+            if (has_left || exempt_if(EXEMPT_TWO_COPIES_OF_MOVED_KEY, is_other_copy))
+                model_allow(window, hash, version);
+        }
     }
 }
 
