@@ -195,8 +195,8 @@ static bool run_on_vectors(struct search_entrant *entrant)
     struct search_trial *trial = &entrant->trial;
     trial->key_count = entrant->comparison->keyspace / 10;
     struct search_load fill = { search_write_vector, trial->key_count, FILL_PIPELINE };
-    if (!search_trial_order(trial, SEARCH_CREATE_FOR_VECTORS, 0) || !search_trial_load(trial, &fill) ||
-        !search_trial_await_documents(trial, trial->key_count))
+    if (!search_trial_order(trial, SEARCH_CREATE_FOR_VECTORS, 0) ||
+        !search_trial_load(trial, &fill) || !search_trial_await_documents(trial, trial->key_count))
         return false;
     search_trial_settle(trial);
 
