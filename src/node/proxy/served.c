@@ -544,6 +544,9 @@ static enum offer offer_part(struct call *call, const struct served *served)
         return close_misused(call);
     const char *why_not = served->why_not;
     if (why_not == NULL) why_not = engine_permit(call->engine)->not_admitting;
+    /* The engine would answer a write with READONLY, before its row could send it back. */
+    if (why_not == NULL && call->entry != NULL && engine_permit(call->engine)->is_replica)
+        why_not = why_part_waits(call, served);
     if (why_not != NULL) return not_run(call, FRAME_NOT_RUN, bytes_text(why_not));
     if (served->part.error != NULL) {
         resp_error(&session->writer, served->part.error);
