@@ -4,10 +4,8 @@
  * else in a transaction, and it pays only for its own index. */
 #include "search/run.h"
 
-#include "base/digest.h"
 #include "base/ensure.h"
 #include "base/memory.h"
-#include "keyspace/hidden.h"
 #include "search/catalog_internal.h"
 #include <stdio.h>
 
@@ -17,7 +15,6 @@ struct search_run {
     const char *why_abandoned;
     struct search_request *request; /* owned */
     const uint8_t *slots;           /* borrowed */
-    uint8_t *shown_slots;           /* owned; `slots` without the hidden ones, if there are any */
     bool awaits_backfill;
     /* The run waits for the stale keys before this ticket, and for the fields that had expired at
      * this time. Both are fixed at its first step after the backfill. */
@@ -70,19 +67,7 @@ void search_run_destroy(struct search_run *run)
     if (run == NULL) return;
     if (run->entry != NULL) leave_entry(run);
     search_request_destroy(run->request);
-    memory_free(run->shown_slots);
     memory_free(run);
-}
-
-/* The keys of hidden slots are indexed, but they still belong to another node. */
-static const uint8_t *shown_slots(struct search_run *run)
-{
-    const uint8_t *hidden = keyspace_hidden_slots(run->entry->catalog->keyspace);
-    if (hidden == NULL) return run->slots;
-    run->shown_slots = memory_alloc(SLOT_COUNT / 8);
-    for (size_t i = 0; i < SLOT_COUNT / 8; i++)
-        run->shown_slots[i] = (uint8_t)(~hidden[i] & (run->slots == NULL ? 0xff : run->slots[i]));
-    return run->shown_slots;
 }
 
 /* The scan judges expiry by the time at which the run began. A key whose expiry has been extended
@@ -92,7 +77,7 @@ static void begin_scan(struct search_run *run)
     struct search_scope scope = { .keyspace = run->entry->catalog->keyspace,
                                   .db = run->entry->db,
                                   .wall_ms = run->began_ms,
-                                  .slots = shown_slots(run) };
+                                  .slots = run->slots };
     run->scan = search_scan_create(run->entry->derived->index, run->request, &scope);
 }
 

@@ -7,7 +7,9 @@
 
 struct search_run;
 
-/* Adopts the request. NULL as the request only waits, as FT.INFO does for an exact count. */
+/* Adopts the request. NULL as the request only waits, as FT.INFO does for an exact count. `slots`
+ * has a bit for each slot whose documents count, and is borrowed; NULL: all count, hidden ones too.
+ */
 struct search_run *search_run_create(struct search_catalog *catalog, struct catalog_entry *entry,
                                      struct search_request *request, const uint8_t *slots);
 void search_run_destroy(struct search_run *run); /* at any time; NULL is allowed */

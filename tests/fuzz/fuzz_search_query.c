@@ -79,6 +79,10 @@ static void run(struct bytes schema, struct bytes input)
         lines_init(&lines, input, '\n');
         struct search_request *request =
             search_request_create(definition, lines.argv, lines.argc, is_dialect_1, &error);
+        time_ms timeout_ms = -1;
+        bool takes_some_shards = false;
+        search_request_peek(lines.argv, lines.argc, &timeout_ms, &takes_some_shards);
+        ensure(request == NULL || request->timeout_ms == timeout_ms);
         lines_fini(&lines);
         if (request != NULL)
             check_request(definition, request);

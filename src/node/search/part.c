@@ -49,7 +49,7 @@ static bool imports_all(const struct call *call, const struct slot_set *slots)
     return true;
 }
 
-/* A scan leaves hidden slots out, and a node may own a slot just before it shows its keys. */
+/* A node may own a slot just before its import has ended. */
 static bool hides_any(const struct call *call, const struct slot_set *slots)
 {
     const uint8_t *hidden = keyspace_hidden_slots(call->keyspace);

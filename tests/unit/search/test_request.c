@@ -339,3 +339,29 @@ TEST(a_usual_request_takes_few_allocations)
     parse("@g:{red} @n:[1 2]", "LIMIT 0 10 DIALECT 2");
     ck_assert_uint_le(memory_allocation_count() - before, 4);
 }
+
+TEST(peeking_takes_no_value_for_an_option)
+{
+    static const struct {
+        const char *line;
+        time_ms timeout_ms;
+        bool takes_some_shards;
+    } rows[] = {
+        { "* NOCONTENT SOMESHARDS TIMEOUT 5", 5, true },
+        { "* SORTBY n DESC LIMIT 0 1 FILTER n 1 2 someshards", -1, true },
+        { "* SOMESHARDS ALLSHARDS TIMEOUT 0", 0, false },
+        { "SOMESHARDS", -1, false },
+        { "* RETURN 3 SOMESHARDS TIMEOUT 5", -1, false },
+        { "* PARAMS 2 TIMEOUT 5 SORTBY SOMESHARDS", -1, false },
+        { "* INKEYS 9 SOMESHARDS", -1, false },
+    };
+    for (size_t i = 0; i < COUNT_OF(rows); i++) {
+        struct spoken spoken = { .argc = 0 };
+        spoken_add(&spoken, bytes_text(rows[i].line));
+        time_ms timeout_ms = -1;
+        bool takes_some_shards = false;
+        search_request_peek(spoken.argv, spoken.argc, &timeout_ms, &takes_some_shards);
+        ck_assert_int_eq(timeout_ms, rows[i].timeout_ms);
+        ck_assert_msg(takes_some_shards == rows[i].takes_some_shards, "%s", rows[i].line);
+    }
+}

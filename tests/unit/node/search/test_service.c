@@ -1,6 +1,7 @@
 /* The service of search in one node: backfills, readiness, the wait of writers, memory, slots and
  * metrics. test_model.c checks the results of queries. */
 #include "admin/info.h"
+#include "base/error_text.h"
 #include "keyspace/hidden.h"
 #include "lib/c/shell.h"
 #include "node/core/data.h"
@@ -291,7 +292,7 @@ TEST(a_waiting_query_ignores_an_expired_field_of_a_key_that_is_written_again)
     search_run_destroy(run);
 }
 
-TEST(hidden_slots_are_indexed_but_not_found_and_dropped_slots_are_gone)
+TEST(hidden_slots_are_indexed_but_give_no_answer_and_dropped_slots_are_gone)
 {
     start("cluster-enabled yes\nappendonly no");
     ask("CLUSTER ADDSLOTSRANGE 0 16383\r\n");
@@ -299,7 +300,9 @@ TEST(hidden_slots_are_indexed_but_not_found_and_dropped_slots_are_gone)
     ask("HSET {a}1 t x\r\nHSET {a}2 t x\r\nHSET b t x\r\n");
     unsigned slot = keyspace_slot_of(shell.node->keyspace, 0, BYTES("a"));
     keyspace_hide_slot(shell.node->keyspace, slot, true);
-    ck_assert_str_eq(ask(CREATE COUNT), "+OK\r\n*1\r\n:1\r\n");
+    ck_assert_ptr_nonnull(strstr(ask(CREATE "MULTI\r\n" COUNT "EXEC\r\n"), error_index_not_here));
+    shell_pass(&shell, 100);
+    ck_assert_ptr_nonnull(strstr(ask("FT.INFO i LOCAL\r\n"), "+num_docs\r\n:3\r\n"));
     keyspace_hide_slot(shell.node->keyspace, slot, false);
     ck_assert_str_eq(ask(COUNT), "*1\r\n:3\r\n");
 
