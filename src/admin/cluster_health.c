@@ -1,11 +1,13 @@
-/* CLUSTER HEALTH, and the fields of CLUSTER INFO that report the cluster's health. */
+/* CLUSTER HEALTH and INDEXES, and the fields of CLUSTER INFO that report the cluster's health. */
 #include "admin/cluster_health.h"
 
 #include "admin/info.h"
+#include "base/index_share.h"
 #include "cluster/recovery_view.h"
 #include "cluster/view.h"
 #include "node/bus/health_watch.h"
 #include "node/core/state.h"
+#include "search/stored.h"
 
 static void reply_text_field(struct call *call, const char *name, const char *text)
 {
@@ -99,6 +101,28 @@ static void reply_copy(struct call *call)
         reply_null(call);
     else
         reply_integer(call, MAX(wait.until_ms - node->clock.now_ms, 0));
+}
+
+void cluster_run_indexes(struct call *call)
+{
+    const struct node *node = node_of(call);
+    struct buffer shares = { 0 };
+    stored_write_shares(node->catalog, node->keyspace, &shares);
+    reply_array(call, catalog_count(node->catalog));
+    struct bytes list = buffer_bytes(&shares);
+    for (struct index_share share; index_shares_next(&list, &share);) {
+        const char *const names[] = { "db", "pinned", "documents", "bytes", "digest" };
+        const uint64_t values[] = { share.db, share.is_pinned, share.document_count, share.bytes,
+                                    share.digest };
+        reply_map(call, 1 + COUNT_OF(names));
+        reply_text(call, "name");
+        reply_bytes(call, share.name);
+        for (size_t i = 0; i < COUNT_OF(names); i++) {
+            reply_text(call, names[i]);
+            reply_integer(call, (int64_t)values[i]);
+        }
+    }
+    buffer_fini(&shares);
 }
 
 void cluster_run_health(struct call *call)

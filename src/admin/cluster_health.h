@@ -7,6 +7,8 @@ struct health;
 struct info_sink;
 
 void cluster_run_health(struct call *call);
+/* CLUSTER INDEXES, by which tools find a shard that lacks a search index. */
+void cluster_run_indexes(struct call *call);
 /* Eir's fields of CLUSTER INFO, and their metrics. */
 void info_health(const struct health *health, struct info_sink *sink);
 

@@ -414,8 +414,8 @@ static void print_replies(const struct node *node, struct info_sink *sink)
           COUNTER("unexpected_error_replies", "Commands from the primary that failed") },
         { "eir_unsupported_writes_skipped", INT(node->traffic.unsupported_skipped),
           COUNTER("eir_unsupported_writes_skipped_total",
-                  "Skipped writes of Redis to keys of unsupported types and to search indexes; one "
-                  "for each key of a command") },
+                  "Skipped writes of Redis to keys of unsupported types and to spelling "
+                  "dictionaries; one for each key of a command") },
         { "total_error_replies", INT(counters->error_replies),
           COUNTER("total_error_replies", "Error replies") },
         { "dump_payload_sanitizations", INT(counters->payloads_checked),

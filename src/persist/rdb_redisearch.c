@@ -10,9 +10,6 @@
 
 /* RediSearch 2.10 writes encoding 23, Redis 8.0 writes 24, and Redis 8.10 writes 27. */
 enum { ENCODING_FIRST = 23, ENCODING_8_0, ENCODING_8_2, ENCODING_8_10 = 27 };
-/* The lists of a draft grow no further beyond this size, at which it is refused anyway. A
- * compressed string can be 88 times as large as its item. */
-#define TEXTS_SIZE_MAX (4 * MIB)
 
 enum { TYPE_TEXT = 1, TYPE_NUMERIC = 2, TYPE_GEO = 4, TYPE_TAG = 8, TYPE_VECTOR = 16 };
 enum { TYPE_GEOSHAPE = 32 };
@@ -51,7 +48,6 @@ struct item_reader {
     struct rdb_cursor cursor;
     unsigned encoding;
     bool is_lost;
-    size_t texts_size; /* of the present index */
     struct buffer room;
     struct index_draft draft;
 };
@@ -83,11 +79,7 @@ static struct bytes take_string(struct item_reader *reader)
     struct bytes text = BYTES_EMPTY;
     reader->is_lost = reader->is_lost || rdb_take_tag(&reader->cursor, RDB_ITEM_STRING) != RDB_OK ||
                       rdb_take_string(&reader->cursor, &reader->room, &text) != RDB_OK;
-    if (reader->is_lost) return BYTES_EMPTY;
-    reader->texts_size += text.size;
-    if (reader->texts_size <= TEXTS_SIZE_MAX) return text;
-    draft_refuse(&reader->draft, "it is too large");
-    return bytes_from(text, text.size > 0 ? text.size - 1 : 0);
+    return reader->is_lost ? BYTES_EMPTY : text;
 }
 
 /* Takes a string to which a zero byte was added. */
@@ -261,7 +253,6 @@ void rdb_redisearch_translate(struct bytes items, unsigned encoding, struct buff
     struct item_reader reader = { .cursor.input = items, .encoding = encoding };
     struct buffer text = { 0 };
     for (uint64_t left = take_number(&reader); left > 0 && !reader.is_lost; left--) {
-        reader.texts_size = 0;
         buffer_append(&reader.draft.name, take_text(&reader));
         reader.is_lost |= encoding < ENCODING_FIRST || encoding > ENCODING_8_10;
         take_index(&reader);

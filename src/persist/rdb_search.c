@@ -13,7 +13,7 @@
 #include "base/valkey_schema.h"
 
 #define VALKEY_ENCODING 1
-/* The most that is kept of a record of RediSearch, or of a section. A usual index takes 500 bytes,
+/* The most that is kept of RediSearch's records, or of a section. A usual index takes 500 bytes,
  * and the largest that Eir can hold a few MiB. */
 #define KEPT_SIZE_MAX (64 * MIB)
 
@@ -81,7 +81,8 @@ static enum rdb_token take_item(struct rdb_search *search, struct rdb_cursor *cu
 static void keep_item(struct rdb_search *search, const struct module_item *item,
                       struct bytes stored)
 {
-    if (search->items.size + MAX(stored.size, item->head.size) > KEPT_SIZE_MAX) {
+    search->items_size += stored.size + item->head.size;
+    if (search->items_size > KEPT_SIZE_MAX) {
         give_up(search, "the definitions of RediSearch are too large");
     } else if (item->tag != RDB_ITEM_END) {
         buffer_append(&search->items, stored);

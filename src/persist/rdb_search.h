@@ -23,6 +23,7 @@ struct rdb_search {
     unsigned encoding;
     uint64_t supplements_left; /* of valkey-search's present section */
     struct buffer items;       /* of RediSearch, as the file has them */
+    uint64_t items_size;       /* of all such items, packed and unpacked */
     struct buffer room;
     struct buffer found; /* a list of records (base/index_record.h), which the caller empties */
 };

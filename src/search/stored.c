@@ -5,7 +5,9 @@
  * newer. */
 #include "search/stored.h"
 
+#include "base/digest.h"
 #include "base/ensure.h"
+#include "base/index_share.h"
 #include "base/memory.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,6 +42,27 @@ void stored_write_all(const struct search_catalog *catalog, struct buffer *list)
         buffer_clear(&text);
         stored_write(catalog_at(catalog, i), INDEX_LOAD, &text);
         index_records_add(list, buffer_bytes(&text));
+    }
+    buffer_fini(&text);
+}
+
+void stored_write_shares(const struct search_catalog *catalog, const struct keyspace *keyspace,
+                         struct buffer *list)
+{
+    struct buffer text = { 0 };
+    for (size_t i = 0; i < catalog_count(catalog); i++) {
+        const struct catalog_entry *entry = catalog_at(catalog, i);
+        struct catalog_stats stats;
+        catalog_stats_read(entry, &stats);
+        buffer_clear(&text);
+        stored_write(entry, INDEX_LOAD, &text);
+        struct index_share share = { .name = catalog_definition(entry)->name,
+                                     .db = catalog_db(entry),
+                                     .is_pinned = keyspace_is_pinned(keyspace, catalog_db(entry)),
+                                     .digest = crc64(0, buffer_bytes(&text)) >> 1,
+                                     .document_count = stats.index.document_count,
+                                     .bytes = stats.index.bytes };
+        index_shares_add(list, &share);
     }
     buffer_fini(&text);
 }

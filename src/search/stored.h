@@ -9,6 +9,9 @@
 void stored_write(const struct catalog_entry *entry, enum index_verb verb, struct buffer *into);
 /* Appends a list with the record of each index. */
 void stored_write_all(const struct search_catalog *catalog, struct buffer *list);
+/* Appends a list with the share of each index (base/index_share.h). */
+void stored_write_shares(const struct search_catalog *catalog, const struct keyspace *keyspace,
+                         struct buffer *list);
 
 /* Makes the catalog agree with the record, which is checked as a client's commands would be. After
  * false, `error` says why it cannot, and the catalog has no index of that name. */

@@ -39,6 +39,7 @@ fuzz_harnesses = [
   ['script_values', [commands_dep, script_dep]],
   ['search_definition', search_dep],
   ['search_parts', search_dep, '5000'],
+  ['search_modules', [persist_dep, search_dep], '10000'],
   ['search_query', search_dep, '10000'],
   ['sentinel', node_dep, '5000'],
   ['snapshot', [persist_dep, search_dep]],

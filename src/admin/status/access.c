@@ -32,19 +32,29 @@ static bool listens_everywhere(const struct config *config)
     return false;
 }
 
-/* Whether the status page may show the names of hot keys, which are user data. The page has no
- * login, so it shows them only if a client without a password or certificate could read them. */
-bool status_may_show_keys(const struct node *node)
+/* Whether the status page may show the user data that this command gives. The page has no login,
+ * so it shows them only if a client without a password or certificate could read them. */
+static bool may_show(const struct node *node, const char *command, const char *subcommand)
 {
     const struct config *config = node->config;
     if (options_has_password(node) || config->port == 0) return false;
     if (engine_permit(node->engine)->not_admitting != NULL) return false;
-    if (command_table_find(acl_terms_of(node->engine).table, BYTES("hotkeys")) == NULL)
-        return false; /* rename-command has renamed or removed HOTKEYS */
+    if (command_table_find(acl_terms_of(node->engine).table, bytes_text(command)) == NULL)
+        return false; /* rename-command has renamed or removed it */
     const struct acl_user *user = engine_acl(node->engine)->default_user;
-    if (!acl_allows_subcommand(node->engine, user, "hotkeys", "get")) return false;
+    if (!acl_allows_subcommand(node->engine, user, command, subcommand)) return false;
     if (status_audience_of(node) == AUDIENCE_LOOPBACK) return true;
     return !config->protected_mode && listens_everywhere(config);
+}
+
+bool status_may_show_keys(const struct node *node)
+{
+    return may_show(node, "hotkeys", "get");
+}
+
+bool status_may_show_index_names(const struct node *node)
+{
+    return may_show(node, "cluster", "indexes");
 }
 
 /* Whether the text is an IPv4 loopback address. Testing for the prefix "127." would also accept a

@@ -18,6 +18,7 @@
 #include "node/node.h"
 #include "repl/primary.h"
 #include "repl/replica.h"
+#include "search/stored.h"
 
 static status_text keep(struct status *status, const char *text)
 {
@@ -112,10 +113,13 @@ static void take_peer(struct status *status, const struct node *node,
         .is_voter = voters_state_of(node, group, index) != VOTER_NOT,
         .is_leader = group->has_quorum && node_id_equal(&group->leader, &peer.id),
         .is_draining = member != NULL && member->is_draining,
+        .lacks_search = cluster_peer_lacks_search(node->cluster, index),
     };
     if (found.stats == NULL || !peer.is_connected) return;
     taken->has_stats = true;
     taken->stats = *found.stats;
+    taken->stats.indexes = BYTES_EMPTY;
+    buffer_append(&taken->index_shares, found.stats->indexes);
     taken->stats_age_ms = found.age_ms;
 }
 
@@ -303,6 +307,8 @@ struct status *status_capture(struct node *node)
         take_server(status, node);
     status->nodes[0].has_stats = true;
     own_stats_gather(node, &status->nodes[0].stats);
+    stored_write_shares(node->catalog, node->keyspace, &status->nodes[0].index_shares);
+    status->shows_index_names = status_may_show_index_names(node);
     find_lags(status);
     char loading[128];
     if (node_describe_loading(node, loading, sizeof(loading)))
@@ -317,6 +323,7 @@ void status_destroy(struct status *status)
 {
     if (status == NULL) return;
     for (size_t i = 0; i < status->event_count; i++) memory_free(status->events[i]);
+    for (size_t i = 0; i < status->node_count; i++) buffer_fini(&status->nodes[i].index_shares);
     buffer_fini(&status->texts);
     if (status->cluster != NULL) peer_events_fini(&status->cluster->events);
     memory_free(status->cluster);

@@ -49,7 +49,9 @@ struct status_node {
     struct replica_stats lag;
     bool has_stats;
     time_ms stats_age_ms;
-    struct node_stats stats;
+    struct node_stats stats; /* without its indexes */
+    struct buffer index_shares; /* a list, as in base/index_share.h */
+    bool lacks_search;
 };
 
 /* The health verdict (cluster/health.h), with its worst problem. */
@@ -104,7 +106,7 @@ struct status {
     status_text loading;            /* the progress of loading; empty: the node is not loading */
     struct event_record *events[STATUS_EVENTS_MAX]; /* owned; recent events, oldest first */
     size_t event_count;
-    bool shows_hot_keys;
+    bool shows_index_names, shows_hot_keys;
     struct status_hot_key hot_keys[STATUS_HOT_KEYS_MAX];
     size_t hot_key_count;
     struct status_pair pair;
@@ -133,5 +135,9 @@ struct judgement status_judge(const struct status *status, struct buffer *summar
 time_ms status_print_impact(const struct status *status, time_ms otherwise_ms, struct buffer *into);
 void status_print_address(const struct status *status, const struct status_node *node,
                           struct buffer *into);
+
+struct json;
+/* Adds the field "indexes". */
+void status_print_indexes(struct json *json, const struct status *status);
 
 #endif

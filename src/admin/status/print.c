@@ -362,6 +362,7 @@ void status_print(const struct status *status, struct buffer *into)
         print_event(&json, status->events[i], &status->nodes[0].id);
     json_close(&json, ']');
     print_hot_keys(&json, status);
+    status_print_indexes(&json, status);
     json_close(&json, '}');
     buffer_append_byte(&json.text, '\n');
     *into = json.text;

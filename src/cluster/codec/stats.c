@@ -8,7 +8,8 @@
  *           | n 4 | n x move | details, or nothing |
  *   details | n 4 | version | errors 8 | command ns 8 | backup 8 | AOF 1 | save points 1 |
  *           | n 4 | events, as in node/core/events_codec.h | page port 2, unless 0 and last |
- *           | standby, or nothing |
+ *           | standby, or nothing | indexes, or nothing |
+ *   indexes | ff | n 4 | shares, as in base/index_share.h |
  *   standby | state 1 | has age 1 | age 8 | n 4 | obstacle | n 4 | contact error |
  *   replica | id 40 | lag 8 | age 4 |
  *   move    | target 40 | phase 1 | copied 8 | total 8 | slots 2 | n 4 | n x (first 2, last 2) | */
@@ -22,6 +23,8 @@
 #define HEADER_TAIL 0x00010000c5730000
 /* Counts are capped at 2^53, up to which JavaScript represents every integer exactly. */
 #define COUNT_MAX ((uint64_t)1 << 53)
+/* The indexes begin with a byte that no state of a standby has. */
+#define INDEXES_MARK 0xff
 
 void move_stats_add_slots(struct move_stats *move, unsigned first, unsigned last)
 {
@@ -117,9 +120,11 @@ void stats_write_answer(const struct node_stats *stats, struct bytes events, str
     if (stats->has_details) {
         put_details(&body, &stats->details);
         put_text(&body, events);
-        if (stats->details.page_port != 0 || stats->has_standby)
+        if (stats->details.page_port != 0 || stats->has_standby || stats->indexes.size > 0)
             put_number(&body, stats->details.page_port, 2);
         if (stats->has_standby) put_standby(&body, &stats->standby);
+        if (stats->indexes.size > 0) put_number(&body, INDEXES_MARK, 1);
+        if (stats->indexes.size > 0) put_text(&body, stats->indexes);
     }
     put_header(into, body.size);
     buffer_append(into, buffer_bytes(&body));
@@ -203,6 +208,14 @@ static void take_standby(struct cursor *cursor, struct standby_stats *standby)
     take_text(cursor, standby->contact_error, sizeof(standby->contact_error));
 }
 
+static struct bytes take_opaque(struct cursor *cursor)
+{
+    size_t size = take_count(cursor, UINT32_MAX, 1);
+    struct bytes text = bytes_of(cursor->left.data, size);
+    (void)take(cursor, size);
+    return text;
+}
+
 enum err stats_read_answer(struct bytes message, struct node_stats *stats, struct bytes *events)
 {
     struct cursor cursor = { .left = message };
@@ -231,15 +244,18 @@ enum err stats_read_answer(struct bytes message, struct node_stats *stats, struc
     stats->has_details = cursor.left.size > 0;
     if (stats->has_details) {
         take_details(&cursor, &stats->details);
-        size_t size = take_count(&cursor, UINT32_MAX, 1);
-        *events = bytes_of(cursor.left.data, size);
-        (void)take(&cursor, size);
+        *events = take_opaque(&cursor);
     }
     if (cursor.left.size > 0) {
         stats->details.page_port = (uint16_t)take_number(&cursor, 2);
         if (stats->details.page_port == 0 && cursor.left.size == 0) return ERR_MALFORMED;
     }
-    stats->has_standby = cursor.left.size > 0;
+    stats->has_standby = cursor.left.size > 0 && (uint8_t)cursor.left.data[0] != INDEXES_MARK;
     if (stats->has_standby) take_standby(&cursor, &stats->standby);
+    if (cursor.left.size > 0) {
+        if (take_number(&cursor, 1) != INDEXES_MARK) return ERR_MALFORMED;
+        stats->indexes = take_opaque(&cursor);
+        if (stats->indexes.size == 0) return ERR_MALFORMED;
+    }
     return cursor_end(&cursor);
 }

@@ -100,6 +100,9 @@ struct node_stats {
     struct node_details details;
     bool has_standby; /* sent only with the details; release 0.4 would discard the message */
     struct standby_stats standby;
+    /* A list of shares (base/index_share.h), sent only with the details; release 0.5 would discard
+     * the message. It is borrowed, and after a read it points into the message. */
+    struct bytes indexes;
 };
 
 void move_stats_add_slots(struct move_stats *move, unsigned first, unsigned last);

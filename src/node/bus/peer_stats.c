@@ -16,6 +16,7 @@
 #include "node/bus/peer_events.h"
 #include "node/core/state.h"
 #include "node/core/switches.h"
+#include "search/stored.h"
 
 #define ROUND_SIZE       5 /* peers asked for statistics per round; each costs about 60 us */
 #define FIRST_ROUND_SIZE 128
@@ -43,6 +44,7 @@ struct row {
     time_ms awaited_ms; /* when the oldest unanswered request for statistics was sent; 0: none */
     uint64_t known_event_id;
     struct node_stats stats;
+    struct buffer indexes; /* what stats.indexes borrows */
 };
 
 struct peer_table {
@@ -88,6 +90,9 @@ static void align_rows(const struct node *node, struct peer_table *table)
 {
     size_t count = cluster_peer_count(node->cluster);
     ensure(table->rows != NULL || table->count == 0);
+    for (size_t i = 0; i < table->count; i++)
+        if (i >= count || !node_id_equal(&table->rows[i].id, cluster_peer_id(node->cluster, i)))
+            buffer_fini(&table->rows[i].indexes);
     if (count != table->count)
         table->rows = memory_realloc(table->rows, count * sizeof(struct row));
     for (size_t i = 0; i < count; i++) {
@@ -199,7 +204,8 @@ const struct peer_events *peer_stats_events(struct node *node)
 
 /* ---- receiving ---- */
 
-static void answer(struct node *node, struct link *link, const struct stats_question *question)
+static void answer(struct node *node, struct link *link, const struct stats_question *question,
+                   bool takes_indexes)
 {
     struct node_stats stats;
     own_stats_gather(node, &stats);
@@ -208,10 +214,13 @@ static void answer(struct node *node, struct link *link, const struct stats_ques
         stats.details.page_port = 0;
         stats.has_standby = false;
     }
-    struct buffer events = { 0 }, message = { 0 };
+    struct buffer events = { 0 }, indexes = { 0 }, message = { 0 };
+    if (takes_indexes) stored_write_shares(node->catalog, node->keyspace, &indexes);
+    stats.indexes = buffer_bytes(&indexes);
     if (question->wants_details) peer_events_write(node->events, question->known_event_id, &events);
     stats_write_answer(&stats, buffer_bytes(&events), &message);
     buffer_fini(&events);
+    buffer_fini(&indexes);
     send_message(node, link, &message);
 }
 
@@ -222,7 +231,7 @@ void peer_stats_receive(struct node *node, struct link *link, struct bytes messa
     if (index < 0) return;
     struct stats_question question;
     if (stats_read_question(message, &question) == ERR_NONE) {
-        answer(node, link, &question);
+        answer(node, link, &question, !cluster_peer_lacks_search(node->cluster, (size_t)index));
         return;
     }
     struct row *row = find_row(node, node->peer_table, index);
@@ -230,7 +239,10 @@ void peer_stats_receive(struct node *node, struct link *link, struct bytes messa
     struct bytes events;
     if (row == NULL || !may_ask(node, link) || stats_read_answer(message, &stats, &events)) return;
     peer_events_merge(&node->peer_table->events, &row->id, events, &row->known_event_id);
+    buffer_clear(&row->indexes);
+    buffer_append(&row->indexes, stats.indexes);
     row->stats = stats;
+    row->stats.indexes = buffer_bytes(&row->indexes);
     row->answered_ms = node->clock.now_ms;
     row->awaited_ms = 0;
 }
@@ -241,6 +253,7 @@ static void peer_stats_forget(struct node *node)
 {
     struct peer_table *table = node->peer_table;
     peer_events_fini(&table->events);
+    for (size_t i = 0; i < table->count; i++) buffer_fini(&table->rows[i].indexes);
     memory_free(table->rows);
     table->rows = NULL;
     table->count = 0;

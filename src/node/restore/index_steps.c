@@ -29,6 +29,14 @@ void index_step_check(struct call *call)
     index_record_fini(&record);
 }
 
+void index_step_list(struct call *call)
+{
+    struct buffer list = { 0 };
+    stored_write_all(node_of(call)->catalog, &list);
+    reply_bytes(call, buffer_bytes(&list));
+    buffer_fini(&list);
+}
+
 void index_step_load(struct call *call)
 {
     struct node *node = node_of(call);

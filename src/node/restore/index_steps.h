@@ -8,5 +8,7 @@ struct call;
 void index_step_check(struct call *call);
 /* Replies OK, or with a bulk string that says why this release cannot have the index. */
 void index_step_load(struct call *call);
+/* LOADBACKUP INDEXLIST: the list of this node's records, for `eir-cli --cluster import`. */
+void index_step_list(struct call *call);
 
 #endif

@@ -5,6 +5,7 @@
  * + DOCUMENTS                 can this shard hold JSON documents?
  * + FILTERS kind              and Bloom filters? 0 is RedisBloom's kind, 1 valkey-bloom's. Since 3
  * + INDEXCHECK record         does no search index differ from this one? Since 3, like the next
+ * + INDEXLIST                 the records of all search indexes, for an import
  * + INDEXLOAD record          adds it; answers OK, or with a text why it is left out
  * + INDEXFLUSH                drops all search indexes
  * + MEASURE                   begins a dry run: the next parts are measured, and change nothing
@@ -358,6 +359,12 @@ static bool run_index_check(struct call *call, struct node_restore *restore)
     return true;
 }
 
+static bool run_index_list(struct call *call, struct node_restore *restore)
+{
+    index_step_list(call);
+    return true;
+}
+
 static bool run_index_load(struct call *call, struct node_restore *restore)
 {
     index_step_load(call);
@@ -497,6 +504,7 @@ static const struct subcommand {
     { "documents", run_documents, 2, 2, FOR_ALL },
     { "filters", run_filters, 3, 3, FOR_ALL },
     { "indexcheck", run_index_check, 3, 3, FOR_ALL },
+    { "indexlist", run_index_list, 2, 2, FOR_ALL },
     { "indexload", run_index_load, 3, 3, FOR_RESTORER },
     { "indexflush", run_index_flush, 2, 2, FOR_RESTORER },
     { "measure", run_measure, 2, 2, FOR_ALL },

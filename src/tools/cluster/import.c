@@ -1,5 +1,6 @@
 /* The subcommand import: migrates the keys of a standalone server to the owners of their slots. */
 #include "tools/cluster/check.h"
+#include "tools/cluster/import_indexes.h"
 #include "tools/cluster/left_out.h"
 #include "tools/cluster/module_keys.h"
 #include "tools/cluster/move.h"
@@ -401,7 +402,9 @@ static bool import_from(struct import *import, const char *host, uint16_t port)
     }
     import->is_source_here = is_source_here(import);
     find_owners(import);
-    return types_are_accepted(import) && import_all(import);
+    if (!types_are_accepted(import)) return false;
+    import_indexes(&import->run->view, import->source);
+    return import_all(import);
 }
 
 int subcommand_import(struct cluster_run *run)

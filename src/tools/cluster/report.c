@@ -1,5 +1,6 @@
 /* The read-only subcommands: info and check. */
 #include "tools/cluster/check.h"
+#include "tools/cluster/check_indexes.h"
 #include "tools/cluster/copies.h"
 #include "tools/cluster/json.h"
 #include "tools/cluster/replicas.h"
@@ -121,6 +122,7 @@ int subcommand_check(struct cluster_run *run)
     shape_report(view->servers[0], &json);
     (void)standby_report(view, &json);
     if (!check_copies(view, &json)) is_good = false;
+    bool indexes_agree = check_indexes(view, &json);
     bool serves = check_service(view, &json);
     is_good = cluster_is_healthy(view, true, &findings) && is_good;
     if (!(run->options->searches_owners ? check_owners : check_orphaned_keys)(view, &findings))
@@ -135,6 +137,10 @@ int subcommand_check(struct cluster_run *run)
     if (is_good && !serves) {
         console_print(view->console, CONSOLE_BAD, "[ERR] Not all %d slots are served.\n",
                       SLOT_COUNT);
+        is_good = false;
+    }
+    if (is_good && !indexes_agree) {
+        console_print(view->console, CONSOLE_BAD, "[ERR] The shards differ in search indexes.\n");
         is_good = false;
     }
     json_boolean(&json, "ok", is_good);

@@ -6,11 +6,26 @@
 
 #include "base/index_record.h"
 
-/* Returns NULL if the target takes indexes. */
-static const char *why_none(const struct restore_targets *targets)
+/* A query needs the index on every shard, so one primary without search keeps it from all. */
+static bool have_search(const struct restore_targets *targets)
 {
-    if (targets->count > 1) return "search needs a cluster of one shard";
-    return targets->items[0].has_indexes ? NULL : "search needs Eir 0.6 or later";
+    TARGETS_EACH(targets, target)
+    {
+        if (!target->has_indexes) return false;
+    }
+    return true;
+}
+
+/* Every shard gets an index, except that of a pinned database. */
+static bool belongs_to(const struct restore_targets *targets, struct restore_target *target,
+                       struct bytes text)
+{
+    struct index_record record;
+    if (targets->count == 1 || !index_record_parse(text, &record)) return true;
+    uint32_t db = record.db;
+    index_record_fini(&record);
+    return !database_set_contains(server_pinned(target->server), db) ||
+           slot_set_has(&target->slots, pinned_slot(db));
 }
 
 /* Prints `before`, the index, and `after`. */
@@ -30,26 +45,40 @@ static void tell(struct restore_targets *targets, enum console_style style, cons
     buffer_fini(&name);
 }
 
-/* Returns the reply, which the caller owns, or NULL after an error. */
-static struct resp_value *ask(struct restore_targets *targets, const char *step, struct bytes text)
+/* Sends the step to each primary that is to have the index. False after an error. `refusal` gets
+ * the reply of a primary that cannot hold the index, and the caller owns that; otherwise NULL. */
+static bool ask(struct restore_targets *targets, const char *step, struct bytes text,
+                struct resp_value **refusal)
 {
     struct bytes argv[] = { BYTES("LOADBACKUP"), bytes_text(step), text };
-    struct resp_value *reply = target_ask(targets, &targets->items[0], COUNT_OF(argv), argv);
-    if (reply == NULL)
-        tell(targets, CONSOLE_BAD, "[ERR] Cannot restore the search index", text,
-             BYTES("if another has its name or alias, drop that, or use --cluster-flush"));
-    return reply;
+    *refusal = NULL;
+    TARGETS_EACH(targets, target)
+    {
+        if (!belongs_to(targets, target, text)) continue;
+        struct resp_value *reply = target_ask(targets, target, COUNT_OF(argv), argv);
+        if (reply == NULL) {
+            tell(targets, CONSOLE_BAD, "[ERR] Cannot restore the search index", text,
+                 BYTES("if another has its name or alias, drop that, or use --cluster-flush"));
+            return false;
+        }
+        if (reply->type == RESP_BULK) {
+            *refusal = reply;
+            break;
+        }
+        resp_value_destroy(reply);
+    }
+    return true;
 }
 
 bool restore_indexes_check(struct restore_targets *targets, const struct snapshot_survey *survey,
                            bool flushes)
 {
-    if (flushes || why_none(targets) != NULL) return true;
+    if (flushes || !have_search(targets)) return true;
     for (struct bytes list = buffer_bytes(&survey->indexes), text;
          index_records_next(&list, &text);) {
-        struct resp_value *reply = ask(targets, "INDEXCHECK", text);
-        if (reply == NULL) return false;
-        resp_value_destroy(reply);
+        struct resp_value *refusal;
+        if (!ask(targets, "INDEXCHECK", text, &refusal)) return false;
+        resp_value_destroy(refusal);
     }
     return true;
 }
@@ -58,21 +87,18 @@ bool restore_indexes_load(struct restore_targets *targets, const struct snapshot
                           size_t *count)
 {
     static const char left_out[] = "*** The keys are restored without the search index";
-    const char *why = why_none(targets);
     *count = 0;
     for (struct bytes list = buffer_bytes(&survey->indexes), text;
          index_records_next(&list, &text);) {
-        if (why != NULL) {
-            tell(targets, CONSOLE_WARNING, left_out, text, bytes_text(why));
+        if (!have_search(targets)) {
+            tell(targets, CONSOLE_WARNING, left_out, text, BYTES("search needs Eir 0.6 or later"));
             continue;
         }
-        struct resp_value *reply = ask(targets, "INDEXLOAD", text);
-        if (reply == NULL) return false;
-        if (reply->type == RESP_BULK)
-            tell(targets, CONSOLE_WARNING, left_out, text, reply->text);
-        else
-            ++*count;
-        resp_value_destroy(reply);
+        struct resp_value *refusal;
+        if (!ask(targets, "INDEXLOAD", text, &refusal)) return false;
+        if (refusal != NULL) tell(targets, CONSOLE_WARNING, left_out, text, refusal->text);
+        *count += refusal == NULL;
+        resp_value_destroy(refusal);
     }
     return true;
 }

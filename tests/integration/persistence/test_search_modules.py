@@ -12,8 +12,8 @@ from eirtest import wait_until
 from formats import rdb_files
 from formats.search_indexes import names
 from formats.search_modules import (NUMERIC, TAG, TEXT, USUAL_FLAGS, attribute, field, hash_key,
-                                    internal_update, listed, message, module_record, redis_index,
-                                    redis_record, schema, valkey_record)
+                                    internal_update, length, listed, message, module_record,
+                                    redis_index, redis_record, schema, valkey_record)
 from mock_primary import MockPrimary
 from resp_client import encode
 
@@ -139,6 +139,15 @@ class RedisFiles(Case):
         self.check_shop(node.start(), "current")
         self.assertEqual(names(node), [b"shop"])
         self.assertRegex(node.log(), r'Dropped 1 stored definition .*"near".*GEO')
+
+    def test_strings_that_unpack_to_too_much_are_given_up(self):
+        packed = b"\0a" + b"\xe0\xff\0" * 4000  # in LZF, one byte and 4,000 repeats of 264
+        string = b"\x05\xc3" + length(len(packed)) + length(1 + 264 * 4000) + packed
+        record = redis_record()[:-1] + string * 70 + b"\0"
+        node = self.new_server()
+        self.put(node, "dump.rdb", rdb_files.snapshot(record, *KEYS, has_checksum=False))
+        self.assertEqual(node.start().call("DBSIZE"), 3)
+        self.assertIn("the definitions of RediSearch are too large", node.log())
 
     def test_each_encoding_is_read(self):
         for encoding in range(23, 28):

@@ -100,6 +100,15 @@ class Page(PagesCase, planner.PlannerCase):
         wait_until(is_shown, 30)
         self.scene("hot-keys")
 
+    def test_search_indexes_are_listed_and_their_names_stay_text(self):
+        server = self.start_with_pages(protected_mode="yes")
+        server.call("FT.CREATE", MARKUP, "SCHEMA", "t", "TAG")
+        server.call("HSET", "h", "t", "x")
+        self.open(server.pages)
+        wait_until(lambda: all(text in "".join(self.browser.texts("#indexes li"))
+                               for text in (MARKUP, "1 document")), 30)
+        self.scene("search-indexes")
+
     def test_a_failover_is_shown_as_it_happens(self):
         cluster = self.start_named_cluster(node_timeout_ms=15000)
         planner.Data(cluster).write(6000)

@@ -73,7 +73,7 @@ def valkey_record(*schemas, encoding=1):
     """Each index has two supplements, and the section with a cluster's metadata comes last."""
     values = [0x010200, len(schemas) + 1]
     for each in schemas:
-        values += [message((1, 1), (2, 2), (3, each)), message((1, 1)), b"v" * 70000, b"more", b"",
+        values += [message((1, 1), (2, 2), (3, each)), message((1, 1)), b"v" * 300, b"more", b"",
                    message((1, 2)), b""]
     return module_record("Vk-Search", encoding, 2, [*values, message((1, 2), (4, b""))])
 

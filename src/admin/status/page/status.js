@@ -483,6 +483,34 @@ function showWork(model) {
   patch(byId("work"), rows, hidden > 0 && h("li", {}, h("span", {}, `and ${hidden} more`)));
 }
 
+// ---- search indexes ----
+
+const isAmiss = index => index.missing_at.length + index.differs_at.length > 0;
+
+function indexRow(index, nodes) {
+  const at = (what, ids) => ids.length > 0 && [
+    `; ${what} at `,
+    ids.slice(0, LINKS_MAX).map((id, i) => [i > 0 && ", ", named(nodes.find(n => n.id === id))]),
+    ids.length > LINKS_MAX && ` and ${ids.length - LINKS_MAX} more`];
+  const bound = index.complete ? "" : "at least ";
+  return h("li", {},
+    h("span", {}, mark(isAmiss(index) ? "warning" : "ok"), h("b", {}, index.name ?? "An index"),
+      index.db > 0 && ` in database ${index.db}`,
+      at("missing", index.missing_at), at("defined differently", index.differs_at)),
+    h("span", {}, `${bound}${amount(index.documents)} document${index.documents === 1 ? "" : "s"}`),
+    h("span", {}, `${bound}${bytes(index.bytes)}`));
+}
+
+function showIndexes({ status }) {
+  const indexes = status.indexes ?? [];
+  const sorted = [...indexes.filter(isAmiss), ...indexes.filter(index => !isAmiss(index))];
+  const hidden = sorted.length - WORK_ROWS_MAX;
+  byId("indexes-section").hidden = indexes.length === 0;
+  patch(byId("indexes-note"), indexes[0]?.name === null && "eir-cli --cluster check names them");
+  patch(byId("indexes"), sorted.slice(0, WORK_ROWS_MAX).map(index => indexRow(index, status.nodes)),
+        hidden > 0 && h("li", {}, h("span", {}, `and ${hidden} more`)));
+}
+
 // ---- hot keys ----
 
 function showHotKeys({ status }) {
@@ -716,7 +744,7 @@ function show() {
   if (!model) return;
   byId("content").hidden = false;
   for (const part of [showFrame, showTotals, showGraphs, showSlots, showStandby, showWork,
-                      showNodes, showHotKeys, showEvents])
+                      showNodes, showIndexes, showHotKeys, showEvents])
     part(model);
 }
 

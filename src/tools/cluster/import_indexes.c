@@ -1,0 +1,84 @@
+/* Copies the definitions of search indexes, by the commands that a client would send.
+ *
+ * Only Eir tells its definitions in full. FT.INFO of the modules leaves out too much to make the
+ * same index from it, so their indexes are only named. */
+#include "tools/cluster/import_indexes.h"
+
+#include "base/index_record.h"
+#include "base/memory.h"
+
+static void warn(struct view *view, struct bytes name, const char *why)
+{
+    struct buffer quoted = { 0 };
+    buffer_append_quoted(&quoted, name);
+    console_print(view->console, CONSOLE_WARNING, "*** Not imported: the search index %.*s. %s\n",
+                  (int)quoted.size, quoted.data, why);
+    buffer_fini(&quoted);
+}
+
+static void warn_of_foreign(struct view *view, struct remote_node *source)
+{
+    struct resp_value *names = server_try(source, 1, &BYTES("FT._LIST"));
+    for (size_t i = 0; names != NULL && i < names->count; i++)
+        warn(view, names->items[i].text, "Repeat its FT.CREATE in the cluster");
+    resp_value_destroy(names);
+}
+
+/* Returns a primary that takes the commands for this index without a redirect. */
+static struct remote_node *primary_for(struct view *view, uint32_t db, struct bytes name)
+{
+    bool is_pinned = database_set_contains(server_pinned(view->servers[0]), db);
+    size_t slot = is_pinned ? pinned_slot(db) : key_slot(name);
+    for (size_t i = 0; i < view->count; i++)
+        if (slot_set_has(&view->servers[i]->self.slots, slot)) return view->servers[i];
+    return view->servers[0];
+}
+
+/* An index that exists is no error, since INDEXCHECK has found no difference. */
+static bool ask(struct view *view, const struct index_record *record, size_t argc,
+                const struct bytes *argv)
+{
+    struct remote_node *primary = primary_for(view, record->db, record->argv[0]);
+    struct resp_value *reply = server_try(primary, argc, argv);
+    bool is_good = reply != NULL && (reply->type != RESP_ERROR ||
+                                     bytes_equal(reply->text, BYTES("Index already exists")));
+    if (!is_good) warn(view, record->argv[0], reply != NULL ? reply->text.data : "No reply");
+    resp_value_destroy(reply);
+    return is_good;
+}
+
+static void create(struct view *view, const struct index_record *record, struct bytes text)
+{
+    struct bytes check[] = { BYTES("LOADBACKUP"), BYTES("INDEXCHECK"), text };
+    struct bytes *argv = memory_alloc((record->argc + 1) * sizeof(*argv));
+    argv[0] = BYTES("FT.CREATE");
+    memcpy(argv + 1, record->argv, record->argc * sizeof(*argv));
+    bool is_good =
+        ask(view, record, COUNT_OF(check), check) && ask(view, record, record->argc + 1, argv);
+    memory_free(argv);
+    for (size_t i = 0; is_good && i < record->alias_count; i++) {
+        struct bytes alias[] = { BYTES("FT.ALIASUPDATE"), record->aliases[i], record->argv[0] };
+        is_good = ask(view, record, COUNT_OF(alias), alias);
+    }
+    struct buffer name = { 0 };
+    index_record_describe(record, &name);
+    if (is_good)
+        console_print(view->console, CONSOLE_PLAIN, "Imported the search index %.*s\n",
+                      (int)name.size, name.data);
+    buffer_fini(&name);
+}
+
+void import_indexes(struct view *view, struct remote_node *source)
+{
+    struct bytes argv[] = { BYTES("LOADBACKUP"), BYTES("INDEXLIST") };
+    struct resp_value *reply = server_try(source, COUNT_OF(argv), argv);
+    if (reply != NULL && reply->type != RESP_BULK) warn_of_foreign(view, source);
+    struct bytes list = reply != NULL && reply->type == RESP_BULK ? reply->text : BYTES_EMPTY;
+    for (struct bytes text; index_records_next(&list, &text);) {
+        struct index_record record;
+        if (!index_record_parse(text, &record)) continue;
+        if (record.db == (uint32_t)view->database) create(view, &record, text);
+        index_record_fini(&record);
+    }
+    resp_value_destroy(reply);
+}
