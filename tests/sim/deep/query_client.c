@@ -50,9 +50,16 @@ struct query_client {
     struct model_window window;
 };
 
+/* A write whose client has given up. A node may still run it. */
+struct open_write {
+    unsigned hash;
+    uint32_t version;
+};
+
 struct query_clients {
     struct query_client all[QUERY_CLIENTS];
     bool has_begun;
+    struct buffer open_writes; /* those since the last audit that no node has shown yet */
     node_set joined;
     uint32_t last_version;
     char error[160]; /* the first that a query has got since the last audit; "": none */
@@ -76,6 +83,7 @@ void query_clients_destroy(struct deep *deep)
         if (client->reader != NULL) resp_reader_destroy(client->reader);
         model_close(&client->window);
     }
+    if (deep->query_clients != NULL) buffer_fini(&deep->query_clients->open_writes);
     memory_free(deep->query_clients);
 }
 
@@ -84,6 +92,40 @@ bool query_clients_are_idle(const struct deep *deep)
     for (unsigned i = 0; deep->query_clients != NULL && i < QUERY_CLIENTS; i++)
         if (deep->query_clients->all[i].wire != 0) return false;
     return true;
+}
+
+static struct open_write *open_writes_of(const struct deep *deep, size_t *count)
+{
+    *count = deep->query_clients->open_writes.size / sizeof(struct open_write);
+    return (void *)deep->query_clients->open_writes.data;
+}
+
+/* A node may run several writes of a key in one turn, and the model sees only the last. So a
+ * query may show any write that is on its way. */
+static void allow_writes_in_flight(struct deep *deep)
+{
+    struct query_client *all = deep->query_clients->all;
+    size_t count;
+    const struct open_write *open = open_writes_of(deep, &count);
+    for (struct query_client *client = all; client < all + QUERY_CLIENTS; client++) {
+        if (!client->awaits_result) continue;
+        for (unsigned i = 0; i < QUERY_CLIENTS; i++)
+            if (all[i].awaits_write) model_allow(&client->window, all[i].hash, all[i].version);
+        for (size_t i = 0; i < count; i++)
+            model_allow(&client->window, open[i].hash, open[i].version);
+    }
+}
+
+static void close_shown_writes(struct deep *deep, unsigned who)
+{
+    size_t count, kept = 0;
+    struct open_write *open = open_writes_of(deep, &count);
+    if (count == 0 || !deep->nodes[who].has_loaded || !look_is_primary(deep, who)) return;
+    for (size_t i = 0; i < count; i++)
+        if (open[i].version == VERSION_ABSENT ||
+            model_version_at(deep, who, open[i].hash) != open[i].version)
+            open[kept++] = open[i];
+    deep->query_clients->open_writes.size = kept * sizeof(*open);
 }
 
 static bool knows_one_shard(const struct deep *deep, unsigned who)
@@ -101,6 +143,7 @@ void query_clients_observe(struct deep *deep, unsigned who)
     struct node *node = deep->nodes[who].node;
     bool works = catalog_lag(node->catalog).backfill_count > 0 || deep->now_ms % 1000 < 250;
     search_fix_work(node, works ? -1 : 0);
+    close_shown_writes(deep, who);
 
     for (unsigned i = 0; i < QUERY_CLIENTS; i++) {
         struct query_client *client = &deep->query_clients->all[i];
@@ -113,22 +156,13 @@ void query_clients_observe(struct deep *deep, unsigned who)
             client->has_write_run = true;
             model_forget(&client->window, client->hash);
             model_allow(&client->window, client->hash, client->version);
+            allow_writes_in_flight(deep);
         }
         model_observe(deep, &client->window, who);
     }
 }
 
 /* ---- requests ---- */
-
-/* A node may run several writes of a key in one turn, and the model sees only the last. So a
- * query may show any write that is on its way. */
-static void allow_writes_in_flight(struct deep *deep)
-{
-    struct query_client *all = deep->query_clients->all;
-    for (struct query_client *writer = all; writer < all + QUERY_CLIENTS; writer++)
-        for (unsigned i = 0; writer->awaits_write && i < QUERY_CLIENTS; i++)
-            if (all[i].awaits_result) model_allow(&all[i].window, writer->hash, writer->version);
-}
 
 static void send_request(struct deep *deep, struct query_client *client, struct wire *wire)
 {
@@ -175,6 +209,9 @@ static void disconnect(struct deep *deep, struct query_client *client)
     struct wire *wire = wire_find(deep, client->wire);
     if (wire != NULL && wire->ends[0].is_open) wire_close(deep, wire, 0, CLOSE_BY_PEER);
     if (client->reader != NULL) resp_reader_destroy(client->reader);
+    struct open_write write = { client->hash, client->version };
+    if (client->awaits_write)
+        buffer_append(&deep->query_clients->open_writes, bytes_of(&write, sizeof(write)));
     client->reader = NULL;
     client->wire = 0;
     client->awaits_asking = client->awaits_write = client->awaits_result = false;
@@ -373,6 +410,7 @@ void query_clients_audit(struct deep *deep, bool has_process_ended)
     if (clients->is_calm && clients->error[0] != 0)
         deep_violate(deep, "needless error: without a fault, a query fails on %s", clients->error);
     clients->is_calm = false;
+    buffer_clear(&clients->open_writes);
     clients->error[0] = 0;
     restore_lost_index(deep, has_process_ended);
     for (unsigned who = 0; who < deep->node_count; who++) {
