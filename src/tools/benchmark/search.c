@@ -230,7 +230,7 @@ static const struct search_part {
 
 bool benchmark_search(struct comparison *comparison)
 {
-    if (!search_trial_begin(comparison)) return false;
+    if (!search_trial_begin(comparison, "here all processes use all cores")) return false;
     struct search_entrant entrants[CONTESTANTS_MAX] = { 0 };
     for (size_t i = 0; i < COUNT_OF(parts); i++) {
         if (!benchmark_test_is_selected(&parts[i].names, comparison->options->tests)) continue;

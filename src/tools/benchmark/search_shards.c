@@ -284,6 +284,7 @@ static bool run_part(struct comparison *comparison, const char *names,
 
 bool benchmark_search_shards(struct comparison *comparison)
 {
-    return search_trial_begin(comparison) && run_part(comparison, ",hashes,", run_on_hashes) &&
+    return search_trial_begin(comparison, "here the shards share one core") &&
+           run_part(comparison, ",hashes,", run_on_hashes) &&
            run_part(comparison, ",vectors,", run_on_vectors);
 }

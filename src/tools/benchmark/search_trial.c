@@ -288,14 +288,14 @@ static bool may_run(const struct comparison *comparison)
     return false;
 }
 
-bool search_trial_begin(const struct comparison *comparison)
+bool search_trial_begin(const struct comparison *comparison, const char *note)
 {
     if (!may_run(comparison)) return false;
     if (!comparison->options->is_json)
-        printf("Search in %llu hashes and %llu vectors; here all processes use all cores\n"
+        printf("Search in %llu hashes and %llu vectors; %s\n"
                "  %-41s %10s %-5s %6s\n",
                (unsigned long long)comparison->keyspace,
-               (unsigned long long)comparison->keyspace / 10, "", "value", "", "ratio");
+               (unsigned long long)comparison->keyspace / 10, note, "", "value", "", "ratio");
     return true;
 }
 

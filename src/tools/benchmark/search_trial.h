@@ -56,8 +56,8 @@ bool search_trial_ping_during(struct search_trial *trial,
                               bool (*activity)(struct search_trial *trial),
                               struct ping_waits *waits);
 
-/* Checks the options, and prints the head of the table. */
-bool search_trial_begin(const struct comparison *comparison);
+/* Checks the options, and prints the head of the table, whose title ends with `note`. */
+bool search_trial_begin(const struct comparison *comparison, const char *note);
 
 struct search_figure {
     const char *name, *unit, *baseline_name;
