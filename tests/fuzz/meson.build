@@ -23,6 +23,7 @@ fuzz_harnesses = [
   ['health_report', cluster_dep],
   ['proxy_report', cluster_dep],
   ['http', os_dep],
+  ['index_report', node_dep, '5000'],
   ['local_input', local_input_dep],
   ['member_keys', node_dep, '5000'],
   ['msgpack', interpreter_dep],

@@ -125,9 +125,9 @@ struct cluster_facts {
     /* On a node without an AOF: 0 if the last snapshot has all writes, or else a nonzero number
      * that identifies that snapshot. */
     uint64_t unsaved_since;
-    bool has_keys;   /* this node has at least one key, in any database */
+    bool has_keys;    /* this node has at least one key, in any database */
     bool has_indexes; /* this node has at least one search index */
-    bool link_is_up; /* on a replica: the replication link to the primary is up */
+    bool link_is_up;  /* on a replica: the replication link to the primary is up */
     /* On a replica: the monotonic time at which the replication stream was last active; 0:
      * never. */
     time_ms link_active_ms;

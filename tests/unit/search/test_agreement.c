@@ -1,6 +1,6 @@
 /* Which definitions a new primary takes from those of all shards. */
-#include "search/agreement.h"
 #include "lib/unit.h"
+#include "search/agreement.h"
 
 #define SHARD_COUNT 4
 
