@@ -39,8 +39,8 @@ static size_t apply_all(struct search_catalog *catalog, const struct keyspace *k
     for (struct bytes text; index_records_next(&list, &text);) {
         struct index_record record = { 0 };
         struct search_error error;
-        refused += !index_record_parse(text, &record) ||
-                   !stored_apply(catalog, keyspace, &record, &error);
+        refused +=
+            !index_record_parse(text, &record) || !stored_apply(catalog, keyspace, &record, &error);
         index_record_fini(&record);
     }
     ensure(list.size == 0);

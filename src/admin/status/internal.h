@@ -49,7 +49,7 @@ struct status_node {
     struct replica_stats lag;
     bool has_stats;
     time_ms stats_age_ms;
-    struct node_stats stats; /* without its indexes */
+    struct node_stats stats;    /* without its indexes */
     struct buffer index_shares; /* a list, as in base/index_share.h */
     bool lacks_search;
 };

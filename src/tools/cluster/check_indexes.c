@@ -80,12 +80,18 @@ static enum index_holding holding_of(const struct index_census *census,
     return census->replies[shard] != NULL ? index_total_holding(total, shard) : INDEX_HELD;
 }
 
+/* A primary without search is a stage of moving in or of an upgrade, and so only gets a warning. */
+static bool has_search(const struct index_census *census, size_t shard)
+{
+    return census->replies[shard]->type != RESP_ERROR;
+}
+
 static bool census_agrees(const struct index_census *census)
 {
     struct index_total total;
     for (size_t at = 0; census_next(census, &at, &total);)
         for (size_t i = 0; i < census->view->count; i++)
-            if (holding_of(census, &total, i) != INDEX_HELD) return false;
+            if (holding_of(census, &total, i) != INDEX_HELD && has_search(census, i)) return false;
     return true;
 }
 
@@ -96,13 +102,22 @@ static void report_shards(const struct index_census *census, const struct index_
     for (size_t i = 0; i < census->view->count; i++) {
         if (holding_of(census, total, i) != holding) continue;
         const struct remote_node *server = census->view->servers[i];
-        const char *remedy = "Repeat its FT.CREATE, or drop it";
-        if (holding == INDEX_DIFFERS) remedy = "Repeat its last change, or drop it";
-        if (census->replies[i]->type == RESP_ERROR) remedy = "Search needs Eir 0.6 or later there";
-        console_print(census->view->console, CONSOLE_BAD,
-                      "[ERR] The shard of %s %s the search index %s. %s.\n", server->address,
-                      holding == INDEX_MISSING ? "lacks" : "has another definition of", name,
-                      remedy);
+        struct console *console = census->view->console;
+        if (!has_search(census, i))
+            console_print(console, CONSOLE_WARNING,
+                          "[WARNING] The search index %s cannot be queried across shards while "
+                          "the primary %s is not Eir 0.6 or later.\n",
+                          name, server->address);
+        else if (holding == INDEX_MISSING)
+            console_print(console, CONSOLE_BAD,
+                          "[ERR] The shard of %s lacks the search index %s. Repeat its FT.CREATE, "
+                          "or drop it.\n",
+                          server->address, name);
+        else
+            console_print(console, CONSOLE_BAD,
+                          "[ERR] The shard of %s has another definition of the search index %s. "
+                          "Repeat its last change, or drop it.\n",
+                          server->address, name);
         json_text(json, NULL, server->address);
     }
     json_close(json, ']');

@@ -14,6 +14,7 @@ from web.pages import PagesCase, give_pages, status
 
 COUNT = 20
 PINNED = 7
+SHOP = "FT.CREATE shop PREFIX 1 item: SKIPINITIALSCAN SCHEMA n NUMERIC".split()
 
 
 def in_database(node, db, *words):
@@ -41,8 +42,7 @@ class Case(PagesCase):
         return cluster
 
     def fill(self, node, client):
-        node.call("FT.CREATE", "shop", "PREFIX", 1, "item:", "SKIPINITIALSCAN", "SCHEMA", "n",
-                  "NUMERIC")
+        node.call(*SHOP)
         node.call("FT.ALIASADD", "current", "shop")
         for i in range(COUNT):
             client.call("HSET", "item:%d" % i, "n", i)
@@ -148,6 +148,20 @@ class Reports(Case):
         first.call("ACL", "SETUSER", "default", "-cluster|indexes")
         wait_until(lambda: [row[0] for row in shown()] == [None, None])
         self.assertIn('lacks the search index "shop"', tool("check", first.address, status=1))
+
+        first.call("ACL", "SETUSER", "default", "+@all")
+        first.call("FT.DROPINDEX", "<b>\n")
+        first.call(*SHOP)
+        self.assertEqual(list(self.checked(first)), ["shop"])
+
+    @eirtest.needs_peer
+    def test_a_primary_of_valkey_is_only_warned_of(self):
+        ours, theirs = self.start(2, programs=[eirtest.eir_server(),
+                                               eirtest.peer("valkey-server")]).nodes
+        self.reload_with(ours, record("load", 0, [], "i", "SCHEMA", "t", "TAG"))
+        self.assertIn("while the primary %s is not Eir 0.6" % theirs.address,
+                      tool("check", ours.address))
+        self.assertEqual(self.checked(ours)["i"]["missing_at"], [theirs.address])
 
     def test_the_page_of_a_single_server_shows_its_own(self):
         node = self.start_with_pages(protected_mode="yes")
