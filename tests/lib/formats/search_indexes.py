@@ -1,7 +1,7 @@
 """Search indexes for the tests of what stores or copies their definitions."""
 import struct
 
-from eirtest import ReplyError
+from eirtest import ReplyError, wait_until
 
 ORIGIN = struct.pack("<2f", 0, 0)
 ODD_NAME = b"a b,3:"
@@ -55,6 +55,11 @@ def names(node, db=0):
                       for name in client.call("FT._LIST"))
 
 
+def own_document_count(client, name):
+    info = client.call("FT.INFO", name, "LOCAL")
+    return info[info.index("num_docs") + 1]
+
+
 def check(case, node, db=0, has_documents=False):
     case.assertEqual(names(node, db), [ODD_NAME, b"docs", b"shop"])
     with node.client() as client:
@@ -69,6 +74,9 @@ def check(case, node, db=0, has_documents=False):
                          [2, b"item:0", b"item:2"])
         case.assertEqual(client.call("FT.SEARCH", "docs", "*=>[KNN 1 @v $q]", "PARAMS", 2, "q",
                                      ORIGIN, "NOCONTENT"), [1, b"doc:1"] if has_documents else [0])
+        # A cluster's replica has the primaries answer those queries, so its own index is counted.
+        count = len(client.call("KEYS", "item:*"))
+        wait_until(lambda: own_document_count(client, "store") == count)
         for name in "former", "doomed", "gone":
             case.assertIsInstance(client.ask("FT.INFO", name), ReplyError)
         case.assertEqual(client.call("EXISTS", "gone:1"), 0)
