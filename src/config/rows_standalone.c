@@ -54,7 +54,7 @@ static const struct config_row rows[] = {
       .area = CONFIG_AREA_CLIENTS,
       .text = "Milliseconds for which a request on proxy-port waits for a primary.",
       .more = "It then gets LOADING or MASTERDOWN, and has not run. Later requests for that "
-              "primary do not wait." },
+              "primary do not wait. A search across shards waits as long, on any port." },
     { .name = "primary-port", .kind = &config_int, CONFIG_FIELD(standalone.primary_port),
       .preset = "0", .max = 65535, .flags = CONFIG_OURS, .area = CONFIG_AREA_LISTEN,
       .text = "TCP port that leads to the primary on every node; 0 disables it.",

@@ -67,7 +67,7 @@ struct gather_part gather_part_at(const struct gather *gather, size_t index);
 
 /* The row calls this first in each slice, and so in the one that replies. True: the call has come
  * on a trusted hop, and this node is a primary with its lease and with the slots that the sender
- * believes it has. False: the call is answered, by an error or by gather_send_back. */
+ * believes it has. False: the call has got an error. */
 bool gather_admit(struct call *call);
 /* The slots for which an admitted call answers; borrowed until the permit changes. The cluster's
  * view may show more: the source of a migration learns of its end after the sender may have. */

@@ -31,8 +31,7 @@ enum proxy_plant {
     /* Test bug: a member runs its part of a gather with other slots than the sender believes it
      * has, so a slot that has moved may be in no part. */
     PROXY_PLANT_PART_WITH_OTHER_SLOTS,
-    /* Test bug: a primary runs its part of a gather without a lease, and so after it was replaced.
-     */
+    /* Test bug: a primary runs its part of a gather without a lease, even after a failover. */
     PROXY_PLANT_PART_WITHOUT_LEASE,
 };
 

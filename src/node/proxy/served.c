@@ -517,17 +517,14 @@ static const char *why_part_waits(const struct call *call, const struct served *
     return NULL;
 }
 
+/* A part reaches its row only through offer_part, which has checked it in this slice. */
 bool gather_admit(struct call *call)
 {
     const struct session *session = call->session;
     const struct served *served = session->intercept.state;
-    if (session->intercept.origin != ORIGIN_HOP || !served->part.is_next) {
-        reply_error(call, error_gather_internal);
-        return false;
-    }
-    const char *why = why_part_waits(call, served);
-    if (why != NULL) gather_send_back(call, why);
-    return why == NULL;
+    bool is_part = session->intercept.origin == ORIGIN_HOP && served->part.is_next;
+    if (!is_part) reply_error(call, error_gather_internal);
+    return is_part;
 }
 
 void gather_send_back(struct call *call, const char *why)
@@ -544,8 +541,8 @@ static enum offer offer_part(struct call *call, const struct served *served)
         return close_misused(call);
     const char *why_not = served->why_not;
     if (why_not == NULL) why_not = engine_permit(call->engine)->not_admitting;
-    /* The engine would answer a write with READONLY, before its row could send it back. */
-    if (why_not == NULL && call->entry != NULL && engine_permit(call->engine)->is_replica)
+    /* This comes before the engine's checks, which would answer a write with READONLY. */
+    if (why_not == NULL && call->entry != NULL && served->part.error == NULL)
         why_not = why_part_waits(call, served);
     if (why_not != NULL) return not_run(call, FRAME_NOT_RUN, bytes_text(why_not));
     if (served->part.error != NULL) {

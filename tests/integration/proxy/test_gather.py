@@ -240,6 +240,12 @@ class Trust(GatherCase, encrypted.EncryptedCase):
         admin.call("CLIENT", "KILL", "TYPE", "normal")
         self.assert_error(client.ask(*TAG), "MASTERDOWN", "not proved")
 
+    def test_no_client_can_send_a_part(self):
+        node = self.form(3, 1).nodes[0]
+        part = ("FT._PART", "", 2, 0, 0, *TAG)
+        self.assert_error(node.client().ask(*part), "ERR", "only for the nodes")
+        self.assert_error(proxies.connect(node).ask(*part), "ERR", "not available on proxy-port")
+
     def test_tls(self):
         entry = self.fill(self.start_encrypted_cluster(shards=3, replicas=0))[0]
         self.assertEqual(entry.client().pipeline([TAG, KNN]), [[3], [3]])
