@@ -207,7 +207,7 @@ static bool send_part(struct node *node, struct pool_part *part)
 static bool send_parts(struct node *node, struct gather *gather)
 {
     struct proxy *proxy = node->proxy;
-    if (gather->parts == NULL || gather->generation != proxy->generation) {
+    if (gather->part_count == 0 || gather->generation != proxy->generation) {
         if (count_outstanding(gather) > 0) return true;
         /* A new map is worth a try even after proxy-timeout, but maps may never stop changing. */
         if (gather->stalled_ms != 0 &&
@@ -234,7 +234,7 @@ static void settle(struct node *node, struct gather *gather)
     struct proxy *proxy = node->proxy;
     list_remove(&gather->in_due);
     if (gather->request.may_omit) omit_late(node, gather);
-    bool has_unsent = gather->parts == NULL || count_parts(gather, POOL_UNSENT) > 0;
+    bool has_unsent = gather->part_count == 0 || count_parts(gather, POOL_UNSENT) > 0;
     if (has_unsent && !send_parts(node, gather)) return;
     has_unsent = has_unsent && count_parts(gather, POOL_UNSENT) > 0;
     if (!has_unsent && count_outstanding(gather) == 0)
@@ -250,8 +250,9 @@ void gathers_settle(struct node *node)
     struct heap_node *timer;
     while ((timer = heap_take_due(&gathers->timers, node->clock.now_ms)) != NULL)
         pool_make_due(CONTAINER_OF(timer, struct gather, timer));
-    while (!list_is_empty(&gathers->due))
-        settle(node, LIST_FIRST(&gathers->due, struct gather, in_due));
+    struct gather *gather;
+    while ((gather = LIST_FIRST(&gathers->due, struct gather, in_due)) != NULL)
+        settle(node, gather);
 }
 
 /* A client that ends its input after a long wait has left, and its read is of no use any more. One
