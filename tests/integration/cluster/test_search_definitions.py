@@ -102,6 +102,10 @@ class Commands(Case):
             with third.client(user="app", password="any") as client:
                 self.assertEqual(client.ask(*words).code, "NOPERM")
 
+        strict.call("ACL", "SETUSER", "app", "-ft.create")
+        cut_short(*CREATE)
+        self.assertEqual(own_names(owner), [])
+        strict.call("ACL", "SETUSER", "app", "+ft.create")
         cut_short(*CREATE)
         self.assertEqual([own_names(node) for node in (owner, strict)], [SHOP, []])
         self.assertEqual(owner.call("FT._LIST"), [])

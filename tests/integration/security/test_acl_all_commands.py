@@ -55,6 +55,12 @@ class Rows(eirtest.TestCase):
                 requests = [[name, "127.0.0.1", self.server.port, *words[3:]] for words in requests]
             self.admin.call("CONFIG", "RESETSTAT")
             replies = self.user.pipeline(requests)
+            # No rule names these, and they refuse every client by themselves.
+            if name in ("ft._part", "ft._indexes", "ft._change"):
+                self.assertIn("only for the nodes", str(replies[-1]), name)
+                for reply in replies:
+                    self.assertRegex(str(reply), "only for the nodes|wrong number", name)
+                continue
             self.assertIn("NOPERM", str(replies), name)
             self.user.pipeline([(*CALL, *words) for words in requests] +
                                [("MULTI",), *requests, ("EXEC",), ("RESET",)])
