@@ -136,7 +136,8 @@ static void print_index(const struct catalog_entry *entry)
     struct buffer line = { 0 };
     size_t count;
     const struct bytes *words = search_definition_arguments(catalog_definition(entry), &count);
-    buffer_printf(&line, "[info] search index in database %" PRIu32, catalog_db(entry));
+    buffer_printf(&line, "[info] eir-server keeps a search index in database %" PRIu32,
+                  catalog_db(entry));
     if (catalog_alias_count(entry) > 0) buffer_append_text(&line, ", also called");
     for (size_t i = 0; i < catalog_alias_count(entry); i++)
         append_word(&line, catalog_alias_at(entry, i));
