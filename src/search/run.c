@@ -99,7 +99,7 @@ static void begin_scan(struct search_run *run)
 /* This takes one step whatever the budget, since a write in between would undo it. */
 static bool rows_hold(struct search_run *run, time_ms wall_ms, int64_t *work)
 {
-    for (size_t i = 0; i < search_scan_row_count(run->scan); i++)
+    for (size_t i = 0; i < search_scan_held_count(run->scan); i++)
         upkeep_refresh(run->entry, search_scan_row_at(run->scan, i).key, wall_ms, work);
     return search_scan_rows_hold(run->scan, wall_ms);
 }

@@ -1,7 +1,8 @@
 /* A scan's phases: it ranks the matches, sorts the first of them, and fills the page from those.
  *
- * Some spare rows are ranked too, for those that have to give way. If they do not suffice, the scan
- * is repeated on the same snapshot with many more. */
+ * Some spare rows are ranked too, for those that have to give way: they match no more, or a write
+ * has put them further back. If the spares do not suffice, the scan is repeated on the same
+ * snapshot with many more. */
 #include "search/index/scan.h"
 
 #include "base/ensure.h"
@@ -33,6 +34,7 @@ struct search_scan {
     enum scan_phase phase;
     uint64_t match_count; /* with KNN, it is exact only up to k and the rows that are kept */
     size_t spare_count;
+    size_t page_size; /* `page` has more rows while spares compete with rewritten ones */
     /* `nearest` is used only if the k nearest are wanted in another order. */
     struct top_rows nearest, ranked, page;
     struct search_document document;
@@ -64,7 +66,7 @@ struct search_scan *search_scan_create(struct search_index *index,
     scan->scope = *scope;
     uint64_t end = request->offset + request->limit;
     if (request->has_knn) end = MIN(end, request->k);
-    scan->page.count_max = end > request->offset ? end - request->offset : 0;
+    scan->page.count_max = scan->page_size = end > request->offset ? end - request->offset : 0;
     scan->page.is_descending = request->order != ORDER_BY_KEY && request->is_descending;
     scan->ranked.is_descending = scan->page.is_descending;
     matches_init(&scan->matches, index, request, scope);
@@ -224,9 +226,15 @@ static void repeat_with_more_spares(struct search_scan *scan)
     }
     scan->spare_count = MAX(scan->spare_count, 1) * SPARE_FACTOR;
     scan->match_count = 0;
+    scan->page.count_max = scan->page_size;
     scan->phase = SCAN_MATCHING;
     clear_rows(scan);
     matches_rewind(&scan->matches);
+}
+
+static bool has_unranked(const struct search_scan *scan)
+{
+    return scan->match_count > scan->ranked.count && !ranks_twice(scan->request);
 }
 
 static bool fill_page(struct search_scan *scan, int64_t *work)
@@ -245,8 +253,7 @@ static bool fill_page(struct search_scan *scan, int64_t *work)
         }
         if (*work <= 0) return false;
     }
-    bool has_more = scan->match_count > ranked->count && !ranks_twice(scan->request);
-    if (page->count == page->count_max || !has_more) return true;
+    if (page->count == page->count_max || !has_unranked(scan)) return true;
     repeat_with_more_spares(scan);
     return false;
 }
@@ -328,6 +335,17 @@ static void check_rewritten(struct search_scan *scan, const struct search_scope 
     memory_free(rewritten);
 }
 
+/* Returns how many rows of the sorted page come after the next spare, which writes can cause. */
+static size_t count_outranked(const struct search_scan *scan)
+{
+    const struct top_rows *ranked = &scan->ranked, *page = &scan->page;
+    if (ranked->first == ranked->count) return has_unranked(scan);
+    size_t count = search_scan_row_count(scan), at = count;
+    while (at > 0 && top_rows_is_before(page, &ranked->rows[ranked->first], &page->rows[at - 1]))
+        at--;
+    return count - at;
+}
+
 bool search_scan_rows_hold(struct search_scan *scan, time_ms wall_ms)
 {
     ensure(scan->phase == SCAN_FINISHED);
@@ -356,8 +374,14 @@ bool search_scan_rows_hold(struct search_scan *scan, time_ms wall_ms)
         return false;
     }
     bool goes_by_key = scan->request->order == ORDER_BY_KEY && !scan->request->has_knn;
-    if (has_rewritten && !goes_by_key) top_rows_sort_again(page);
-    return true;
+    if (!has_rewritten || goes_by_key) return true;
+    top_rows_sort_again(page);
+    /* Each round takes further spares, so the rounds end however the keys are written. */
+    size_t outranked_count = count_outranked(scan);
+    if (outranked_count == 0) return true;
+    page->count_max += outranked_count;
+    scan->phase = SCAN_FILLING;
+    return false;
 }
 
 uint64_t search_scan_total(const struct search_scan *scan)
@@ -366,6 +390,11 @@ uint64_t search_scan_total(const struct search_scan *scan)
 }
 
 size_t search_scan_row_count(const struct search_scan *scan)
+{
+    return MIN(scan->page.count, scan->page_size);
+}
+
+size_t search_scan_held_count(const struct search_scan *scan)
 {
     return scan->page.count;
 }

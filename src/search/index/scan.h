@@ -1,7 +1,7 @@
 /* The evaluation of one request against one index, in slices between which the index may change.
  *
  * The scan evaluates the documents that were alive and not expired when it began, and its total
- * counts those. A row that no longer matches at the end gives way to the next. */
+ * counts those. A row that no longer matches at the end, or now sorts later, gives way. */
 #ifndef EIR_SEARCH_INDEX_SCAN_H
 #define EIR_SEARCH_INDEX_SCAN_H
 
@@ -42,6 +42,8 @@ struct search_row {
 uint64_t search_scan_total(const struct search_scan *scan);
 /* The rows of the page, in their order. They are borrowed until the next step. */
 size_t search_scan_row_count(const struct search_scan *scan);
+/* Those, and the rows behind them that may still take a place. All must be brought up to date. */
+size_t search_scan_held_count(const struct search_scan *scan);
 struct search_row search_scan_row_at(const struct search_scan *scan, size_t index);
 
 #endif

@@ -31,6 +31,13 @@ static inline bool comes_before(const struct top_rows *top, const struct ranked_
     return bytes_compare(doc_key(a->doc), doc_key(b->doc)) < 0;
 }
 
+bool top_rows_is_before(const struct top_rows *top, const struct ranked_row *a,
+                        const struct ranked_row *b)
+{
+    int64_t work = SEARCH_ANY_WORK;
+    return comes_before(top, a, b, &work);
+}
+
 /* Puts the row into the gap at the top of a heap of `count` rows. */
 static void sink(struct top_rows *top, struct ranked_row row, size_t count, int64_t *work)
 {

@@ -40,6 +40,8 @@ void top_rows_offer(struct top_rows *top, struct ranked_row row, int64_t *work);
 /* True when the rows are in order. None may be offered once this was called. */
 bool top_rows_sort(struct top_rows *top, int64_t *work);
 
+bool top_rows_is_before(const struct top_rows *top, const struct ranked_row *a,
+                        const struct ranked_row *b);
 /* These are for rows that are no heap. */
 void top_rows_append(struct top_rows *top, struct ranked_row row);
 void top_rows_sort_again(struct top_rows *top);

@@ -437,10 +437,10 @@ static void begin(struct model_scan *scan)
     scan->scan = search_scan_create(the_index, request, &scope);
 }
 
-/* Each row matches now, and they are in the order of their present values. */
-static void check_rows(const struct model_scan *scan, bool is_on_page[KEYS_MAX])
+/* Each row matches now, and they are in the order of their present values. Returns the last. */
+static struct model_row check_rows(const struct model_scan *scan, bool is_on_page[KEYS_MAX])
 {
-    struct model_row before;
+    struct model_row before = { 0 };
     is_descending = scan->request.is_descending;
     for (size_t i = 0; i < search_scan_row_count(scan->scan); i++) {
         struct search_row row = search_scan_row_at(scan->scan, i);
@@ -456,6 +456,7 @@ static void check_rows(const struct model_scan *scan, bool is_on_page[KEYS_MAX])
         kept_rewritten_count += docs[now.key].written > scan->written;
         before = now;
     }
+    return before;
 }
 
 static void check(const struct model_scan *scan)
@@ -464,18 +465,23 @@ static void check(const struct model_scan *scan)
     uint64_t k = request->has_knn ? request->k : UINT64_MAX;
     ck_assert_uint_eq(search_scan_total(scan->scan), MIN(scan->row_count, k));
     bool is_on_page[KEYS_MAX] = { false };
-    check_rows(scan, is_on_page);
+    struct model_row last = check_rows(scan, is_on_page);
     /* Texts are read when their documents are met, so writes can change the order of the scan. */
     if (sorts_by_text(request) && write_count > scan->written) return;
 
-    /* The page has the first rows behind the offset, of which only changed ones may be missing. */
+    /* The page has rows from behind the offset. An unchanged one is missing only if the page is
+     * full, and all its rows come earlier by their present values. */
     uint64_t end = MIN(request->offset + request->limit, k), found = 0;
-    for (size_t i = request->offset; i < scan->row_count && request->offset + found < end; i++) {
+    bool is_full = request->offset + search_scan_row_count(scan->scan) == end;
+    for (size_t i = request->offset; i < scan->row_count && request->offset < end; i++) {
         int key = scan->rows[i].key;
         found += is_on_page[key];
-        if (!is_on_page[key] && docs[key].written <= scan->written && key_matches(scan, key))
+        if (is_on_page[key] || docs[key].written > scan->written || !key_matches(scan, key))
+            continue;
+        if (!is_full || compare_rows(&scan->rows[i], &last) < 0)
             ck_abort_msg("%s is missing", names[key]);
     }
+    ck_assert(found == 0 || request->offset + found <= end);
     ck_assert_uint_eq(found, search_scan_row_count(scan->scan));
     row_count += found;
 }
