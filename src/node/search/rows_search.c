@@ -67,7 +67,7 @@ const struct command node_search_rows[] = {
       .summary = "Returns the definition, size and state of a search index." },
     { .name = "ft._part", .run = ft_part, .arity = -7, .flags = CMD_READ | INTERNAL, OF_SEARCH,
       .args = "scope dialect:integer timeout:integer flat:integer command index [argument...]",
-      .complexity = "That of its command.", .doc_flags = DOC_SYSTEM,
+      .complexity = "That of its command.", .doc_flags = DOC_SYSTEM, .is_ours = true,
       .summary = "An internal command by which a shard gives its part of a query." },
     { .name = "ft._list", .run = ft_list, .arity = -1, .flags = CMD_READ, OF_SEARCH,
       .args = "[LOCAL]", .complexity = "O(N) for N indexes.",
@@ -75,12 +75,12 @@ const struct command node_search_rows[] = {
       .summary = "Returns the names of the database's search indexes." },
     { .name = "ft._indexes", .run = ft_indexes_part, .arity = -2, .flags = CMD_READ | INTERNAL,
       OF_SEARCH, .args = "scope [argument...]", .complexity = "O(N) for N indexes.",
-      .doc_flags = DOC_SYSTEM,
+      .doc_flags = DOC_SYSTEM, .is_ours = true,
       .summary = "An internal command by which a shard tells the definitions of its indexes." },
     { .name = "ft._change", .run = ft_change_part, .arity = -7,
       .flags = CMD_WRITE | CMD_FINDS_KEYS | INTERNAL, OF_SEARCH,
       .args = "step index run-id record command argument...",
-      .complexity = "That of its command.", .doc_flags = DOC_SYSTEM,
+      .complexity = "That of its command.", .doc_flags = DOC_SYSTEM, .is_ours = true,
       .summary = "An internal command by which a shard takes part in a change of an index." },
 };
 /* clang-format on */

@@ -324,8 +324,6 @@ static size_t share_of(size_t bytes, uint64_t part, uint64_t whole)
     return part >= whole ? bytes : (size_t)((double)bytes * (double)part / (double)whole);
 }
 
-/* What is dead is estimated by shares: a record or a document counts as an average one. So each
- * deletion shows at once, although nobody knows yet which terms and blocks it will free. */
 uint64_t search_index_count_in_slots(const struct search_index *index, const uint8_t *slots)
 {
     uint64_t count = 0;
@@ -334,6 +332,8 @@ uint64_t search_index_count_in_slots(const struct search_index *index, const uin
     return count;
 }
 
+/* What is dead is estimated by shares: a record or a document counts as an average one. So each
+ * deletion shows at once, although nobody knows yet which terms and blocks it will free. */
 void search_index_stats_read(const struct search_index *index, struct search_index_stats *stats)
 {
     const struct doc_table *docs = &index->docs;
