@@ -238,10 +238,11 @@ static void heal_and_audit(struct deep *deep)
         if (deep->options.has_proxy) proxy_clients_audit(deep);
         bool has_process_ended = deep->ledger->ended != 0;
         ledger_audit(deep);
-        if (deep->options.hides_cluster) indexes_audit(deep);
+        if (deep->options.hides_cluster || deep->options.has_queries) indexes_audit(deep);
         backup_tool_audit(deep);
         if (deep->options.has_proxy) listeners_audit(deep);
         if (deep->options.has_queries) query_clients_audit(deep, has_process_ended);
+        if (deep->options.has_queries && deep_violation(deep) == NULL) indexes_complete(deep);
     } else if (operator_heal(deep)) {
         deep_violate(deep, "no recovery: replicas do not catch up, or keys of moved slots stay");
     }
@@ -255,6 +256,13 @@ static void expect_sync_service(struct deep *deep, const struct episode *episode
     if (copies_are_enough(deep, look_owner(deep, episode->slot)) &&
         !sync_clients_await_write(deep, episode->group, SYNC_SERVICE_MS))
         deep_violate(deep, "no recovery: slot %u takes no synchronous write", episode->slot);
+}
+
+/* Whether the episode was a planned failover, or a slot move that ended before its fault's step. */
+static bool was_calm(const struct deep *deep, const struct episode *episode)
+{
+    return deep->ledger->failed == 0 &&
+           (episode->is_past_last_step || episode->fault->harm == HARM_FAILOVER);
 }
 
 static void play(struct deep *deep, struct episode *episode, bool reshapes)
@@ -284,13 +292,12 @@ static void play(struct deep *deep, struct episode *episode, bool reshapes)
     if (episode->primary == DEEP_NOBODY) episode->primary = commits_primary(deep, episode->group);
     trace_note(deep, "EPISODE %s: slot %u at n%u", episode->fault->name, episode->slot,
                episode->primary);
-    if (deep->options.hides_cluster && deep->nodes[episode->primary].node != NULL)
+    if ((deep->options.hides_cluster || deep->options.has_queries) &&
+        deep->nodes[episode->primary].node != NULL)
         indexes_change(deep, episode->primary);
     episode->fault->play(deep, episode);
     if (reshapes && deep_violation(deep) == NULL && operator_heal(deep)) reshape_finish(deep);
-    /* A slot move that has ended before its fault's step has met no fault. */
-    if (deep->options.has_queries && episode->is_past_last_step && deep->ledger->failed == 0)
-        query_clients_expect_calm(deep);
+    if (deep->options.has_queries && was_calm(deep, episode)) query_clients_expect_calm(deep);
     if (deep->options.has_sync_clients) expect_sync_service(deep, episode);
     heal_and_audit(deep);
 }

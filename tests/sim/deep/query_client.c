@@ -305,6 +305,11 @@ static void take_error(struct deep *deep, const struct query_client *client,
                          error->text.data);
         return;
     }
+    /* Some libraries take this error as the signal to create the index and load all data again. */
+    if (strstr(error->text.data, "no such index") != NULL && deep->ledger->ended == 0 &&
+        client->number != AUDITOR)
+        deep_violate(deep, "no index: n%u calls it missing, but no node has lost its memory",
+                     client->target);
     deep->ledger->counts.query_errors++;
     if (clients->error[0] == 0)
         snprintf(clients->error, sizeof(clients->error), "n%u at %lld ms with %.100s",
@@ -382,7 +387,8 @@ static void restore_lost_index(struct deep *deep, bool has_process_ended)
 {
     node_set owners = look_owners(deep);
     for (unsigned who = 0; who < deep->node_count; who++)
-        if (owners & NODE_BIT(who) && catalog_count(deep->nodes[who].node->catalog) > 0) return;
+        if (owners & NODE_BIT(who) && catalog_find(deep->nodes[who].node->catalog, 0, BYTES("i")))
+            return;
     if (exempt_if(EXEMPT_ALL_HOLDERS_RESTARTED, has_process_ended)) create_index(deep);
 }
 
