@@ -24,7 +24,7 @@
 struct search_side {
     struct search_trial trial;
     const struct measured_server *servers; /* borrowed; the first gets the queries */
-    size_t server_count;
+    size_t count;
 };
 
 struct shards_run {
@@ -73,7 +73,7 @@ struct crowd {
 static double cpu_us(const struct search_side *side)
 {
     uint64_t ns = 0;
-    for (size_t i = 0; i < side->server_count; i++) ns += clock_cpu_of(side->servers[i].pid);
+    for (size_t i = 0; i < side->count; i++) ns += clock_cpu_of(side->servers[i].pid);
     return (double)ns / 1e3;
 }
 

@@ -102,6 +102,9 @@ unsigned fault_draw_target(struct deep *deep, const struct episode *episode);
 /* Orders a migration of `episode->slot` to `target`, unless that is DEEP_NOBODY. Does not wait for
  * the migration. */
 void fault_begin_move(struct deep *deep, const struct episode *episode, unsigned target);
+/* For scripts (scripts.h) with queries. */
+void fault_undecided_source(struct deep *deep, struct episode *episode);
+void fault_key_on_both_nodes(struct deep *deep, struct episode *episode);
 /* Slot moves in consensus mode that meet several faults at once (doubt.c). */
 void fault_move_in_doubt(struct deep *deep, struct episode *episode);
 void fault_move_unreplicated(struct deep *deep, struct episode *episode);

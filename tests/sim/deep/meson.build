@@ -153,6 +153,8 @@ foreach script, mark : {
     'cut-during-switch': 'switching-primary-replaced',
     'late-list': 'list-later-than-founder',
     'lost-commit': 'rescue-lacks-lost-commit',
+    'undecided-source': 'part-at-undecided-source',
+    'key-on-both-nodes': 'key-differs-at-source-and-target',
   }
   deep_runs += {'script ' + script: ['--script', script, '--reach', mark]}
 endforeach

@@ -341,3 +341,71 @@ void fault_first_keys(struct deep *deep, struct episode *episode)
 {
     move_to_new_shard(deep, episode, (struct move){ .is_by_keys = true });
 }
+
+/* ---- scripts with queries ---- */
+
+static void cut_source_at_commit(struct deep *deep, void *context)
+{
+    const struct episode *episode = context;
+    if (commits_primary(deep, episode->group) == episode->primary) return;
+    deep_cut(deep, ALL_NODES, NODE_BIT(episode->primary), CUT_BUS);
+    deep->watch = NULL;
+}
+
+static bool is_unwatched(struct deep *deep)
+{
+    return deep->watch == NULL;
+}
+
+/* The source of a migration hears of the commit after all other nodes, which meanwhile ask it for
+ * its remaining slots. It must not count the moved ones. */
+void fault_undecided_source(struct deep *deep, struct episode *episode)
+{
+    /* The leader would be the first to know. */
+    while (episode->primary == commits_leader(deep)) {
+        episode->group = (episode->group + 1) % GROUP_COUNT;
+        episode->slot = deep->ledger->slots[episode->group];
+        episode->primary = look_owner(deep, episode->slot);
+    }
+    fault_begin_move(deep, episode, fault_draw_target(deep, episode));
+    deep->watch = cut_source_at_commit;
+    deep->watch_context = episode;
+    deep_run_until(deep, is_unwatched, MOVE_MS);
+    deep->watch = NULL;
+    clients_hurry(deep, 600);
+    deep_run(deep, 600);
+}
+
+static void write_first_hash(struct deep *deep, const struct move *move, uint32_t version)
+{
+    struct buffer write = { 0 };
+    model_print_write(deep, move->group * HASHES_A_GROUP, version, &write);
+    operator_call(deep, move->nodes[SOURCE], "%.*s", (int)write.size, write.data);
+    buffer_fini(&write);
+}
+
+/* A key stays on both nodes, as when the reply to MIGRATE is lost, and then changes at the
+ * source. */
+void fault_key_on_both_nodes(struct deep *deep, struct episode *episode)
+{
+    unsigned source = episode->primary, target = fault_draw_target(deep, episode);
+    struct move move = { episode->group, episode->slot, { [SOURCE] = source, [TARGET] = target } };
+    struct hash_name name = model_name(deep, move.group * HASHES_A_GROUP);
+    clients_pause(deep, true);
+    deep_run(deep, 200);
+    write_first_hash(deep, &move, 1);
+    deep->ledger->moves_by_keys = deep->ledger->was_split[move.group] = true;
+    operator_call(deep, target, "CLUSTER SETSLOT %u IMPORTING %.40s", move.slot,
+                  ID_OF(deep, source));
+    operator_call(deep, source, "CLUSTER SETSLOT %u MIGRATING %.40s", move.slot,
+                  ID_OF(deep, target));
+    ledger_excuse(deep, NODE_BIT(source));
+    operator_call(deep, source, "MIGRATE %s 7000 %s 0 5000 COPY", deep->nodes[target].ip,
+                  name.text);
+    write_first_hash(deep, &move, 2);
+    clients_focus(deep, (move.group + 1) % GROUP_COUNT); /* or they might delete the key at once */
+    clients_pause(deep, false);
+    clients_hurry(deep, 500);
+    deep_run(deep, 500);
+    repair_open_slot(deep, &move);
+}

@@ -866,6 +866,8 @@ const struct script scripts[] = {
     { { "cut-during-switch", cut_during_switch }, { .shards = 2, .replicas = 2 } },
     { { "late-list", late_list }, { CONSENSUS, .shares = true, .shards = 1, .replicas = 2 } },
     { { "lost-commit", lost_commit }, { CONSENSUS, .has_aof = true, .shards = 1, .replicas = 2 } },
+    { { "undecided-source", fault_undecided_source }, { CONSENSUS, .has_queries = true } },
+    { { "key-on-both-nodes", fault_key_on_both_nodes }, { .has_queries = true } },
     { { .name = NULL } },
 };
 /* clang-format on */
