@@ -93,8 +93,9 @@ class Chaos(unittest.TestCase):
         self.search_through("--form", "commands", "--faults", "kill,cut-bus,migrate,reshard")
 
     @eirtest.soak
-    def test_queries_through_the_proxy_are_right_through_all_faults(self):
-        self.search_through("--proxy", "--spares", "2")
+    def test_queries_through_the_proxy_are_right_through_faults_and_scaling(self):
+        self.search_through("--proxy", "--spares", "2", "--faults",
+                            "kill,wipe,partition,migrate-fault,scale,drain")
 
     @eirtest.soak
     def test_a_pair_of_sites_survives_a_round_of_faults(self):
