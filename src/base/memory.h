@@ -72,7 +72,7 @@ enum memory_wait {
     MEMORY_QUERIES, /* received, and not executed */
     MEMORY_GARBAGE, /* deleted, about: another thread is freeing it */
     MEMORY_SNAPSHOTS, /* encoded, and not taken by the disk or a replica */
-    MEMORY_INDEXES,   /* of search: dead entries, and dropped indexes, which are yet to be freed */
+    MEMORY_INDEXES,   /* of search: dead entries, dropped indexes, and running queries */
     MEMORY_WAIT_COUNT
 };
 void memory_waits(enum memory_wait kind, int64_t change);

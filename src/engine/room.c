@@ -74,6 +74,14 @@ static void make_room(struct engine *engine)
         note_enough(room, now);
 }
 
+static bool obeys_limit(const struct engine *engine)
+{
+    /* A full sync that is loaded beside the keys will replace them: no room is made for it. */
+    if (engine->permit.is_loading_beside) return false;
+    if (engine->permit.is_standby) return false;
+    return !engine->permit.is_replica || !engine->settings.replica_ignores_memory;
+}
+
 void room_check(struct engine *engine)
 {
     if (coroutine_is_unfinished(&engine->runner.coroutine)) return;
@@ -83,13 +91,17 @@ void room_check(struct engine *engine)
         if (engine->room.over_since != 0) note_enough(&engine->room, engine->ticks());
         return;
     }
-    /* A full sync that is loaded beside the keys will replace them: no room is made for it. */
-    if (engine->permit.is_loading_beside) return;
-    if (engine->permit.is_standby) return;
-    if (engine->permit.is_replica && engine->settings.replica_ignores_memory) return;
+    if (!obeys_limit(engine)) return;
     engine->room.is_lacking = engine->permit.is_loading; /* what is not here yet cannot be chosen */
     if (engine->permit.is_loading || !may_evict(engine)) return;
     make_room(engine);
+}
+
+/* During a pause, `is_lacking` is false whatever the policy. */
+bool engine_lacks_room(const struct engine *engine, size_t slack)
+{
+    if (engine->settings.memory_max == 0 || !obeys_limit(engine)) return false;
+    return (engine->room.is_lacking || !engine->settings.may_evict) && memory_over(engine) > slack;
 }
 
 void engine_evict_excess(struct engine *engine, struct engine_clock clock)

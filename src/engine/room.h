@@ -1,12 +1,16 @@
-/* Explicit eviction for the restore of a backup, during which automatic eviction is off. */
+/* What maxmemory means for work that is no command: restoring a backup, and building an index. */
 #ifndef EIR_ENGINE_ROOM_H
 #define EIR_ENGINE_ROOM_H
 
 #include "engine/engine.h"
 
+/* Whether this node obeys maxmemory, is above it by more than `slack` bytes, and may evict nothing.
+ */
+bool engine_lacks_room(const struct engine *engine, size_t slack);
+
 /* Evicts keys until memory is within maxmemory, as far as the policy allows. It has no time limit,
  * or a restore would load keys faster than they are evicted. The work is bounded by what was loaded
- * since the last call. */
+ * since the last call. Automatic eviction is off during a restore. */
 void engine_evict_excess(struct engine *engine, struct engine_clock clock);
 
 #endif

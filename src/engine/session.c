@@ -16,9 +16,24 @@ void session_close(struct engine *engine, struct session *session, enum session_
     session_has_output(engine, session);
 }
 
+/* A read goes on for so long after the end of its client's input. That client has probably left,
+ * but it may have closed only its own side, as `nc -N` does, and await the reply. */
+#define AFTER_END_MS 1000
+
+void session_limit_yield(struct engine *engine, struct session *session)
+{
+    struct blocked *blocked = &session->blocked;
+    if (blocked->waiter == NULL || blocked->waiter->state == NULL) return;
+    if (blocked->timed_out == NULL) return;
+    time_ms end_ms = engine->clock.now_ms + AFTER_END_MS;
+    if (blocked->deadline.index == HEAP_INDEX_NONE || end_ms < blocked->deadline.due_ms)
+        heap_set(&engine->deadlines, &blocked->deadline, end_ms);
+}
+
 void session_end_input(struct engine *engine, struct session *session)
 {
     session->has_ended = true;
+    session_limit_yield(engine, session);
     const struct interceptor *interceptor = session->intercept.by;
     if (interceptor != NULL && interceptor->end_input != NULL)
         interceptor->end_input(engine, session);

@@ -151,6 +151,7 @@ struct search_catalog *catalog_create(struct keyspace *keyspace)
                                                     .swapped = on_swapped,
                                                     .adopted = on_adopted };
     list_init(&catalog->busy);
+    list_init(&catalog->large_runs);
     heap_init(&catalog->timers);
     return catalog;
 }
@@ -160,6 +161,7 @@ void catalog_destroy(struct search_catalog *catalog)
     while (catalog->count > 0) catalog_drop(catalog, catalog->entries[catalog->count - 1]);
     ensure(list_is_empty(&catalog->busy));
     ensure(catalog->lag.stale_count == 0);
+    ensure(catalog->scan_bytes == 0);
     catalog_garbage_destroy(catalog->garbage);
     search_document_fini(&catalog->document);
     heap_fini(&catalog->timers);
@@ -331,6 +333,7 @@ void catalog_stats_read(const struct catalog_entry *entry, struct catalog_stats 
 {
     *stats = (struct catalog_stats){ .stale_count = entry->derived->stale.queued_count,
                                      .is_backfilling = entry->backfill.is_running,
+                                     .is_paused = upkeep_is_paused(entry),
                                      .backfill_share = backfill_share(entry),
                                      .failure_count = entry->failure_count,
                                      .last_failure = buffer_bytes(&entry->last_failure),

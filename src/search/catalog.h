@@ -50,15 +50,18 @@ void catalog_set_alias(struct search_catalog *catalog, uint32_t db, struct bytes
 
 bool catalog_has_work(const struct search_catalog *catalog, time_ms wall_ms);
 void catalog_work(struct search_catalog *catalog, time_ms wall_ms, int64_t *work);
-/* Works only on this index, until its backfill is complete or `work` is spent. */
-void catalog_backfill(struct search_catalog *catalog, struct catalog_entry *entry, time_ms wall_ms,
-                      int64_t *work);
+/* While backfills are paused, queries of their indexes fail with an OOM error. */
+void catalog_pause_backfills(struct search_catalog *catalog, bool is_paused);
 
 /* For DROPINDEX DD, once a run has waited: visits a few keys from `cursor` on, beginning at 0, and
  * returns the next cursor, or 0 at the end. Each key is in the index at that moment, and `visit`
  * may delete it. */
 uint64_t catalog_scan_keys(struct search_catalog *catalog, struct catalog_entry *entry,
                            uint64_t cursor, time_ms wall_ms, search_visit visit, void *context);
+/* The same without a wait, for an index that is being built: it visits the keys of the database
+ * that the backfill would index. Its cursors are not those of catalog_scan_keys. */
+uint64_t catalog_scan_database(struct catalog_entry *entry, uint64_t cursor, time_ms wall_ms,
+                               int64_t *work, search_visit visit, void *context);
 
 /* The contents of dropped indexes, or NULL. The caller has any thread free them by
  * catalog_garbage_destroy. Until then they do not count towards maxmemory. */
@@ -71,6 +74,7 @@ void catalog_garbage_destroy(void *garbage);
 struct catalog_lag {
     uint64_t stale_count;
     size_t backfill_count;
+    bool is_paused;        /* see catalog_pause_backfills */
     size_t bloated_count;  /* indexes of which more than a quarter is dead */
     size_t awaiting_count; /* queries that wait for a backfill */
 };
@@ -80,6 +84,7 @@ struct catalog_stats {
     struct search_index_stats index;
     uint64_t stale_count;
     bool is_backfilling;
+    bool is_paused;        /* its backfill is */
     double backfill_share; /* from 0 to 1 */
     uint64_t failure_count;
     struct bytes last_failure, last_failed_key; /* borrowed; empty if there was none */

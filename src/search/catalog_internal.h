@@ -58,6 +58,11 @@ struct search_catalog {
     struct search_document document; /* serves one key after another */
     struct derived *garbage;         /* owned */
     uint64_t failure_count, query_count;
+
+    /* The memory of all queries. */
+    size_t request_bytes, scan_bytes;
+    struct list large_runs; /* of struct search_run, in the order in which they became large */
+    uint64_t step_count;    /* of all runs */
 };
 
 /* ---- upkeep.c ---- */
@@ -72,6 +77,8 @@ bool upkeep_takes_type(const struct catalog_entry *entry, const struct entry *st
 /* Makes the key stale. */
 void upkeep_mark(struct catalog_entry *entry, const struct key *key);
 void upkeep_begin_backfill(struct catalog_entry *entry);
+/* Whether the index has a backfill that stands still for want of memory. */
+bool upkeep_is_paused(const struct catalog_entry *entry);
 /* Reads the keys that were queued before `ticket`, and those that were due at `due_ms`. False:
  * `work` is spent, and some are left. */
 bool upkeep_catch_up(struct catalog_entry *entry, uint64_t ticket, time_ms due_ms, time_ms wall_ms,

@@ -46,6 +46,13 @@
 /* The bytes of one reply to FT.SEARCH. */
 #define SEARCH_REPLY_SIZE_MAX GIB
 
+/* A request or a scan of more bytes than this is large. While all scans together have more than
+ * their limit, the large ones run one after the other. Beyond theirs, large requests are refused.
+ */
+#define SEARCH_SMALL_SIZE_MAX    (64 * KIB)
+#define SEARCH_SCANS_SIZE_MAX    (32 * MIB)
+#define SEARCH_REQUESTS_SIZE_MAX (128 * MIB)
+
 /* Long work is done in slices. A function takes `int64_t *work`, subtracts what it has spent, and
  * returns soon after that has fallen to zero. A unit is about 10 ns. */
 #define SEARCH_ANY_WORK INT64_MAX

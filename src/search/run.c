@@ -1,11 +1,15 @@
 /* One query from its arrival to its rows.
  *
  * The query itself reads the stale keys that it waits for, with its own budget. So it needs nobody
- * else in a transaction, and it pays only for its own index. */
+ * else in a transaction, and it pays only for its own index.
+ *
+ * A query's memory does not count towards maxmemory, since no key should go for it. It has bounds
+ * of its own instead (limits.h). */
 #include "search/run.h"
 
 #include "base/digest.h"
 #include "base/ensure.h"
+#include "base/error_text.h"
 #include "base/memory.h"
 #include "keyspace/hidden.h"
 #include "search/catalog_internal.h"
@@ -14,7 +18,7 @@
 struct search_run {
     struct catalog_entry *entry; /* borrowed; NULL once the run is abandoned */
     struct list_link link;       /* in the entry's list */
-    const char *why_abandoned;
+    const char *why_failed;
     struct search_request *request; /* owned */
     const uint8_t *slots;           /* borrowed */
     uint8_t *shown_slots;           /* owned; `slots` without the hidden ones, if there are any */
@@ -25,7 +29,82 @@ struct search_run {
     uint64_t ticket;
     time_ms began_ms;
     struct search_scan *scan; /* owned */
+
+    size_t request_bytes, scan_bytes; /* its parts of the catalog's sums */
+    size_t uncounted_bytes;           /* as told to memory_waits */
+    struct list_link large_link;      /* in the catalog's list, once its scan has been large */
+    uint64_t last_step;               /* by the catalog's step_count */
+    bool awaits_memory;
 };
+
+/* ---- Memory ---- */
+
+static void tell_memory(struct search_run *run)
+{
+    memory_waits_now(MEMORY_INDEXES, &run->uncounted_bytes, run->request_bytes + run->scan_bytes);
+}
+
+static void count_request(struct search_run *run)
+{
+    struct search_catalog *catalog = run->entry->catalog;
+    run->request_bytes = run->request->size;
+    catalog->request_bytes += run->request_bytes;
+    tell_memory(run);
+    if (run->request_bytes > SEARCH_SMALL_SIZE_MAX &&
+        catalog->request_bytes > SEARCH_REQUESTS_SIZE_MAX)
+        run->why_failed = error_too_many_queries;
+}
+
+static void set_scan_bytes(struct search_run *run, size_t bytes)
+{
+    struct search_catalog *catalog = run->entry->catalog;
+    catalog->scan_bytes = catalog->scan_bytes - run->scan_bytes + bytes;
+    run->scan_bytes = bytes;
+    tell_memory(run);
+    if (bytes > SEARCH_SMALL_SIZE_MAX && !list_link_is_in(&run->large_link))
+        list_append(&catalog->large_runs, &run->large_link);
+}
+
+/* Only the scan has allocated since `before`. Measuring it here misses none of its many parts. */
+static void count_scan(struct search_run *run, int64_t before)
+{
+    int64_t bytes = (int64_t)run->scan_bytes + memory_used_by_thread() - before;
+    set_scan_bytes(run, (size_t)MAX(bytes, 0));
+}
+
+/* The run's next step begins anew, as if the query had just arrived. */
+static void discard_scan(struct search_run *run)
+{
+    search_scan_destroy(run->scan);
+    run->scan = NULL;
+    run->has_begun = false;
+    memory_free(run->shown_slots);
+    run->shown_slots = NULL;
+    set_scan_bytes(run, 0);
+    upkeep_account(run->entry); /* the scan may have kept the index from being tidied */
+}
+
+static struct search_run *first_large_run(struct search_catalog *catalog)
+{
+    return LIST_FIRST(&catalog->large_runs, struct search_run, large_link);
+}
+
+static bool is_behind_another(struct search_run *run)
+{
+    return list_link_is_in(&run->large_link) && first_large_run(run->entry->catalog) != run;
+}
+
+/* Calls take turns. So if the first run has had no step since this one last had to wait, its call
+ * stands still, as when its client is paused. It then gives up its memory and its place. */
+static void pass_stalled_run(struct search_run *run)
+{
+    struct search_run *first = first_large_run(run->entry->catalog);
+    if (first->last_step >= run->last_step) return;
+    discard_scan(first);
+    list_remove(&first->large_link);
+}
+
+/* ---- The run ---- */
 
 struct search_run *search_run_create(struct search_catalog *catalog, struct catalog_entry *entry,
                                      struct search_request *request, const uint8_t *slots)
@@ -34,6 +113,8 @@ struct search_run *search_run_create(struct search_catalog *catalog, struct cata
     struct search_run *run = memory_alloc(sizeof(*run));
     *run = (struct search_run){ .entry = entry, .request = request, .slots = slots };
     list_append(&entry->runs, &run->link);
+    list_link_init(&run->large_link);
+    if (request != NULL) count_request(run);
     entry->query_count += request != NULL;
     catalog->query_count += request != NULL;
     return run;
@@ -49,9 +130,9 @@ static void set_awaiting(struct search_run *run, bool awaits_backfill)
 static void leave_entry(struct search_run *run)
 {
     set_awaiting(run, false);
-    search_scan_destroy(run->scan);
-    run->scan = NULL;
-    upkeep_account(run->entry); /* the scan may have kept the index from being tidied */
+    discard_scan(run);
+    run->entry->catalog->request_bytes -= run->request_bytes;
+    list_remove(&run->large_link);
     list_remove(&run->link);
     run->entry = NULL;
 }
@@ -60,7 +141,7 @@ void runs_abandon(struct catalog_entry *entry, const char *error)
 {
     LIST_EACH(&entry->runs, struct search_run, run, link)
     {
-        run->why_abandoned = error;
+        run->why_failed = error;
         leave_entry(run);
     }
 }
@@ -70,7 +151,7 @@ void search_run_destroy(struct search_run *run)
     if (run == NULL) return;
     if (run->entry != NULL) leave_entry(run);
     search_request_destroy(run->request);
-    memory_free(run->shown_slots);
+    memory_waits_now(MEMORY_INDEXES, &run->uncounted_bytes, 0);
     memory_free(run);
 }
 
@@ -93,7 +174,9 @@ static void begin_scan(struct search_run *run)
                                   .db = run->entry->db,
                                   .wall_ms = run->began_ms,
                                   .slots = shown_slots(run) };
+    int64_t before = memory_used_by_thread();
     run->scan = search_scan_create(run->entry->derived->index, run->request, &scope);
+    count_scan(run, before);
 }
 
 /* This takes one step whatever the budget, since a write in between would undo it. */
@@ -101,32 +184,40 @@ static bool rows_hold(struct search_run *run, time_ms wall_ms, int64_t *work)
 {
     for (size_t i = 0; i < search_scan_held_count(run->scan); i++)
         upkeep_refresh(run->entry, search_scan_row_at(run->scan, i).key, wall_ms, work);
-    return search_scan_rows_hold(run->scan, wall_ms);
+    int64_t before = memory_used_by_thread();
+    bool do_hold = search_scan_rows_hold(run->scan, wall_ms);
+    count_scan(run, before);
+    return do_hold;
 }
 
 static enum run_state step_scan(struct search_run *run, time_ms wall_ms, int64_t *work,
                                 struct search_error *error)
 {
     while (*work > 0) {
+        int64_t before = memory_used_by_thread();
         enum scan_state state = search_scan_step(run->scan, work, error);
+        count_scan(run, before);
         if (state == SCAN_FAILED) return RUN_FAILED;
         if (state == SCAN_DONE && rows_hold(run, wall_ms, work)) return RUN_DONE;
     }
     return RUN_MORE;
 }
 
-enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t *work,
-                               struct search_error *error)
+static enum run_state fail(struct search_error *error, const char *text)
+{
+    (void)snprintf(error->text, sizeof(error->text), "%s", text);
+    return RUN_FAILED;
+}
+
+static enum run_state advance(struct search_run *run, time_ms wall_ms, int64_t *work,
+                              struct search_error *error)
 {
     struct catalog_entry *entry = run->entry;
-    if (entry == NULL) {
-        (void)snprintf(error->text, sizeof(error->text), "%s", run->why_abandoned);
-        return RUN_FAILED;
-    }
     if (run->scan != NULL) return step_scan(run, wall_ms, work, error);
 
+    if (run->request != NULL && upkeep_is_paused(entry)) return fail(error, error_index_paused);
     set_awaiting(run, entry->backfill.is_running);
-    if (run->awaits_backfill) return RUN_AWAITS_BACKFILL;
+    if (run->awaits_backfill) return RUN_WAITS;
     if (!run->has_begun) {
         run->has_begun = true;
         run->ticket = entry->derived->stale.next_ticket;
@@ -136,6 +227,24 @@ enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t 
     if (run->request == NULL) return RUN_DONE;
     begin_scan(run);
     return step_scan(run, wall_ms, work, error);
+}
+
+/* While the scans have too much memory, only the first large one goes on. One that becomes large
+ * meanwhile is discarded, since a single step may reserve a whole heap. */
+enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t *work,
+                               struct search_error *error)
+{
+    if (run->why_failed != NULL) return fail(error, run->why_failed);
+    struct search_catalog *catalog = run->entry->catalog;
+    if (run->awaits_memory && is_behind_another(run)) pass_stalled_run(run);
+    run->last_step = ++catalog->step_count;
+    /* A run without a budget cannot wait, and its memory is free before another has a step. */
+    bool is_full = catalog->scan_bytes > SEARCH_SCANS_SIZE_MAX && *work < SEARCH_ANY_WORK / 2;
+    run->awaits_memory = is_full && is_behind_another(run);
+    if (run->awaits_memory) return RUN_WAITS;
+    enum run_state state = advance(run, wall_ms, work, error);
+    if (state == RUN_MORE && is_full && is_behind_another(run)) discard_scan(run);
+    return state;
 }
 
 const struct search_scan *search_run_scan(const struct search_run *run)

@@ -14,7 +14,9 @@ void search_run_destroy(struct search_run *run); /* at any time; NULL is allowed
 
 enum run_state {
     RUN_MORE,
-    RUN_AWAITS_BACKFILL, /* catalog_work has to finish that first */
+    /* For a backfill, which catalog_work has to finish. A run with a request may also wait for the
+     * memory of others, unless it is given SEARCH_ANY_WORK. */
+    RUN_WAITS,
     RUN_DONE,
     RUN_FAILED, /* `error` says why: a limit, or the index was dropped or altered meanwhile */
 };

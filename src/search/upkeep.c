@@ -39,6 +39,16 @@ static void set_busy(struct catalog_entry *entry, bool is_busy)
         list_append(&entry->catalog->busy, &entry->busy_link);
 }
 
+bool upkeep_is_paused(const struct catalog_entry *entry)
+{
+    return entry->backfill.is_running && entry->catalog->lag.is_paused;
+}
+
+static bool may_backfill(const struct catalog_entry *entry)
+{
+    return entry->backfill.is_running && !upkeep_is_paused(entry);
+}
+
 /* No dead byte counts towards maxmemory. If those beyond a quarter did, eviction would go on taking
  * keys for memory that is already on its way back. The wait of writers is what limits them. */
 void upkeep_account(struct catalog_entry *entry)
@@ -53,7 +63,7 @@ void upkeep_account(struct catalog_entry *entry)
     set_lag(entry, (struct catalog_lag){ .stale_count = derived->stale.queued_count,
                                          .backfill_count = entry->backfill.is_running,
                                          .bloated_count = is_bloated });
-    set_busy(entry, is_untidy || entry->backfill.is_running || derived->stale.queued_count > 0);
+    set_busy(entry, is_untidy || may_backfill(entry) || derived->stale.queued_count > 0);
     heap_set(&entry->catalog->timers, &entry->timer, heap_due_ms(&derived->stale.timers));
 }
 
@@ -191,7 +201,7 @@ static bool index_step(struct catalog_entry *entry, time_ms wall_ms, int64_t *wo
     const struct stale_keys *keys = &entry->derived->stale;
     struct stale_key *stale = stale_peek_before(keys, UINT64_MAX);
     if (stale == NULL) stale = stale_peek_due(keys, wall_ms);
-    if (entry->backfill.is_running && (stale == NULL || entry->backfill.owed_count == 0))
+    if (may_backfill(entry) && (stale == NULL || entry->backfill.owed_count == 0))
         backfill_step(entry, work);
     else if (stale != NULL)
         read_key(entry, stale, wall_ms, work);
@@ -200,12 +210,11 @@ static bool index_step(struct catalog_entry *entry, time_ms wall_ms, int64_t *wo
     return true;
 }
 
-void catalog_backfill(struct search_catalog *catalog, struct catalog_entry *entry, time_ms wall_ms,
-                      int64_t *work)
+void catalog_pause_backfills(struct search_catalog *catalog, bool is_paused)
 {
-    ensure(entry->catalog == catalog);
-    while (entry->backfill.is_running && *work > 0) index_step(entry, wall_ms, work);
-    upkeep_account(entry);
+    if (catalog->lag.is_paused == is_paused) return;
+    catalog->lag.is_paused = is_paused;
+    for (size_t i = 0; i < catalog->count; i++) upkeep_account(catalog->entries[i]);
 }
 
 /* ---- All indexes ---- */
@@ -249,6 +258,15 @@ static void copy_key(void *context, struct bytes key)
     buffer_append(context, key);
 }
 
+/* Returns the copied key at `*at`, and moves that on. */
+static struct bytes next_copy(const struct buffer *copies, size_t *at)
+{
+    size_t size;
+    memcpy(&size, copies->data + *at, sizeof(size));
+    *at += sizeof(size) + size;
+    return bytes_of(copies->data + *at - size, size);
+}
+
 uint64_t catalog_scan_keys(struct search_catalog *catalog, struct catalog_entry *entry,
                            uint64_t cursor, time_ms wall_ms, search_visit visit, void *context)
 {
@@ -256,14 +274,48 @@ uint64_t catalog_scan_keys(struct search_catalog *catalog, struct catalog_entry 
     cursor = search_index_scan_keys(entry->derived->index, cursor, STEP_KEYS, copy_key, &copies);
     int64_t work = SEARCH_ANY_WORK;
     for (size_t at = 0; at < copies.size;) {
-        size_t size;
-        memcpy(&size, copies.data + at, sizeof(size));
-        struct bytes key = bytes_of(copies.data + at + sizeof(size), size);
-        at += sizeof(size) + size;
+        struct bytes key = next_copy(&copies, &at);
         if (keyspace_key_is_hidden(catalog->keyspace, entry->db, key)) continue;
         upkeep_refresh(entry, key, wall_ms, &work);
         if (search_index_has(entry->derived->index, key)) visit(context, key);
     }
     buffer_fini(&copies);
+    return cursor;
+}
+
+struct database_scan {
+    struct catalog_entry *entry;
+    time_ms wall_ms;
+    int64_t work;
+    struct buffer copies;
+};
+
+static void copy_document_key(void *context, const struct entry *stored)
+{
+    struct database_scan *scan = context;
+    const struct search_definition *definition = scan->entry->definition;
+    struct search_document *document = &scan->entry->catalog->document;
+    scan->work += KEY_WORK;
+    if (!upkeep_takes_type(scan->entry, stored)) return;
+    if (!search_definition_covers(definition, entry_key(stored))) return;
+    struct search_error ignored;
+    if (search_document_read(document, definition, stored, scan->wall_ms, &ignored) ==
+        DOCUMENT_READ)
+        copy_key(&scan->copies, entry_key(stored));
+    scan->work += document->work;
+}
+
+uint64_t catalog_scan_database(struct catalog_entry *entry, uint64_t cursor, time_ms wall_ms,
+                               int64_t *work, search_visit visit, void *context)
+{
+    const struct keyspace *keyspace = entry->catalog->keyspace;
+    struct database_scan scan = { .entry = entry, .wall_ms = wall_ms };
+    cursor = keyspace_scan_all(keyspace, entry->db, cursor, STEP_KEYS, copy_document_key, &scan);
+    *work -= scan.work;
+    for (size_t at = 0; at < scan.copies.size;) {
+        struct bytes key = next_copy(&scan.copies, &at);
+        if (!keyspace_key_is_hidden(keyspace, entry->db, key)) visit(context, key);
+    }
+    buffer_fini(&scan.copies);
     return cursor;
 }

@@ -228,7 +228,10 @@ void waiter_destroy(struct waiting *waiting, struct waiter *waiter)
         if (list_is_empty(&key->waits) && !key->is_served) awaited_key_drop(waiting, key);
     }
     if (waiter->type == VALUE_STREAM) waiting->editing_count--;
-    if (waiter->state != NULL) waiter->destroy(waiter->state);
+    if (waiter->state != NULL) {
+        waiter->destroy(waiter->state);
+        memory_waits(MEMORY_QUERIES, -(int64_t)waiter->memory);
+    }
     list_remove(&waiter->link);
     memory_free_sized(waiter, waiter->memory);
 }

@@ -86,6 +86,8 @@ struct waiter *waiter_create(struct waiting *waiting, const struct call *call,
 void waiter_destroy(struct waiting *waiting, struct waiter *waiter);
 /* The session waits for keys, and its row is not just being served. */
 bool session_waits(const struct session *session);
+/* The session's input has ended. If it has yielded in a read (yield.h), that soon times out. */
+void session_limit_yield(struct engine *engine, struct session *session);
 
 struct key awaited_key_place(const struct awaited_key *key, const struct keyspace *keyspace);
 /* The last who waited for it went while it was served. */

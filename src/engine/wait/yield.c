@@ -63,6 +63,8 @@ static void block(struct call *call, const struct yield *yield)
     call->session->blocked.waiter = waiter;
     call->session->blocked.is_muted = call->writer == &engine->nowhere_writer;
     call->session->held_bytes += waiter->memory;
+    memory_waits(MEMORY_QUERIES, (int64_t)waiter->memory); /* until waiter_destroy */
+    if (call->session->has_ended) session_limit_yield(engine, call->session);
 }
 
 void call_yield(struct call *call, const struct yield *yield)

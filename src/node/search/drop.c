@@ -13,8 +13,10 @@
 #define STEP_WORK 10
 
 struct index_deletion {
-    /* Owned. It waits until the index has all keys, and fails once the index is gone. */
+    /* Owned. It waits for the stale keys, and fails once the index is gone. */
     struct search_run *run;
+    /* The index was being built. Finishing that first could take more memory than there is. */
+    bool scans_database;
     uint64_t cursor;
     /* These two belong to the present slice. */
     struct call *call;
@@ -53,8 +55,12 @@ static bool delete_some(struct index_deletion *deletion, struct catalog_entry *e
     struct call *call = deletion->call;
     do {
         deletion->work -= STEP_WORK;
-        deletion->cursor = catalog_scan_keys(index_catalog(call), entry, deletion->cursor,
-                                             call->wall_ms, delete_key, deletion);
+        if (deletion->scans_database)
+            deletion->cursor = catalog_scan_database(entry, deletion->cursor, call->wall_ms,
+                                                     &deletion->work, delete_key, deletion);
+        else
+            deletion->cursor = catalog_scan_keys(index_catalog(call), entry, deletion->cursor,
+                                                 call->wall_ms, delete_key, deletion);
     } while (deletion->cursor != 0 && deletion->work > 0);
     return deletion->cursor == 0;
 }
@@ -74,9 +80,11 @@ static bool step(struct call *call, struct index_deletion *deletion)
     struct catalog_entry *entry = search_run_entry(deletion->run);
     if (!index_permit(call, catalog_definition(entry), ACL_WRITES)) return true;
     if (!index_is_served(call, false)) return true;
-    if (state == RUN_AWAITS_BACKFILL)
-        catalog_backfill(index_catalog(call), entry, call->wall_ms, &deletion->work);
-    if (state != RUN_DONE || !delete_some(deletion, entry)) return false;
+    if (state == RUN_WAITS && !deletion->scans_database) {
+        deletion->scans_database = true;
+        deletion->cursor = 0;
+    }
+    if (state == RUN_MORE || !delete_some(deletion, entry)) return false;
     drop(call, entry);
     return true;
 }

@@ -78,7 +78,7 @@ static void go_on(struct call *call, struct query *query)
     int64_t work = command_slice_work(call);
     enum run_state state = query_step(call, query->run, &work, &error);
     /* FT.INFO shows the progress of a backfill, so it does not wait for one. */
-    if (state == RUN_AWAITS_BACKFILL && search_run_request(query->run) == NULL) state = RUN_DONE;
+    if (state == RUN_WAITS && search_run_request(query->run) == NULL) state = RUN_DONE;
     if (state == RUN_DONE) {
         reply(call, query);
     } else if (state == RUN_FAILED) {
@@ -87,7 +87,7 @@ static void go_on(struct call *call, struct query *query)
         call_yield(call, &(struct yield){ .state = query,
                                           .destroy = query_destroy,
                                           .deadline_ms = query->deadline_ms,
-                                          .is_idle = state == RUN_AWAITS_BACKFILL });
+                                          .is_idle = state == RUN_WAITS });
         return;
     } else {
         reply_error(call, error_index_not_built);

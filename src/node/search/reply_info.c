@@ -250,7 +250,8 @@ static void reply_failures(struct call *call, const struct catalog_stats *stats)
                 has_failed ? stats->last_failure : BYTES("N/A"));
     reply_bytes(put(&pairs, "last indexing error key"),
                 has_failed ? stats->last_failed_key : BYTES("N/A"));
-    reply_simple(put(&pairs, "background indexing status"), "OK");
+    reply_simple(put(&pairs, "background indexing status"),
+                 stats->is_paused ? "paused: out of memory" : "OK");
     pairs_end(&pairs);
 }
 

@@ -5,6 +5,8 @@
  * and however often a key is written, it is stale only once. */
 #include "node/search/search.h"
 
+#include "base/log.h"
+#include "engine/room.h"
 #include "node/core/effects.h"
 #include "node/core/state.h"
 #include "node/snapshot/job_budget.h"
@@ -17,6 +19,10 @@
 #define WAITING_TURN_NS 50000
 /* A node is ready after so long, even if it has not indexed what it has loaded. */
 #define WARMING_MAX_MS 600000
+/* A backfill may pass maxmemory by this part of it, or by this size. A full node is a little above
+ * its limit, and must get its indexes back when it restarts. */
+#define SLACK_PART 10
+#define SLACK_MIN  ((size_t)MIB)
 
 struct search_work {
     struct job_budget budget;
@@ -24,6 +30,7 @@ struct search_work {
     uint64_t commands; /* the engine's count at the last turn */
     int64_t fixed_work;
     bool is_overloaded;
+    bool has_warned; /* of a pause of the present backfills */
     bool was_replica;
     time_ms warming_until_ms; /* 0: the node is not warming */
 };
@@ -55,6 +62,11 @@ static void search_fini(struct node *node)
     node->catalog = NULL;
 }
 
+static bool is_backfilling(struct catalog_lag lag)
+{
+    return lag.backfill_count > 0 && !lag.is_paused;
+}
+
 /* ---- Readiness ----
  *
  * Only loaded keys keep a node from being ready. A backfill for FT.CREATE must not, and neither may
@@ -84,7 +96,7 @@ bool search_is_warming(const struct node *node)
 {
     if (node->clock.now_ms >= search_of(node)->warming_until_ms) return false;
     struct catalog_lag lag = catalog_lag(node->catalog);
-    return lag.backfill_count > 0 || lag.stale_count > SEARCH_STALE_MAX;
+    return is_backfilling(lag) || lag.stale_count > SEARCH_STALE_MAX;
 }
 
 /* ---- The turn ---- */
@@ -102,7 +114,7 @@ static struct snapshot_job_shares shares_of(const struct node *node)
     if (search_of(node)->is_overloaded)
         return (struct snapshot_job_shares){ .due_percent = 50, .spare_percent = 95 };
     if (lag.awaiting_count > 0 || search_is_warming(node) ||
-        (lag.stale_count > 0 && lag.backfill_count == 0))
+        (lag.stale_count > 0 && !is_backfilling(lag)))
         return (struct snapshot_job_shares){ .due_percent = 25, .spare_percent = 90 };
     /* Nobody waits for this backfill, or for tidying. */
     return (struct snapshot_job_shares){ .due_percent = 10, .spare_percent = 25 };
@@ -148,10 +160,27 @@ static void hold_writers(struct node *node)
         wait_lift(node->engine, WAIT_INDEXING);
 }
 
+static void pause_backfills(struct node *node)
+{
+    struct search_work *search = search_of(node);
+    bool has_backfills = catalog_lag(node->catalog).backfill_count > 0;
+    size_t slack = MAX((size_t)node->config->maxmemory_bytes / SLACK_PART, SLACK_MIN);
+    bool must_pause =
+        has_backfills && !node_is_loading(node) && engine_lacks_room(node->engine, slack);
+    catalog_pause_backfills(node->catalog, must_pause);
+    if (must_pause && !search->has_warned)
+        log_warning("Building search indexes has paused, since memory is above maxmemory and no "
+                    "key may be evicted. Their queries fail until you raise maxmemory, delete "
+                    "keys or drop an index.");
+    search->has_warned = has_backfills && (search->has_warned || must_pause);
+}
+
 static void search_turn(struct node *node)
 {
     struct search_work *search = search_of(node);
     node_free_later(node, catalog_garbage_take(node->catalog), catalog_garbage_destroy);
+    /* A pause has always warned, so a node without indexes can skip this. */
+    if (search->has_warned || catalog_count(node->catalog) > 0) pause_backfills(node);
     bool is_due = has_work(node);
     if (is_due) {
         node_mark(node, "propagation");

@@ -73,6 +73,7 @@ static void *allocate(struct query_parser *parser, size_t size)
         block = memory_alloc(sizeof(*block) + room);
         *block = (struct request_block){ .next = parser->request->blocks, .size = room };
         parser->request->blocks = block;
+        parser->request->size += memory_class(sizeof(*block) + room);
     }
     block->used += size;
     return block->data + block->used - size;

@@ -83,6 +83,7 @@ struct search_request {
     unsigned dialect;   /* 0: the client has named none */
     time_ms timeout_ms; /* -1: the client has named none */
 
+    size_t size;                  /* of its blocks */
     struct request_block *blocks; /* private: all that the request points to lies in these */
 };
 

@@ -604,7 +604,7 @@ static void step_slow_query(int side)
     int64_t work = draw(4) == 0 ? 200 : 1 + draw(20);
     struct search_error error;
     enum run_state state = search_run_step(slow->run, node_at(side)->clock.wall_ms, &work, &error);
-    seen.backfills += state == RUN_AWAITS_BACKFILL;
+    seen.backfills += state == RUN_WAITS;
     if (state == RUN_DONE) check_slow_query(side);
     if (state == RUN_FAILED) EXPECT(search_run_entry(slow->run) == NULL);
     if (state != RUN_DONE && state != RUN_FAILED) return;

@@ -178,6 +178,19 @@ TEST(the_requests_of_a_client_that_has_left_run_to_their_end)
     SHOWS("INFO clients", "connected_clients:3\r\n");
 }
 
+/* Each query waits for the backfill. The second one begins after the end of the input. */
+TEST_LOOP(the_queries_of_a_client_that_has_left_get_a_second_each, 0, 2)
+{
+    shell_say(&shell, ASKER,
+              _i == 0 ? LONG "\r\n" LONG "\r\n" : LONG " TIMEOUT 0\r\n" LONG " TIMEOUT 0\r\n");
+    shell_turn(&shell,
+               &(struct node_input){ .type = NODE_CLOSED, .connection = shell.clients[ASKER] });
+    shell_pass(&shell, 1900);
+    SHOWS("INFO clients", "blocked_clients:1\r\n");
+    shell_pass(&shell, 200);
+    SHOWS("INFO clients", "connected_clients:3\r\n");
+}
+
 static void unblock_asker(const char *how)
 {
     char line[64];
@@ -264,7 +277,7 @@ TEST(a_key_that_expires_is_a_row_exactly_while_it_exists)
     }
 }
 
-TEST(a_drop_builds_the_index_and_deletes_its_keys_in_slices)
+TEST(a_drop_during_a_backfill_deletes_the_keys_in_slices)
 {
     ASK(OTHER, "HSET other t food", ":1\r\n");
     SAY(ASKER, "FT.DROPINDEX i DD\r\nDBSIZE");
@@ -278,6 +291,14 @@ TEST(a_drop_builds_the_index_and_deletes_its_keys_in_slices)
     settle();
     HEARS(ASKER, "+OK\r\n:1\r\n");
     ASK(ASKER, "FT._LIST", "*0\r\n");
+}
+
+TEST(a_drop_during_a_backfill_spares_a_key_that_cannot_be_indexed)
+{
+    SAY(OTHER, "HSET n:good n 1\r\nHSET n:bad n x\r\nSET n:text 1");
+    SAY(OTHER, "FT.CREATE n PREFIX 1 n: SCHEMA n NUMERIC\r\nFT.DROPINDEX n DD");
+    settle();
+    ASK(ASKER, "EXISTS n:good\r\nDBSIZE", ":0\r\n:6002\r\n");
 }
 
 TEST(a_drop_stops_in_a_replica_and_can_be_repeated)
