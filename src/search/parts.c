@@ -107,6 +107,7 @@ static void code_stats(struct part_codec *codec, struct catalog_stats *stats)
     index->vector_bytes = code_number(codec, index->vector_bytes);
     stats->stale_count = code_number(codec, stats->stale_count);
     stats->is_backfilling = code_number(codec, stats->is_backfilling) != 0;
+    stats->is_paused = code_number(codec, stats->is_paused) != 0;
     stats->backfill_share = code_double(codec, stats->backfill_share);
     stats->failure_count = code_number(codec, stats->failure_count);
     stats->last_failure = code_text(codec, stats->last_failure);
@@ -330,6 +331,7 @@ void parts_merge_stats(const struct query_part *parts, size_t count, struct cata
         stats->failure_count += own->failure_count;
         stats->query_count = MAX(stats->query_count, own->query_count);
         stats->is_backfilling |= own->is_backfilling;
+        stats->is_paused |= own->is_paused;
         if (own->is_backfilling)
             stats->backfill_share = MIN(stats->backfill_share, own->backfill_share);
         if (own->last_failure.size == 0) continue;

@@ -186,12 +186,12 @@ void ft_part(struct call *call)
     if (part == NULL) part = memory_alloc_zero(sizeof(*part));
     enum run_state state = step(call, &inner, part);
     call->is_failed |= inner.is_failed;
-    if (state == RUN_MORE || state == RUN_AWAITS_BACKFILL)
+    if (state == RUN_MORE || state == RUN_WAITS)
         call_yield(call,
                    &(struct yield){ .state = part,
                                     .destroy = shard_part_destroy,
                                     .deadline_ms = query_deadline_ms(call, part->style.timeout_ms),
-                                    .is_idle = state == RUN_AWAITS_BACKFILL });
+                                    .is_idle = state == RUN_WAITS });
     else if (call_yielded_state(call) == NULL)
         shard_part_destroy(part);
 }

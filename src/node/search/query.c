@@ -114,7 +114,7 @@ static bool step(struct call *call, struct query *query, struct yield *yield)
     }
     if (query->run == NULL && !begin_run(call, query)) return false;
     enum run_state state = query_advance(call, query->run);
-    yield->is_idle = state == RUN_AWAITS_BACKFILL;
+    yield->is_idle = state == RUN_WAITS;
     if (state == RUN_FAILED) return false;
     if (state != RUN_DONE && call_may_yield(call)) return true;
     if (state != RUN_DONE)

@@ -58,7 +58,7 @@ enum run_state query_advance(struct call *call, struct search_run *run)
     enum run_state state = query_step(call, run, &work, &error);
     if (state == RUN_FAILED) reply_error(call, error.text);
     /* FT.INFO shows the progress of a backfill, so it does not wait for one. */
-    if (state == RUN_AWAITS_BACKFILL && query_is_info(call)) state = RUN_DONE;
+    if (state == RUN_WAITS && query_is_info(call)) state = RUN_DONE;
     /* A reply is never sent on an earlier slice's permission. */
     if (state == RUN_DONE && call_yielded_state(call) != NULL &&
         !index_permit(call, catalog_definition(search_run_entry(run)), ACL_READS))
