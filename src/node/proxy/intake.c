@@ -612,11 +612,10 @@ static enum offer ask_about_cluster(const struct intake *intake)
 }
 
 /* A query takes the pooled hops in any database. The other commands of a pinned database concern
- * only its primary, and are forwarded so that WAIT covers them. */
+ * only its primary, and are forwarded so that WAIT covers them, and LOCAL means that primary. */
 static enum offer search(const struct intake *intake)
 {
-    uint32_t flags = intake->call->entry->flags;
-    bool is_query = flags & CMD_READ && flags & CMD_NAMES_INDEX;
+    bool is_query = strcmp(intake->call->command->name, "ft.search") == 0;
     return is_pinned(intake) && !is_query ? forward_keys(intake) : run_here(intake, OFFER_DECLINED);
 }
 
