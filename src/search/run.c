@@ -13,6 +13,9 @@
 #include "search/catalog_internal.h"
 #include <stdio.h>
 
+/* Checking a rewritten row against the query takes about two microseconds. */
+#define ROUND_WORK 200
+
 struct search_run {
     struct catalog_entry *entry; /* borrowed; NULL once the run is abandoned */
     struct list_link link;       /* in the entry's list */
@@ -171,6 +174,8 @@ static bool rows_hold(struct search_run *run, time_ms wall_ms, int64_t *work)
     int64_t before = memory_used_by_thread();
     bool do_hold = search_scan_rows_hold(run->scan, wall_ms);
     count_scan(run, before);
+    /* Rounds follow each other for as long as rows give way, and others must get their turn. */
+    if (!do_hold) *work -= ROUND_WORK * (int64_t)(1 + search_scan_held_count(run->scan));
     return do_hold;
 }
 

@@ -380,7 +380,9 @@ bool search_scan_rows_hold(struct search_scan *scan, time_ms wall_ms)
     /* Each round takes further spares, so the rounds end however the keys are written. */
     size_t outranked_count = count_outranked(scan);
     if (outranked_count == 0) return true;
-    page->count_max += outranked_count;
+    /* Rows beyond the page have been rewritten too. Keeping them would make each round dearer. */
+    while (page->count > scan->page_size) ranked_row_fini(&page->rows[--page->count]);
+    page->count_max = scan->page_size + outranked_count;
     scan->phase = SCAN_FILLING;
     return false;
 }

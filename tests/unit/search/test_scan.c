@@ -494,6 +494,8 @@ static void step(struct model_scan *scan, int work_max)
     if (state == SCAN_FAILED) ck_abort_msg("%s", error.text);
     if (state == SCAN_MORE && below(3000) > 0) return;
     if (state == SCAN_DONE) {
+        /* Checking the page takes one step, so its cost must not grow with the writes. */
+        ck_assert_uint_le(search_scan_held_count(scan->scan), 2 * scan->request.limit);
         for (int i = below(2) ? 0 : below(8); i > 0; i--) disturb();
         if (!search_scan_rows_hold(scan->scan, wall_ms)) {
             refill_count++;
