@@ -122,6 +122,12 @@ static void keep_reply(struct pool_part *part, struct bytes reply)
     if (gather->request.session != NULL) gather->request.session->held_bytes += reply.size;
 }
 
+/* The same holds for a reply of which only a part has arrived. */
+static void hop_buffered(struct node *node, struct proxy_hop *hop)
+{
+    memory_waits_now(MEMORY_REPLIES, &hop->buffered_size, hop->link->input.capacity);
+}
+
 static bool hop_take(struct node *node, struct proxy_hop *hop, struct bytes reply)
 {
     struct hop_pool *pool = &hop->peer->pool;
@@ -146,6 +152,7 @@ static void forget_hop(struct proxy_hop *hop)
 {
     struct hop_pool *pool = &hop->peer->pool;
     ensure(list_is_empty(&hop->sent));
+    memory_waits_now(MEMORY_REPLIES, &hop->buffered_size, 0);
     if (hop == pool->shared) {
         ensure(pool->shared_size == 0);
         pool->shared = NULL;
@@ -177,7 +184,7 @@ static void hop_ended(struct node *node, struct proxy_hop *hop, enum hop_end end
     forget_hop(hop);
 }
 
-static const struct hop_user pooled_hops = { hop_opened, hop_take, NULL, hop_ended };
+static const struct hop_user pooled_hops = { hop_opened, hop_take, hop_buffered, hop_ended };
 
 /* ---- sending ------------------------------------------------------------------------------- */
 

@@ -141,6 +141,19 @@ class Shared(eirtest.TestCase):
             second.call("ACL", "SETUSER", "reader", *rules)
             self.assertEqual(client.ask("FT.SEARCH", "i", *COUNT, "SOMESHARDS").code, "NOPERM")
 
+    def test_large_parts_evict_no_key(self):
+        node = self.nodes[0]
+        self.proxy.call("FT.CREATE", "i", "SCHEMA", "t", "TAG")
+        self.proxy.pipeline([("HSET", n, "t", "a", "body", "x" * 10000) for n in range(1500)])
+        limit = int(node.client().info()["used_memory"]) + 6 * 2**20
+        self.addCleanup(node.call, "CONFIG", "SET", "maxmemory", 0)
+        node.call("CONFIG", "SET", "maxmemory", limit, "maxmemory-policy", "allkeys-lru")
+        clients = [node.client() for _ in range(10)]
+        for client in clients:
+            client.send("FT.SEARCH", "i", "*", "LIMIT", 1499, 1)
+        self.assertEqual([client.read()[0] for client in clients], [1500] * 10)
+        self.assertEqual(node.client().info()["evicted_keys"], "0")
+
     def test_a_client_cannot_ask_for_a_part(self):
         fill(self.proxy)
         for client in self.proxy, self.cluster.primary_of(0).client(), self.start_server().client():
