@@ -106,8 +106,9 @@ bool indexes_are_awaited(struct call *call)
     const struct node *node = node_of(call);
     struct index_fetch *fetch = fetch_of(node);
     if (keyspace_is_pinned(call->keyspace, (uint32_t)call->session->db)) return false;
-    if (fetch->is_settled || fetch->has_failed || !can_fetch(node)) return false;
+    if (fetch->is_settled || !can_fetch(node)) return false;
     fetch->is_asked = fetch->needs_review = true;
+    fetch->next_ms = MIN(fetch->next_ms, node->clock.now_ms + POLL_MS);
     gather_send_back(call, "a new primary is fetching the definitions of indexes");
     return true;
 }

@@ -10,7 +10,8 @@ struct call;
  * primary with slots. If it then lacks an index, that index does not exist. */
 bool indexes_are_settled(const struct node *node);
 /* For a shard's part whose answer depends on the absence of an index. True: this primary is not
- * settled, so it fetches, and has sent the call back. Nobody waits once a fetch has failed. */
+ * settled, so it fetches, and has sent the call back. That holds after a failed fetch too: a
+ * client that is told of no index may create one anew. */
 bool indexes_are_awaited(struct call *call);
 /* A command has changed the definitions, or confirmed them, so a running fetch may be outdated. */
 void indexes_note_change(struct node *node);

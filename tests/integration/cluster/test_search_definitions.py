@@ -202,6 +202,24 @@ class Restarts(Case):
         check(cluster.nodes, [key for key in FOUND if key_slot(key) in slots])
 
     @eirtest.long
+    def test_no_index_counts_as_missing_between_two_fetches(self):
+        cluster = self.with_index(self.classic(save=""))
+        first, second, _ = cluster.nodes
+        first.options["proxy-timeout"] = 200
+        first.kill()
+        second.kill()
+        first.start()
+        pinned.wait_log(first, "Cannot fetch the definitions")
+        second.start()
+        replies = []
+        with first.client() as client:
+            def is_answered():
+                replies.append(client.ask("FT.SEARCH", "shop", "*", "LIMIT", 0, 0))
+                return isinstance(replies[-1], list)
+            eirtest.wait_until(is_answered, 30)
+        self.assertEqual([reply for reply in replies if "no such index" in str(reply)], [])
+
+    @eirtest.long
     def test_older_files_bring_back_no_older_definition(self):
         cluster = self.classic(save="")
         fill(cluster)
