@@ -107,8 +107,9 @@ bool id_list_sort(struct id_list *list, int64_t *work)
 {
     if (list->count <= 1) return true;
     unsigned bits = bit_count(span_of(list->bounds));
+    ensure(bits > 0); /* ids outside the bounds were left out */
     if (list->digit_bits == 0) {
-        unsigned widest = widest_digit(list->count), pass_count = (bits + widest - 1) / widest;
+        unsigned widest = widest_digit(list->count), pass_count = 1 + (bits - 1) / widest;
         list->digit_bits = (bits + pass_count - 1) / pass_count;
     }
     do {
