@@ -62,7 +62,9 @@ lz4_dep = dependency('liblz4', version: '>=1.9')
 zstd_dep = dependency('libzstd', version: '>=1.4')
 # libstemmer has no file for pkg-config.
 stemmer_dep = cc.find_library('stemmer', has_headers: 'libstemmer.h')
-utf8proc_dep = dependency('libutf8proc')
+# The name of its shared library differs between Debian 12 and 13, and programs should run on both.
+utf8proc_dep = dependency('libutf8proc',
+  static: get_option('static-utf8proc').disable_auto_if(not get_option('static-libraries')).allowed())
 threads_dep = dependency('threads')
 edit_dep = dependency('libedit', required: get_option('cli'))
 archive_dep = dependency('libarchive', version: '>=3.4', required: get_option('cli'), disabler: true)
