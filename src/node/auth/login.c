@@ -171,7 +171,8 @@ static enum login_proof judge_link(struct node *node, const struct link *link, e
 }
 
 enum login_proof login_check_signature(struct node *node, enum auth_kind kind, struct bytes text,
-                                       const uint8_t signature[SHA256_SIZE], struct node_id *signer)
+                                       const uint8_t signature[SHA256_SIZE], struct node_id *signer,
+                                       struct login_origin *origin)
 {
     for (uint32_t place = 0; place < node->links.count; place++) {
         struct link *link = node->links.items[place];
@@ -181,7 +182,16 @@ enum login_proof login_check_signature(struct node *node, enum auth_kind kind, s
         uint8_t right[SHA256_SIZE];
         auth_sign(proof, text, right);
         *signer = proof->peer;
+        *origin = (struct login_origin){ link->number, kind };
         if (digest_equal(right, signature, sizeof(right))) return judge_link(node, link, kind);
     }
     return LOGIN_UNPROVED;
+}
+
+bool login_is_current(struct node *node, struct login_origin origin)
+{
+    struct link *link = node_link_find(node, origin.link);
+    return link != NULL && node_link_is_open_bus(link) &&
+           secret_proved(node, link, origin.kind) != NULL &&
+           judge_link(node, link, origin.kind) != LOGIN_UNPROVED;
 }

@@ -4,6 +4,7 @@
 
 #include "cluster/codec/auth.h"
 #include "engine/engine.h"
+#include "node/core/links.h"
 
 struct node;
 
@@ -57,10 +58,17 @@ enum login_proof {
      * certificate. */
     LOGIN_PROVED,
 };
+/* The bus link whose key has made a signature, and the credential that the key comes from. */
+struct login_origin {
+    connection_number link;
+    enum auth_kind kind;
+};
 /* Finds the member that has signed `text`, in which a relaying node describes the client that it
- * passes on. `signer` is set unless the result is LOGIN_UNPROVED. */
+ * passes on. `signer` and `origin` are set unless the result is LOGIN_UNPROVED. */
 enum login_proof login_check_signature(struct node *node, enum auth_kind kind, struct bytes text,
-                                       const uint8_t signature[SHA256_SIZE],
-                                       struct node_id *signer);
+                                       const uint8_t signature[SHA256_SIZE], struct node_id *signer,
+                                       struct login_origin *origin);
+/* Whether the link is still open, and still proves a credential that this node accepts. */
+bool login_is_current(struct node *node, struct login_origin origin);
 
 #endif

@@ -32,6 +32,8 @@
 /* A connection from a proxy that has run no request yet does not count as idle during this time,
  * because its first request is on its way. */
 #define FIRST_REQUEST_MS 1000
+/* For so long, a hop is taken to show the best credential that its proxy has. */
+#define FRESH_TRUST_MS 1000
 
 struct served {
     struct list_link link;
@@ -60,6 +62,14 @@ static void write_frame(struct engine *engine, struct session *session,
 {
     frame_write(frame, &session->output);
     session_has_output(engine, session);
+}
+
+/* Closes a hop, and tells its proxy that no unanswered request has run. */
+static void close_unanswered(struct node *node, struct session *session)
+{
+    write_frame(node->engine, session,
+                &(struct hop_frame){ FRAME_CLOSING, BYTES_EMPTY, BYTES_EMPTY });
+    session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
 }
 
 static void stop_running(struct served *served, const char *why_not)
@@ -150,6 +160,16 @@ static const char *error_of_part(const struct node *node, const struct served *s
     return is_believed ? NULL : error_gather_untrusted;
 }
 
+/* A pooled hop serves new clients for as long as it is busy, so it must follow changes of the
+ * credentials. The one that it has proved may be withdrawn, and its proxy may have got a better
+ * one. Only a new hop can show what holds now. */
+static bool is_trust_outdated(struct node *node, const struct served *served)
+{
+    if (served->trust != TRUST_NONE && !relay_hop_is_proved(node, served->session)) return true;
+    return served->part.error == error_gather_untrusted &&
+           node_waited_ms(node, served->session->created_ms) >= FRESH_TRUST_MS;
+}
+
 static const char *why_no_database(const struct node *node, const struct hop_state *state)
 {
     if (!keyspace_has_database(node->keyspace, state->db))
@@ -193,6 +213,10 @@ static void take_state(struct node *node, struct served *served, const struct ho
     served->part.is_shared = state->is_shared;
     served->part.slot = state->has_slot ? state->slot : PART_NO_SLOT;
     served->part.error = state->is_part ? error_of_part(node, served, state, user) : NULL;
+    if (state->is_part && is_trust_outdated(node, served)) {
+        close_unanswered(node, session);
+        return;
+    }
     const char *why_not = state->is_part ? NULL : why_not_assumed(node, served, state, user);
     if (why_not == NULL) why_not = why_no_database(node, state);
     if (why_not == NULL && state->version > metadata_version(node))
@@ -606,9 +630,7 @@ static void end_block(struct node *node, struct session *session, struct bytes w
 static void send_away(struct node *node, struct session *session, struct bytes why)
 {
     end_block(node, session, why);
-    write_frame(node->engine, session,
-                &(struct hop_frame){ FRAME_CLOSING, BYTES_EMPTY, BYTES_EMPTY });
-    session_close(node->engine, session, SESSION_CLOSES_FLUSHED);
+    close_unanswered(node, session);
 }
 
 static bool is_evictable(const struct session *session)

@@ -100,7 +100,7 @@ static bool is_proved(struct node *node, struct relayed *relayed,
         relayed->trust = introduction->kind == AUTH_BY_PASSWORD ? TRUST_REQUIREPASS : TRUST_NONE;
     enum login_proof proof =
         login_check_signature(node, introduction->kind, introduction->signed_text,
-                              introduction->signature, &relayed->member);
+                              introduction->signature, &relayed->member, &relayed->origin);
     if (proof != LOGIN_ON_OPEN_BUS) return proof == LOGIN_PROVED;
     /* The relay's signature proves nothing on an unprotected bus, where anybody who reaches it can
      * become a member. But a TLS certificate on the relay's connection is proof enough. */
@@ -109,6 +109,12 @@ static bool is_proved(struct node *node, struct relayed *relayed,
      * it would lack on an anonymous direct connection. */
     return acl_user_is_open(engine_acl(node->engine)->default_user) &&
            !introduction->names.has_certificate;
+}
+
+bool relay_hop_is_proved(struct node *node, const struct session *session)
+{
+    const struct link *link = session->host;
+    return link->watched == NULL || login_is_current(node, link->watched->origin);
 }
 
 /* Returns why this node's TLS options forbid the relayed client, or NULL. The client is checked

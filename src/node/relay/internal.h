@@ -12,6 +12,7 @@
 #ifndef EIR_NODE_RELAY_INTERNAL_H
 #define EIR_NODE_RELAY_INTERNAL_H
 
+#include "node/auth/login.h"
 #include "node/core/shard_primary.h"
 #include "node/core/state.h"
 #include "node/relay/protocol.h"
@@ -84,6 +85,7 @@ struct relayed {
     /* In the state RELAYED_ADMITTED: which credential the relaying node has proved that it
      * knows. */
     enum hop_trust trust;
+    struct login_origin origin; /* where `member` has proved that */
 
     bool is_of_proxy; /* the connection comes from another node's proxy, not from its relay */
     unsigned slot;    /* for a standby's link: the slot whose primary it wants */

@@ -32,6 +32,9 @@ void relay_introduce(struct node *node, struct link *hop, struct bytes challenge
 /* Returns the session of the next proxy connection that has finished its handshake, or NULL. It is
  * a client of this node now, and the proxy awaits RELAY_ACCEPTED unless that client was refused. */
 struct session *relay_take_hop(struct node *node, enum hop_trust *trust);
+/* Whether the node that has opened this proxy connection still proves the credential with which it
+ * did so. That is always true of this node itself. */
+bool relay_hop_is_proved(struct node *node, const struct session *session);
 
 /* The engine's `find_taker` callback, asked before a blocked client gets an element. Tells whether
  * the node that relays or forwards the client still answers. */

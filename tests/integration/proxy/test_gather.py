@@ -236,9 +236,38 @@ class Trust(GatherCase, encrypted.EncryptedCase):
         admin.call("ACL", "SETUSER", "default", "-flushall")
         self.assert_error(client.ask(*TAG), "NOPERM", "cluster-secret")
         admin.call("ACL", "SETUSER", "default", "+@all", ">secret")
-        self.assert_error(client.ask(*TAG), "NOPERM", "cluster-secret")
+        self.assertRegex(str(client.ask(*TAG)), "same cluster-secret")  # by the old hop, or by none
         admin.call("CLIENT", "KILL", "TYPE", "normal")
         self.assert_error(client.ask(*TAG), "MASTERDOWN", "not proved")
+
+    def wait_for(self, client, expected):
+        """Waits until a query on the shared hops and one on hops of its own give `expected`."""
+        wait_until(lambda: all(expected in str(client.ask(*query)) for query in (TAG, KNN)))
+
+    def test_open_hops_follow_the_secret(self):
+        primaries = self.fill(self.by_hand(password="secret", proxy_timeout=500))
+        for node in primaries:
+            node.call("ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all")
+            node.call("ACL", "SETUSER", "default", "-flushall")
+        client = primaries[0].client(user="app", password="pw")
+        self.wait_for(client, "needs the same cluster-secret")
+        for other in "another", "":
+            for node in reversed(primaries):
+                node.call("CONFIG", "SET", "cluster-secret", "sesame")
+            self.wait_for(client, "[3]")
+            primaries[1].call("CONFIG", "SET", "cluster-secret", other)
+            self.wait_for(client, "needs the same cluster-secret")
+
+    def test_open_hops_follow_requirepass(self):
+        primaries = self.fill(self.by_hand(proxy_timeout=500))
+        client, admins = primaries[0].client(), [node.client() for node in primaries]
+        self.wait_for(client, "[3]")
+        for admin in admins:
+            admin.call("CONFIG", "SET", "requirepass", "secret")
+        self.wait_for(client, "[3]")
+        admins[1].call("CONFIG", "SET", "requirepass", "another")
+        for query in TAG, KNN:
+            self.assert_error(client.ask(*query), "MASTERDOWN", "not proved")
 
     def test_no_client_can_send_a_part(self):
         node = self.form(3, 1).nodes[0]
