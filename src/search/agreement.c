@@ -5,7 +5,7 @@
 #include "base/memory.h"
 #include <stdlib.h>
 
-enum rank { RANK_SETTLED_OWNER, RANK_SETTLED, RANK_OWNER, RANK_MYSELF, RANK_OTHER };
+enum rank { RANK_SETTLED_OWNER, RANK_SETTLED, RANK_OWNER, RANK_MYSELF, RANK_OTHER, RANK_OLD };
 
 struct ranked_record {
     uint32_t db;
@@ -13,9 +13,10 @@ struct ranked_record {
     struct bytes name, text;
 };
 
-static enum rank rank_of(const struct shard_indexes *shard, bool is_owner)
+static enum rank rank_of(const struct shard_indexes *shard, bool is_owner, int64_t latest)
 {
     if (shard->is_settled) return is_owner ? RANK_SETTLED_OWNER : RANK_SETTLED;
+    if (shard->time < latest) return RANK_OLD;
     return is_owner ? RANK_OWNER : shard->is_myself ? RANK_MYSELF : RANK_OTHER;
 }
 
@@ -32,7 +33,7 @@ static int compare(const void *first, const void *second)
     return order != 0 ? order : bytes_compare(a->text, b->text);
 }
 
-static void collect(const struct shard_indexes *shards, size_t index,
+static void collect(const struct shard_indexes *shards, size_t index, int64_t latest,
                     const struct agreement_calls *calls, struct buffer *candidates)
 {
     ensure(!shards[index].is_myself || !shards[index].is_settled);
@@ -40,7 +41,7 @@ static void collect(const struct shard_indexes *shards, size_t index,
         struct index_record record;
         if (!index_record_parse(text, &record)) continue;
         bool is_owner = calls->is_owner(calls->context, index, record.argv[0]);
-        struct ranked_record candidate = { record.db, rank_of(&shards[index], is_owner),
+        struct ranked_record candidate = { record.db, rank_of(&shards[index], is_owner, latest),
                                            record.argv[0], text };
         buffer_append(candidates, bytes_of(&candidate, sizeof(candidate)));
         index_record_fini(&record);
@@ -55,14 +56,16 @@ static bool is_overruled(const struct ranked_record *best, const struct shard_in
         if (best->rank != RANK_SETTLED || calls->is_owner(calls->context, i, best->name))
             return true;
     }
-    return false;
+    return best->rank == RANK_OLD;
 }
 
-void index_agreement_find(const struct shard_indexes *shards, size_t count,
-                          const struct agreement_calls *calls)
+int64_t index_agreement_find(const struct shard_indexes *shards, size_t count,
+                             const struct agreement_calls *calls)
 {
+    int64_t latest = 0;
+    for (size_t i = 0; i < count; i++) latest = MAX(latest, shards[i].time);
     struct buffer storage = { 0 };
-    for (size_t i = 0; i < count; i++) collect(shards, i, calls, &storage);
+    for (size_t i = 0; i < count; i++) collect(shards, i, latest, calls, &storage);
     struct ranked_record *candidates = (void *)storage.data;
     size_t candidate_count = storage.size / sizeof(*candidates);
     if (candidate_count > 0) qsort(candidates, candidate_count, sizeof(*candidates), compare);
@@ -79,4 +82,5 @@ void index_agreement_find(const struct shard_indexes *shards, size_t count,
         index_record_fini(&record);
     }
     buffer_fini(&storage);
+    return latest;
 }

@@ -7,7 +7,8 @@
  *   1. The owner of the name's slot, if it is another shard and settled.
  *   2. Any settled shard that has the index.
  *   3. If some shard is settled, the index does not exist.
- *   4. Any shard that has the index: the owner, this one, or else another. */
+ *   4. Of the shards with the latest time, any that has the index: the owner, this one, or else
+ *      another. If none of them has it, it does not exist. */
 #ifndef EIR_SEARCH_AGREEMENT_H
 #define EIR_SEARCH_AGREEMENT_H
 
@@ -15,6 +16,7 @@
 
 struct shard_indexes {
     struct bytes list; /* its records; malformed ones are passed over */
+    int64_t time;      /* of its last change (base/index_time.h) */
     bool is_settled;   /* never for this node */
     bool is_myself;
 };
@@ -27,7 +29,8 @@ struct agreement_calls {
     void (*take)(void *context, const struct index_record *record);
 };
 
-void index_agreement_find(const struct shard_indexes *shards, size_t count,
-                          const struct agreement_calls *calls);
+/* Returns the latest time of all shards. */
+int64_t index_agreement_find(const struct shard_indexes *shards, size_t count,
+                             const struct agreement_calls *calls);
 
 #endif

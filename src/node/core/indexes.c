@@ -6,6 +6,7 @@
  * changes nothing on a node that has its index. */
 #include "node/core/indexes.h"
 
+#include "base/index_time.h"
 #include "node/core/events.h"
 #include "node/core/index_mirror.h"
 #include "node/core/state.h"
@@ -18,6 +19,7 @@
 
 struct indexes {
     struct buffer list; /* the records that the last snapshot has borrowed for its header */
+    int64_t time;       /* see base/index_time.h */
     bool owes_repeat;
     bool has_warned; /* the log names the present replicas that take no index */
     struct index_mirror mirror;
@@ -123,10 +125,45 @@ void indexes_propagate_loaded(struct node *node, struct call *call,
     warn_once(node);
 }
 
+static void propagate_time(struct node *node, struct call *call)
+{
+    struct buffer word = { 0 };
+    buffer_append_text(&word, INDEX_RECORD_PREFIX);
+    index_time_write(indexes_time(node), &word);
+    propagate_word(node, call, &word);
+    buffer_fini(&word);
+}
+
+int64_t indexes_time(const struct node *node)
+{
+    return indexes_of(node)->time;
+}
+
+void indexes_set_time(struct node *node, struct call *call, int64_t time)
+{
+    if (time == indexes_time(node)) return;
+    indexes_of(node)->time = time;
+    keyspace_dirty_add(node->keyspace, 1);
+    propagate_time(node, call);
+}
+
+int64_t indexes_next_time(const struct call *call, int64_t after)
+{
+    int64_t last = MAX(after, indexes_time(node_of(call)));
+    return MAX(call->wall_ms, last < INT64_MAX ? last + 1 : last);
+}
+
+void indexes_note_restore(struct call *call)
+{
+    struct node *node = node_of(call);
+    if (indexes_time(node) > 0) indexes_set_time(node, call, indexes_next_time(call, 0));
+}
+
 void indexes_propagate_all(struct node *node, struct call *call)
 {
     for (size_t i = 0; i < catalog_count(node->catalog); i++)
         propagate(node, call, catalog_at(node->catalog, i), INDEX_LOAD);
+    if (indexes_time(node) > 0) propagate_time(node, call);
 }
 
 void indexes_drop_all(struct node *node, struct call *call)
@@ -176,6 +213,11 @@ static void add_failure(struct failures *failures, struct bytes name,
 
 static void apply(struct node *node, struct bytes text, struct failures *failures)
 {
+    int64_t time;
+    if (index_time_parse(text, &time)) {
+        indexes_of(node)->time = time;
+        return;
+    }
     struct search_error error = { INDEX_RECORD_UNREADABLE };
     struct index_record record = { 0 };
     bool is_parsed = index_record_parse(text, &record);
@@ -227,6 +269,7 @@ void indexes_replace(struct node *node, struct bytes list)
 {
     while (indexes_exist(node))
         catalog_drop(node->catalog, catalog_at(node->catalog, catalog_count(node->catalog) - 1));
+    indexes_of(node)->time = 0;
     indexes_add(node, list);
 }
 
@@ -238,6 +281,12 @@ static void indexes_write_aux(const struct node *node, struct snapshot_options *
     struct buffer *list = &indexes_of(node)->list;
     buffer_trim(list, 0);
     stored_write_all(node->catalog, list);
+    if (indexes_time(node) > 0) {
+        struct buffer text = { 0 };
+        index_time_write(indexes_time(node), &text);
+        index_records_add(list, buffer_bytes(&text));
+        buffer_fini(&text);
+    }
     options->indexes = buffer_bytes(list);
 }
 

@@ -51,6 +51,7 @@ void index_step_load(struct call *call)
     } else {
         indexes_propagate_loaded(node, call,
                                  catalog_find(node->catalog, record.db, record.argv[0]));
+        indexes_note_restore(call);
         reply_ok(call);
     }
     index_record_fini(&record);

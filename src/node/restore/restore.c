@@ -373,7 +373,9 @@ static bool run_index_load(struct call *call, struct node_restore *restore)
 
 static bool run_index_flush(struct call *call, struct node_restore *restore)
 {
+    bool had_indexes = indexes_exist(node_of(call));
     indexes_drop_all(node_of(call), call);
+    if (had_indexes) indexes_note_restore(call);
     reply_ok(call);
     return true;
 }

@@ -3,7 +3,7 @@
  *     FT._INDEXES ALL               the records of all databases that are not pinned
  *     FT._INDEXES NAMED word ...    the record of the index with that name or alias, if any
  *     FT._INDEXES NAMES "" ...      the names of the database's indexes
- *     FT._CHANGE step name run-id record ...
+ *     FT._CHANGE step name run-id record time ...
  *
  * The dots stand for the client's command. The steps of FT._CHANGE are:
  *
@@ -12,7 +12,9 @@
  *     LOAD      the same for an older record (INDEX_LOAD)
  *     DELETE    the same, and then deletes the index's keys
  *
- * An empty record stands for an index that does not exist. */
+ * An empty record stands for an index that does not exist. The time is the latest that the
+ * sender has heard of (base/index_time.h). */
+#include "base/number.h"
 #include "cluster/view.h"
 #include "engine/wait/yield.h"
 #include "node/core/index_copy.h"
@@ -28,7 +30,7 @@
 
 /* The number of arguments before the client's command. */
 #define INDEXES_HEAD_COUNT 3
-#define CHANGE_HEAD_COUNT  5
+#define CHANGE_HEAD_COUNT  6
 
 static void add_record(struct buffer *list, const struct catalog_entry *entry)
 {
@@ -59,6 +61,21 @@ static void list_indexes(const struct call *call, struct buffer *list)
     }
 }
 
+/* Checks the user's rights to the keys of the index, so that a shard refuses a change before any
+ * other has made it. The change itself reports what is wrong with a new definition. */
+static bool may_change(struct call *inner, const struct catalog_entry *entry)
+{
+    if (!bytes_is_word(inner->argv[0], "ft.create"))
+        return entry == NULL || index_permit(inner, catalog_definition(entry), ACL_WRITES);
+    if (entry != NULL) return true;
+    struct search_error error;
+    struct search_definition *definition =
+        search_definition_create(inner->argv + 1, inner->argc - 1, &error);
+    bool is_allowed = definition == NULL || index_permit(inner, definition, ACL_WRITES);
+    search_definition_destroy(definition);
+    return is_allowed;
+}
+
 void ft_indexes_part(struct call *call)
 {
     if (!gather_admit(call)) return;
@@ -76,6 +93,10 @@ void ft_indexes_part(struct call *call)
     }
     /* ALL is a fetch itself, and two new primaries must not wait for each other. */
     if (!is_all && indexes_are_awaited(call)) return;
+    if (!is_all && is_named && !may_change(&inner, index_find(call, call_arg(call, 2)))) {
+        call->is_failed = true;
+        return;
+    }
     struct buffer list = { 0 };
     if (is_named)
         add_record(&list, index_find(call, call_arg(call, 2)));
@@ -88,6 +109,12 @@ void ft_indexes_part(struct call *call)
 
 /* ---- FT._CHANGE ---- */
 
+static int64_t time_of(const struct call *call)
+{
+    int64_t time;
+    return number_parse(call_arg(call, 5), &time) ? time : 0;
+}
+
 static void decide(struct call *call, struct call *inner)
 {
     struct index_change change = { .verb = change_verb_find(bytes_text(inner->command->name)),
@@ -98,6 +125,7 @@ static void decide(struct call *call, struct call *inner)
     indexes_note_change(node_of(call));
     enum change_outcome outcome = change.verb->make(inner, &change);
     if (outcome == CHANGE_ANSWERED) return;
+    if (outcome == CHANGE_MADE && !is_in_pinned(call)) indexes_advance_time(call, time_of(call));
     struct buffer list = { 0 };
     add_record(&list, index_find_named(call, change.name));
     report_reply(call, &(struct index_report){ .outcome = (uint8_t)outcome,
@@ -151,6 +179,7 @@ static bool take(struct call *call, struct call *inner)
         return false;
     }
     bool is_taken = take_record(call, inner, &record);
+    if (is_taken) indexes_adopt_time(call, time_of(call));
     index_record_fini(&record);
     return is_taken;
 }

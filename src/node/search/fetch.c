@@ -20,6 +20,8 @@
 #define POLL_MS  100
 #define RETRY_MS 1000
 
+#define NAME_SHOWN_MAX 64
+
 struct index_fetch {
     struct gather *gather; /* owned; NULL: no fetch runs */
     bool would_settle;     /* this node has had slots since the running fetch began */
@@ -69,7 +71,11 @@ static bool is_spare(const struct node *node)
 /* No command keeps these up to date, so they would come back with the next slot. */
 static void drop_unowned(struct node *node)
 {
-    if (is_spare(node)) indexes_drop_all(node, NULL);
+    if (is_spare(node)) {
+        /* With its time, an empty catalog would tell other shards that all indexes were dropped. */
+        indexes_set_time(node, NULL, 0);
+        indexes_drop_all(node, NULL);
+    }
     for (size_t i = catalog_count(node->catalog); i-- > 0;) {
         struct catalog_entry *entry = catalog_at(node->catalog, i);
         if (!has_lost_database(node, catalog_db(entry))) continue;
@@ -118,6 +124,18 @@ void indexes_note_change(struct node *node)
     fetch_of(node)->is_outdated = true;
 }
 
+void indexes_adopt_time(struct call *call, int64_t time)
+{
+    /* A time vouches for all definitions, and a node that is not settled may lack some. */
+    struct node *node = node_of(call);
+    if (indexes_are_settled(node) && time > indexes_time(node)) indexes_set_time(node, call, time);
+}
+
+void indexes_advance_time(struct call *call, int64_t after)
+{
+    indexes_adopt_time(call, indexes_next_time(call, after));
+}
+
 static void begin(struct node *node, struct index_fetch *fetch)
 {
     struct bytes argv[] = { BYTES("FT._INDEXES"), BYTES("ALL") };
@@ -131,6 +149,7 @@ struct merge {
     struct node *node;
     const struct gather *gather;
     int64_t change_count;
+    struct buffer first_name; /* quoted */
 };
 
 static bool is_owner(void *context, size_t shard, struct bytes name)
@@ -147,7 +166,9 @@ static void take(void *context, const struct index_record *record)
 {
     struct merge *merge = context;
     if (keyspace_is_pinned(merge->node->keyspace, record->db)) return;
-    merge->change_count += indexes_take_logged(merge->node, NULL, record);
+    if (!indexes_take_logged(merge->node, NULL, record) || merge->change_count++ > 0) return;
+    struct bytes name = record->argv[0];
+    buffer_append_quoted(&merge->first_name, bytes_of(name.data, MIN(name.size, NAME_SHOWN_MAX)));
 }
 
 static void merge_reports(struct node *node, const struct gather *gather)
@@ -157,15 +178,23 @@ static void merge_reports(struct node *node, const struct gather *gather)
     for (size_t i = 0; i < count; i++) {
         struct index_report report = report_at(gather, i);
         if (!gather_part_at(gather, i).is_myself)
-            shards[i] =
-                (struct shard_indexes){ .list = report.list, .is_settled = report.is_settled };
+            shards[i] = (struct shard_indexes){ .list = report.list,
+                                                .time = report.time,
+                                                .is_settled = report.is_settled };
     }
     struct buffer own = { 0 };
     stored_write_all(node->catalog, &own);
-    shards[count] = (struct shard_indexes){ .list = buffer_bytes(&own), .is_myself = true };
-    struct merge merge = { node, gather, 0 };
-    index_agreement_find(shards, count + 1, &(struct agreement_calls){ &merge, is_owner, take });
-    if (merge.change_count > 0) node_emit(node, EVENT_INDEXES_FETCHED, .count = merge.change_count);
+    shards[count] = (struct shard_indexes){ .list = buffer_bytes(&own),
+                                            .time = indexes_time(node),
+                                            .is_myself = true };
+    struct merge merge = { .node = node, .gather = gather };
+    int64_t time = index_agreement_find(shards, count + 1,
+                                        &(struct agreement_calls){ &merge, is_owner, take });
+    indexes_set_time(node, NULL, time);
+    if (merge.change_count > 0)
+        node_emit(node, EVENT_INDEXES_FETCHED, .count = merge.change_count,
+                  .quote = buffer_bytes(&merge.first_name));
+    buffer_fini(&merge.first_name);
     buffer_fini(&own);
     memory_free(shards);
 }
@@ -204,7 +233,7 @@ static void fetch_turn(struct node *node)
     const struct permit *permit = engine_permit(node->engine);
     /* A restore gives the shards their indexes one after another. */
     bool may_change = may_write_stream(node) && !restore_mark_is_closed(&permit->restore_mark);
-    if (may_change && indexes_exist(node)) drop_unowned(node);
+    if (may_change && (indexes_exist(node) || indexes_time(node) > 0)) drop_unowned(node);
     /* A primary that does not serve yet may still be comparing its offset with its replicas'. */
     may_change &= permit->not_serving == NULL;
     fetch->is_outdated |= !may_change;

@@ -15,6 +15,11 @@ bool indexes_are_settled(const struct node *node);
 bool indexes_are_awaited(struct call *call);
 /* A command has changed the definitions, or confirmed them, so a running fetch may be outdated. */
 void indexes_note_change(struct node *node);
+/* A command has just changed the definitions of all shards, or will bring its change to them. Gives
+ * them a time that is later than this node's and than `after`, whatever its clock says. */
+void indexes_advance_time(struct call *call, int64_t after);
+/* The same where another shard has decided on the change, and on its time. */
+void indexes_adopt_time(struct call *call, int64_t time);
 
 extern const struct service index_fetch_service;
 

@@ -18,6 +18,15 @@ static bool reaches_all_shards(const struct call *call)
            (call_origin(call) == ORIGIN_HOP && call_may_yield(call));
 }
 
+/* Counts the indexes that all shards have. */
+static size_t count_shared(const struct node *node)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < catalog_count(node->catalog); i++)
+        count += !keyspace_is_pinned(node->keyspace, catalog_db(catalog_at(node->catalog, i)));
+    return count;
+}
+
 void indexes_run_flush(struct call *call, void (*flush)(struct call *call))
 {
     struct node *node = node_of(call);
@@ -25,8 +34,11 @@ void indexes_run_flush(struct call *call, void (*flush)(struct call *call))
     if (!call_is_replayed(call) && !reaches_all_shards(call))
         stored_write_all(node->catalog, &list);
     indexes_note_change(node);
+    size_t old_count = count_shared(node);
     flush(call);
-    if (list.size > 0) call_propagate(call, call->argc, call->argv);
+    bool has_dropped = !call_is_replayed(call) && count_shared(node) < old_count;
+    if (list.size > 0 || has_dropped) call_propagate(call, call->argc, call->argv);
+    if (has_dropped && reaches_all_shards(call)) indexes_advance_time(call, 0);
     for (struct bytes rest = buffer_bytes(&list), text; index_records_next(&rest, &text);) {
         struct index_record record;
         bool is_parsed = index_record_parse(text, &record);

@@ -2,7 +2,9 @@
 #include "node/search/report.h"
 
 #include "base/index_record.h"
+#include "base/number.h"
 #include "cluster/view.h"
+#include "node/core/indexes.h"
 #include "node/core/state.h"
 #include "resp/read.h"
 
@@ -12,6 +14,8 @@ void report_reply(struct call *call, const struct index_report *report)
     struct buffer text = { 0 };
     char outcome = (char)('0' + report->outcome);
     index_records_add(&text, bytes_of(node->run_id, sizeof(node->run_id)));
+    char time[NUMBER_TEXT_MAX];
+    index_records_add(&text, bytes_of(time, number_print(indexes_time(node), time)));
     index_records_add(&text, report->is_settled ? BYTES("1") : BYTES("0"));
     index_records_add(&text, bytes_of(&outcome, 1));
     index_records_add(&text, report->error);
@@ -25,10 +29,11 @@ bool report_read(struct bytes reply, struct index_report *report)
     struct resp_head head;
     if (resp_head_read(reply, &head) != RESP_READY || head.type != RESP_BULK) return false;
     if (head.number < 0 || (uint64_t)head.number > reply.size - head.consumed) return false;
-    struct bytes settled, outcome;
+    struct bytes time, settled, outcome;
     *report =
         (struct index_report){ .list = bytes_of(reply.data + head.consumed, (size_t)head.number) };
     if (!index_records_next(&report->list, &report->run_id) ||
+        !index_records_next(&report->list, &time) || !number_parse(time, &report->time) ||
         !index_records_next(&report->list, &settled) ||
         !index_records_next(&report->list, &outcome) || outcome.size != 1 ||
         !index_records_next(&report->list, &report->error))

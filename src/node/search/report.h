@@ -1,5 +1,5 @@
 /* A primary's reply to another node's question about definitions. It is one bulk string of
- * netstrings: the four first fields, and then those of the list. */
+ * netstrings: the five first fields, and then those of the list. */
 #ifndef EIR_NODE_SEARCH_REPORT_H
 #define EIR_NODE_SEARCH_REPORT_H
 
@@ -7,13 +7,14 @@
 
 struct index_report {
     struct bytes run_id; /* of the process that reports */
+    int64_t time;        /* of its definitions (base/index_time.h) */
     bool is_settled;     /* see indexes_are_settled */
     uint8_t outcome;     /* of a decision: enum change_outcome */
     struct bytes error;  /* of a decision */
     struct bytes list;   /* records or names, in the form of base/index_record.h */
 };
 
-/* The function fills in `run_id`. */
+/* The function fills in `run_id` and `time`. */
 void report_reply(struct call *call, const struct index_report *report);
 /* The report borrows from the reply. False: the reply is an error, or malformed. */
 bool report_read(struct bytes reply, struct index_report *report);

@@ -77,9 +77,9 @@ const struct command node_search_rows[] = {
       OF_SEARCH, .args = "scope [argument...]", .complexity = "O(N) for N indexes.",
       .doc_flags = DOC_SYSTEM, .is_ours = true,
       .summary = "An internal command by which a shard tells the definitions of its indexes." },
-    { .name = "ft._change", .run = ft_change_part, .arity = -7,
+    { .name = "ft._change", .run = ft_change_part, .arity = -8,
       .flags = CMD_WRITE | CMD_FINDS_KEYS | INTERNAL, OF_SEARCH,
-      .args = "step index run-id record command argument...",
+      .args = "step index run-id record time command argument...",
       .complexity = "That of its command.", .doc_flags = DOC_SYSTEM, .is_ours = true,
       .summary = "An internal command by which a shard takes part in a change of an index." },
 };

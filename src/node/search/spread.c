@@ -9,6 +9,7 @@
 
 #include "base/error_text.h"
 #include "base/index_record.h"
+#include "base/number.h"
 #include "node/core/state.h"
 #include "node/search/report.h"
 
@@ -34,6 +35,8 @@ struct spread {
      * found on every shard if `is_unanimous`. */
     struct buffer record, run_id;
     bool is_unanimous;
+    int64_t time;        /* the latest that a shard has reported */
+    bool has_begun;      /* a shard may have been changed */
     struct buffer error; /* the reply to the client; empty: OK */
     unsigned repeat_count;
 };
@@ -87,8 +90,13 @@ static void ask_for_record(struct call *call, struct spread *spread, enum round 
 static void ask_to_change(struct call *call, struct spread *spread, enum round round,
                           const char *word)
 {
-    struct bytes argv[] = { BYTES("FT._CHANGE"), bytes_text(word), buffer_bytes(&spread->name),
-                            buffer_bytes(&spread->run_id), buffer_bytes(&spread->record) };
+    char time[NUMBER_TEXT_MAX];
+    struct bytes argv[] = {
+        BYTES("FT._CHANGE"),           bytes_text(word),
+        buffer_bytes(&spread->name),   buffer_bytes(&spread->run_id),
+        buffer_bytes(&spread->record), bytes_of(time, number_print(spread->time, time))
+    };
+    spread->has_begun |= round != ROUND_DECIDE;
     ask(call, spread, round, argv, COUNT_OF(argv));
 }
 
@@ -242,6 +250,23 @@ void spread_destroy(struct spread *spread)
     memory_free(spread);
 }
 
+/* A client takes a bare refusal to mean that nothing has run. The gather's own errors say more. */
+static void keep_failure(struct spread *spread, struct bytes failure)
+{
+    replace(&spread->error, failure);
+    if (spread->has_begun && gather_state(spread->gather) == GATHER_DONE)
+        buffer_append_text(&spread->error, error_proxy_partly_run);
+}
+
+static bool on_reports(struct call *call, struct spread *spread)
+{
+    for (size_t i = 0; i < gather_part_count(spread->gather); i++) {
+        int64_t time = report_at(spread->gather, i).time;
+        spread->time = MAX(spread->time, time);
+    }
+    return handlers[spread->round](call, spread);
+}
+
 bool spread_step(struct call *call, struct spread *spread)
 {
     for (bool has_ended = false; !has_ended;) {
@@ -249,9 +274,9 @@ bool spread_step(struct call *call, struct spread *spread)
         struct buffer failure = { 0 };
         has_ended = reports_have_failed(spread->gather, &failure);
         if (has_ended)
-            replace(&spread->error, buffer_bytes(&failure));
+            keep_failure(spread, buffer_bytes(&failure));
         else
-            has_ended = handlers[spread->round](call, spread);
+            has_ended = on_reports(call, spread);
         buffer_fini(&failure);
     }
     if (spread->error.size == 0)

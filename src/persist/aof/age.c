@@ -3,6 +3,7 @@
 
 #include "base/hash.h"
 #include "base/index_record.h"
+#include "base/index_time.h"
 #include "persist/entry_commands.h"
 #include <stdlib.h>
 
@@ -126,7 +127,8 @@ uint64_t aof_data_digest(const struct keyspace *keyspace, const struct snapshot_
     for (size_t i = 0; i < about->library_count; i++)
         sum += keep_term(terms, hash_bytes(&(struct hash_key){ { 0 } }, about->libraries[i]));
     for (struct bytes list = about->indexes, text; index_records_next(&list, &text);)
-        sum += keep_term(terms, hash_bytes(&(struct hash_key){ { 0 } }, text));
+        if (!index_text_is_time(text))
+            sum += keep_term(terms, hash_bytes(&(struct hash_key){ { 0 } }, text));
     struct buffer command = { 0 };
     struct keyspace_walk walk;
     keyspace_walk_init(&walk);

@@ -3,6 +3,7 @@
 
 #include "base/ensure.h"
 #include "base/index_record.h"
+#include "base/index_time.h"
 #include "base/memory.h"
 #include "persist/snapshot.h"
 #include <stdio.h>
@@ -101,6 +102,7 @@ static bool list_index(struct snapshot_survey *survey, struct bytes text)
 
 static void see_index(struct snapshot_survey *survey, struct bytes text)
 {
+    if (index_text_is_time(text)) return;
     if (survey->index_count == INDEXES_MAX || survey->indexes.size + text.size > INDEXES_SIZE_MAX) {
         fail(survey, "more than 2,000 search indexes, or more than 2 GB of them");
     } else if (list_index(survey, text)) {

@@ -3,6 +3,7 @@
 #include "tools/check/indexes.h"
 
 #include "base/data_ping.h"
+#include "base/index_time.h"
 #include "base/number.h"
 #include "keyspace/keyspace.h"
 #include "persist/aof/foreign.h"
@@ -49,6 +50,7 @@ static void note_dropped(struct check_indexes *indexes, struct bytes name, const
 
 void check_indexes_add_record(struct check_indexes *indexes, struct bytes text)
 {
+    if (index_text_is_time(text)) return;
     struct index_record record = { 0 };
     struct search_error error;
     begin(indexes);

@@ -1,5 +1,7 @@
 """Tests that the definition of an index reaches every shard, and follows the data through each
 change of the cluster."""
+import pathlib
+import re
 import signal
 
 import eirtest
@@ -94,18 +96,12 @@ class Commands(Case):
         fill(cluster)
         owner = cluster.primary_of(key_slot("shop"))
         strict, third = (node for node in cluster.nodes if node is not owner)
-        for node in cluster.nodes:
-            node.call("ACL", "SETUSER", "app", "on", "nopass", "+@all",
-                      "~other:*" if node is strict else "~item:*")
 
         def cut_short(*words):
-            with third.client(user="app", password="any") as client:
-                self.assertEqual(client.ask(*words).code, "NOPERM")
+            strict.call("CONFIG", "SET", "min-replicas-to-write", 1)
+            self.assertRegex(str(ask(third, *words)), "^NOREPLICAS .* may have run")
+            strict.call("CONFIG", "SET", "min-replicas-to-write", 0)
 
-        strict.call("ACL", "SETUSER", "app", "-ft.create")
-        cut_short(*CREATE)
-        self.assertEqual(own_names(owner), [])
-        strict.call("ACL", "SETUSER", "app", "+ft.create")
         cut_short(*CREATE)
         self.assertEqual([own_names(node) for node in (owner, strict)], [SHOP, []])
         self.assertEqual(owner.call("FT._LIST"), [])
@@ -123,6 +119,30 @@ class Commands(Case):
         # The index does not exist any more, so what is left of it must not cost any keys.
         self.assertEqual(third.call("FT.DROPINDEX", "store", "DD"), "OK")
         self.assertEqual((own_names(strict), key_count(cluster)), ([], len(KEYS)))
+
+    def test_a_user_without_rights_on_one_shard_changes_none(self):
+        cluster = self.classic(2)
+        fill(cluster)
+        owner = cluster.primary_of(key_slot("shop"))
+        [strict] = (node for node in cluster.nodes if node is not owner)
+        owner.call("ACL", "SETUSER", "app", "on", "nopass", "+@all", "~item:*")
+
+        def refuse(*words):
+            for rules in ("~item:*", "-" + words[0]), ("~other:*",):
+                strict.call("ACL", "SETUSER", "app", "reset", "on", "nopass", "+@all", *rules)
+                with owner.client(user="app", password="any") as client:
+                    self.assertRegex(str(client.ask(*words)), "^NOPERM [^(]*$")
+
+        refuse(*CREATE)
+        self.assertEqual(own_names(owner), [])
+        define(owner)
+        refuse("FT.ALIASDEL", "store")
+        refuse("FT.DROPINDEX", "store", "DD")
+        check(cluster.nodes)
+
+        strict.call("CONFIG", "SET", "min-replicas-to-write", 1)
+        self.assertRegex(str(ask(owner, "FT.DROPINDEX", "shop", "DD")),
+                         "^NOREPLICAS .* may have run")
 
     def test_races_leave_all_shards_alike(self):
         cluster = self.classic()
@@ -267,6 +287,88 @@ class Restarts(Case):
         self.assertIn("2 search index definitions, to agree", successor.log())
         cluster.wait_ok()
         check(cluster.running())
+
+
+class PowerCuts(proxies.ProxyCase):
+    """All nodes start from snapshots, of which only one has the last changes."""
+
+    def start(self, shards):
+        cluster = self.start_cluster(shards=shards, replicas=0, form="commands", save="",
+                                     rdbcompression="no")
+        # A node that is killed at once may not have stored its peers yet.
+        for node in cluster.nodes:
+            node.call("CLUSTER", "SAVECONFIG")
+        return cluster
+
+    def cut(self, cluster, newest):
+        newest.call("SAVE")
+        for node in cluster.nodes:
+            node.kill()
+        for node in cluster.nodes:
+            node.start(wait=False)
+        cluster.wait_ok()
+
+    def save(self, cluster):
+        for node in cluster.nodes:
+            node.call("SAVE")
+
+    def check_changes_survive(self, cluster, newest):
+        entry = cluster.nodes[0]
+        fill(cluster)
+        for name in "shop", "gone":
+            entry.call("FT.CREATE", name, "PREFIX", 1, "other:", *CREATE[5:])
+        entry.call("FT.ALIASADD", "store", "gone")
+        entry.call("FT.ALIASADD", "former", "shop")
+        self.save(cluster)
+        for name in "shop", "gone":
+            entry.call("FT.DROPINDEX", name)
+        define(entry)
+        self.cut(cluster, newest)
+        wait_names(cluster.nodes, SHOP)
+        check(cluster.nodes)
+        self.assertIsInstance(ask(entry, "FT.INFO", "former"), ReplyError)
+        stale = next(node for node in cluster.nodes if node is not newest)
+        self.assertIn('to agree with other shards. The first is "gone"', stale.log())
+
+    def test_the_newest_definitions_win(self):
+        cluster = self.start(2)
+        owner = cluster.primary_of(key_slot("shop"))
+        self.check_changes_survive(cluster, next(n for n in cluster.nodes if n is not owner))
+
+    @eirtest.long
+    def test_they_win_on_any_shard_and_so_does_the_drop_of_the_last_index(self):
+        cluster = self.start(3)
+        for newest in cluster.nodes:
+            self.check_changes_survive(cluster, newest)
+            self.save(cluster)
+            newest.call("FT.DROPINDEX", "shop")
+            self.cut(cluster, newest)
+            wait_names(cluster.nodes, [])
+
+    @eirtest.long
+    def test_a_clock_that_was_ahead_does_not_make_older_definitions_win(self):
+        cluster = self.start(2)
+        first, second = cluster.nodes
+        first.call("FT.CREATE", "early", *CREATE[2:])
+        first.call("FT.DROPINDEX", "early")
+        first.call("SAVE")
+        first.kill()
+        path = pathlib.Path(first.folder, "dump.rdb")
+        data, count = re.subn(rb"4:time,13:\d", b"4:time,13:9", path.read_bytes())
+        self.assertEqual(count, 1)
+        path.write_bytes(data[:-8] + bytes(8))  # zeros stand for no checksum
+        first.start()
+        cluster.wait_ok()
+        self.check_changes_survive(cluster, second)
+
+    @eirtest.long
+    def test_a_flush_of_all_shards_stays(self):
+        cluster = self.form(2, 1, save="", cluster_databases=1, proxy_split_databases=0)
+        define(cluster.nodes[0])
+        self.save(cluster)
+        self.assertEqual(proxies.ask_anew(cluster.nodes[0], "FLUSHDB"), "OK")
+        self.cut(cluster, cluster.nodes[0])
+        wait_names(cluster.nodes, [])
 
 
 class Migrations(Case):

@@ -105,6 +105,21 @@ class Samples(eirtest.TestCase):
             search_indexes.check(self, server.start())
             search_indexes.check(self, server, 2)
 
+    def test_the_time_of_a_shards_indexes_passes_through_an_aof(self):
+        server = self.new_server()
+        self.copy_into(server, os.path.join(SAMPLES, "search", "shard"))
+        server.start().call("CONFIG", "SET", "aof-use-rdb-preamble", "no", "appendonly", "yes")
+        eirtest.wait_until(lambda: re.search(
+            rb"aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0",
+            server.call("INFO", "persistence")))
+        server.stop()
+        os.remove(os.path.join(server.folder, "dump.rdb"))
+        server.options["appendonly"] = "yes"
+        server.start().call("SAVE")
+        self.assertEqual(len(server.call("FT._LIST")), 1)
+        self.assertIn(b"4:time,13:1799101162612,",
+                      pathlib.Path(server.folder, "dump.rdb").read_bytes())
+
     def test_json_writes_of_release_4_keep_their_meaning(self):
         server, sample = self.new_server(appendonly="yes"), os.path.join(SAMPLES, "json-paths")
         self.copy_into(server, sample)

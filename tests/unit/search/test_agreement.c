@@ -10,6 +10,7 @@ static const struct {
     const char *shards;
     size_t owner;
     char expected;
+    int64_t times[SHARD_COUNT];
 } cases[] = {
     { "-ABB", 1, 'a' }, /* the settled owner is right, whatever the others have */
     { "b_BB", 1, '-' }, /* also about a drop that they have missed */
@@ -17,8 +18,14 @@ static const struct {
     { "aBBB", 0, 'b' }, /* an owner that has lost a change */
     { "a___", 0, '-' }, /* or a drop */
     { "-a_B", 1, 'b' }, /* an owner that is new itself counts less than a settled shard */
-    { "aa_a", 1, '-' }, { "abcc", 1, 'b' }, /* all have restarted */
-    { "b-aa", 1, 'b' }, { "---c", 1, 'c' }, /* only one of them had files */
+    { "aa_a", 1, '-' },
+    { "abcc", 1, 'b' }, /* all have restarted */
+    { "b-aa", 1, 'b' },
+    { "---c", 1, 'c' },                 /* only one of them had files */
+    { "aabc", 1, 'b', { 1, 1, 2, 0 } }, /* the latest files win, also over the owner's */
+    { "aa-a", 1, '-', { 1, 1, 2, 1 } }, /* also about a drop */
+    { "a-bc", 3, 'c', { 1, 2, 2, 2 } }, /* among equals the owner counts most */
+    { "aaBc", 1, 'b', { 1, 3, 2, 3 } }, /* no time counts against a settled shard */
 };
 
 struct seen {
@@ -58,6 +65,7 @@ TEST(the_first_rule_that_applies_decides)
             char letter = cases[i].shards[at];
             if (letter != '-' && letter != '_') add(&lists[at], 0, "index", letter | 0x20);
             shards[at] = (struct shard_indexes){ .list = buffer_bytes(&lists[at]),
+                                                 .time = cases[i].times[at],
                                                  .is_settled = letter >= 'A' && letter <= '_',
                                                  .is_myself = at == 0 };
         }
