@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define REPLICA_MAX 4
+#define REPLICA_MAX 5
 
 struct player {
     struct output output;
