@@ -115,7 +115,10 @@ bool indexes_are_awaited(struct call *call)
     if (fetch->is_settled || !can_fetch(node)) return false;
     fetch->is_asked = fetch->needs_review = true;
     fetch->next_ms = MIN(fetch->next_ms, node->clock.now_ms + POLL_MS);
-    gather_send_back(call, "a new primary is fetching the definitions of indexes");
+    gather_send_back(call, fetch->has_failed
+                               ? "a new primary cannot fetch the definitions of indexes; its log "
+                                 "says why, such as a missing cluster-secret"
+                               : "a new primary is fetching the definitions of indexes");
     return true;
 }
 
