@@ -17,6 +17,7 @@ struct index_deletion {
     /* The index was being built. Finishing that first could take more memory than there is. */
     bool scans_database;
     uint64_t cursor;
+    uint64_t last_id; /* of the index, at the last slice; 0 before the first */
     /* These two belong to the present slice. */
     struct call *call;
     int64_t work;
@@ -49,10 +50,23 @@ static void delete_key(void *context, struct bytes name)
     call_propagate(call, 2, (struct bytes[]){ BYTES("DEL"), name });
 }
 
+/* Keys that are written meanwhile join the end of the walk, so a slice deletes that many more, and
+ * no writer can keep ahead of it. That takes less time than indexing them has taken. */
+static void keep_up(struct index_deletion *deletion, const struct catalog_entry *entry)
+{
+    struct catalog_stats stats;
+    catalog_stats_read(entry, &stats);
+    if (deletion->last_id != 0 && stats.index.max_id > deletion->last_id)
+        deletion->work +=
+            (int64_t)(stats.index.max_id - deletion->last_id) * (KEY_WORK + STEP_WORK);
+    deletion->last_id = stats.index.max_id;
+}
+
 /* True: no key is left. */
 static bool delete_some(struct index_deletion *deletion, struct catalog_entry *entry)
 {
     struct call *call = deletion->call;
+    if (!deletion->scans_database) keep_up(deletion, entry);
     do {
         deletion->work -= STEP_WORK;
         if (deletion->scans_database)

@@ -292,29 +292,18 @@ bool search_index_has(const struct search_index *index, struct bytes key)
     return doc != NULL && doc_table_is_live(docs, doc);
 }
 
-struct index_key_walk {
-    const struct doc_table *docs;
-    search_visit visit;
-    void *context;
-    size_t count;
-};
-
-static void visit_cell(void *context, const struct table_cell *cell)
-{
-    struct index_key_walk *walk = context;
-    const struct search_doc *doc = table_cell_entry(cell);
-    walk->count++;
-    if (doc_table_is_live(walk->docs, doc)) walk->visit(walk->context, doc_key(doc));
-}
-
+/* It goes by ids. Whoever deleted in the order of a hash table would leave the last keys crowded in
+ * a few buckets, of this table and of the keyspace's. */
 uint64_t search_index_scan_keys(const struct search_index *index, uint64_t cursor, size_t count,
                                 search_visit visit, void *context)
 {
-    if (index->docs.by_key == NULL) return 0;
-    struct index_key_walk walk = { &index->docs, visit, context, 0 };
-    do cursor = table_scan(index->docs.by_key, cursor, visit_cell, &walk);
-    while (cursor != 0 && walk.count < count);
-    return cursor;
+    const struct doc_table *docs = &index->docs;
+    uint64_t id = id_trie_next(&docs->ids, cursor);
+    for (; id != ID_END && count > 0; id = id_trie_next(&docs->ids, id + 1), count--) {
+        const struct search_doc *doc = *id_trie_find(&docs->ids, id);
+        if (doc_table_is_live(docs, doc)) visit(context, doc_key(doc));
+    }
+    return id == ID_END ? 0 : id;
 }
 
 /* ---- Figures ---- */

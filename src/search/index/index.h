@@ -25,8 +25,8 @@ bool search_index_remove(struct search_index *index, struct bytes key);
 /* Kills all documents of a slot, without visiting them. */
 void search_index_drop_slot(struct search_index *index, uint32_t slot);
 bool search_index_has(const struct search_index *index, struct bytes key);
-/* Visits about `count` keys of live documents from `cursor` on, beginning at 0, as SCAN does.
- * Returns the next cursor, or 0 at the end. */
+/* Visits up to `count` keys of live documents from `cursor` on, beginning at 0. A key that gets a
+ * new id meanwhile comes again. Returns the next cursor, or 0 at the end. */
 typedef void (*search_visit)(void *context, struct bytes key);
 uint64_t search_index_scan_keys(const struct search_index *index, uint64_t cursor, size_t count,
                                 search_visit visit, void *context);

@@ -301,6 +301,23 @@ TEST(a_drop_during_a_backfill_spares_a_key_that_cannot_be_indexed)
     ASK(ASKER, "EXISTS n:good\r\nDBSIZE", ":0\r\n:6002\r\n");
 }
 
+TEST(a_drop_ends_although_a_writer_adds_more_keys_than_a_slice_deletes)
+{
+    build_index();
+    SAY(ASKER, "FT.DROPINDEX i DD");
+    int turn = 0;
+    for (; turn < KEY_COUNT / 5 && *shell_heard(&shell, ASKER) == '\0'; turn++) {
+        struct buffer lines = { 0 };
+        for (int i = 0; i < 400; i++) buffer_printf(&lines, "HSET k:%d:%d t a\r\n", turn, i);
+        buffer_printf(&lines, "HSET k:%d t again\r\n%c", KEY_COUNT - 1 - turn, 0);
+        shell_say(&shell, OTHER, lines.data);
+        buffer_fini(&lines);
+        (void)shell_heard(&shell, OTHER);
+    }
+    ck_assert_int_lt(turn, KEY_COUNT / 5);
+    ASK(OPERATOR, "FT._LIST\r\nEXISTS k:0 k:3000 k:5999", "*0\r\n:0\r\n");
+}
+
 TEST(a_drop_stops_in_a_replica_and_can_be_repeated)
 {
     build_index();
