@@ -37,8 +37,8 @@ class Page(unittest.TestCase):
                          "run tools/figures --write")
         self.assertEqual(json.loads(main.RESULTS.read_text())["failures"], {})
 
-    def test_all_measurements_fit_into_eleven_minutes(self):
-        self.assertLess(sum(one.seconds for one in table.MEASUREMENTS), 660)
+    def test_all_measurements_fit_into_thirteen_minutes(self):
+        self.assertLess(sum(one.seconds for one in table.MEASUREMENTS), 780)
 
     def test_a_value_gets_the_unit_of_its_size(self):
         for unit, value, text in [

@@ -50,6 +50,7 @@ def _parser() -> argparse.ArgumentParser:
                         help="take the results of an earlier run")
     parser.add_argument("--quick", action="store_true", help="tiny sizes, to try the tool")
     parser.add_argument("--rounds", type=int, help="rounds of each measurement that has any")
+    parser.add_argument("--documents", type=int, help="documents of `text` and `facets`")
     return parser
 
 
@@ -60,10 +61,12 @@ def _check(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None
             parser.error("no measurement is called %s; there are: %s" % (name, " ".join(known)))
     if options.write and options.names and not options.earlier:
         parser.error("--write needs all measurements, or --from for the others")
-    if options.earlier and (options.quick or options.rounds is not None):
+    if options.earlier and (options.quick or options.rounds is not None or options.documents):
         parser.error("--from keeps the sizes of the earlier run")
     if options.rounds is not None and options.rounds < 1:
         parser.error("--rounds must be at least 1")
+    if options.documents is not None and not 10**4 <= options.documents <= 10**7:
+        parser.error("--documents must be from 10,000 to 10,000,000")
 
 
 def _load(path: pathlib.Path) -> Results:
@@ -99,6 +102,7 @@ def _begin(options: argparse.Namespace) -> Results:
     sizes = QUICK if options.quick else FULL
     if count := options.rounds:
         sizes = sizes._replace(rounds=count, slow_rounds=count, cpu_rounds=count, rate_rounds=count)
+    sizes = sizes._replace(documents=options.documents or sizes.documents)
     return {"run": run, "is_quick": options.quick, "sizes": sizes._asdict(), "repeated": [],
             "failures": {}, "seconds": {}, "figures": {}}
 

@@ -1,11 +1,11 @@
 """What is measured, and what docs/figures.md says.
 
 To add a figure, yield it from a measurement and give it a row. Texts may quote the fields of Sizes.
-The measurements' seconds must add up to less than eleven minutes."""
+The measurements' seconds must add up to less than thirteen minutes."""
 from functools import partial
 
 from . import (backup, cpu, failovers, large_cluster, memory, migration, rates, snapshots, stops,
-               synchronous)
+               synchronous, wordnet)
 from .page import BYTES, NUMBER, PERCENT, TIME, Row, Section
 from .runner import Measurement
 from .servers import EIR, VALKEY
@@ -28,6 +28,8 @@ MEASUREMENTS = [
     Measurement("stops", stops.stops, 10),
     Measurement("synchronous", synchronous.speed, 25),
     Measurement("moves", migration.moves, 15),
+    Measurement("text", wordnet.text, 22),
+    Measurement("facets", wordnet.facets, 14),
     # The measurements that leave the disk or the kernel busy for a while come last.
     Measurement("large-valkey", partial(large_cluster.large_cluster, VALKEY), 85),
     Measurement("large-eir", partial(large_cluster.large_cluster, EIR), 60),

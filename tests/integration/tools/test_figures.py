@@ -5,6 +5,7 @@ import os
 import subprocess
 import sys
 import tempfile
+import unittest
 
 import eirtest
 
@@ -54,10 +55,23 @@ class Figures(eirtest.TestCase):
         self.assertRegex(section, r"SET with an AOF and a replica, 4 clients \| [\d,]+ \(")
         self.assertNotIn("not measured", section)
 
+    @eirtest.long
+    @eirtest.needs_peer
+    @unittest.skipUnless(os.path.exists("/usr/share/wordnet/data.noun"), "there is no WordNet")
+    def test_search_is_compared_with_sqlite(self):
+        with tempfile.NamedTemporaryFile() as kept:
+            run = figures("--quick", "--json", kept.name, "text")
+            self.assertEqual(run.returncode, 0, run.stderr)
+            results = json.load(kept)["figures"]
+        for name in ("text-memory", "text-word-sqlite", "text-words-sqlite", "text-phrase-sqlite",
+                     "text-ping-bgsave"):
+            self.assertGreater(results[name]["eir"][0], 0, name)
+
     def test_mistakes_are_refused_before_the_run(self):
         for words, text in [(["speed"], "no measurement is called speed"),
                             (["--write", "stops"], "--write needs all measurements"),
                             (["--rounds", "0"], "at least 1"),
+                            (["--documents", "0"], "from 10,000"),
                             (["--from", TOOL], "holds no results")]:
             run = figures(*words)
             self.assertEqual(run.returncode, 2, run.stderr)
