@@ -94,6 +94,18 @@ static const struct tool_option rows[] = {
       "Run only these parts of the scenario threads (comma-separated)" },
     { "--share-cores", OPTION_FLAG, PLACE(shares_cores), NULL, 0, 0,
       "Try the scenario threads on too few cores; its figures then mean nothing" },
+    { "--vectors", OPTION_TEXT, PLACE(vectors.base_path), "<file>", 0, 0,
+      "The fvecs file that the scenario vectors loads" },
+    { "--queries", OPTION_TEXT, PLACE(vectors.query_path), "<file>", 0, 0,
+      "The fvecs file with its queries" },
+    { "--truth", OPTION_TEXT, PLACE(vectors.truth_path), "<file>", 0, 0,
+      "The ivecs file with their neighbours (default: computed, and kept beside --vectors)" },
+    { "--metric", OPTION_TEXT, PLACE(vectors.metric), "<name>", 0, 0,
+      "DISTANCE_METRIC of the vectors: L2 (default), IP or COSINE" },
+    { "--hnsw-m", OPTION_NUMBER, PLACE(vectors.m), "<num>", 2, 512,
+      "M of their index (default 16)" },
+    { "--ef-construction", OPTION_NUMBER, PLACE(vectors.ef_construction), "<num>", 1, 4096,
+      "EF_CONSTRUCTION of their index (default 200)" },
     { "--server-core", OPTION_NUMBER, PLACE(server_core), "<core>", 0, 1023,
       "CPU core for the servers (default: the first)" },
     { "--client-core", OPTION_NUMBER, PLACE(client_core), "<core>", 0, 1023,
@@ -238,6 +250,10 @@ void benchmark_options_print_help(void)
            "           pauses; and exact KNN over a tenth as many vectors. -t hashes,vectors\n"
            "  search-shards  the same keys on three shards: CPU time of queries, connections\n"
            "           between nodes, and the time of a slot migration\n"
+           "  vectors  CPU time of a query against recall at 10 in an HNSW index of --vectors;\n"
+           "           its build and memory. -r and -n limit the vectors and the queries.\n"
+           "           -t queries stops there; or add pings, replace (a tenth of the vectors,\n"
+           "           in --duration 60), restart, and scale (the same on a tenth)\n"
            "  fairness PING latency while 256 clients send pipelines of 1000 ZADDs\n"
            "  replica  a replica's CPU time per SET and its time to catch up, after ten seconds\n"
            "           of SETs at full speed with pipeline 16 on a million keys\n"
@@ -263,7 +279,8 @@ void benchmark_options_print_help(void)
 
 static bool check(const struct benchmark_options *options)
 {
-    if (options->request_count > 0 && options->duration_s > 0)
+    bool is_vectors = options->scenario != NULL && strcmp(options->scenario, "vectors") == 0;
+    if (options->request_count > 0 && options->duration_s > 0 && !is_vectors)
         return refuse("Options %s and %s are mutually exclusive", "-n", "--duration");
     if (options->user != NULL && options->password == NULL)
         return refuse("Option %s needs %s", "--user", "-a");
@@ -286,6 +303,9 @@ static bool check(const struct benchmark_options *options)
     if ((options->parts != NULL || options->shares_cores) && !is_threads)
         return refuse("Option %s needs %s", options->parts != NULL ? "--parts" : "--share-cores",
                       "--scenario threads");
+    if (memcmp(&options->vectors, &(struct vector_options){ 0 }, sizeof(options->vectors)) != 0 &&
+        !is_vectors)
+        return refuse("%s and the options of its index need %s", "--vectors", "--scenario vectors");
     if (is_comparison && options->is_synchronous)
         return refuse("Option %s needs a cluster, and %s starts single servers", "--sync",
                       "--compare");

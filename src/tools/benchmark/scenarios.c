@@ -17,6 +17,7 @@
 #include "tools/benchmark/sweep.h"
 #include "tools/benchmark/threads.h"
 #include "tools/benchmark/types.h"
+#include "tools/benchmark/vectors.h"
 #include <stdio.h>
 
 #define LIST(...)                                                                                  \
@@ -353,6 +354,7 @@ static const struct scenario scenarios[] = {
     { "snapshot", benchmark_snapshot },
     { "search", benchmark_search },
     { "search-shards", benchmark_search_shards },
+    { "vectors", benchmark_vectors },
     { "fairness", benchmark_fairness },
     { "replica", benchmark_replica },
     { "scripts", benchmark_scripts },

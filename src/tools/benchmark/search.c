@@ -72,17 +72,9 @@ static bool repeat(struct search_trial *trial, bool (*once)(struct search_trial 
     return true;
 }
 
-static bool save_once(struct search_trial *trial)
-{
-    if (!search_trial_order(trial, "BGSAVE", 0)) return false;
-    while (measured_server_info(&trial->contestant->server, "rdb_bgsave_in_progress") != 0)
-        process_stall(20);
-    return true;
-}
-
 static bool save(struct search_trial *trial)
 {
-    return repeat(trial, save_once);
+    return repeat(trial, search_trial_save);
 }
 
 static bool backfill(struct search_trial *trial)

@@ -8,6 +8,7 @@
 #include "os/process.h"
 #include "os/worker.h"
 #include "resp/reply.h"
+#include "tools/common/info_reply.h"
 #include <math.h>
 #include <stdio.h>
 
@@ -176,8 +177,19 @@ bool search_trial_order(struct search_trial *trial, const char *command, uint64_
 
 /* --- Waiting --- */
 
-/* Returns a count from FT.INFO, or 0. Some servers send counts as strings. */
-static int64_t index_info(const struct resp_value *info, const char *name)
+bool search_trial_save(struct search_trial *trial)
+{
+    struct measured_server *server = &trial->contestant->server;
+    if (!search_trial_order(trial, "BGSAVE", 0)) return false;
+    while (measured_server_info(server, "rdb_bgsave_in_progress") != 0) process_stall(20);
+    struct resp_value *info = benchmark_link_ask(&server->link, "INFO", "persistence", NULL);
+    bool is_saved = info_reply_equals(info, "rdb_last_bgsave_status", "ok");
+    resp_value_destroy(info);
+    return is_saved || fail(trial, "BGSAVE failed");
+}
+
+/* Some servers send counts as strings. */
+int64_t search_index_count(const struct resp_value *info, const char *name)
 {
     for (size_t i = 0; i + 1 < info->count; i += 2) {
         if (!bytes_equal(info->items[i].text, bytes_text(name))) continue;
@@ -196,8 +208,9 @@ bool search_trial_await_documents(struct search_trial *trial, uint64_t count)
         struct resp_value *info =
             benchmark_link_ask(&trial->contestant->server.link, "FT.INFO", "i", NULL);
         bool is_good = is_answer(trial, info);
-        int64_t now = is_good ? index_info(info, "num_docs") : 0;
-        bool is_done = is_good && now == (int64_t)count && index_info(info, "indexing") == 0;
+        int64_t now = is_good ? search_index_count(info, "num_docs") : 0;
+        bool is_done =
+            is_good && now == (int64_t)count && search_index_count(info, "indexing") == 0;
         resp_value_destroy(info);
         if (is_done || !is_good) return is_good;
         if (now != before) deadline_ms = clock_now_ms() + PATIENCE_MS;
@@ -305,8 +318,12 @@ void search_figure_print(struct comparison *comparison, const struct search_tria
     const char *label = trial->contestant->label;
     double ratio = figure->baseline > 0 ? figure->value / figure->baseline : 0;
     if (!comparison->options->is_json) {
-        printf("  %-16s %-24s %10.2f %-5s %6.2f  of %.2f, %s\n", figure->name, label, figure->value,
-               figure->unit, ratio, figure->baseline, figure->baseline_name);
+        printf("  %-16s %-24s %10.2f ", figure->name, label, figure->value);
+        if (figure->baseline_name == NULL)
+            printf("%s\n", figure->unit);
+        else
+            printf("%-5s %6.2f  of %.2f, %s\n", figure->unit, ratio, figure->baseline,
+                   figure->baseline_name);
         (void)fflush(stdout);
         return;
     }

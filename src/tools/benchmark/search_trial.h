@@ -41,6 +41,10 @@ bool search_trial_order(struct search_trial *trial, const char *command, uint64_
 bool search_trial_take_reply(const struct search_trial *trial, struct resp_value *reply,
                              uint64_t total);
 
+/* Sends BGSAVE, and waits for its end. */
+bool search_trial_save(struct search_trial *trial);
+/* Returns a count from a reply to FT.INFO, or 0. */
+int64_t search_index_count(const struct resp_value *info, const char *name);
 /* Waits until the index `i` has this many documents, and no backfill. */
 bool search_trial_await_documents(struct search_trial *trial, uint64_t count);
 /* Waits until the server is idle and its memory is steady. Returns its used memory. */
@@ -60,7 +64,7 @@ bool search_trial_ping_during(struct search_trial *trial,
 bool search_trial_begin(const struct comparison *comparison, const char *note);
 
 struct search_figure {
-    const char *name, *unit, *baseline_name;
+    const char *name, *unit, *baseline_name; /* the last is NULL if there is no baseline */
     double value, baseline;
     const struct ping_waits *waits; /* of a row about PINGs */
 };

@@ -173,14 +173,9 @@ static bool start(struct measured_server *server, struct request *extra)
     return false;
 }
 
-bool measured_server_start(struct measured_server *server, const struct server_setup *setup)
+bool measured_server_restart(struct measured_server *server)
 {
-    *server = (struct measured_server){ .setup = *setup, .pid = -1, .link.channel.fd = -1 };
-    snprintf(server->address.ip, sizeof(server->address.ip), "127.0.0.1");
-    if (!probe_find_program(setup->program, server->program, sizeof(server->program))) {
-        fprintf(stderr, "Program not found: %s\n", setup->program);
-        return false;
-    }
+    const struct server_setup *setup = &server->setup;
     struct request extra;
     request_init(&extra);
     struct buffer line = { 0 };
@@ -189,16 +184,28 @@ bool measured_server_start(struct measured_server *server, const struct server_s
     if (setup->last_arguments != NULL) buffer_append(&line, bytes_text(setup->last_arguments));
     bool is_good = request_split_line(buffer_bytes(&line), &extra);
     if (!is_good) fprintf(stderr, "Unbalanced quotes in \"%s\"\n", setup->arguments);
-    if (is_good && probe_make_directory(server->directory, sizeof(server->directory))) {
-        fprintf(stderr, "Can't create a directory for %s\n", setup->program);
-        server->directory[0] = 0;
-        is_good = false;
-    }
     is_good = is_good && start(server, &extra);
     request_fini(&extra);
     buffer_fini(&line);
-    if (!is_good) measured_server_stop(server);
     return is_good;
+}
+
+bool measured_server_start(struct measured_server *server, const struct server_setup *setup)
+{
+    *server = (struct measured_server){ .setup = *setup, .pid = -1, .link.channel.fd = -1 };
+    snprintf(server->address.ip, sizeof(server->address.ip), "127.0.0.1");
+    if (!probe_find_program(setup->program, server->program, sizeof(server->program))) {
+        fprintf(stderr, "Program not found: %s\n", setup->program);
+        return false;
+    }
+    if (probe_make_directory(server->directory, sizeof(server->directory))) {
+        fprintf(stderr, "Can't create a directory for %s\n", setup->program);
+        server->directory[0] = 0;
+        return false;
+    }
+    if (measured_server_restart(server)) return true;
+    measured_server_stop(server);
+    return false;
 }
 
 void measured_server_stop(struct measured_server *server)

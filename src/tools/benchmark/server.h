@@ -25,6 +25,8 @@ struct measured_server {
 
 /* Starts it and waits until it serves. False: standard error was told why. */
 bool measured_server_start(struct measured_server *server, const struct server_setup *setup);
+/* Kills it, and starts it again in the same directory. */
+bool measured_server_restart(struct measured_server *server);
 void measured_server_stop(struct measured_server *server);
 
 uint64_t measured_server_info(struct measured_server *server, const char *name);
