@@ -41,10 +41,15 @@
 #define SEARCH_LIST_BYTES_MAX (16 * MIB)
 /* The words or tags that all affixes of one query may stand for. */
 #define SEARCH_EXPANSIONS_MAX 100000
-/* LIMIT's offset plus its count, and KNN's k. */
+/* LIMIT's offset plus its count, KNN's k, and the tags of FT.TAGVALS. */
 #define SEARCH_ROWS_MAX 1000000
 /* The bytes of one reply to FT.SEARCH. */
 #define SEARCH_REPLY_SIZE_MAX GIB
+/* The text of FT.EXPLAIN, in which each word may repeat the names of many fields. */
+#define SEARCH_EXPLANATION_SIZE_MAX (4 * MIB)
+/* The work of HIGHLIGHT and SUMMARIZE for one reply, which is written in one step. It suffices for
+ * half a million words. */
+#define SEARCH_HIGHLIGHT_WORK_MAX 25000000
 
 /* A request or a scan of more bytes than this is large. While all scans together have more than
  * their limit, the large ones run one after the other. Beyond theirs, large requests are refused.

@@ -115,6 +115,16 @@ static void code_stats(struct part_codec *codec, struct catalog_stats *stats)
     stats->query_count = code_number(codec, stats->query_count);
 }
 
+static void code_profile(struct part_codec *codec, struct query_profile *profile)
+{
+    profile->slice_count = code_number(codec, profile->slice_count);
+    if (profile->slice_count == 0) return;
+    profile->match_count = code_number(codec, profile->match_count);
+    profile->elapsed_ns = code_number(codec, profile->elapsed_ns);
+    for (size_t i = 0; i < STAGE_COUNT; i++)
+        profile->stage_ns[i] = code_number(codec, profile->stage_ns[i]);
+}
+
 static void code_part(struct part_codec *codec, struct query_part *part)
 {
     uint64_t kind = code_number(codec, part->kind);
@@ -123,6 +133,7 @@ static void code_part(struct part_codec *codec, struct query_part *part)
     part->kind = (enum part_kind)kind;
     part->digest = code_number(codec, part->digest);
     part->moves = code_text(codec, part->moves);
+    code_profile(codec, &part->profile);
     if (kind == PART_ROWS) {
         code_page(codec, &part->page);
         part->total = code_number(codec, part->total);

@@ -3,7 +3,7 @@
  * A part says all that the merge needs, so the node that merges needs neither the index nor the
  * request. A row's bytes for the client are made by its shard, and are opaque here.
  *
- *     part  = kind digest moves:text [page count row... body...  |  record:text stats]
+ *     part  = kind digest moves:text profile [page count row... body...  |  record:text stats]
  *     row   = key:text nearness number text body-size
  *
  * A number takes 8 bytes, the lowest first, and a text is its size and its bytes. A release that
@@ -12,6 +12,7 @@
 #define EIR_SEARCH_PARTS_H
 
 #include "search/catalog.h"
+#include "search/profile.h"
 
 enum part_kind {
     PART_ROWS,
@@ -33,8 +34,9 @@ struct part_page {
 /* All texts are borrowed. */
 struct query_part {
     enum part_kind kind;
-    uint64_t digest;    /* of the definition */
-    struct bytes moves; /* opaque: the slots that are leaving the shard key by key */
+    uint64_t digest;              /* of the definition */
+    struct bytes moves;           /* opaque: the slots that are leaving the shard key by key */
+    struct query_profile profile; /* only its figures travel, and only if it has a slice */
     /* PART_ROWS */
     struct part_page page;
     uint64_t total, row_count;

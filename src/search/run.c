@@ -15,6 +15,8 @@
 
 /* Checking a rewritten row against the query takes about two microseconds. */
 #define ROUND_WORK 200
+/* A run that is measured reads the clock after so much matching or sorting: about 2 us. */
+#define MEASURED_WORK 200
 
 struct search_run {
     struct catalog_entry *entry; /* borrowed; NULL once the run is abandoned */
@@ -28,7 +30,12 @@ struct search_run {
     bool has_begun;
     uint64_t ticket;
     time_ms began_ms;
-    struct search_scan *scan; /* owned */
+    /* At most one of these two is set. Both are owned. */
+    struct search_scan *scan;
+    struct tag_walk *tags;
+    bool lists_tags;
+    uint32_t tag_field;
+    struct query_profile *profile; /* borrowed; NULL: the run is not measured */
 
     size_t request_bytes, scan_bytes; /* its parts of the catalog's sums */
     size_t uncounted_bytes;           /* as told to memory_waits */
@@ -76,7 +83,9 @@ static void count_scan(struct search_run *run, int64_t before)
 static void discard_scan(struct search_run *run)
 {
     search_scan_destroy(run->scan);
+    tag_walk_destroy(run->tags);
     run->scan = NULL;
+    run->tags = NULL;
     run->has_begun = false;
     set_scan_bytes(run, 0);
     upkeep_account(run->entry); /* the scan may have kept the index from being tidied */
@@ -116,6 +125,19 @@ struct search_run *search_run_create(struct search_catalog *catalog, struct cata
     entry->query_count += request != NULL;
     catalog->query_count += request != NULL;
     return run;
+}
+
+void search_run_list_tags(struct search_run *run, uint32_t field)
+{
+    ensure(run->request != NULL);
+    ensure(!run->has_begun);
+    run->lists_tags = true;
+    run->tag_field = field;
+}
+
+void search_run_measure(struct search_run *run, struct query_profile *profile)
+{
+    run->profile = profile->ticks != NULL ? profile : NULL;
 }
 
 static void set_awaiting(struct search_run *run, bool awaits_backfill)
@@ -162,7 +184,10 @@ static void begin_scan(struct search_run *run)
                                   .wall_ms = run->began_ms,
                                   .slots = run->slots };
     int64_t before = memory_used_by_thread();
-    run->scan = search_scan_create(run->entry->derived->index, run->request, &scope);
+    if (run->lists_tags)
+        run->tags = tag_walk_create(run->entry->derived->index, run->tag_field, &scope);
+    else
+        run->scan = search_scan_create(run->entry->derived->index, run->request, &scope);
     count_scan(run, before);
 }
 
@@ -179,9 +204,18 @@ static bool rows_hold(struct search_run *run, time_ms wall_ms, int64_t *work)
     return do_hold;
 }
 
+static enum run_state step_tags(struct search_run *run, int64_t *work, struct search_error *error)
+{
+    int64_t before = memory_used_by_thread();
+    enum scan_state state = tag_walk_step(run->tags, work, error);
+    count_scan(run, before);
+    return state == SCAN_DONE ? RUN_DONE : state == SCAN_FAILED ? RUN_FAILED : RUN_MORE;
+}
+
 static enum run_state step_scan(struct search_run *run, time_ms wall_ms, int64_t *work,
                                 struct search_error *error)
 {
+    if (run->tags != NULL) return step_tags(run, work, error);
     while (*work > 0) {
         int64_t before = memory_used_by_thread();
         enum scan_state state = search_scan_step(run->scan, work, error);
@@ -202,7 +236,7 @@ static enum run_state advance(struct search_run *run, time_ms wall_ms, int64_t *
                               struct search_error *error)
 {
     struct catalog_entry *entry = run->entry;
-    if (run->scan != NULL) return step_scan(run, wall_ms, work, error);
+    if (run->scan != NULL || run->tags != NULL) return step_scan(run, wall_ms, work, error);
 
     if (run->request != NULL && upkeep_is_paused(entry)) return fail(error, error_index_paused);
     set_awaiting(run, entry->backfill.is_running);
@@ -219,6 +253,27 @@ static enum run_state advance(struct search_run *run, time_ms wall_ms, int64_t *
     return step_scan(run, wall_ms, work, error);
 }
 
+static enum query_stage stage_of(const struct search_run *run)
+{
+    return run->scan == NULL ? STAGE_INDEXING : STAGE_MATCHING;
+}
+
+/* A step may pass into the next stage, so it is kept short, and its time goes to the stage in which
+ * it began. The short stages before matching get the smallest steps that there are. */
+static enum run_state advance_measured(struct search_run *run, time_ms wall_ms, int64_t *work,
+                                       struct search_error *error)
+{
+    enum query_stage stage = stage_of(run);
+    int64_t portion = MIN(*work, stage < STAGE_MATCHING ? 1 : MEASURED_WORK);
+    *work -= portion;
+    enum run_state state = advance(run, wall_ms, &portion, error);
+    *work += portion;
+    profile_charge(run->profile, stage);
+    if (state == RUN_DONE && run->scan != NULL)
+        run->profile->match_count = search_scan_total(run->scan);
+    return state;
+}
+
 /* While the scans have too much memory, only the first large one goes on. One that becomes large
  * meanwhile is discarded, since a single step may reserve a whole heap. */
 enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t *work,
@@ -232,7 +287,8 @@ enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t 
     bool is_full = catalog->scan_bytes > SEARCH_SCANS_SIZE_MAX && *work < SEARCH_ANY_WORK / 2;
     run->awaits_memory = is_full && is_behind_another(run);
     if (run->awaits_memory) return RUN_WAITS;
-    enum run_state state = advance(run, wall_ms, work, error);
+    enum run_state state =
+        (run->profile != NULL ? advance_measured : advance)(run, wall_ms, work, error);
     if (state == RUN_MORE && is_full && is_behind_another(run)) discard_scan(run);
     return state;
 }
@@ -241,6 +297,12 @@ const struct search_scan *search_run_scan(const struct search_run *run)
 {
     ensure(run->scan != NULL);
     return run->scan;
+}
+
+const struct tag_walk *search_run_tags(const struct search_run *run)
+{
+    ensure(run->tags != NULL);
+    return run->tags;
 }
 
 const struct search_request *search_run_request(const struct search_run *run)

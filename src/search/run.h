@@ -4,6 +4,8 @@
 #define EIR_SEARCH_RUN_H
 
 #include "search/catalog.h"
+#include "search/index/tag_walk.h"
+#include "search/profile.h"
 
 struct search_run;
 
@@ -13,6 +15,10 @@ struct search_run;
 struct search_run *search_run_create(struct search_catalog *catalog, struct catalog_entry *entry,
                                      struct search_request *request, const uint8_t *slots);
 void search_run_destroy(struct search_run *run); /* at any time; NULL is allowed */
+/* Both may be called before the first step. The first makes a run with a request list the tags of
+ * a field, in place of its scan. The second has the steps measured, and borrows the profile. */
+void search_run_list_tags(struct search_run *run, uint32_t field);
+void search_run_measure(struct search_run *run, struct query_profile *profile);
 
 enum run_state {
     RUN_MORE,
@@ -27,6 +33,7 @@ enum run_state search_run_step(struct search_run *run, time_ms wall_ms, int64_t 
 
 /* After RUN_DONE, and until the next write: each row's key exists, and matches the query. */
 const struct search_scan *search_run_scan(const struct search_run *run);
+const struct tag_walk *search_run_tags(const struct search_run *run);
 const struct search_request *search_run_request(const struct search_run *run);
 /* NULL once the run has failed because of its index. */
 struct catalog_entry *search_run_entry(const struct search_run *run);

@@ -615,7 +615,9 @@ static enum offer ask_about_cluster(const struct intake *intake)
  * only its primary, and are forwarded so that WAIT covers them, and LOCAL means that primary. */
 static enum offer search(const struct intake *intake)
 {
-    bool is_query = strcmp(intake->call->command->name, "ft.search") == 0;
+    const struct command *command = intake->call->command;
+    bool is_query = command->flags & CMD_READ && command->flags & CMD_NAMES_INDEX &&
+                    strcmp(command->name, "ft.info") != 0;
     return is_pinned(intake) && !is_query ? forward_keys(intake) : run_here(intake, OFFER_DECLINED);
 }
 

@@ -80,6 +80,10 @@ static const struct {
     { "ft.aliasdel",    { .kind = ROUTE_INDEX, QUEUED } },
     { "ft.search",      { .kind = ROUTE_INDEX, QUEUED } },
     { "ft.info",        { .kind = ROUTE_INDEX, QUEUED } },
+    { "ft.tagvals",     { .kind = ROUTE_INDEX, QUEUED } },
+    { "ft.explain",     { .kind = ROUTE_INDEX, QUEUED } },
+    { "ft.explaincli",  { .kind = ROUTE_INDEX, QUEUED } },
+    { "ft.profile",     { .kind = ROUTE_INDEX, QUEUED } },
     { "ft._list",       { .kind = ROUTE_INDEX, QUEUED } },
 
     { "subscribe",    { .kind = ROUTE_SUBSCRIBE } },

@@ -7,7 +7,7 @@
  *   spread         a change across shards; change_parts: a shard's side; report: its replies
  *   fetch, flush   definitions at a new primary, and after a flush
  *
- * query.h has the files of FT.SEARCH and FT.INFO. */
+ * query.h has the files of the commands that read an index. */
 #ifndef EIR_NODE_SEARCH_COMMANDS_H
 #define EIR_NODE_SEARCH_COMMANDS_H
 
@@ -40,7 +40,8 @@ bool index_replies_flat(const struct call *call);
 
 /* ---- The functions of the rows ---- */
 
-void ft_search(struct call *call);
+void ft_search(struct call *call); /* also FT.TAGVALS, FT.EXPLAIN and FT.EXPLAINCLI */
+void ft_profile(struct call *call);
 void ft_info(struct call *call);
 void ft_part(struct call *call);
 

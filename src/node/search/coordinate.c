@@ -27,6 +27,7 @@ struct coordination {
     size_t gather_count;
     struct query_part *parts; /* owned; they borrow from the gathers */
     size_t part_count;
+    struct buffer profiles; /* a struct shard_profile for each part, if the query is profiled */
     time_ms repeat_at_ms, repeat_until_ms; /* 0: there was no repeat */
 };
 
@@ -50,7 +51,15 @@ void coordination_destroy(struct coordination *coordination)
     forget_parts(coordination);
     memory_free(coordination->gathers);
     memory_free(coordination->parts);
+    buffer_fini(&coordination->profiles);
     memory_free(coordination);
+}
+
+struct shard_profiles coordination_profiles(const struct coordination *coordination)
+{
+    if (coordination == NULL) return (struct shard_profiles){ 0 };
+    return (struct shard_profiles){ (const void *)coordination->profiles.data,
+                                    coordination->profiles.size / sizeof(struct shard_profile) };
 }
 
 /* ---- Asking ---- */
@@ -68,12 +77,14 @@ static void ask(struct coordination *coordination, struct call *call, struct byt
 {
     const struct query_style *style = &coordination->style;
     char dialect = (char)('0' + style->default_dialect), timeout[NUMBER_TEXT_MAX];
+    char flags =
+        (char)('0' + style->is_flat * PART_IS_FLAT + style->is_profiled * PART_IS_PROFILED);
     struct bytes *argv = memory_alloc((PART_ARGUMENTS + (size_t)call->argc) * sizeof(*argv));
     argv[0] = BYTES("FT._PART");
     argv[1] = scope;
     argv[2] = bytes_of(&dialect, 1);
     argv[3] = bytes_of(timeout, number_print(style->timeout_ms, timeout));
-    argv[4] = style->is_flat ? BYTES("1") : BYTES("0");
+    argv[4] = bytes_of(&flags, 1);
     memcpy(argv + PART_ARGUMENTS, call->argv, call->argc * sizeof(*argv));
     argv[PART_ARGUMENTS] = bytes_text(call->command->name); /* the client's may be renamed */
     request.argv = argv;
@@ -146,7 +157,7 @@ static bool read_part(struct call *call, struct bytes reply, struct query_part *
 
 static bool read_parts(struct coordination *coordination, struct call *call)
 {
-    coordination->part_count = 0;
+    coordination->part_count = coordination->profiles.size = 0;
     for (size_t i = 0; i < coordination->gather_count; i++) {
         const struct gather *gather = coordination->gathers[i];
         if (gather_state(gather) == GATHER_FAILED) {
@@ -157,10 +168,13 @@ static bool read_parts(struct coordination *coordination, struct call *call)
         size_t count = gather_part_count(gather);
         coordination->parts = memory_realloc(
             coordination->parts, (coordination->part_count + count) * sizeof(struct query_part));
-        for (size_t j = 0; j < count; j++)
-            if (!read_part(call, gather_part_at(gather, j).reply,
-                           &coordination->parts[coordination->part_count++]))
-                return false;
+        for (size_t j = 0; j < count; j++) {
+            struct query_part *part = &coordination->parts[coordination->part_count++];
+            if (!read_part(call, gather_part_at(gather, j).reply, part)) return false;
+            if (!coordination->style.is_profiled) continue;
+            struct shard_profile shard = { gather_part_at(gather, j).member, part->profile };
+            buffer_append(&coordination->profiles, bytes_of((const char *)&shard, sizeof(shard)));
+        }
     }
     return true;
 }
@@ -186,7 +200,9 @@ static void reply_info(const struct coordination *coordination, struct call *cal
     struct search_definition *definition = NULL;
     if (index_record_parse(coordination->parts[0].record, &record))
         definition = search_definition_create(record.argv, record.argc, &error);
-    if (definition != NULL) {
+    if (definition != NULL && query_command_of(call) == READS_EXPLANATION) {
+        reply_explanation(call, definition, &coordination->style);
+    } else if (definition != NULL) {
         struct index_facts facts = { .definition = definition,
                                      .aliases = record.aliases,
                                      .alias_count = record.alias_count };
@@ -202,9 +218,13 @@ static void reply_info(const struct coordination *coordination, struct call *cal
 static void reply_rows(const struct coordination *coordination, struct call *call)
 {
     struct merged_page page;
-    parts_merge_rows(coordination->parts, coordination->part_count, coordination->gather_count > 1,
-                     &page);
-    reply_merged_rows(call, &page, coordination->parts[0].page.width, coordination->style.is_flat);
+    bool has_tags = query_command_of(call) == READS_TAGS, is_flat = coordination->style.is_flat;
+    parts_merge_rows(coordination->parts, coordination->part_count,
+                     has_tags || coordination->gather_count > 1, &page);
+    if (has_tags)
+        reply_merged_tags(call, &page, is_flat);
+    else
+        reply_merged_rows(call, &page, coordination->parts[0].page.width, is_flat);
     memory_free(page.bodies);
 }
 

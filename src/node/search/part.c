@@ -1,4 +1,4 @@
-/* FT._PART: one shard's answer to FT.SEARCH or FT.INFO, for the node that coordinates them.
+/* FT._PART: one shard's answer to a command that reads an index, for the node that coordinates.
  *
  * A shard may hold keys of slots that it has lost, or has not got yet. So a part counts only the
  * documents in the slots for which it was asked, and each slice checks that it still has those. */
@@ -17,6 +17,7 @@ struct shard_part {
     struct search_run *run; /* owned */
     struct query_style style;
     struct part_page page;
+    struct query_profile profile;
     bool is_imported; /* the slots belong to another shard, which moves their keys here */
     struct slot_set slots;
 };
@@ -88,10 +89,12 @@ static void write_moves(const struct call *call, const struct shard_part *part, 
 
 static bool read_style(const struct call *call, struct query_style *style)
 {
-    int64_t dialect;
+    int64_t dialect, flags;
+    if (!number_parse(call_arg(call, 4), &flags)) return false;
     if (!number_parse(call_arg(call, 2), &dialect) || dialect < 0 || dialect > 4) return false;
     style->default_dialect = (unsigned)dialect;
-    style->is_flat = call_arg_is(call, 4, "1");
+    style->is_flat = flags & PART_IS_FLAT;
+    style->is_profiled = flags & PART_IS_PROFILED;
     return number_parse(call_arg(call, 3), &style->timeout_ms) && style->timeout_ms >= 0;
 }
 
@@ -122,23 +125,21 @@ static bool read_scope(struct call *call, const struct search_definition *defini
 /* False: the call is answered. */
 static bool begin(struct call *call, struct call *inner, struct shard_part *part)
 {
-    bool is_query = query_is_info(inner) || inner->command->run == ft_search;
-    if (!is_query || !read_style(call, &part->style)) {
+    if (query_command_of(inner) == READS_NOTHING || !read_style(call, &part->style)) {
         reply_syntax_error(call);
         return false;
     }
     if (index_find(inner, call_arg(inner, 1)) == NULL && indexes_are_awaited(call)) return false;
     struct catalog_entry *entry = query_find_index(inner);
     if (entry == NULL || !read_scope(call, catalog_definition(entry), part)) return false;
-    struct search_request *request = NULL;
-    if (!query_is_info(inner)) {
-        request = query_request_create(inner, entry, &part->style);
-        if (request == NULL) return false;
-        part->page = part_widen(request);
-    }
     if (TEST_HOOK(node_of(call)->debug->parts_count_all_slots))
         memset(&part->slots, 0xff, sizeof(part->slots));
-    part->run = search_run_create(index_catalog(call), entry, request, part->slots.bits);
+    if (part->style.is_profiled) part->profile.ticks = node_of(call)->options.ticks;
+    profile_begin_slice(&part->profile);
+    part->run = query_run_create(inner, entry, &part->style, part->slots.bits, &part->page);
+    if (part->run == NULL) return false;
+    search_run_measure(part->run, &part->profile);
+    profile_charge(&part->profile, STAGE_PARSING);
     return true;
 }
 
@@ -150,6 +151,7 @@ static void reply_result(struct call *inner, const struct shard_part *part)
     struct query_part head = { .kind = query_is_info(inner) ? PART_INFO : PART_ROWS,
                                .digest = part_digest(catalog_definition(entry)),
                                .moves = buffer_bytes(&moves),
+                               .profile = part->profile,
                                .page = part->page };
     if (head.kind == PART_INFO) {
         stored_write(entry, INDEX_LOAD, &record);
@@ -161,6 +163,8 @@ static void reply_result(struct call *inner, const struct shard_part *part)
                                                  .backfill_share = head.stats.backfill_share };
         head.stats.index.document_count = catalog_count_in_slots(entry, part->slots.bits);
         reply_part(inner, &head);
+    } else if (query_command_of(inner) == READS_TAGS) {
+        reply_tags(inner, part->run, part->style.is_flat, &head);
     } else {
         reply_search_rows(inner, part->run, &part->style, &head);
     }
@@ -171,6 +175,7 @@ static void reply_result(struct call *inner, const struct shard_part *part)
 /* Runs one slice. RUN_DONE and RUN_FAILED: the call is answered. */
 static enum run_state step(struct call *call, struct call *inner, struct shard_part *part)
 {
+    profile_begin_slice(&part->profile);
     if (part->run == NULL && !begin(call, inner, part)) return RUN_FAILED;
     if (!has_slots(call, part)) return RUN_FAILED;
     enum run_state state = query_advance(inner, part->run);

@@ -1,6 +1,6 @@
-/* FT.SEARCH and FT.INFO, from their arrival to their reply.
+/* The commands that read an index, from their arrival to their reply.
  *
- * Both work in slices (engine/wait/yield.h). The engine admits each slice anew, and each asks again
+ * All work in slices (engine/wait/yield.h). The engine admits each slice anew, and each asks again
  * whether this node has all keys of the index. If it has not, the query goes to the shards. */
 #include "node/search/query.h"
 
@@ -15,6 +15,7 @@ struct query {
     struct search_run *run;
     struct coordination *coordination;
     struct query_style style;
+    struct query_profile profile;
     bool is_local; /* FT.INFO LOCAL */
     bool may_omit; /* FT.INFO SOMESHARDS */
 };
@@ -67,7 +68,7 @@ static void begin_coordination(const struct call *call, struct query *query)
 {
     search_run_destroy(query->run);
     query->run = NULL;
-    if (!query_is_info(call))
+    if (query_command_of(call) != READS_INFO)
         search_request_peek(call->argv + 2, call->argc - 2, &query->style.timeout_ms,
                             &query->may_omit);
     query->coordination = coordination_create(&query->style, query->may_omit);
@@ -79,13 +80,10 @@ static bool begin_run(struct call *call, struct query *query)
     struct catalog_entry *entry = query_find_index(call);
     if (entry == NULL) return false;
     if (!query->is_local && !index_is_here(call, catalog_definition(entry))) return false;
-    struct search_request *request = NULL;
-    if (!query_is_info(call)) {
-        request = query_request_create(call, entry, &query->style);
-        if (request == NULL) return false;
-        if (request->timeout_ms >= 0) query->style.timeout_ms = request->timeout_ms;
-    }
-    query->run = search_run_create(index_catalog(call), entry, request, NULL);
+    query->run = query_run_create(call, entry, &query->style, NULL, NULL);
+    if (query->run == NULL) return false;
+    search_run_measure(query->run, &query->profile);
+    profile_charge(&query->profile, STAGE_PARSING);
     return true;
 }
 
@@ -100,6 +98,20 @@ static void reply_own_info(struct call *call, const struct catalog_entry *entry)
     catalog_stats_read(entry, &facts.stats);
     reply_index_info(call, &facts);
     memory_free(aliases);
+}
+
+static void reply_own(struct call *call, const struct query *query)
+{
+    const struct catalog_entry *entry = search_run_entry(query->run);
+    switch (query_command_of(call)) {
+    case READS_ROWS: reply_search_rows(call, query->run, &query->style, NULL); break;
+    case READS_TAGS: reply_tags(call, query->run, query->style.is_flat, NULL); break;
+    case READS_INFO: reply_own_info(call, entry); break;
+    case READS_EXPLANATION:
+        reply_explanation(call, catalog_definition(entry), &query->style);
+        break;
+    case READS_NOTHING: ensure_unreachable();
+    }
 }
 
 /* Runs one slice. False: the call is answered. */
@@ -119,29 +131,35 @@ static bool step(struct call *call, struct query *query, struct yield *yield)
     if (state != RUN_DONE && call_may_yield(call)) return true;
     if (state != RUN_DONE)
         reply_error(call, error_index_not_built);
-    else if (query_is_info(call))
-        reply_own_info(call, search_run_entry(query->run));
     else
-        reply_search_rows(call, query->run, &query->style, NULL);
+        reply_own(call, query);
     return false;
 }
 
-/* The query belongs to the engine once it has yielded. */
-static void go_on(struct call *call, struct query *query)
+/* `inner` is the call itself, or the query that FT.PROFILE carries. The query belongs to the engine
+ * once it has yielded. */
+static void go_on(struct call *call, struct call *inner, struct query *query)
 {
     struct yield yield = { .state = query, .destroy = query_destroy };
-    if (step(call, query, &yield)) {
+    struct output_mark start = output_mark(call->writer->output);
+    profile_begin_slice(&query->profile);
+    if (step(inner, query, &yield)) {
         yield.deadline_ms = query_deadline_ms(call, query->style.timeout_ms);
         call_yield(call, &yield);
-    } else if (call_yielded_state(call) == NULL) {
-        query_destroy(query);
+        return;
     }
+    call->is_failed |= inner->is_failed;
+    profile_charge(&query->profile, STAGE_REPLYING);
+    if (query->style.is_profiled && !call->is_failed)
+        reply_profile(call, start, &query->profile, coordination_profiles(query->coordination),
+                      query->style.is_flat);
+    if (call_yielded_state(call) == NULL) query_destroy(query);
 }
 
 void ft_search(struct call *call)
 {
     struct query *query = call_yielded_state(call);
-    go_on(call, query != NULL ? query : query_create(call));
+    go_on(call, call, query != NULL ? query : query_create(call));
 }
 
 void ft_info(struct call *call)
@@ -154,5 +172,41 @@ void ft_info(struct call *call)
             return;
         }
     }
-    go_on(call, query);
+    go_on(call, call, query);
+}
+
+/* Returns the place of FT.PROFILE's query among its arguments, or 0 after an error. */
+static uint32_t find_profiled_query(struct call *call)
+{
+    uint32_t at = call_arg_is(call, 3, "limited") ? 5 : 4;
+    if (!call_arg_is(call, 2, "search") && !call_arg_is(call, 2, "aggregate"))
+        reply_error(call, "No `SEARCH` or `AGGREGATE` provided");
+    else if (at == call->argc || !call_arg_is(call, at - 1, "query"))
+        reply_error(call, "The QUERY keyword is expected, and a query");
+    else
+        return at;
+    return 0;
+}
+
+/* The user needs the right to the command that is profiled, since its reply is returned. */
+void ft_profile(struct call *call)
+{
+    uint32_t at = find_profiled_query(call);
+    if (at == 0) return;
+    struct call plain = *call, inner;
+    plain.argc = 2 + call->argc - at;
+    struct bytes *argv = memory_alloc(plain.argc * sizeof(*argv));
+    argv[0] = call_arg_is(call, 2, "search") ? BYTES("ft.search") : BYTES("ft.aggregate");
+    argv[1] = call_arg(call, 1);
+    memcpy(argv + 2, call->argv + at, (plain.argc - 2) * sizeof(*argv));
+    plain.argv = argv;
+    if (index_inner_call(&plain, 0, &inner)) {
+        struct query *query = call_yielded_state(call);
+        if (query == NULL) query = query_create(call);
+        query->style.is_profiled = true;
+        query->profile.ticks = node_of(call)->options.ticks;
+        go_on(call, &inner, query);
+    }
+    call->is_failed |= plain.is_failed;
+    memory_free(argv);
 }

@@ -1,10 +1,10 @@
-/* What the files of FT.SEARCH and FT.INFO share.
+/* What the files of the commands that read an index share.
  *
- *   query          the two commands, and where they are answered
+ *   query          the commands, and where they are answered
  *   query_steps    finding the index, reading the request, and running a slice
  *   coordinate     asking the shards for their parts, and replying with the merge
  *   part           FT._PART, by which a shard gives its part
- *   reply_rows, reply_info    the replies */
+ *   reply_*        the replies */
 #ifndef EIR_NODE_SEARCH_QUERY_H
 #define EIR_NODE_SEARCH_QUERY_H
 
@@ -18,15 +18,26 @@ struct query_style {
     unsigned default_dialect;
     time_ms timeout_ms; /* 0: none */
     bool is_flat;
+    bool is_profiled;
 };
 
 /* ---- query_steps.c. A function that returns NULL has replied ---- */
 
+/* FT.PROFILE is none of these: it carries one. */
+enum query_command { READS_ROWS, READS_TAGS, READS_INFO, READS_EXPLANATION, READS_NOTHING };
+enum query_command query_command_of(const struct call *call);
+/* Whether the command needs only the definition and the figures of its index, and no documents. */
 bool query_is_info(const struct call *call);
 /* Finds the call's index, if its client may read it. */
 struct catalog_entry *query_find_index(struct call *call);
-struct search_request *query_request_create(struct call *call, const struct catalog_entry *entry,
+struct search_request *query_request_create(struct call *call,
+                                            const struct search_definition *definition,
                                             const struct query_style *style);
+/* Reads the call's request, and takes its TIMEOUT into `style`. With `page`, the run is for a part,
+ * and that is set to the client's page. The run borrows `slots` (search/run.h). */
+struct search_run *query_run_create(struct call *call, struct catalog_entry *entry,
+                                    struct query_style *style, const uint8_t *slots,
+                                    struct part_page *page);
 /* Runs one slice. RUN_FAILED: the call is answered. */
 enum run_state query_advance(struct call *call, struct search_run *run);
 time_ms query_deadline_ms(const struct call *call, time_ms timeout_ms);
@@ -40,15 +51,27 @@ void coordination_destroy(struct coordination *coordination); /* NULL is allowed
 enum coordination_state { COORDINATION_ANSWERED, COORDINATION_SLEEPS, COORDINATION_PAUSES };
 enum coordination_state coordination_step(struct coordination *coordination, struct call *call);
 
+struct shard_profile {
+    struct node_id member;
+    struct query_profile profile;
+};
+struct shard_profiles {
+    const struct shard_profile *items; /* borrowed */
+    size_t count;
+};
+/* The profiles of the parts that a profiled query was answered from. NULL has none. */
+struct shard_profiles coordination_profiles(const struct coordination *coordination);
+
 /* ---- part.c ----
  *
- *     FT._PART scope default-dialect timeout-ms is-flat command index [argument ...]
+ *     FT._PART scope default-dialect timeout-ms flags command index [argument ...]
  *
  * The scope is one of two words, or a struct slot_set of slots that the shard imports. */
 
 #define PART_SCOPE_OWNED "owned" /* the slots that the shard has */
 #define PART_SCOPE_WHOLE "whole" /* the same, if the index has one owner */
 #define PART_ARGUMENTS   5       /* before the client's command */
+enum part_flag { PART_IS_FLAT = 1, PART_IS_PROFILED = 2 };
 
 /* A part's `moves` are a list of these. */
 struct part_move {
@@ -63,6 +86,16 @@ void reply_search_rows(struct call *call, const struct search_run *run,
                        const struct query_style *style, struct query_part *part);
 void reply_merged_rows(struct call *call, const struct merged_page *page, size_t width,
                        bool is_flat);
+size_t reply_size_max(const struct call *call);
+/* The same two for FT.TAGVALS. */
+void reply_tags(struct call *call, const struct search_run *run, bool is_flat,
+                struct query_part *part);
+void reply_merged_tags(struct call *call, const struct merged_page *page, bool is_flat);
+void reply_explanation(struct call *call, const struct search_definition *definition,
+                       const struct query_style *style);
+/* Wraps the query's reply, which begins at `start`. */
+void reply_profile(struct call *call, struct output_mark start, const struct query_profile *own,
+                   struct shard_profiles shards, bool is_flat);
 
 struct index_facts {
     const struct search_definition *definition;

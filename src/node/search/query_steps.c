@@ -21,9 +21,27 @@ enum run_state query_step(const struct call *call, struct search_run *run, int64
     return state;
 }
 
+enum query_command query_command_of(const struct call *call)
+{
+    static const struct {
+        const char *name;
+        enum query_command command;
+    } rows[] = {
+        { "ft.search", READS_ROWS },
+        { "ft.info", READS_INFO },
+        { "ft.tagvals", READS_TAGS },
+        { "ft.explain", READS_EXPLANATION },
+        { "ft.explaincli", READS_EXPLANATION },
+    };
+    for (size_t i = 0; i < COUNT_OF(rows); i++)
+        if (strcmp(call->command->name, rows[i].name) == 0) return rows[i].command;
+    return READS_NOTHING;
+}
+
 bool query_is_info(const struct call *call)
 {
-    return strcmp(call->command->name, "ft.info") == 0;
+    enum query_command command = query_command_of(call);
+    return command == READS_INFO || command == READS_EXPLANATION;
 }
 
 struct catalog_entry *query_find_index(struct call *call)
@@ -33,22 +51,53 @@ struct catalog_entry *query_find_index(struct call *call)
         return index_permit(call, catalog_definition(entry), ACL_READS) ? entry : NULL;
     struct shown_text name = search_shown(call_arg(call, 1));
     /* Each of the three phrases is what some library looks for. */
-    if (query_is_info(call))
+    enum query_command command = query_command_of(call);
+    if (command == READS_INFO || command == READS_TAGS)
         reply_error_format(call, "Unknown index name: no such index, %s not found", name.text);
     else
         reply_error_format(call, "%s: no such index", name.text);
     return NULL;
 }
 
-struct search_request *query_request_create(struct call *call, const struct catalog_entry *entry,
+struct search_request *query_request_create(struct call *call,
+                                            const struct search_definition *definition,
                                             const struct query_style *style)
 {
     struct search_error error;
-    struct search_request *request =
-        search_request_create(catalog_definition(entry), call->argv + 2, call->argc - 2,
-                              style->default_dialect == 1, &error);
+    struct search_request *request = search_request_create(
+        definition, call->argv + 2, call->argc - 2, style->default_dialect == 1, &error);
     if (request == NULL) reply_error(call, error.text);
     return request;
+}
+
+/* The run's request matches all documents, and has no further use. */
+static struct search_run *create_for_tags(struct call *call, struct catalog_entry *entry,
+                                          const uint8_t *slots)
+{
+    const struct search_definition *definition = catalog_definition(entry);
+    ptrdiff_t field = search_definition_find_field(definition, call_arg(call, 2));
+    if (field < 0 || definition->fields[field].type != FIELD_TAG) {
+        reply_error(call, field < 0 ? "No such field" : "Not a tag field");
+        return NULL;
+    }
+    struct search_error error;
+    struct search_request *all = search_request_create(definition, &BYTES("*"), 1, false, &error);
+    struct search_run *run = search_run_create(index_catalog(call), entry, all, slots);
+    search_run_list_tags(run, (uint32_t)field);
+    return run;
+}
+
+struct search_run *query_run_create(struct call *call, struct catalog_entry *entry,
+                                    struct query_style *style, const uint8_t *slots,
+                                    struct part_page *page)
+{
+    if (query_is_info(call)) return search_run_create(index_catalog(call), entry, NULL, slots);
+    if (query_command_of(call) == READS_TAGS) return create_for_tags(call, entry, slots);
+    struct search_request *request = query_request_create(call, catalog_definition(entry), style);
+    if (request == NULL) return NULL;
+    if (request->timeout_ms >= 0) style->timeout_ms = request->timeout_ms;
+    if (page != NULL) *page = part_widen(request);
+    return search_run_create(index_catalog(call), entry, request, slots);
 }
 
 enum run_state query_advance(struct call *call, struct search_run *run)

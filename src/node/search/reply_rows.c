@@ -387,6 +387,14 @@ static void write_part(struct result_page *page, const struct search_scan *scan,
         write_row(page, &row);
         part_write_row(&row, output->size - size_before, &head);
     }
+    if (part->profile.ticks != NULL) {
+        /* The time of the rows is known only now. The head keeps its size. */
+        size_t head_size = head.size;
+        profile_charge(&part->profile, STAGE_REPLYING);
+        head.size = 0;
+        part_write(part, &head);
+        head.size = head_size;
+    }
     output_insert(output, start, buffer_bytes(&head));
     char line[NUMBER_TEXT_MAX + 3] = "$";
     size_t size = 1 + number_print_unsigned(output->size - start.size, line + 1);
@@ -397,7 +405,7 @@ static void write_part(struct result_page *page, const struct search_scan *scan,
     buffer_fini(&head);
 }
 
-static size_t reply_size_max(const struct call *call)
+size_t reply_size_max(const struct call *call)
 {
     size_t memory_max = engine_settings(call->engine)->memory_max;
     size_t size = MIN(call_output_room(call), SEARCH_REPLY_SIZE_MAX);

@@ -1,0 +1,70 @@
+/* The reply of FT.PROFILE: that of its query, and where the time went.
+ *
+ * A flat profile is a list of pairs, as in RediSearch 2.10. Libraries read its first four entries
+ * by their places, and take any others as they come. */
+#include "node/search/query.h"
+
+static void write_name(struct call *call, const char *name, bool is_flat)
+{
+    if (is_flat) reply_array(call, 2);
+    reply_simple(call, name);
+}
+
+static void write_ms(struct call *call, uint64_t time_ns)
+{
+    reply_double(call, (double)time_ns / 1e6);
+}
+
+static void write_time(struct call *call, const char *name, uint64_t time_ns, bool is_flat)
+{
+    write_name(call, name, is_flat);
+    write_ms(call, time_ns);
+}
+
+/* The caller appends `more_count` entries. */
+static void write_profile(struct call *call, const struct query_profile *profile, size_t more_count,
+                          bool is_flat)
+{
+    (is_flat ? reply_array : reply_map)(call, 8 + more_count);
+    write_time(call, "Total profile time", profile->elapsed_ns, is_flat);
+    write_time(call, "Parsing time", profile->stage_ns[STAGE_PARSING], is_flat);
+    write_time(call, "Pipeline creation time", profile->stage_ns[STAGE_PLANNING], is_flat);
+    write_name(call, "Iterators profile", is_flat);
+    (is_flat ? reply_array : reply_map)(call, is_flat ? 4 : 2);
+    reply_simple(call, "Time");
+    write_ms(call, profile->stage_ns[STAGE_MATCHING]);
+    reply_simple(call, "Counter");
+    reply_integer(call, (int64_t)profile->match_count);
+    write_time(call, "Sorting time", profile->stage_ns[STAGE_SORTING], is_flat);
+    write_time(call, "Reply time", profile->stage_ns[STAGE_REPLYING], is_flat);
+    write_time(call, "Indexing time", profile->stage_ns[STAGE_INDEXING], is_flat);
+    write_name(call, "Slices", is_flat);
+    reply_integer(call, (int64_t)profile->slice_count);
+}
+
+static void add_profile(struct query_profile *sum, const struct query_profile *part)
+{
+    for (size_t i = 0; i < STAGE_COUNT; i++) sum->stage_ns[i] += part->stage_ns[i];
+    sum->slice_count += part->slice_count;
+    sum->match_count += part->match_count;
+}
+
+void reply_profile(struct call *call, struct output_mark start, const struct query_profile *own,
+                   struct shard_profiles shards, bool is_flat)
+{
+    output_insert(call->writer->output, start,
+                  is_flat ? BYTES("*2\r\n") : BYTES("%2\r\n+Results\r\n"));
+    if (!is_flat) reply_simple(call, "Profile");
+    struct query_profile sum = *own;
+    for (size_t i = 0; i < shards.count; i++) add_profile(&sum, &shards.items[i].profile);
+    write_profile(call, &sum, shards.count > 0, is_flat);
+    if (shards.count == 0) return;
+
+    write_name(call, "Shards", is_flat);
+    reply_array(call, shards.count);
+    for (size_t i = 0; i < shards.count; i++) {
+        write_profile(call, &shards.items[i].profile, 1, is_flat);
+        write_name(call, "Node", is_flat);
+        reply_bytes(call, bytes_of(shards.items[i].member.hex, NODE_ID_SIZE));
+    }
+}

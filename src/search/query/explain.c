@@ -1,0 +1,174 @@
+/* Writing the tree of a query. Operators have RediSearch's names, and a clause is written as a
+ * query would have it. A client's text is escaped, so that it cannot pass for another line. */
+#include "search/query/explain.h"
+
+#include "base/number.h"
+#include "search/query/parser.h"
+#include <math.h>
+
+struct explainer {
+    const struct search_definition *definition;
+    struct buffer *text;
+    struct text_fields all_fields; /* those in which a word without `@field:` is sought */
+    size_t size_max;
+};
+
+static void add(struct explainer *explainer, const char *text)
+{
+    buffer_append_text(explainer->text, text);
+}
+
+static void add_escaped(struct explainer *explainer, struct bytes text)
+{
+    if (text.size == 0) add(explainer, "\"\"");
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t byte = (uint8_t)text.data[i];
+        if (byte < ' ' || byte == 0x7f) {
+            buffer_printf(explainer->text, "\\x%02x", byte);
+            continue;
+        }
+        if (strchr(" !\"#$%&'()*+,-./:;<=>?@[\\]^`{|}~", byte) != NULL) add(explainer, "\\");
+        buffer_append_byte(explainer->text, (char)byte);
+    }
+}
+
+static void add_number(struct explainer *explainer, double number)
+{
+    char text[NUMBER_DOUBLE_MAX];
+    buffer_append(explainer->text, bytes_of(text, number_print_double(number, text)));
+}
+
+static void add_field(struct explainer *explainer, uint32_t field)
+{
+    add(explainer, "@");
+    add_escaped(explainer, explainer->definition->fields[field].name);
+}
+
+/* ---- Clauses ---- */
+
+static void add_text_fields(struct explainer *explainer, struct text_fields fields)
+{
+    if (text_fields_are_empty(text_fields_select(explainer->all_fields, fields, false))) return;
+    const char *before = "@";
+    for (size_t i = 0; i < explainer->definition->field_count; i++) {
+        const struct search_field *field = &explainer->definition->fields[i];
+        unsigned text = field->text_index;
+        if (field->type != FIELD_TEXT || !(fields.bits[text / 64] >> text % 64 & 1)) continue;
+        add(explainer, before);
+        add_escaped(explainer, field->name);
+        before = "|";
+    }
+    add(explainer, ":");
+}
+
+static void add_term(struct explainer *explainer, const struct query_node *node)
+{
+    if (node->match == MATCH_SUFFIX || node->match == MATCH_INFIX) add(explainer, "*");
+    add_escaped(explainer, node->text);
+    if (node->match == MATCH_PREFIX || node->match == MATCH_INFIX) add(explainer, "*");
+}
+
+static void add_word(struct explainer *explainer, const struct query_node *node)
+{
+    add_text_fields(explainer, node->text_fields);
+    add_term(explainer, node);
+    if (node->stem.size == 0) return;
+    add(explainer, " (stem ");
+    add_escaped(explainer, node->stem);
+    add(explainer, ")");
+}
+
+/* The parser has replaced an excluded bound by its neighbour. Both forms mean the same, and the
+ * shorter one is most likely the client's. */
+static void add_bound(struct explainer *explainer, double bound, double outwards)
+{
+    char text[NUMBER_DOUBLE_MAX];
+    double excluded = nextafter(bound, outwards) + 0.0; /* never -0 */
+    bool is_excluded = number_print_double(excluded, text) < number_print_double(bound, text);
+    if (is_excluded) add(explainer, "(");
+    add_number(explainer, is_excluded ? excluded : bound);
+}
+
+static void add_range(struct explainer *explainer, const struct query_node *node)
+{
+    add_field(explainer, node->field);
+    add(explainer, ":[");
+    add_bound(explainer, node->min, -INFINITY);
+    add(explainer, " ");
+    add_bound(explainer, node->max, INFINITY);
+    add(explainer, "]");
+}
+
+static void add_distance_name(struct explainer *explainer, const struct query_vector *vector)
+{
+    if (vector->distance_name.size == 0) return;
+    add(explainer, " AS ");
+    add_escaped(explainer, vector->distance_name);
+}
+
+/* Writes a clause, or the name of an operator. */
+static void add_head(struct explainer *explainer, const struct query_node *node)
+{
+    switch (node->kind) {
+    case QUERY_ALL: add(explainer, "<WILDCARD>"); break;
+    case QUERY_NONE: add(explainer, "<empty>"); break;
+    case QUERY_AND: add(explainer, "INTERSECT"); break;
+    case QUERY_OR: add(explainer, "UNION"); break;
+    case QUERY_NOT: add(explainer, "NOT"); break;
+    case QUERY_PHRASE: add(explainer, "EXACT"); break;
+    case QUERY_WORD: add_word(explainer, node); break;
+    case QUERY_RANGE: add_range(explainer, node); break;
+    case QUERY_TAG:
+        add_field(explainer, node->field);
+        add(explainer, ":{");
+        add_term(explainer, node);
+        add(explainer, "}");
+        break;
+    case QUERY_VECTOR_RANGE:
+        add_field(explainer, node->vector.field);
+        add(explainer, ":[VECTOR_RANGE ");
+        add_number(explainer, node->max);
+        add(explainer, "]");
+        add_distance_name(explainer, &node->vector);
+        break;
+    }
+}
+
+/* ---- The tree, whose depth the parser has bounded ---- */
+
+static void add_node(struct explainer *explainer, const struct query_node *node, int depth)
+{
+    if (explainer->text->size > explainer->size_max) return;
+    buffer_printf(explainer->text, "%*s", 2 * depth, "");
+    add_head(explainer, node);
+    add(explainer, node->first_child != NULL ? " {\n" : "\n");
+    if (node->first_child == NULL) return;
+    for (const struct query_node *child = node->first_child; child != NULL; child = child->next)
+        add_node(explainer, child, depth + 1);
+    buffer_printf(explainer->text, "%*s}\n", 2 * depth, "");
+}
+
+bool search_explain(const struct search_definition *definition,
+                    const struct search_request *request, struct buffer *into,
+                    struct search_error *error)
+{
+    struct explainer explainer = { .definition = definition,
+                                   .text = into,
+                                   .size_max = into->size + SEARCH_EXPLANATION_SIZE_MAX };
+    for (size_t i = 0; i < definition->field_count; i++) {
+        const struct search_field *field = &definition->fields[i];
+        if (field->type == FIELD_TEXT && !(field->flags & FIELD_NOINDEX))
+            text_fields_add(&explainer.all_fields, field->text_index);
+    }
+    if (request->has_knn) {
+        buffer_printf(into, "KNN %llu ", (unsigned long long)request->k);
+        add_field(&explainer, request->knn.field);
+        add_distance_name(&explainer, &request->knn);
+        add(&explainer, " {\n");
+    }
+    add_node(&explainer, request->query, request->has_knn);
+    if (request->has_knn) add(&explainer, "}\n");
+    if (into->size <= explainer.size_max) return true;
+    return search_fail(error, "The explanation exceeds %zu bytes",
+                       (size_t)SEARCH_EXPLANATION_SIZE_MAX);
+}
