@@ -9,12 +9,27 @@
 #include "search/schema.h"
 #include "types/json/path.h"
 
+static void path_destroy(struct json_path *path)
+{
+    if (path != NULL) json_path_fini(path);
+    memory_free(path);
+}
+
+/* The field of an option need not be a path: files of RediSearch may name one that JSON lacks. */
+static struct json_path *option_path_create(const struct search_definition *definition,
+                                            struct bytes text)
+{
+    if (!definition->is_json || text.size == 0) return NULL;
+    struct json_path *path = memory_alloc_zero(sizeof(*path));
+    if (json_path_init(path, text, JSON_SYNTAX_CURRENT) == JSON_OK) return path;
+    path_destroy(path);
+    return NULL;
+}
+
 static void definition_fini(struct search_definition *definition)
 {
-    for (size_t i = 0; i < definition->field_count; i++) {
-        if (definition->fields[i].path != NULL) json_path_fini(definition->fields[i].path);
-        memory_free(definition->fields[i].path);
-    }
+    for (size_t i = 0; i < definition->field_count; i++) path_destroy(definition->fields[i].path);
+    path_destroy(definition->score_path);
     words_language_destroy(definition->language);
     memory_free(definition->fields);
     memory_free(definition->by_name);
@@ -75,6 +90,7 @@ static struct search_definition *create_from(const struct search_definition *dra
         search_definition_destroy(definition);
         return NULL;
     }
+    definition->score_path = option_path_create(definition, definition->score_field);
     definition->language = words_language_create(&definition->words);
     return definition;
 }

@@ -66,8 +66,9 @@ struct search_definition {
     struct search_language *language; /* the stemmer and the stop words (words.h) */
     struct language_options words;    /* what `language` was made of */
     unsigned flags;                   /* enum search_index_flag */
-    double score;                     /* SCORE and SCORE_FIELD are kept for ranking */
+    double score;                     /* of a document that has none of its own */
     struct bytes score_field;         /* empty: none */
+    struct json_path *score_path;     /* owned; NULL unless that is a path, in an index on JSON */
 
     /* These are private. */
     uint16_t *by_name; /* the indexes of the fields, in the order of their names */

@@ -7,6 +7,7 @@
 #include "search/arguments.h"
 #include "types/hash.h"
 #include "types/json/select.h"
+#include <float.h>
 #include <math.h>
 
 /* After a large key, the buffers give back what exceeds the largest vector. */
@@ -243,6 +244,51 @@ static bool read_json_field(struct key_reading *reading, const struct json_docum
     return is_read;
 }
 
+/* --- fields that options name --- */
+
+/* Finds the text of such a field, or of the path's first match, which has its quotes if it is a
+ * string. It is borrowed from the key or from `item`. */
+static bool find_option_value(struct key_reading *reading, const struct entry *entry,
+                              const struct search_field *field, struct hash_item *item)
+{
+    struct search_document *document = reading->document;
+    if (entry_type(entry) == VALUE_HASH) {
+        if (field->identifier.size == 0) return false;
+        document->work += WORK_PER_VALUE;
+        if (!hash_find(entry_value(entry), field->identifier, reading->wall_ms, item)) return false;
+        if (item->expiry_ms != HASH_EXPIRY_NONE)
+            document->due_ms = MIN(document->due_ms, item->expiry_ms);
+        return true;
+    }
+    if (field->path == NULL) return false;
+    struct json_selection selection = { 0 };
+    enum json_fault fault = json_select(entry_value(entry), field->path, JSON_TO_READ,
+                                        reading->path_work_left, &selection);
+    document->work += WORK_PER_JSON_WORK * (WORK_PER_VALUE + selection.work);
+    enum json_type type = fault == JSON_OK && selection.matches.count > 0
+                              ? json_value_type(selection.matches.items)
+                              : JSON_NULL;
+    bool is_found = type == JSON_NUMBER || type == JSON_STRING;
+    if (is_found) item->value = json_value_text(selection.matches.items);
+    json_selection_fini(&selection);
+    return is_found;
+}
+
+/* A bad score does not keep its key out of the index, which then uses its own SCORE. */
+static void read_score(struct key_reading *reading, const struct search_definition *definition,
+                       const struct entry *entry)
+{
+    struct search_field field = { .identifier = definition->score_field,
+                                  .path = definition->score_path };
+    struct hash_item item;
+    double score;
+    if (!find_option_value(reading, entry, &field, &item)) return;
+    reading->document->work += (int64_t)(item.value.size / BYTES_PER_WORK);
+    if (!number_parse_double(item.value, &score) || score < 0 || score > FLT_MAX) return;
+    reading->document->has_score = true;
+    reading->document->score = (float)score + 0.0f;
+}
+
 /* --- keys --- */
 
 static void begin(struct search_document *document, const struct entry *entry)
@@ -251,6 +297,7 @@ static void begin(struct search_document *document, const struct entry *entry)
     buffer_trim(&document->texts, KEPT_SIZE_MAX);
     document->values = NULL;
     document->value_count = 0;
+    document->has_score = false;
     document->expiry_ms = entry_expiry_ms(entry);
     document->due_ms = TIME_NEVER;
     document->work = 1;
@@ -287,7 +334,10 @@ enum document_result search_document_read(struct search_document *document,
                                           struct search_error *error)
 {
     struct key_reading reading = { .document = document, .wall_ms = wall_ms, .error = error };
-    return read_fields(&reading, definition, entry, definition->field_count);
+    enum document_result result = read_fields(&reading, definition, entry, definition->field_count);
+    if (result == DOCUMENT_READ && definition->score_field.size > 0)
+        read_score(&reading, definition, entry);
+    return result;
 }
 
 enum document_result search_document_read_field(struct search_document *document,

@@ -21,6 +21,8 @@ struct search_document {
     /* The last millisecond in which all these values hold, if one expires by itself; or TIME_NEVER.
      * It is set after DOCUMENT_BAD too, since the bad value may be the one that expires. */
     time_ms due_ms;
+    bool has_score; /* SCORE_FIELD has a number that is not negative */
+    float score;
     int64_t work;              /* what reading has cost (limits.h), whatever its result */
     struct buffer room, texts; /* private */
 };

@@ -4,7 +4,6 @@
 #include "base/digest.h"
 #include "base/ensure.h"
 #include "search/index/counted.h"
-#include "search/index/varint.h"
 #include <math.h>
 
 #define NUMBER_SIZE (sizeof(uint16_t) + sizeof(double))
@@ -24,6 +23,8 @@ struct doc_trailer {
 static inline struct doc_trailer trailer_of(const struct search_doc *doc)
 {
     const uint8_t *at = (const uint8_t *)doc->key + doc->key_size;
+    varint_read(&at); /* the two numbers of its size */
+    varint_read(&at);
     uint64_t record_count = varint_read(&at);
     uint64_t number_count = varint_read(&at);
     return (struct doc_trailer){ record_count, at, at + number_count * NUMBER_SIZE };
@@ -59,17 +60,26 @@ bool doc_has_number_between(const struct search_doc *doc, uint32_t field, double
     return false;
 }
 
+static char *write_number(char *at, uint16_t field, double number)
+{
+    memcpy(at, &field, sizeof(field));
+    memcpy(at + sizeof(field), &number, sizeof(number));
+    return at + NUMBER_SIZE;
+}
+
 static struct search_doc *doc_create(const struct doc_facts *facts,
                                      const struct search_document *values,
                                      const struct search_field *fields, size_t *bytes)
 {
     ensure(facts->key.size <= UINT32_MAX);
-    size_t number_count = 0;
+    size_t number_count = values->has_score;
     for (size_t i = 0; i < values->value_count; i++)
         number_count += fields[values->values[i].field].type == FIELD_NUMERIC;
-    uint8_t counts[2 * VARINT_SIZE_MAX];
-    size_t counts_size =
-        (size_t)(varint_write(varint_write(counts, facts->record_count), number_count) - counts);
+    uint8_t counts[4 * VARINT_SIZE_MAX];
+    uint8_t *end =
+        varint_write(varint_write(counts, facts->size.length), facts->size.frequency_max);
+    end = varint_write(varint_write(end, facts->record_count), number_count);
+    size_t counts_size = (size_t)(end - counts);
 
     size_t size = offsetof(struct search_doc, key) + facts->key.size + counts_size +
                   number_count * NUMBER_SIZE;
@@ -82,12 +92,11 @@ static struct search_doc *doc_create(const struct doc_facts *facts,
     char *at = doc->key + facts->key.size;
     memcpy(at, counts, counts_size);
     at += counts_size;
+    if (values->has_score) at = write_number(at, DOC_SCORE_FIELD, (double)values->score);
     for (size_t i = 0; i < values->value_count; i++) {
         uint16_t field = (uint16_t)values->values[i].field;
-        if (fields[field].type != FIELD_NUMERIC) continue;
-        memcpy(at, &field, sizeof(field));
-        memcpy(at + sizeof(field), &values->values[i].number, sizeof(double));
-        at += NUMBER_SIZE;
+        if (fields[field].type == FIELD_NUMERIC)
+            at = write_number(at, field, values->values[i].number);
     }
     return doc;
 }
@@ -175,6 +184,7 @@ static int compare_ids(const void *a, const void *b)
 /* The document has left `by_key`. */
 static void retire(struct doc_table *table, uint64_t hash, struct search_doc *doc)
 {
+    table->length_sum -= doc_size_of(doc).length;
     uint64_t death = death_of(table, doc);
     if (death == DEATH_NONE) {
         death = table->last_snapshot;
@@ -211,6 +221,7 @@ void doc_table_add(struct doc_table *table, const struct doc_facts *facts, struc
     if (facts->slot >= table->slot_capacity)
         resize_slot_counts(table, facts->slot == 0 ? 1 : SLOT_COUNT);
     table->slot_counts[facts->slot]++;
+    table->length_sum += facts->size.length;
     if (old == NULL) {
         table_insert(&table->by_key, &table->rules, facts->hash, doc);
         return;

@@ -11,12 +11,13 @@
 #include "search/document.h"
 #include "search/index/id_trie.h"
 #include "search/index/pair_tree.h"
+#include "search/index/varint.h"
 
 /* At one new id in every 3 microseconds, these last for 53 years. */
 #define DOC_ID_BITS 49
 
-/* Behind the key stand two varints, the counts of its records and of its numbers, and then the
- * numbers, each after two bytes that name its field. */
+/* Behind the key stand four varints: its struct doc_size, and the counts of its records and of its
+ * numbers. The numbers follow, each after two bytes that name its field. */
 struct search_doc {
     uint64_t id : DOC_ID_BITS, slot : 14, is_tombstone : 1;
     union {
@@ -32,6 +33,22 @@ static inline struct bytes doc_key(const struct search_doc *doc)
 {
     return bytes_of(doc->key, doc->key_size);
 }
+
+/* A word counts as often as the weight of its field says. */
+struct doc_size {
+    uint64_t length;        /* its words */
+    uint64_t frequency_max; /* the occurrences of its most frequent word */
+};
+
+static inline struct doc_size doc_size_of(const struct search_doc *doc)
+{
+    const uint8_t *at = (const uint8_t *)doc->key + doc->key_size;
+    uint64_t length = varint_read(&at);
+    return (struct doc_size){ length, varint_read(&at) };
+}
+
+/* The value of SCORE_FIELD is kept as a number of this field. */
+#define DOC_SCORE_FIELD SEARCH_FIELDS_MAX
 
 /* The field's first number, or NaN if it has none. */
 double doc_first_number(const struct search_doc *doc, uint32_t field);
@@ -50,6 +67,7 @@ struct doc_table {
     struct table_rules rules;
     struct id_trie ids; /* owns those, and the tombstones */
     uint64_t last_id;
+    uint64_t length_sum; /* of the documents in `by_key` */
 
     struct list snapshots; /* the oldest first */
     uint64_t last_snapshot;
@@ -83,6 +101,7 @@ bool doc_table_is_live(const struct doc_table *table, const struct search_doc *d
 struct doc_facts {
     struct bytes key;
     uint64_t hash, digest, record_count;
+    struct doc_size size;
     uint32_t slot;
     time_ms expiry_ms;
 };

@@ -1,6 +1,7 @@
 /* Writing, reading and sweeping the blocks of postings. */
 #include "search/index/postings.h"
 
+#include "base/bytes.h"
 #include "base/ensure.h"
 #include "search/index/counted.h"
 #include "search/index/varint.h"
@@ -23,6 +24,7 @@ struct postings_draft {
     uint8_t data[2 * BLOCK_DATA_MAX + POSTING_SIZE_MAX];
     size_t size;
     uint64_t last_id;
+    uint64_t dead_count, dead_doc_count; /* of what was left out */
 };
 
 static bool is_below(struct posting a, struct posting b)
@@ -145,6 +147,7 @@ void postings_append(struct postings *postings, struct posting posting, size_t *
             used + encode(postings->tail + used, posting, postings->last_id, postings->has_places);
     else
         append_with_growth(postings, posting, bytes);
+    postings->doc_count += posting.id != postings->last_id;
     postings->last_id = posting.id;
     postings->count++;
 }
@@ -153,38 +156,52 @@ void postings_clear(struct postings *postings, size_t *bytes)
 {
     pair_tree_clear(&postings->blocks, free_block, bytes);
     resize_tail(postings, 0, bytes);
-    postings->count = 0;
+    postings->count = postings->doc_count = 0;
 }
 
 /* ---- Sweeping ---- */
 
-/* Appends the occurrences whose ids are among `ids`. They never take more bytes than before, since
- * the varint of a sum is no longer than those of its parts. */
-static uint64_t copy_survivors(const struct postings *postings, const uint8_t *at, size_t size,
-                               const struct id_trie *ids, struct postings_draft *draft)
+static void draft_init(struct postings_draft *draft)
 {
-    uint64_t dead_count = 0;
+    draft->size = draft->last_id = draft->dead_count = draft->dead_doc_count = 0;
+}
+
+/* Appends the occurrences whose ids are among `ids`. They never take more bytes than before, since
+ * the varint of a sum is no longer than those of its parts. A dead document whose occurrences go on
+ * beyond the bound is counted in the block where they end. */
+static void copy_survivors(const struct postings *postings, struct bytes data, struct posting bound,
+                           const struct id_trie *ids, struct postings_draft *draft)
+{
     struct posting posting = { 0 };
-    for (const uint8_t *end = at + size; at < end;) {
+    for (const uint8_t *at = (const uint8_t *)data.data, *end = at + data.size; at < end;) {
+        uint64_t id_before = posting.id;
         decode(&at, &posting, postings->has_places);
         if (id_trie_find(ids, posting.id) == NULL) {
-            dead_count++;
+            bool goes_on = posting.id == bound.id && bound.place != PLACE_MAX;
+            draft->dead_count++;
+            draft->dead_doc_count += posting.id != id_before && !goes_on;
             continue;
         }
         draft->size +=
             encode(draft->data + draft->size, posting, draft->last_id, postings->has_places);
         draft->last_id = posting.id;
     }
-    return dead_count;
+}
+
+static void count_out(struct postings *postings, const struct postings_draft *draft)
+{
+    postings->count -= draft->dead_count;
+    postings->doc_count -= (uint32_t)draft->dead_doc_count;
 }
 
 static void sweep_tail(struct postings *postings, const struct id_trie *ids, size_t *bytes)
 {
     struct postings_draft draft;
-    draft.size = draft.last_id = 0;
-    uint64_t dead = copy_survivors(postings, tail_of(postings), postings->tail_size, ids, &draft);
-    if (dead == 0) return;
-    postings->count -= dead;
+    draft_init(&draft);
+    copy_survivors(postings, bytes_of(tail_of(postings), postings->tail_size),
+                   (struct posting){ ID_END, 0 }, ids, &draft);
+    if (draft.dead_count == 0) return;
+    count_out(postings, &draft);
     memcpy(resize_tail(postings, draft.size, bytes), draft.data, draft.size);
     if (draft.size > 0) postings->last_id = draft.last_id;
 }
@@ -201,11 +218,11 @@ bool postings_sweep(struct postings *postings, const struct id_trie *ids, struct
     struct tree_pair pair = run.pairs[0];
     const struct postings_block *block = pair.pointer;
     struct postings_draft draft;
-    draft.size = draft.last_id = 0;
+    draft_init(&draft);
     *work -= 30 + block->size / 2;
     if (run.count > 1) __builtin_prefetch(run.pairs[1].pointer);
-    uint64_t dead = copy_survivors(postings, block->data, block->size, ids, &draft);
     struct posting bound = bound_of(pair);
+    copy_survivors(postings, bytes_of(block->data, block->size), bound, ids, &draft);
     *from = (struct posting){ bound.id, bound.place + 1 };
 
     /* A block that has become small takes in the next one, and is then swept again, so that it can
@@ -214,12 +231,12 @@ bool postings_sweep(struct postings *postings, const struct id_trie *ids, struct
     bool merges = next != NULL && draft.size > 0 && draft.size + next->size <= BLOCK_DATA_MAX;
     if (merges) {
         *work -= 30 + next->size / 2;
-        dead += copy_survivors(postings, next->data, next->size, ids, &draft);
         bound = bound_of(run.pairs[1]);
+        copy_survivors(postings, bytes_of(next->data, next->size), bound, ids, &draft);
         remove_block(postings, run.pairs[1], bytes);
     }
-    if (dead == 0 && !merges) return false;
-    postings->count -= dead;
+    if (draft.dead_count == 0 && !merges) return false;
+    count_out(postings, &draft);
     remove_block(postings, pair, bytes);
     if (draft.size > 0) add_block(postings, bound, draft.data, draft.size, bytes);
     return false;

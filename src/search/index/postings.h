@@ -24,7 +24,9 @@ struct postings {
         uint8_t short_tail[8]; /* most terms are rare, and need no more */
     };
     uint64_t last_id : 55, has_places : 1, tail_size : 8;
-    uint64_t count; /* of occurrences, with the dead ones */
+    uint64_t count;          /* of occurrences, with the dead ones */
+    uint32_t doc_count;      /* of ids, with the dead ones */
+    uint32_t last_frequency; /* the caller sums the weights of the last id's occurrences here */
 };
 
 /* The posting must be above all others. `bytes` is the sum that counts the memory (counted.h). */

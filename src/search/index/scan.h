@@ -43,6 +43,7 @@ struct search_row {
     /* Rows are ordered by this number, which is NaN if the row lacks it, and then by this text. */
     double sort_number;
     struct bytes sort_text;
+    double score; /* with `has_scores`; that of the document which the scan has found */
 };
 
 uint64_t search_scan_total(const struct search_scan *scan);

@@ -15,9 +15,12 @@ struct ranked_row {
     const struct search_doc *doc; /* borrowed */
     double number;                /* NaN: the row lacks its value, and comes last */
     struct sort_text *text;       /* owned, or NULL */
-    /* These are set for the rows of a page. */
-    uint64_t checked_id; /* of the key's last document that is known to match */
-    double *distances;   /* owned, or NULL */
+    double score;                 /* if the request wants it */
+    union {
+        uint64_t checked_id; /* on a page: of the key's last document that is known to match */
+        size_t place;        /* while it waits for its score: where that belongs */
+    };
+    double *distances; /* on a page; owned, or NULL */
 };
 
 void ranked_row_fini(struct ranked_row *row);
