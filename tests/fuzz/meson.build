@@ -49,6 +49,7 @@ fuzz_harnesses = [
   ['stats', cluster_dep],
   ['struct', interpreter_dep],
   ['tool_input', tool_input_dep],
+  ['vector_file', [benchmark_dep, test_lib_dep], '5000'],
 ]
 if check_dep.found() # it borrows the world of the unit tests
   fuzz_harnesses += [['bloom', [commands_dep, check_dep], '3000']]

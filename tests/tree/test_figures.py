@@ -9,10 +9,11 @@ import tempfile
 import time
 import unittest
 from unittest import mock
+from xml.etree import ElementTree
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 
-from figureslib import main, page, runner, table  # noqa: E402
+from figureslib import main, page, runner, table, vectors  # noqa: E402
 from figureslib.page import BYTES, NUMBER, PERCENT, TIME, Row, Section  # noqa: E402
 from figureslib.runner import Measurement  # noqa: E402
 from figureslib.servers import EIR, VALKEY, Figure  # noqa: E402
@@ -27,7 +28,7 @@ def results_of(**changes):
 
 class Page(unittest.TestCase):
     def test_the_manual_has_the_page_of_the_kept_results(self):
-        text = page.render(json.loads(main.RESULTS.read_text()), table.METHOD, table.SECTIONS)
+        text = main.render(json.loads(main.RESULTS.read_text()))
         self.assertEqual(main.PAGE.read_text(encoding="utf-8"), text,
                          "run tools/figures --from docs/figures.json --write")
 
@@ -69,6 +70,29 @@ class Page(unittest.TestCase):
         for is_quick in True, False:
             text = page.render(results_of(is_quick=is_quick), table.METHOD, table.SECTIONS)
             self.assertEqual(page.QUICK_WARNING in text, is_quick)
+
+
+class Vectors(unittest.TestCase):
+    ROWS = [{"name": "point", "server": server, "keys": 5000, "phase": "settled", "recall": recall,
+             "cpu_us": cpu_us}
+            for server, recall, cpu_us in [("eir", 0.5, 1), ("eir", 0.8, 12.5), ("eir", 1, 400),
+                                           (vectors.YARDSTICK, 0.9, 100)]] + [
+        {"name": "query-0.95", "server": server, "unit": "us", "value": value, "ratio": ratio}
+        for server, value, ratio in [(vectors.YARDSTICK, 120, 0), ("eir", 60, 0.5)]]
+    MEASURED = {"glove": {"run": {"date": "2027-01-04", "revision": "`a`", "build": ""},
+                          "rows": ROWS}}
+
+    def test_a_cell_has_eirs_figure_and_its_ratio(self):
+        lines = vectors.section(self.MEASURED).splitlines()
+        self.assertIn("| Vectors | 5,000 |", lines)
+        self.assertIn("| CPU time of a query at recall 0.95 (hnswlib) | 60 µs (0.50) |", lines)
+        self.assertIn("| The same at 0.99 (hnswlib) | - |", lines)
+
+    def test_the_plot_has_the_points_that_fit_its_axes(self):
+        lines = ElementTree.fromstring(vectors.picture(self.MEASURED)).findall(".//{*}polyline")
+        # The axes run from recall 0.8 to 0.999, and from 100,000 down to 2,000 queries a second.
+        self.assertEqual([line.get("points").lstrip("-") for line in lines],
+                         ["0.0,13.7 240.0,226.3", "31.4,141.3", ""])
 
 
 def fails(_):

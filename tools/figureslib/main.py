@@ -5,6 +5,9 @@
   tools/figures stops shapes-kill     only these, with their raw figures
   tools/figures --from FILE [--write] the page of an earlier run, without measuring
   tools/figures --from FILE NAME...   the same, after measuring these again
+  tools/figures --vectors DIR [SET...] [--write]
+                                      vector search beside hnswlib, a run of its own, on the data
+                                      sets that tools/vector-sets has put there (default: all)
 
 EIR_SERVER names the server, best a release build (default: the newest build). EIR_PEER names a
 directory with valkey-server and valkey-cli (default: the one that tools/test fetches).
@@ -18,10 +21,11 @@ import os
 import pathlib
 import re
 import statistics
+import subprocess
 import sys
 import time
 
-from . import ROOT, machine, page, runner
+from . import ROOT, machine, page, runner, vectors
 from .page import Results
 from .runner import Measurement
 from .servers import Figure
@@ -51,6 +55,10 @@ def _parser() -> argparse.ArgumentParser:
     parser.add_argument("--quick", action="store_true", help="tiny sizes, to try the tool")
     parser.add_argument("--rounds", type=int, help="rounds of each measurement that has any")
     parser.add_argument("--documents", type=int, help="documents of `text` and `facets`")
+    parser.add_argument("--vectors", metavar="DIR", type=pathlib.Path,
+                        help="measure only vector search, and keep the page's other figures")
+    parser.add_argument("--vector-args", metavar="WORDS", default="",
+                        help="options of eir-benchmark for that, as in --vector-args='-r 50000'")
     return parser
 
 
@@ -59,6 +67,8 @@ def _check(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None
     for name in options.names:
         if name not in known:
             parser.error("no measurement is called %s; there are: %s" % (name, " ".join(known)))
+    if options.vector_args:
+        parser.error("--vector-args needs --vectors")
     if options.write and options.names and not options.earlier:
         parser.error("--write needs all measurements, or --from for the others")
     if options.earlier and (options.quick or options.rounds is not None or options.documents):
@@ -69,10 +79,20 @@ def _check(parser: argparse.ArgumentParser, options: argparse.Namespace) -> None
         parser.error("--documents must be from 10,000 to 10,000,000")
 
 
+def render(results: Results) -> str:
+    return page.render(results, METHOD, SECTIONS) + vectors.section(results.get("vectors", {}))
+
+
+def _write_page(results: Results) -> None:
+    PAGE.write_text(render(results), encoding="utf-8")
+    if results.get("vectors"):
+        vectors.PLOT.write_text(vectors.picture(results["vectors"]), encoding="utf-8")
+
+
 def _load(path: pathlib.Path) -> Results:
     try:
         results: Results = json.loads(path.read_text())
-        page.render(results, METHOD, SECTIONS)
+        render(results)
     except (OSError, ValueError, KeyError, TypeError) as error:
         raise machine.Unusable("%s holds no results of tools/figures: %r" % (path, error)) from None
     return results
@@ -85,6 +105,14 @@ def _save(results: Results, paths: list[pathlib.Path]) -> None:
         path.write_text(text + "\n")
 
 
+def _check_conditions(options: argparse.Namespace) -> None:
+    if options.write and not options.quick and machine.optimization() in ("0", "g", "1"):
+        raise machine.Unusable("%s is not optimized: set EIR_SERVER to a release build"
+                               % os.environ["EIR_SERVER"])
+    if not options.quick and (busy := machine.busy_cores()) > 0.2:
+        say("Warning: other programs keep %.1f cores busy, which distorts the figures" % busy)
+
+
 def _begin(options: argparse.Namespace) -> Results:
     machine.find_programs()
     run = machine.describe()
@@ -94,17 +122,14 @@ def _begin(options: argparse.Namespace) -> Results:
             raise machine.Unusable("%s is from other programs or another machine" % options.earlier)
         results["repeated"] = sorted({*results["repeated"], *options.names})
         return results
-    if options.write and not options.quick and machine.optimization() in ("0", "g", "1"):
-        raise machine.Unusable("%s is not optimized: set EIR_SERVER to a release build"
-                               % os.environ["EIR_SERVER"])
-    if not options.quick and (busy := machine.busy_cores()) > 0.2:
-        say("Warning: other programs keep %.1f cores busy, which distorts the figures" % busy)
+    _check_conditions(options)
     sizes = QUICK if options.quick else FULL
     if count := options.rounds:
         sizes = sizes._replace(rounds=count, slow_rounds=count, cpu_rounds=count, rate_rounds=count)
     sizes = sizes._replace(documents=options.documents or sizes.documents)
     return {"run": run, "is_quick": options.quick, "sizes": sizes._asdict(), "repeated": [],
-            "failures": {}, "seconds": {}, "figures": {}}
+            "failures": {}, "seconds": {}, "figures": {},
+            "vectors": json.loads(RESULTS.read_text()).get("vectors", {}) if options.write else {}}
 
 
 def _line(figure: Figure) -> str:
@@ -148,11 +173,43 @@ def _measure_all(results: Results, names: list[str], paths: list[pathlib.Path]) 
     say("Done in %.0f s" % (time.monotonic() - start))
 
 
+def _measure_vectors(options: argparse.Namespace, paths: list[pathlib.Path]) -> None:
+    """Replaces the results of the chosen data sets, and saves them after each."""
+    present = [name for name in vectors.SETS if vectors.base_file(options.vectors, name).exists()]
+    if not present or not set(options.names) <= set(present):
+        raise machine.Unusable("%s has these data sets: %s. tools/vector-sets makes them"
+                               % (options.vectors, " ".join(present) or "none"))
+    if options.quick or options.rounds or options.documents:
+        raise machine.Unusable("--vectors takes its sizes from --vector-args")
+    machine.find_programs()
+    _check_conditions(options)
+    results = _load(options.earlier or RESULTS)
+    _save(results, paths)
+    for name in options.names or present:
+        say("[%s]" % name)
+        results.setdefault("vectors", {})[name] = vectors.measure(options.vectors, name,
+                                                                  options.vector_args.split())
+        _save(results, paths)
+        if options.write:
+            _write_page(results)
+    print(vectors.section(results["vectors"]).lstrip(), end="")
+
+
 def main() -> int:
     parser = _parser()
     options = parser.parse_args()
-    _check(parser, options)
     paths = [path for path in (options.json, options.write and RESULTS) if path]
+    if options.vectors:
+        try:
+            _measure_vectors(options, paths)
+        except (machine.Unusable, OSError) as error:
+            parser.error(str(error))
+        except subprocess.CalledProcessError:
+            return 1  # eir-benchmark has said why
+        except KeyboardInterrupt:
+            return 130
+        return 0
+    _check(parser, options)
     measures = options.names or not options.earlier
     try:
         results = _begin(options) if measures else _load(options.earlier)
@@ -165,9 +222,9 @@ def main() -> int:
     except KeyboardInterrupt:
         return 130
     if options.write:
-        PAGE.write_text(page.render(results, METHOD, SECTIONS), encoding="utf-8")
+        _write_page(results)
     elif options.earlier or not options.names:
-        print(page.render(results, METHOD, SECTIONS), end="")
+        print(render(results), end="")
     if results["failures"]:
         say("FAILED: %s. `--from FILE NAME...` measures them again."
             % " ".join(results["failures"]))

@@ -82,15 +82,19 @@ def _wrapped(text: str) -> str:
     return textwrap.fill(text, WIDTH, break_on_hyphens=False).replace("\0", " ")
 
 
-def _paragraphs(text: str, fields: dict[str, Any]) -> list[str]:
+def paragraphs(text: str, fields: dict[str, Any]) -> list[str]:
     return [part if "```" in part else _wrapped(part)
             for part in text.format(**fields).strip().split("\n\n")]
+
+
+def table_of(lines: list[list[str]]) -> str:
+    return "\n".join("| %s |" % " | ".join(line) for line in lines).replace("|  |", "| |")
 
 
 def _table(results: Results, rows: list[Row]) -> str:
     lines = [["", "Eir", "Valkey"], ["---"] * 3]
     lines += [[row.label, *(cell(results, row, side) for side in SIDES)] for row in rows]
-    return "\n".join("| %s |" % " | ".join(line) for line in lines).replace("|  |", "| |")
+    return table_of(lines)
 
 
 def _names(names: list[str]) -> str:
@@ -104,7 +108,7 @@ def render(results: Results, method: str, sections: list[Section]) -> str:
     parts = ["# Figures"]
     if results["is_quick"]:
         parts.append(QUICK_WARNING)
-    parts += ["## Method", *_paragraphs(method, fields)]
+    parts += ["## Method", *paragraphs(method, fields)]
     if results["repeated"]:
         parts.append("Measured again after the run, with the same programs: %s."
                      % _names(results["repeated"]))
@@ -113,5 +117,5 @@ def render(results: Results, method: str, sections: list[Section]) -> str:
     for section in sections:
         if section.title:
             parts.append("## " + section.title)
-        parts += [*_paragraphs(section.text, fields), _table(results, section.rows)]
+        parts += [*paragraphs(section.text, fields), _table(results, section.rows)]
     return "\n\n".join(parts) + "\n"

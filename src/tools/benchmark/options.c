@@ -303,8 +303,8 @@ static bool check(const struct benchmark_options *options)
     if ((options->parts != NULL || options->shares_cores) && !is_threads)
         return refuse("Option %s needs %s", options->parts != NULL ? "--parts" : "--share-cores",
                       "--scenario threads");
-    if (memcmp(&options->vectors, &(struct vector_options){ 0 }, sizeof(options->vectors)) != 0 &&
-        !is_vectors)
+    static const struct vector_scenario_options none;
+    if (!is_vectors && memcmp(&options->vectors, &none, sizeof(none)) != 0)
         return refuse("%s and the options of its index need %s", "--vectors", "--scenario vectors");
     if (is_comparison && options->is_synchronous)
         return refuse("Option %s needs a cluster, and %s starts single servers", "--sync",

@@ -23,7 +23,7 @@ struct peer_list {
 };
 
 /* The options of the scenario vectors. NULL and 0 mean that one was not given. */
-struct vector_options {
+struct vector_scenario_options {
     const char *base_path, *query_path, *truth_path;
     const char *metric;
     int64_t m, ef_construction;
@@ -77,7 +77,7 @@ struct benchmark_options {
     const char *scenario;
     const char *parts; /* of the scenario threads; NULL: all */
     bool shares_cores;
-    struct vector_options vectors;
+    struct vector_scenario_options vectors;
     int64_t rounds;
     int64_t server_core; /* -1: the first that we may use */
     int64_t client_core; /* -1: the last */

@@ -235,7 +235,7 @@ static bool read_metric(const char *name, enum vector_set_metric *metric)
 
 bool vector_set_init(struct vector_set *set, const struct benchmark_options *options)
 {
-    const struct vector_options *wanted = &options->vectors;
+    const struct vector_scenario_options *wanted = &options->vectors;
     *set = (struct vector_set){ .path = wanted->base_path };
     if (wanted->base_path == NULL || wanted->query_path == NULL)
         return refuse("--scenario vectors", "needs --vectors and --queries, two fvecs files");

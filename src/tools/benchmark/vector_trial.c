@@ -89,7 +89,7 @@ bool vector_trial_load(struct vector_trial *trial)
 
 bool vector_trial_create_index(struct vector_trial *trial)
 {
-    const struct vector_options *wanted = &trial->options->vectors;
+    const struct vector_scenario_options *wanted = &trial->options->vectors;
     char command[256];
     (void)snprintf(command, sizeof(command),
                    "FT.CREATE i ON HASH PREFIX 1 " KEY_PREFIX

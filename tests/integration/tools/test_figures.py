@@ -72,6 +72,7 @@ class Figures(eirtest.TestCase):
                             (["--write", "stops"], "--write needs all measurements"),
                             (["--rounds", "0"], "at least 1"),
                             (["--documents", "0"], "from 10,000"),
+                            (["--vectors", eirtest.ROOT], "tools/vector-sets makes them"),
                             (["--from", TOOL], "holds no results")]:
             run = figures(*words)
             self.assertEqual(run.returncode, 2, run.stderr)
