@@ -51,6 +51,18 @@
  * half a million words. */
 #define SEARCH_HIGHLIGHT_WORK_MAX 25000000
 
+/* The steps of one FT.AGGREGATE; the values that they load and compute; and their operands,
+ * operators and sort keys. */
+#define SEARCH_STEPS_MAX      256
+#define SEARCH_COLUMNS_MAX    2048
+#define SEARCH_OPERATIONS_MAX 16384
+/* The work of one row, which is done in one step: about a fifth of a second. */
+#define SEARCH_ROW_WORK_MAX 20000000
+/* The bytes of all aggregations and cursors of a node. */
+#define SEARCH_AGGREGATIONS_SIZE_MAX (256 * MIB)
+#define SEARCH_CURSORS_MAX           1000
+#define SEARCH_CURSOR_IDLE_MS_MAX    300000
+
 /* A request or a scan of more bytes than this is large. While all scans together have more than
  * their limit, the large ones run one after the other. Beyond theirs, large requests are refused.
  */

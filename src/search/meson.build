@@ -1,5 +1,10 @@
 search_lib = static_library('eir_search',
   files(
+    'aggregate/calendar.c',
+    'aggregate/datum.c',
+    'aggregate/expression.c',
+    'aggregate/functions.c',
+    'aggregate/workspace.c',
     'agreement.c',
     'arguments.c',
     'catalog.c',

@@ -79,6 +79,19 @@ void words_append_lower(struct bytes text, struct buffer *into)
     }
 }
 
+void words_append_upper(struct bytes text, struct buffer *into)
+{
+    while (text.size > 0) {
+        utf8proc_int32_t point;
+        utf8proc_ssize_t size =
+            utf8proc_iterate((const uint8_t *)text.data, (utf8proc_ssize_t)text.size, &point);
+        uint8_t *room = (uint8_t *)buffer_reserve(into, 4);
+        *room = (uint8_t)text.data[0];
+        into->size += size > 0 ? (size_t)utf8proc_encode_char(utf8proc_toupper(point), room) : 1;
+        text = bytes_from(text, size > 0 ? (size_t)size : 1);
+    }
+}
+
 /* ---- Languages ---- */
 
 static bool is_space(char byte)

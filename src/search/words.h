@@ -26,8 +26,9 @@ const char *words_find_language(struct bytes name);
 struct search_language *words_language_create(const struct language_options *options);
 void words_language_destroy(struct search_language *language); /* NULL is allowed */
 
-/* Appends the text in Unicode's lower case. Bytes that are no UTF-8 stay as they are. */
+/* These append a text in Unicode's lower or upper case. Bytes that are no UTF-8 stay as they are. */
 void words_append_lower(struct bytes text, struct buffer *into);
+void words_append_upper(struct bytes text, struct buffer *into);
 
 /* Takes the next word of a TEXT value from `*rest`, and leaves it in `word`, in lower case. Stop
  * words are passed over. False at the end. */

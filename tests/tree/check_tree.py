@@ -57,7 +57,7 @@ SUBLAYERS: dict[str, list] = {
     "persist": ["", "aof"],
     "tools": ["common", "client", "backup", "cluster", "local", "cli", "benchmark", "check", ""],
     "types": [("", "json")],
-    "search": [("", "query", "index", "vector")],  # grouped by subject
+    "search": [("", "query", "index", "vector", "aggregate")],  # grouped by subject
     "engine": [("", "acl", "builtin", "pubsub", "wait")],  # grouped by subject
 }
 
