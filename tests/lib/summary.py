@@ -25,7 +25,7 @@ REMEDIES = [
     ("Valkey|EIR_FRAMEWORKS|EIR_SENTINEL", "run as root, with access to Debian's packages"),
     ("earlier release", "run `tools/test --all` in a clone with the whole history"),
     ("history|git does not know", "use a clone with the whole history"),
-    ("helm|actionlint", "put micromamba on the PATH, and " + INSTALL),
+    ("helm|actionlint|RedisVL", "put micromamba on the PATH, and " + INSTALL),
     ("installed|missing|debhelper|flake8|there is no|filters", INSTALL),
     ("root|namespaces|networks|mounted|sockets of a child",
      "run as root; in a container, a privileged one"),
